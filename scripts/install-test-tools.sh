@@ -70,6 +70,7 @@ conda() {
 conda docker-compose 5.5.1 docker-compose
 conda cosign 3.0.4 cosign
 [ "${1:-}" != --full ] || conda rclone 1.73.3 rclone
+[ "${1:-}" != --full ] || conda restic 0.18.1 restic
 [ "${1:-}" != --full ] || conda kubernetes-server 1.34.3 kube-apiserver
 
 sh "$repository/scripts/unpack-cloud-init.sh" || skipped cloud-init

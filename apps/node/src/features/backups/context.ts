@@ -2,6 +2,7 @@ import type { Report } from "../../api/job-stream.js";
 import { toJobError } from "../../job-error.js";
 import type { FeatureContext } from "../feature.js";
 import type { Images } from "../images/index.js";
+import type { Projects } from "../projects/index.js";
 import type { Secrets } from "../secrets/index.js";
 import type { Volumes } from "../volumes/index.js";
 
@@ -10,6 +11,7 @@ export interface BackupNeeds {
   readonly secrets: Secrets;
   readonly volumes: Volumes;
   readonly images: Images;
+  readonly projects: Projects;
 }
 
 /** The parts of the daemon that backups depend on. */

@@ -1,18 +1,14 @@
 import { type Finding, machineDown } from "@flotilla/client";
-import type { BackupContext } from "./context.js";
 import { PRUNE } from "./controller/back-up.js";
 import { VERIFY } from "./controller/verify.js";
-import { CLUSTER, listItems } from "./items.js";
+import { CLUSTER, type Known, listItems } from "./items.js";
 import { isOverdue, type Result } from "./schedule.js";
 import { isPaused, RESUME_HINT, settingsOf } from "./settings.js";
 
 const RETRY_HINT = "fix the cause, then run flotilla backup run";
 
 /** Finds failed, partial and overdue backups. A cause that affects the whole backup is reported once. */
-export function backupFindings(
-  known: Pick<BackupContext, "view" | "models">,
-  now: number,
-): Finding[] {
+export function backupFindings(known: Known, now: number): Finding[] {
   const { view } = known;
   const settings = settingsOf(view);
   const items = listItems(known).filter(({ method }) => method !== "none");

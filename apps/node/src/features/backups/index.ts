@@ -2,6 +2,7 @@ import { NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { imagesFeature } from "../images/index.js";
+import { projectsFeature } from "../projects/index.js";
 import { secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import type { BackupNeeds } from "./context.js";
@@ -24,7 +25,12 @@ const SCHEDULE_MS = 5_000;
 export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
   name: "backups",
   kinds: BACKUP_KINDS,
-  needs: { secrets: secretsFeature, volumes: volumesFeature, images: imagesFeature },
+  needs: {
+    secrets: secretsFeature,
+    volumes: volumesFeature,
+    images: imagesFeature,
+    projects: projectsFeature,
+  },
   open: openBackups,
 };
 

@@ -1,11 +1,11 @@
 import type { BackupMethod } from "@flotilla/client";
-import { parseUnitFile, type UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { isDataPath, isFromCompose } from "../../state/local-data.js";
+import { isDataPath } from "../../state/local-data.js";
 import { nameOfMachine } from "../../state/roster.js";
 import { staysPut } from "../../state/ties.js";
-import type { UnitModels } from "../../state/unit-models.js";
 import { allModels, copyKey, listVolumes } from "../volumes/index.js";
+import type { BackupContext } from "./context.js";
 
 /** The key of the cluster's own state among the items. */
 export const CLUSTER = "cluster";
@@ -31,13 +31,12 @@ export interface Item {
   /** The units that mount it, and those of them that can write. */
   readonly users: readonly string[];
   readonly writers: readonly string[];
+  /** The project that owns it. */
   readonly project?: string;
 }
 
-interface Known {
-  readonly view: ClusterView;
-  readonly models: UnitModels;
-}
+/** The parts of the daemon from which the items follow. */
+export type Known = Pick<BackupContext, "view" | "models" | "projects">;
 
 type Place = Pick<Item, "type" | "name" | "owner">;
 
@@ -75,16 +74,16 @@ export function listItems(known: Known): Item[] {
     if (anonymous && (isEmpty || machineOf(first!, view) !== machine)) continue;
     const owner = anonymous && { owner: { unit: first!.name.name, destination } };
     const place = { type: "volume", name, ...owner } as const;
-    items.push({ ...describe(view, place, machine, users), key: volumeKey(name), id });
+    items.push({ ...describe(known, place, machine, users), key: volumeKey(name), id });
   }
-  return [...items, ...pathItems(view, [...all.values()])];
+  return [...items, ...pathItems(known, [...all.values()])];
 }
 
 /** A path inside another that is backed up is part of that one. */
-function pathItems(view: ClusterView, models: readonly UnitModel[]): Item[] {
+function pathItems(known: Known, models: readonly UnitModel[]): Item[] {
   const byMachine = new Map<string, Map<string, UnitModel[]>>();
   for (const model of models) {
-    const machine = model.fleet.global ? "" : machineOf(model, view);
+    const machine = model.fleet.global ? "" : machineOf(model, known.view);
     if (machine === undefined) continue;
     for (const { source, readOnly } of (model.pod ?? model.container)?.binds ?? []) {
       if (readOnly || !isDataPath(source)) continue;
@@ -99,7 +98,10 @@ function pathItems(view: ClusterView, models: readonly UnitModel[]): Item[] {
       if (saved.some((outer) => isWithin(name, outer))) continue;
       const users = [...paths].flatMap(([path, some]) => (isWithin(path, name) ? some : []));
       const key = `path:${machine}:${encodeURIComponent(name)}`;
-      const item = { ...describe(view, { type: "path", name }, machine, [...new Set(users)]), key };
+      const item = {
+        ...describe(known, { type: "path", name }, machine, [...new Set(users)]),
+        key,
+      };
       const reason = machine === "" ? "every machine has its own" : whyNotData(name);
       items.push(reason === undefined ? item : { ...item, method: "none", reason });
       if (reason === undefined && item.method !== "none") saved.push(name);
@@ -119,7 +121,7 @@ function machineOf({ name }: UnitModel, view: ClusterView): string | undefined {
 }
 
 function describe(
-  view: ClusterView,
+  known: Known,
   place: Place,
   machine: string,
   users: readonly UnitModel[],
@@ -137,12 +139,12 @@ function describe(
     chosen?.backup ?? (policies.some(({ snapshots }) => snapshots) ? "snapshot" : "stop");
   const schedule = policies.find(({ backupSchedule }) => backupSchedule)?.backupSchedule;
   const command = method === "dump" ? chosen?.backupCommand : undefined;
-  const project = projectOf(view, users);
+  const project = projectOf(known, place, users);
   const namesOf = (some: readonly UnitModel[]): string[] => some.map(({ name }) => name.name);
   return {
     ...place,
     machine,
-    machineName: machine && nameOfMachine(view, machine),
+    machineName: machine && nameOfMachine(known.view, machine),
     method,
     ...(method === "none" && { reason: "its unit excludes it" }),
     ...(command !== undefined && { dump: { unit: chosen!.unit, command } }),
@@ -153,11 +155,15 @@ function describe(
   };
 }
 
-function projectOf(view: ClusterView, users: readonly UnitModel[]): string | undefined {
-  const content = users
-    .map(({ name }) => view.units.get(name.name)?.value.content ?? "")
-    .find(isFromCompose);
-  return content && parseUnitFile(content).values("X-Compose", "Project").at(-1);
+/** A path or an anonymous volume has no owner record. It is part of its units, if one project owns them. */
+function projectOf(
+  { projects: { ownership } }: Known,
+  place: Place,
+  users: readonly UnitModel[],
+): string | undefined {
+  if (place.type === "volume" && !place.owner) return ownership.ownerOf("volume", place.name);
+  const owners = new Set(users.map(({ name }) => ownership.ownerOf("unit", name.name)));
+  return owners.size === 1 ? [...owners][0] : undefined;
 }
 
 /** Splits items into groups that share units, directly or through other items. */

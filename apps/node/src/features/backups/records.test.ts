@@ -1,36 +1,15 @@
 import { expect, it } from "vitest";
-import { startImageState } from "../../../test/support/image-state.js";
-import { unitHash } from "../../state/registry.js";
+import {
+  NOW,
+  SETTINGS,
+  startBackupState as startCluster,
+} from "../../../test/support/backup-state.js";
 import { Operations } from "./controller/operations.js";
 import { backupFindings } from "./findings.js";
 import { listItems } from "./items.js";
 import { editRecords } from "./recovery/rehome.js";
 import { checkSettings } from "./routes.js";
 import { isPaused } from "./settings.js";
-
-const ID = "0123456789abcdef";
-const NOW = Date.UTC(2030, 0, 1, 12);
-const SETTINGS = {
-  ...{ repository: "/r", repositoryId: "r", credentials: "1", lineage: "l", keep: { last: 1 } },
-  ...{ schedule: "00:00 UTC", verifySchedule: "never", since: NOW },
-};
-
-/** A cluster with the machines m1 and m2. Everything is on m2. */
-async function startCluster() {
-  const state = await startImageState("m1", "m2");
-  async function unit(name, lines, policy = "") {
-    const content = `[Container]\nImage=localhost/a\n${lines}\n[X-Flotilla]\n${policy}\n`;
-    await state.put("unit", `${name}.service`, { content, hash: unitHash(content) });
-    await state.put("desired", `${name}.service`, { state: "launched" });
-    await state.put("schedule", `${name}.service`, { machine: "m2", reason: "" });
-    for (const [, volume] of lines.matchAll(/^Volume=(\w+):/gm)) {
-      await state.put("volume", volume, { machine: "m2", machineName: "m2", id: ID });
-      await state.put("volumeCopy", `${volume}@${ID}/m2`, {});
-    }
-  }
-  const value = (kind, name) => state.view.records[kind].get(name)?.value;
-  return { ...state, unit, value };
-}
 
 it("gives every volume and bind mount a consistent method, unless its unit chooses another", async () => {
   const cluster = await startCluster();

@@ -57,6 +57,7 @@ const result = fields({
     fields({
       at: v.number(),
       snapshot: v.exactOptional(v.string()),
+      method: v.exactOptional(v.string()),
       bytes: v.exactOptional(v.number()),
     }),
   ),

@@ -11,7 +11,7 @@ import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import { backUp } from "./controller/back-up.js";
 import { configure, disable, resume } from "./controller/configure.js";
-import { type Director, incompleteSnapshots, isAmong } from "./controller/director.js";
+import { type Director, incompleteSnapshots } from "./controller/director.js";
 import { restorable, restore } from "./controller/restore.js";
 import { verify } from "./controller/verify.js";
 import { openRestic } from "./credentials.js";
@@ -19,7 +19,7 @@ import { listItems } from "./items.js";
 import { DUMP_FILE } from "./machine/dump.js";
 import { RETENTION_ENTRIES } from "./records.js";
 import { redact } from "./restic/errors.js";
-import { backupsOf, listSnapshots } from "./restic/snapshots.js";
+import { backupsOf, listSnapshots, withoutIncomplete } from "./restic/snapshots.js";
 import { readStream } from "./restic/transfer.js";
 import { requireSettings } from "./settings.js";
 import { backupStatus } from "./status.js";
@@ -90,9 +90,8 @@ export function backupRoutes(router: Router, director: Director): void {
       "GET /flotilla/v1/backups",
       async ({ response, signal }) => {
         await using restic = await open(signal);
-        const incomplete = incompleteSnapshots(view);
         const all = await listSnapshots(restic, signal);
-        sendJson(response, 200, backupsOf(all.filter((one) => !isAmong(one, incomplete))));
+        sendJson(response, 200, backupsOf(withoutIncomplete(all, incompleteSnapshots(view))));
       },
       manager,
     )

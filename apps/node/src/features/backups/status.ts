@@ -1,13 +1,12 @@
 import type { BackupItemStatus, BackupStatus } from "@flotilla/client";
 import { nameOfMachine } from "../../state/roster.js";
-import type { BackupContext } from "./context.js";
 import { VERIFY } from "./controller/verify.js";
-import { CLUSTER, listItems } from "./items.js";
+import { CLUSTER, type Known, listItems } from "./items.js";
 import { dueAt } from "./schedule.js";
 import { isPaused, settingsOf } from "./settings.js";
 
 /** Describes the backups from the cluster's records alone. */
-export function backupStatus(known: Pick<BackupContext, "view" | "models">): BackupStatus {
+export function backupStatus(known: Known): BackupStatus {
   const { view } = known;
   const settings = settingsOf(view);
   const paused = isPaused(view);

@@ -11,14 +11,16 @@ import { SETTINGS } from "../records.js";
 import type { Restic } from "../restic/restic.js";
 import {
   type BackupTags,
+  isAmong,
   listSnapshots,
   newestByItem,
   type Snapshot,
+  withoutIncomplete,
 } from "../restic/snapshots.js";
 import { LONG_MS } from "../restic/transfer.js";
 import { expired } from "../retention.js";
 import { requireActive, type Settings } from "../settings.js";
-import { type Director, incompleteSnapshots, isAmong } from "./director.js";
+import { type Director, incompleteSnapshots } from "./director.js";
 import type { Operation } from "./operations.js";
 import { saveCluster } from "./save-cluster.js";
 
@@ -131,7 +133,10 @@ async function recordAll(
     } else if (outcome.incomplete !== undefined) {
       await fail(key, `the copy is incomplete: ${outcome.incomplete}`, found.id);
     } else if (problem !== undefined) await fail(key, problem);
-    else await record(key, { last: { at: startedAt, snapshot: found.id, bytes: outcome.bytes } });
+    else {
+      const { id: snapshot, method = "" } = found;
+      await record(key, { last: { at: startedAt, snapshot, method, bytes: outcome.bytes } });
+    }
   }
   return errors;
 }
@@ -149,8 +154,8 @@ async function prune(
   if (view.records.backupOperation.has("restore")) return;
   const current = new Set([CLUSTER, ...listItems(director).map(({ key }) => key)]);
   const exists = (key: string): boolean => current.has(key) || view.unreadable.size > 0;
-  const incomplete = incompleteSnapshots(view);
-  const isIncomplete = (one: Snapshot): boolean => isAmong(one, incomplete);
+  const good = new Set(withoutIncomplete(present, incompleteSnapshots(view)));
+  const isIncomplete = (one: Snapshot): boolean => !good.has(one);
   const ids = expired(present, { lineage, keep, exists, isIncomplete }).map(({ id }) => id);
   try {
     if (ids.length > 0) {

@@ -13,8 +13,3 @@ export interface Director extends BackupContext {
 export function incompleteSnapshots(view: ClusterView): string[] {
   return [...view.records.backupResult.values()].flatMap(({ value }) => value.incomplete ?? []);
 }
-
-/** Tells whether a snapshot is among `ids`. Older versions of restic report only an ID's beginning. */
-export function isAmong({ id }: { readonly id: string }, ids: readonly string[]): boolean {
-  return ids.some((one) => id.startsWith(one));
-}

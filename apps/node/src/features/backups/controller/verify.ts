@@ -3,10 +3,10 @@ import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { openRestic } from "../credentials.js";
 import { CLUSTER, listItems } from "../items.js";
-import { listSnapshots } from "../restic/snapshots.js";
+import { isAmong, listSnapshots } from "../restic/snapshots.js";
 import { LONG_MS } from "../restic/transfer.js";
 import { requireActive } from "../settings.js";
-import { type Director, isAmong } from "./director.js";
+import type { Director } from "./director.js";
 
 /** The key of the result of verifying the repository. */
 export const VERIFY = "verify";

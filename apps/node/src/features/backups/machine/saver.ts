@@ -205,7 +205,8 @@ export class Saver {
   }
 
   #tagsOf({ key, type, name, project }: Item, method: string): Tags {
-    return { ...this.#task.tags, item: key, [type]: name, method, ...(project && { project }) };
+    const own = { item: key, [type]: name, method, format: "2", ...(project && { project }) };
+    return { ...this.#task.tags, ...own };
   }
 
   async #succeed({ key, name }: Item, method: string, saved: Saved): Promise<void> {

@@ -9,14 +9,19 @@ import { readJsonFile, writeJsonFile } from "../../../pki/files.js";
 import { loadImageArchive } from "../../images/index.js";
 import { newCopyId, VolumeDisk } from "../../volumes/index.js";
 import { type Manifest, STORE_FILE, unsealState } from "../cluster-state.js";
-import { isAmong } from "../controller/director.js";
 import { IMAGE_FILE } from "../controller/save-cluster.js";
 import { workDirectory } from "../credentials.js";
 import { CLUSTER, type Item } from "../items.js";
 import { fillFromSnapshot, restoreBeside } from "../machine/restore-data.js";
 import { redact } from "../restic/errors.js";
 import { Restic } from "../restic/restic.js";
-import { findBackup, listSnapshots, newestByItem, type Snapshot } from "../restic/snapshots.js";
+import {
+  findBackup,
+  listSnapshots,
+  newestByItem,
+  type Snapshot,
+  withoutIncomplete,
+} from "../restic/snapshots.js";
 import { readStream, restoreFiles } from "../restic/transfer.js";
 import { type NewCopy, type NewMachine, rehome } from "./rehome.js";
 
@@ -61,8 +66,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     await restoreFiles(restic, state.id, directory, signal);
     const manifest = await unsealState(directory, repository.password);
     const time = options.backup === undefined ? Number.POSITIVE_INFINITY : state.time;
-    const rejected = [...manifest.incomplete, ...all.flatMap(({ rejects }) => rejects ?? [])];
-    const good = all.filter((one) => !isAmong(one, rejected));
+    const good = withoutIncomplete(all, manifest.incomplete);
     const notes: string[] = [];
     const images = await restoreImages(restic, manifest, all, options, notes);
     const newest = newestByItem(good, { ...state, time });

@@ -19,6 +19,11 @@ export interface Tags {
   readonly volume?: string;
   readonly path?: string;
   readonly project?: string;
+  /**
+   * Without it, `project` is only one that mounted the data, and a file may be older than its
+   * times say.
+   */
+  readonly format?: string;
   /** On a `draft` without data: the ID, or its beginning, of a snapshot that lacks files. */
   readonly rejects?: string;
   /** Present if the item is a single file. */
@@ -66,6 +71,17 @@ export async function listSnapshots(restic: Restic, signal: AbortSignal): Promis
 /** Tells whether a snapshot holds the cluster's state or the data of an item. */
 export function isItem({ item }: Tags): boolean {
   return item !== "image" && item !== "draft";
+}
+
+/** Tells whether a snapshot is among `ids`. Older versions of restic report only an ID's beginning. */
+export function isAmong({ id }: { readonly id: string }, ids: readonly string[]): boolean {
+  return ids.some((one) => id.startsWith(one));
+}
+
+/** Leaves out the snapshots that lack files: the `known` ones, and those that the repository marks. */
+export function withoutIncomplete(all: readonly Snapshot[], known: readonly string[]): Snapshot[] {
+  const rejected = [...known, ...all.flatMap(({ rejects }) => rejects || [])];
+  return all.filter((one) => !isAmong(one, rejected));
 }
 
 /** Groups snapshots into backups, oldest first. */

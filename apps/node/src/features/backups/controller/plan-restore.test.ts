@@ -1,0 +1,171 @@
+import { describe, expect, it } from "vitest";
+import { NOW, SETTINGS, startBackupState } from "../../../../test/support/backup-state.js";
+import { listItems } from "../items.js";
+import { planRestore, unitsOf } from "./plan-restore.js";
+import { adviseRestore } from "./restore-advice.js";
+
+/** Returns the snapshots that a backup would make now, and records them. */
+async function backUp(cluster) {
+  await cluster.put("backupSettings", "cluster", SETTINGS);
+  const items = listItems(cluster).filter(({ method }) => method !== "none");
+  for (const { key, method } of items) {
+    const last = { at: NOW, snapshot: key, method };
+    await cluster.put("backupResult", key, { attemptedAt: NOW, failures: 0, last });
+  }
+  return items.map(({ key, type, name, method, project }) => ({
+    ...{ id: key, item: key, time: NOW, format: "2", [type]: name, method, project },
+  }));
+}
+
+function plan(cluster, snapshots, request) {
+  const { steps, warnings } = planRestore(cluster, listItems(cluster), snapshots, request);
+  const places = steps.map(({ name, machine }) => `${name} ${machine}`).sort();
+  return { places, warnings, units: unitsOf(cluster, steps) };
+}
+
+describe("the restore of a project", () => {
+  /** `shop` also mounts a volume of `shop_db`, one without an owner, and a path that both use. */
+  async function twoProjects() {
+    const cluster = await startBackupState();
+    const volumes = ["shop_data", "custom", "shop_db_data", "shop_external", "/srv/a", "/srv/both"];
+    await cluster.unit("shop-web", volumes.map((one, i) => `Volume=${one}:/${i}`).join("\n"));
+    await cluster.unit("shop_db-db", "Volume=shop_db_data:/a\nVolume=/srv/both:/b");
+    const owned = {
+      shop: ["unit/shop-web", "volume/shop_data", "volume/custom"],
+      shop_db: ["unit/shop_db-db", "volume/shop_db_data"],
+    };
+    for (const [project, ids] of Object.entries(owned)) {
+      for (const id of ids) await cluster.put("owner", id, { project });
+    }
+    return cluster;
+  }
+  const OWN = ["/srv/a m2", "custom m2", "shop_data m2"];
+
+  it("takes only what the project's records own", async () => {
+    const cluster = await twoProjects();
+    const snapshots = await backUp(cluster);
+    expect(plan(cluster, snapshots, { project: "shop" }).places).toEqual(OWN);
+    expect(plan(cluster, snapshots, { project: "shop_db" }).places).toEqual(["shop_db_data m2"]);
+    expect(plan(cluster, snapshots, { project: "shop", as: "new" }).places).toEqual([
+      "new_data m1",
+    ]);
+  });
+
+  it("ignores the tags of release b23d775c, which name a project that mounted the data", async () => {
+    const cluster = await twoProjects();
+    const all = await backUp(cluster);
+    for (const project of ["shop", "shop_db", undefined]) {
+      const snapshots = all.map((one) => ({ ...one, format: undefined, project }));
+      expect(plan(cluster, snapshots, { project: "shop" }).places).toEqual(OWN);
+    }
+  });
+
+  it("brings a deleted volume back, unless its name has gone to another project", async () => {
+    const cluster = await twoProjects();
+    const snapshots = await backUp(cluster);
+    await cluster.remove("volume", "custom");
+    await cluster.remove("volumeCopy", "custom@0123456789abcdef/m2");
+    await cluster.remove("owner", "volume/custom");
+    await cluster.put("owner", "volume/shop_data", { project: "shop_db" });
+    const { places, warnings } = plan(cluster, snapshots, { project: "shop" });
+    expect(places).toEqual(["/srv/a m2", "custom m2"]);
+    expect(warnings).toEqual([expect.stringContaining("shop_data or its backup does not belong")]);
+    expect(plan(cluster, snapshots, { project: "shop_db" }).places).toEqual(["shop_db_data m2"]);
+  });
+});
+
+describe("the data of a lost machine", () => {
+  const sticky = (cluster, unit, machine = "m2") =>
+    cluster.put("sticky", `${unit}.service`, { machine, machineName: machine });
+
+  it("takes its sticky unit along, with all of that unit's paths", async () => {
+    const cluster = await startBackupState();
+    await cluster.unit("a", "Volume=/srv/a:/a\nVolume=/srv/b:/b", "Sticky=yes");
+    await sticky(cluster, "a");
+    const snapshots = await backUp(cluster);
+    expect(plan(cluster, snapshots, { volume: "/srv/a" })).toMatchObject({
+      places: ["/srv/a m2"],
+      units: [],
+    });
+    await cluster.remove("machine", "m2");
+    expect(plan(cluster, snapshots, { volume: "/srv/a", machine: "m3" })).toMatchObject({
+      places: ["/srv/a m3", "/srv/b m3"],
+      units: ["a.service"],
+    });
+  });
+
+  it("never replaces the data of another replica at the same path", async () => {
+    const cluster = await startBackupState();
+    for (const [unit, machine] of [
+      ["a@1", "m1"],
+      ["a@2", "m2"],
+    ]) {
+      await cluster.unit(unit, "Volume=/srv/a:/a", "Sticky=yes", machine);
+      await sticky(cluster, unit, machine);
+    }
+    const snapshots = await backUp(cluster);
+    await cluster.remove("machine", "m2");
+    expect(() => plan(cluster, snapshots, { volume: "/srv/a", machine: "m1" })).toThrow(
+      "m1 has other data",
+    );
+    expect(adviseRestore(cluster, { units: ["a@2.service"], volumes: [] }).commands).toEqual([
+      "flotilla backup restore /srv/a --machine m3",
+    ]);
+    expect(plan(cluster, snapshots, { volume: "/srv/a", machine: "m3" }).places).toEqual([
+      "/srv/a m3",
+    ]);
+  });
+
+  const cases = ["stop", "live", "snapshot", "dump", "none"].flatMap((method) =>
+    ["none", "up", "down"].map((standby) => [method, standby]),
+  );
+  it.each(cases)(
+    "is advised only if the restore accepts it: %s, standby %s",
+    async (method, standby) => {
+      const cluster = await startBackupState();
+      const command = method === "dump" ? " backup-command=true" : "";
+      await cluster.unit("a", "Volume=data:/a", `VolumePolicy=data backup=${method}${command}`);
+      if (standby !== "none") {
+        const record = {
+          ...cluster.value("volume", "data"),
+          standby: { machine: "m3", maxLossMs: 1 },
+        };
+        await cluster.put("volume", "data", record);
+      }
+      const advise = () => adviseRestore(cluster, { units: ["a.service"], volumes: ["data"] });
+      const lost = cluster.value("machine", "m2");
+      await cluster.remove("machine", "m2");
+      if (standby === "down") await cluster.remove("machine", "m3");
+      await cluster.put("backupSettings", "cluster", SETTINGS);
+      expect(advise()).toBeUndefined();
+      await cluster.put("machine", "m2", lost);
+      const snapshots = await backUp(cluster);
+      await cluster.remove("machine", "m2");
+      const isAccepted = await Promise.resolve()
+        .then(() => plan(cluster, snapshots, { volume: "data", machine: "m1" }))
+        .then(Boolean, () => false);
+      if (standby === "none") expect(isAccepted).toBe(method !== "dump" && method !== "none");
+      expect(advise()?.commands).toEqual(
+        isAccepted ? ["flotilla backup restore data --machine m1"] : undefined,
+      );
+    },
+  );
+
+  it("is advised for a machine that has restic and can run the unit, with what stays missing", async () => {
+    const cluster = await startBackupState();
+    await cluster.unit("a", "Volume=one:/a\nVolume=cache:/b", "VolumePolicy=cache backup=none");
+    await cluster.unit("pinned", "Volume=two:/a", "Machine=m2");
+    await backUp(cluster);
+    await cluster.remove("machine", "m2");
+    await cluster.put("machine", "m1", {
+      ...cluster.value("machine", "m1"),
+      capabilities: ["volumes"],
+    });
+    expect(adviseRestore(cluster, { units: ["a.service"], volumes: [] })).toEqual({
+      commands: ["flotilla backup restore one --machine m3"],
+      machineName: "m3",
+      lacking: ["cache"],
+    });
+    expect(adviseRestore(cluster, { units: [], volumes: ["two"] })).toBeUndefined();
+  });
+});
