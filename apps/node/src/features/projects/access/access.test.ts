@@ -81,6 +81,17 @@ it("conceals the units of others in the scheduler's reasons and in errors", asyn
   await expect(client.put("shop-web@1.service", named)).rejects.toThrow(`${OTHER} and cron.timer`);
 });
 
+it("answers that a unit which the project has yet to create has no rollout", async () => {
+  const router = new Router().on("GET /flotilla/v1/rollouts/:name", () => {
+    throw new Error("the handler was reached");
+  });
+  const client = await limitedClient(router);
+  const codes = ["shop-new", "shop-a-web", "bank-web"].map((name) =>
+    client.rollout(`${name}@.service`).catch(({ code }) => code),
+  );
+  expect(await Promise.all(codes)).toEqual(["not-found", "not-found", "not-allowed"]);
+});
+
 it("answers alike for a unit that does not exist and for one of another project", async () => {
   const router = new Router().on("GET /flotilla/v1/units/:name", () => {
     throw new Error("the handler was reached");

@@ -42,6 +42,20 @@ export function ownUnit(call: LimitedCall): string {
   throw notOwn(call, "unit", name);
 }
 
+/**
+ * Like {@link ownUnit}, for a record that a unit may lack. A unit that does not exist gets the same
+ * code as from the handler, because clients ask for such records before they create the unit.
+ */
+export function ownRecord(record: string): Check {
+  return (call) => {
+    const { name } = unitName(call.parameters);
+    if (!call.scope.hasUnit(name) && inNamespace(call.scope.project, "unit", name)) {
+      throw new NodeError("not-found", `${name} has no ${record}`);
+    }
+    ownUnit(call);
+  };
+}
+
 /** Requires that the project owns the resource in the path. */
 export function own(kind: Stored): Check {
   return (call) => {
@@ -110,6 +124,7 @@ export async function putUnit(call: LimitedCall): Promise<void> {
 /** Checks each file that a rollback would restore. */
 export function revert(call: LimitedCall): void {
   const { scope, view, confinement } = call;
+  ownRecord("rollout")(call);
   const name = ownUnit(call);
   const rollout = view.rollouts.get(name)?.value;
   if (rollout === undefined) return;

@@ -26,6 +26,7 @@ const OPEN = {};
 /** The handler works on the images of `caller.project`. */
 const IMAGE = {};
 const OWN_UNIT = { check: check.ownUnit };
+const OWN_ROLLOUT = { check: check.ownRecord("rollout") };
 const OWN_PROJECT = { check: check.ownProject };
 const ENTRY = { check: check.entry };
 
@@ -88,12 +89,15 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "POST /flotilla/v1/run": { check: check.oneOff },
   "POST /flotilla/v1/plan": { check: check.plan, show: show.plan },
 
-  "GET /flotilla/v1/rollouts/:name": { ...OWN_UNIT, show: show.reason },
+  "GET /flotilla/v1/rollouts/:name": { ...OWN_ROLLOUT, show: show.reason },
   "PUT /flotilla/v1/rollouts/:name": { ...OWN_UNIT, show: show.reason },
-  "GET /flotilla/v1/rollouts/:name/history": OWN_UNIT,
-  "POST /flotilla/v1/rollouts/:name/promote": { ...OWN_UNIT, show: show.reason },
+  "GET /flotilla/v1/rollouts/:name/history": OWN_ROLLOUT,
+  "POST /flotilla/v1/rollouts/:name/promote": { ...OWN_ROLLOUT, show: show.reason },
   "POST /flotilla/v1/rollouts/:name/revert": { check: check.revert, show: show.reason },
-  "GET /flotilla/v1/restarts/:name": { ...OWN_UNIT, show: show.reason },
+  "GET /flotilla/v1/restarts/:name": {
+    check: check.ownRecord("rolling restart"),
+    show: show.reason,
+  },
   "PUT /flotilla/v1/restarts/:name": { ...OWN_UNIT, show: show.reason },
   "GET /flotilla/v1/units/:name/scale": OWN_UNIT,
   "PUT /flotilla/v1/units/:name/scale": { check: check.instances("count") },
@@ -101,7 +105,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
     show: (all, scope) => all.filter(({ template }) => scope.hasUnit(template)),
   },
   "PUT /flotilla/v1/autoscalers/:name": { check: check.instances("max") },
-  "DELETE /flotilla/v1/autoscalers/:name": OWN_UNIT,
+  "DELETE /flotilla/v1/autoscalers/:name": { check: check.ownRecord("autoscaler") },
 
   "GET /flotilla/v1/services": {
     show: (all, scope) => all.filter(({ service }) => scope.hasService(service)),
