@@ -34,10 +34,8 @@ export async function down(
     const hint = "delete single volumes with flotilla volume rm";
     throw new CliError("--volumes applies to a whole project", { hint, exitCode: 2 });
   }
-  // Only the file says which volumes belong to the project.
-  const file = deletesData
-    ? await loadComposeProject(command, environment, { profiles: ["*"] })
-    : undefined;
+  // Only the file says which volumes are those of the active profiles.
+  const file = deletesData ? await loadComposeProject(command, environment) : undefined;
   const project = file?.name ?? (await projectNameOf(invocation));
   const snapshot = await readSnapshot(api);
   const { units } = snapshot;

@@ -45,14 +45,17 @@ export interface ProjectVolumes {
   readonly kept: readonly string[];
 }
 
-/** Returns the volumes that belong to a project. */
+/** Returns the volumes that belong to a project, except those of inactive profiles. */
 export async function projectVolumes(
   api: Client,
   project: Project,
   deployed: readonly DeployedService[],
 ): Promise<ProjectVolumes> {
   const declared = Object.values(project.volumes);
-  const services = [...Object.keys(project.services), ...deployed.map(({ service }) => service)];
+  const services = [
+    ...Object.keys(project.services),
+    ...deployed.map(({ service }) => service),
+  ].filter((service) => !project.disabledServices.includes(service));
   const others = new Set(
     (await api.units()).flatMap(({ name, compose }) =>
       compose?.project === project.name ? [] : name,
