@@ -56,6 +56,33 @@ export class ProjectClient {
     return call(this.connection, "POST /flotilla/v1/projects/:name/grants", input);
   }
 
+  /** Returns warnings about shared resources. Rejects if another project has one of the names. */
+  async checkResources(
+    name: string,
+    body: PostDeployment,
+    options: CallOptions = {},
+  ): Promise<string[]> {
+    const input = { ...options, parameters: { name }, body };
+    const route = "POST /flotilla/v1/projects/:name/resources/check";
+    return (await call(this.connection, route, input)).warnings;
+  }
+
+  /** Gives a project the free resources that it defines, without a deployment. */
+  async addResources(name: string, body: PostDeployment, options: CallOptions = {}): Promise<void> {
+    const input = { ...options, parameters: { name }, body };
+    await call(this.connection, "POST /flotilla/v1/projects/:name/resources", input);
+  }
+
+  /** Deletes volumes with their data. Rejects, and deletes none, if the project does not own one. */
+  async removeVolumes(
+    name: string,
+    volumes: readonly string[],
+    options: CallOptions = {},
+  ): Promise<void> {
+    const input = { ...options, parameters: { name }, body: { volumes } };
+    await call(this.connection, "POST /flotilla/v1/projects/:name/volumes/remove", input);
+  }
+
   /** Announces a deployment, and creates the project if necessary. */
   async beginDeployment(
     name: string,

@@ -207,6 +207,12 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
     name: p,
     body: { units: [{ name: `${p}-web.service`, content: webOf(p) }] },
   }),
+  "POST /projects/:name/resources/check": project({ body: {} }),
+  "POST /projects/:name/resources": project({ body: {} }),
+  "POST /projects/:name/volumes/remove": project({
+    body: { volumes: ["shared"] },
+    fails: "project-conflict",
+  }),
   "POST /projects/:name/deployments": (p) => ({
     name: p,
     body: { defines: { unit: [`${p}-web.service`] } },

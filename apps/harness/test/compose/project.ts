@@ -6,6 +6,17 @@ import { FLOTILLA } from "../../src/index.js";
 import { writeFiles } from "../images/support.js";
 import type { NetworkCluster } from "../network/cluster.js";
 
+/** Creates a project, and returns the variables of a `deploy` credential that is limited to it. */
+export async function limitedTo(cluster: NetworkCluster, project: string, grant: object = {}) {
+  const [{ addresses, tls }] = cluster.machines;
+  await cluster.api.projects.create(project);
+  await cluster.api.projects.changeGrants(project, {
+    grant: { images: ["localhost/busybox"], ...grant },
+  });
+  const { token } = await cluster.api.createToken({ name: project, role: "deploy", project });
+  return { FLOTILLA_ENDPOINT: addresses.api, FLOTILLA_TOKEN: token, FLOTILLA_CA_FILE: tls.caFile };
+}
+
 /** A project directory on the first machine, in which shell scripts run as a guide has them. */
 export function shellProject(
   cluster: NetworkCluster,

@@ -167,6 +167,24 @@ export interface ProjectRoutes {
     takes: PostProjectGrants;
     gives: ProjectDetail;
   };
+  /** Checks a project's resources against their owners; 409 if another project has the same name. */
+  "POST /flotilla/v1/projects/:name/resources/check": {
+    role: "deploy";
+    takes: PostDeployment;
+    gives: { warnings: string[] };
+  };
+  /** Gives a project the free resources that it defines, without a deployment; 409 as for the check. */
+  "POST /flotilla/v1/projects/:name/resources": {
+    role: "deploy";
+    takes: PostDeployment;
+    gives: null;
+  };
+  /** Deletes volumes with their data; 409, and none is deleted, if the project does not own one. */
+  "POST /flotilla/v1/projects/:name/volumes/remove": {
+    role: "deploy";
+    takes: { volumes: readonly string[] };
+    gives: null;
+  };
   /** Announces a deployment, and creates the project if necessary. */
   "POST /flotilla/v1/projects/:name/deployments": {
     role: "deploy";

@@ -12,7 +12,7 @@ import { loadComposeProject } from "./project.js";
 import { STOP_MS, setStopTimeouts, timeoutOption } from "./stop.js";
 import { removeUnusedFiles } from "./stored-files.js";
 import { ClusterPoller, readSnapshot } from "./up/cluster-poller.js";
-import { keptText, projectVolumes } from "./volumes.js";
+import { keptText, projectVolumes, removeProjectVolume } from "./volumes.js";
 
 /** Options of `flotilla compose down`. */
 export interface DownOptions {
@@ -42,7 +42,14 @@ export async function down(
   const oneOffs = oneOffsOf({ project, snapshot }, names);
   const services = selectDeployed(units, project, names);
   refusePartsOfPods(services, units);
-  const { volumes = [], kept = [] } = file ? await projectVolumes(api, file, services) : {};
+  const {
+    volumes = [],
+    kept = [],
+    foreign = [],
+  } = file ? await projectVolumes(api, file, services) : {};
+  for (const volume of foreign) {
+    context.warn(`warning: volume ${volume} is kept: project ${project} does not own it`);
+  }
   const hasKeys = Object.values(file?.services ?? {}).some(usesStore);
   const removed = services.map(({ service }) => service);
   const result = { project, services: removed, volumes, kept, ...(hasKeys && { store: project }) };
@@ -65,7 +72,7 @@ export async function down(
   if (deletesData) await removeAnonymousVolumes(api, oneOffUnits);
   await removeUnusedFiles(api, project);
   for (const volume of volumes) {
-    await api.volumes.remove(volume);
+    await removeProjectVolume(api, project, volume);
     await output.say(`  volume ${volume}: deleted\n`);
   }
   if (hasKeys) {

@@ -4,19 +4,21 @@ import { printable } from "../../output/printable.js";
 import { ProjectData } from "./data/index.js";
 import { deployedServices } from "./deployed.js";
 import type { Invocation } from "./invocation.js";
+import { checkOwners, ifAbsent, resourcesOf } from "./ownership.js";
 import { StoredFiles } from "./stored-files.js";
 import { checkConfinement } from "./up/confinement.js";
 import { fetchImages, type ImageOptions, planImages } from "./up/images.js";
 import { checkCluster } from "./up/preflight.js";
 
 /**
- * Converts one service, and gives the cluster its image, secrets, uploads and pinned paths. If it
- * keeps data on a machine and is not deployed yet, `pin` must first choose that machine.
+ * Converts one service for a one-off `unit`, and gives the cluster its image, secrets, uploads and
+ * pinned paths. If it keeps data on a machine and is not deployed yet, `pin` must first choose
+ * that machine.
  */
 export async function provideService(
   invocation: Invocation,
   project: Project,
-  name: string,
+  { service: name, unit }: Pick<ConvertedService, "service" | "unit">,
   options: ImageOptions,
   pin: () => Promise<void>,
 ): Promise<ConvertedService> {
@@ -33,11 +35,11 @@ export async function provideService(
   const { services } = data.conversion;
   const service = services.find((one) => one.service === name)!;
   // It adds a container to those of the service.
-  const oneOff = { ...service, unit: `${project.name}-${name}-run.service` };
+  const oneOff = { ...service, unit };
   await checkConfinement(api, project, data.conversion, [oneOff]);
   if (/^Sticky=/m.test(service.content) && !deployedServices(units, project.name).has(name)) {
     await pin();
-    return provideService(invocation, project, name, options, () => {
+    return provideService(invocation, project, { service: name, unit }, options, () => {
       throw new Error(`cannot choose a machine for ${name}: it has no replica`);
     });
   }
@@ -47,6 +49,8 @@ export async function provideService(
       one.kind === "volume" ? data.hasVolume(one.name) : stored.has(one.kind, one.name),
   });
   data.check([name]);
+  await checkOwners(context, project, [oneOff]);
+  await api.projects.addResources(project.name, resourcesOf(project, [oneOff])).catch(ifAbsent);
   // Another service may be the one that builds the image.
   const users = services.filter(({ image }) => image.reference === service.image.reference);
   await fetchImages(invocation, planImages(users, images, options), users, options);

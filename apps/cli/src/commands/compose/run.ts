@@ -58,10 +58,12 @@ export async function runInService(
   const changed = withOneOff(project, { service, command, options, environment, mounts, targets });
   // The service's own data must end up where the one-off writes it.
   const pin = (): Promise<void> => up(invocation, [service], { deps: false, start: false });
-  const converted = await provideService(invocation, changed, service, images, pin);
+  const generated = `${project.name}-${service}-run-${randomBytes(6).toString("hex")}`;
+  const unit = `${generated}.service`;
+  const converted = await provideService(invocation, changed, { service, unit }, images, pin);
   const plan = await place(invocation, changed, converted, others);
   const content = oneOffUnit(converted.content, { project: project.name, service }, plan, options);
-  const name = options.name ?? `${project.name}-${service}-run-${randomBytes(6).toString("hex")}`;
+  const name = options.name ?? generated;
   if (options.detach) return detach(given, `${name}.service`, content, plan, options);
   const image = converted.image.reference;
   const credentials = await credentialsFor([image], environment, context);

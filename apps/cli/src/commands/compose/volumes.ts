@@ -9,6 +9,7 @@ import { printable } from "../../output/printable.js";
 import { TransferProgress } from "../images/progress.js";
 import type { DeployedService } from "./deployed.js";
 import { copyOptions } from "./local-files.js";
+import { ifAbsent, ownedBy } from "./ownership.js";
 
 /**
  * Creates the volume of a local path as a copy of it, with its owners, modes and times. Returns the ID
@@ -43,39 +44,54 @@ export interface ProjectVolumes {
   readonly volumes: readonly string[];
   /** The volumes of bind mounts. They may hold the only copy of data that Docker would keep. */
   readonly kept: readonly string[];
+  /** The declared volumes that the project does not own, which it keeps too. */
+  readonly foreign: readonly string[];
 }
 
-/** Returns the volumes that belong to a project, except those of inactive profiles. */
+/** Returns the volumes of a project by the cluster's record, except those of inactive profiles. */
 export async function projectVolumes(
   api: Client,
   project: Project,
   deployed: readonly DeployedService[],
 ): Promise<ProjectVolumes> {
-  const declared = Object.values(project.volumes);
-  const services = [
-    ...Object.keys(project.services),
-    ...deployed.map(({ service }) => service),
-  ].filter((service) => !project.disabledServices.includes(service));
-  const others = new Set(
-    (await api.units()).flatMap(({ name, compose }) =>
-      compose?.project === project.name ? [] : name,
-    ),
+  const [owns, all] = await Promise.all([ownedBy(api, project.name), api.volumes.list()]);
+  const declared = Object.values(project.volumes).flatMap((one) => (one.external ? [] : one.name));
+  const stems = [...Object.keys(project.services), ...deployed.map(({ service }) => service)]
+    .filter((service) => !project.disabledServices.includes(service))
+    .map((service) => `${project.name}-${service}`);
+  // A cluster without projects has only its units to go by.
+  const others = (owns ? [] : await api.units()).filter(
+    ({ compose }) => compose?.project !== project.name,
   );
-  const isOwnUnit = (unit: string): boolean =>
-    !others.has(unit) &&
-    services.some(
-      (service) => `${project.name}-${service}` === unit.replace(/(@\d+)?\.service$/, ""),
-    );
-  const volumes = new Set<string>();
-  const kept = new Set<string>();
-  for (const { name, anonymous, units, state } of await api.volumes.list()) {
+  const isOwnUnit = (unit: string): boolean => {
+    const stem = unit.replace(/(@\d+)?\.service$/, "");
+    const isOwned = owns ? owns.unit?.includes(stem) : !others.some(({ name }) => name === unit);
+    return isOwned === true && stems.includes(stem);
+  };
+  const [volumes, kept, foreign] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  for (const { name, anonymous, units, state } of all) {
+    const isOwned = owns === undefined || owns.volume?.includes(name);
     if (anonymous) {
       if (units.length > 0 && units.every(isOwnUnit)) volumes.add(name);
     } else if (name.startsWith(bindVolumePrefix(project.name))) {
-      if (state !== "deleting") kept.add(name);
-    } else if (declared.some((one) => one.name === name && !one.external)) volumes.add(name);
+      if (isOwned && state !== "deleting") kept.add(name);
+    } else if (declared.includes(name)) {
+      if (isOwned) volumes.add(name);
+      else if (state !== "deleting") foreign.add(name);
+    }
   }
-  return { volumes: [...volumes], kept: [...kept] };
+  return { volumes: [...volumes], kept: [...kept], foreign: [...foreign] };
+}
+
+/** Deletes a volume. The cluster refuses if the project does not own it, unless it is too old. */
+export async function removeProjectVolume(
+  api: Client,
+  project: string,
+  volume: string,
+): Promise<void> {
+  await api.projects
+    .removeVolumes(project, [volume])
+    .catch((error: unknown) => ifAbsent(error) ?? api.volumes.remove(volume));
 }
 
 /** Returns the lines that name the kept volumes of bind mounts and the command that deletes them. */

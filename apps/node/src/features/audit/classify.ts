@@ -18,6 +18,7 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "POST /flotilla/v1/path-identity",
   "POST /flotilla/v1/plan",
   "POST /flotilla/v1/projects/:name/check",
+  "POST /flotilla/v1/projects/:name/resources/check",
   "POST /flotilla/v1/signatures/target",
 ]);
 

@@ -5,6 +5,7 @@ import { ProjectController } from "./controller.js";
 import { Ownership } from "./ownership.js";
 import { ProjectWriter } from "./project-writer.js";
 import { PROJECT_KINDS } from "./records.js";
+import { resourceRoutes } from "./resource-routes.js";
 import { RevisionLog } from "./revisions/revision-log.js";
 import { projectRoutes } from "./routes.js";
 
@@ -42,6 +43,7 @@ async function openProjects(context: FeatureContext): Promise<Projects> {
       const parts = { ...context, ownership, writer, revisions };
       router.limit(projectGate({ ...parts, confinement }));
       projectRoutes(router, { ...parts, confinement, resolvers, hasImage });
+      resourceRoutes(router, parts);
       engine?.addController(
         "projects",
         new ProjectController({ ...parts, now: () => performance.now() }),

@@ -1,4 +1,4 @@
-import type { PostDeployment, PostProjectGrants, ProjectResources } from "@flotilla/client";
+import type { PostDeployment, PostProjectGrants } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
@@ -10,9 +10,10 @@ import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import type { FeatureContext } from "../feature.js";
 import { type AdoptionSource, type Assignment, usageByResource } from "./adoption.js";
+import { checkDefinitions } from "./conflicts.js";
 import { coversHost, readHost, withGrants } from "./grants.js";
 import { newProject, type ProjectRecord } from "./records.js";
-import { type Resource, resourceId } from "./resources.js";
+import { listedResources, resourceId } from "./resources.js";
 
 /** The parts of the daemon that {@link ProjectWriter} uses. */
 export interface ProjectWriterOptions
@@ -106,13 +107,16 @@ export class ProjectWriter {
 
   /**
    * Gives a project the resources that an unlimited caller's Compose file defines, unless a unit outside
-   * the project uses them or another project has them. It gives up those that are external.
+   * the project uses them or another project has them. It gives up those that are external. Throws as
+   * {@link checkDefinitions} does, before anything changes.
    */
   async declare(project: string, { defines, external }: PostDeployment): Promise<void> {
     const { ownership } = this.#options;
+    checkDefinitions(this.#options, project, defines);
+    await this.create([project]);
     const usage = usageByResource(this.#options);
-    const foreign = listed(external).map(resourceId);
-    const taken = listed(defines).flatMap((resource): Assignment | [] => {
+    const foreign = listedResources(external).map(resourceId);
+    const taken = listedResources(defines).flatMap((resource): Assignment | [] => {
       const { kind, name } = resource;
       const exists = ownership.exists(kind, name);
       const users = [...(usage.get(resourceId(resource))?.users ?? [])];
@@ -122,10 +126,12 @@ export class ProjectWriter {
       return { ...resource, project, isNew: !exists };
     });
     await this.update(project, (known) => ({
-      record: withExternal(known, foreign, listed(defines).map(resourceId)),
+      record: withExternal(known, foreign, listedResources(defines).map(resourceId)),
     }));
     await this.release(this.owned(project).filter((id) => foreign.includes(id)));
     await this.assign(taken);
+    // Another project may have taken a name meanwhile.
+    checkDefinitions(this.#options, project, defines);
   }
 
   /** Writes owner records, in place of those that the view has. */
@@ -172,12 +178,6 @@ export class ProjectWriter {
       else await commit(this.#options, leadership, write);
     }
   }
-}
-
-function listed(resources: ProjectResources = {}): Resource[] {
-  return Object.entries(resources).flatMap(([kind, names]) =>
-    names.map((name) => ({ kind, name }) as Resource),
-  );
 }
 
 /** Returns the same record if its list stays as it is. */

@@ -8,6 +8,7 @@ import { CONFINED_PIN } from "../../state/confined.js";
 import { Registry } from "../../state/registry.js";
 import { retainedReferences } from "../../state/retained.js";
 import { Confinement } from "./confinement/index.js";
+import { checkDefinitions, refuseForeignVolumes } from "./conflicts.js";
 import { ProjectController } from "./controller.js";
 import { Ownership } from "./ownership.js";
 import { ProjectWriter } from "./project-writer.js";
@@ -124,6 +125,29 @@ it("reserves a name for the project that has the longer name, and frees unused o
   expect(writer.owned("shop")).toEqual(["unit/shop-web", "volume/shop_unused"]);
   await minutes(1);
   expect(writer.owned("shop")).toEqual(["unit/shop-web"]);
+});
+
+it("refuses a name that another project has derived, and shares one that is spelled out", async () => {
+  const parts = await setUp();
+  const { writer, submit, ownership } = parts;
+  const volume = ["shop_db_data", "shared"];
+  const [network, unit] = [["shop_db_default"], ["shop-db-x@.service"]];
+  await writer.declare("shop", { defines: { volume, network, unit } });
+  await submit("shop", "db-x", "Volume=shop_db_data:/a\nVolume=shared:/b\nNetwork=shop_db_default");
+  for (const [project, defines] of [
+    ["shop_db", { volume }],
+    ["shop_db", { network }],
+    ["shop-db", { unit: ["shop-db-x.service"] }],
+  ]) {
+    await expect(writer.declare(project, { defines })).rejects.toThrow("belongs to project shop");
+    expect(ownership.project(project)).toBeUndefined();
+  }
+  expect(checkDefinitions(parts, "blog", { volume })).toHaveLength(2);
+  // Projects that share the volume already can still be updated.
+  await submit("shop_db", "db", "Volume=shop_db_data:/a");
+  await writer.declare("shop_db", { defines: { volume } });
+  expect(() => refuseForeignVolumes(parts, "shop_db", volume)).toThrow("does not own it");
+  refuseForeignVolumes(parts, "shop", volume);
 });
 
 it("normalises grants, and refuses invalid ones", async () => {

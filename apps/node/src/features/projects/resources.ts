@@ -1,4 +1,4 @@
-import type { ProjectResourceKind } from "@flotilla/client";
+import type { ProjectResourceKind, ProjectResources } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { attachmentOf, readSecretReference, type SecretUse, type UnitModel } from "@flotilla/units";
 
@@ -22,6 +22,13 @@ export function ownedName(kind: ProjectResourceKind, name: string): string {
   return reference === undefined
     ? name
     : formatReference(reference).replace(/(:[^:/]*)?(@.*)?$/, "");
+}
+
+/** Returns the resources of all kinds as one list. */
+export function listedResources(resources: ProjectResources = {}): Resource[] {
+  return Object.entries(resources).flatMap(([kind, names]) =>
+    names.map((name) => ({ kind, name }) as Resource),
+  );
 }
 
 /** Returns the key of a resource's owner record. */

@@ -1,4 +1,5 @@
 import {
+  type PostDeployment,
   PROJECT_RESOURCE_KINDS,
   type ProjectDetail,
   type ProjectInfo,
@@ -14,7 +15,11 @@ import { unknownProject } from "./project-writer.js";
 import { isProjectName } from "./records.js";
 import { type RollbackOptions, Rollbacks } from "./revisions/rollback.js";
 
-const names = v.pipe(v.array(v.pipe(v.string(), v.maxLength(512))), v.maxLength(5_000));
+/** A list of names in a request. */
+export const names: v.GenericSchema<string[]> = v.pipe(
+  v.array(v.pipe(v.string(), v.maxLength(512))),
+  v.maxLength(5_000),
+);
 const grants = v.exactOptional(v.record(v.picklist(GRANT_KINDS), names));
 const resources = v.exactOptional(v.record(v.picklist(PROJECT_RESOURCE_KINDS), names));
 const positive = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
@@ -25,7 +30,11 @@ const GrantsSchema = v.strictObject({
   revoke: grants,
   limits: v.exactOptional(v.strictObject({ cpu: limit, memory: limit })),
 });
-const DeploymentSchema = v.object({ defines: resources, external: resources });
+/** The resources that a project defines and uses. */
+export const DeploymentSchema: v.GenericSchema<unknown, PostDeployment> = v.object({
+  defines: resources,
+  external: resources,
+});
 const RollbackSchema = v.strictObject({ revision: v.exactOptional(positive) });
 
 /** Workers do not follow the records of projects. */
@@ -61,7 +70,6 @@ export function projectRoutes(router: Router, options: RollbackOptions): void {
     .on("POST /flotilla/v1/projects/:name/deployments", async (call) => {
       const name = nameOf(call);
       const body = checked(DeploymentSchema, await readJson(call.request));
-      await writer.create([name]);
       // A limited caller gets its names one by one, as its units and files are admitted.
       if (call.caller.project === undefined) await writer.declare(name, body);
       await revisions.begin(name, call.caller.name);
@@ -82,7 +90,8 @@ export function projectRoutes(router: Router, options: RollbackOptions): void {
     });
 }
 
-function nameOf({ parameters: { name = "" } }: Pick<Call, "parameters">): string {
+/** Returns the project that the path names. */
+export function nameOf({ parameters: { name = "" } }: Pick<Call, "parameters">): string {
   if (isProjectName(name)) return name;
   throw new NodeError("bad-request", `invalid project name ${JSON.stringify(name)}`, {
     hint: 'use lowercase letters, digits, "-" and "_", and start with a letter or a digit',

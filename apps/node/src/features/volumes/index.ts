@@ -46,7 +46,13 @@ export {
 } from "./placement.js";
 export { policiesOf } from "./policy.js";
 export { copyOf } from "./routes/peer-routes.js";
-export { clearMoves, runMove, targetMachine, unchangedVolumes } from "./routes/volume-changes.js";
+export {
+  clearMoves,
+  removeVolume,
+  runMove,
+  targetMachine,
+  unchangedVolumes,
+} from "./routes/volume-changes.js";
 export { volumeName } from "./routes/volume-routes.js";
 export { runProgram, startProgram } from "./run-program.js";
 export { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapshots/pool.js";

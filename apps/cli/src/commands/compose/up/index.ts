@@ -12,6 +12,7 @@ import { deployedServices, isInOthersPod } from "../deployed.js";
 import { removeServices } from "../down.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
 import { printNotices } from "../notices.js";
+import { checkOwners } from "../ownership.js";
 import { removeUnusedFiles, StoredFiles } from "../stored-files.js";
 import { applyPlans, submitNew } from "./apply.js";
 import { withLiveCount } from "./autoscaled.js";
@@ -129,6 +130,7 @@ export async function up(
     units: snapshot.units,
     has: ({ kind, name }) => (kind === "volume" ? data.hasVolume(name) : stored.has(kind, name)),
   });
+  await checkOwners(context, project, services);
   data.check(plan.services.flatMap(({ service, action }) => (action === "none" ? [] : service)));
   await data.warnOfAnonymousVolumes(services, (image) => digestOf(image, images) !== undefined);
   data.warnOfSplitPaths(services);

@@ -1,8 +1,9 @@
-import { ClientError, type PostDeployment } from "@flotilla/client";
+import { ClientError } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../../context.js";
+import { resourcesOf } from "../ownership.js";
 import type { ProjectPlan } from "./plan-text.js";
 
 /**
@@ -28,26 +29,5 @@ export async function recordedDeployment(
       api.projects.endDeployment(project.name).catch((error: unknown) => {
         warn(`warning: cannot record the revision: ${messageOf(error)}`);
       }),
-  };
-}
-
-function resourcesOf(project: Project, services: readonly ConvertedService[]): PostDeployment {
-  const all = (names: (service: ConvertedService) => readonly string[]): string[] => [
-    ...new Set(services.flatMap(names)),
-  ];
-  const external = (kind: string): string[] =>
-    all(({ externals }) => externals.flatMap((one) => (one.kind === kind ? one.name : [])));
-  const networks = (isExternal: boolean): string[] =>
-    Object.values(project.networks).flatMap((one) =>
-      (one.external === true) === isExternal ? one.name : [],
-    );
-  return {
-    defines: {
-      unit: all(({ unit, pod }) => [unit, ...(pod ? [pod.unit] : [])]),
-      volume: all(({ volumes }) => volumes),
-      network: networks(false),
-      image: all(({ image }) => image.build?.tags ?? []),
-    },
-    external: { volume: external("volume"), network: networks(true) },
   };
 }

@@ -1,0 +1,85 @@
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import {
+  BUSYBOX,
+  canRunNetworkCluster,
+  type NetworkCluster,
+  startNetworkCluster,
+} from "../network/cluster.js";
+import { limitedTo, shellProject } from "./project.js";
+
+let cluster: NetworkCluster;
+
+const service = (volumes: string[], keys = {}) => ({
+  ...{ image: BUSYBOX, command: ["sleep", "1000"], stop_signal: "SIGKILL", volumes },
+  ...{ healthcheck: { test: "true" }, deploy: { update_config: { monitor: "0s" } }, ...keys },
+});
+
+const deleted = (output: string) => output.match(/\S+(?=: deleted)/g) ?? [];
+
+describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", () => {
+  beforeAll(async () => {
+    cluster = await startNetworkCluster({ machines: 1 });
+    await cluster.buildBusybox();
+  });
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  it("down -v keeps the volumes of an inactive profile", async () => {
+    const archive = service(["archive:/data", "/anonymous"], { profiles: ["archive"] });
+    const { ok } = shellProject(cluster, "app", {
+      services: { web: service(["cache:/cache"]), archive },
+      volumes: { cache: {}, archive: {} },
+    });
+    await ok(`flotilla compose --profile archive up
+      flotilla compose exec archive touch /data/a /anonymous/b`);
+    expect(deleted(await ok("flotilla compose down -v"))).toEqual(["app_cache"]);
+    await ok("flotilla compose up archive; flotilla compose exec archive ls /data/a /anonymous/b");
+    expect(deleted(await ok("flotilla compose --profile '*' down -v"))).toHaveLength(2);
+  });
+
+  it("a project neither mounts nor deletes the volume of one with a similar name", async () => {
+    const model = (volume: string, keys = {}) => ({
+      services: { db: service([`${volume}:/data`]) },
+      volumes: { [volume]: keys },
+    });
+    const tenant = shellProject(cluster, "shop", model("db_data"));
+    Object.assign(tenant.env, await limitedTo(cluster, "shop"));
+    await tenant.ok(`flotilla compose up
+      flotilla compose exec db touch /data/file
+      flotilla compose down`);
+
+    const other = shellProject(cluster, "shop_db", model("data"));
+    for (const verb of ["up", "up --dry-run", "run --rm db true"]) {
+      expect(await other.run(`flotilla compose ${verb}`)).toMatchObject({
+        code: 1,
+        stderr: expect.stringContaining("the volume shop_db_data belongs to project shop"),
+      });
+    }
+    const down = await other.run("flotilla compose down -v");
+    expect([down.code, down.stderr]).toEqual([0, expect.stringContaining("shop_db_data is kept")]);
+    await expect(cluster.api.projects.removeVolumes("shop_db", ["shop_db_data"])).rejects.toThrow(
+      "does not own it",
+    );
+    // The hint's way to share it.
+    other.write(model("data", { external: true, name: "shop_db_data" }));
+    await other.ok("flotilla compose run --rm db ls /data/file; flotilla compose down -v");
+    expect(deleted(await tenant.ok("flotilla compose down -v"))).toEqual(["shop_db_data"]);
+  });
+
+  it("a project neither inherits nor deletes another's anonymous volumes", async () => {
+    const first = shellProject(cluster, "blog-db", { services: { x: service(["/data"]) } });
+    await first.ok("flotilla compose up; flotilla compose down");
+    const other = shellProject(cluster, "blog", { services: { "db-x": service(["/data"]) } });
+    expect((await other.run("flotilla compose up")).stderr).toContain("belongs to project blog-db");
+    expect(deleted(await other.ok("flotilla compose down -v"))).toEqual([]);
+    expect(deleted(await first.ok("flotilla compose down -v"))).toHaveLength(1);
+  });
+
+  it("down -v deletes a volume that only run has used", async () => {
+    const { ok } = shellProject(cluster, "once", {
+      services: { job: service(["data:/data"]) },
+      volumes: { data: { name: "spelled-out" } },
+    });
+    const output = await ok("flotilla compose run --rm job true; flotilla compose down -v");
+    expect(deleted(output)).toEqual(["spelled-out"]);
+  });
+});

@@ -1,0 +1,57 @@
+import type { ProjectResources } from "@flotilla/client";
+import { NodeError } from "../../errors.js";
+import { listVolumes } from "../volumes/index.js";
+import { type AdoptionSource, usageByResource } from "./adoption.js";
+import { inNamespace, listedResources, ownedName, resourceId } from "./resources.js";
+
+/**
+ * Checks the resources that a project defines against their owners, and returns warnings. Throws
+ * NodeError `project-conflict` for a name that two projects have derived from their own, such as
+ * `shop_db_data` of `shop` and of `shop_db`. A name that a file spells out is shared, as in Docker,
+ * and so is one that the project's units have already.
+ */
+export function checkDefinitions(
+  source: AdoptionSource,
+  project: string,
+  defines: ProjectResources | undefined,
+): string[] {
+  const { ownership } = source;
+  const foreign = listedResources(defines).flatMap(({ kind, name }) => {
+    const owner = ownership.ownerOf(kind, name);
+    if (owner === undefined || ownership.mayUse(project, kind, name)) return [];
+    return ownership.exists(kind, name) ? { kind, name, owner } : [];
+  });
+  const usage = foreign.length > 0 ? usageByResource(source) : undefined;
+  return foreign.flatMap(({ kind, name, owner }) => {
+    const fact = `the ${kind} ${ownedName(kind, name)} belongs to project ${owner}`;
+    const isShareable = kind === "volume" || kind === "network";
+    const isDerived = inNamespace(project, kind, name) && inNamespace(owner, kind, name);
+    if (isDerived && !usage?.get(resourceId({ kind, name }))?.users.has(project)) {
+      throw new NodeError("project-conflict", `cannot deploy project ${project}: ${fact}`, {
+        hint: isShareable
+          ? `give the ${kind} another name, or set "external: true" and "name: ${name}" to share it`
+          : "rename the service, or choose another project name with -p",
+      });
+    }
+    return isShareable ? `${fact}; set "external: true" if both are meant to use it` : [];
+  });
+}
+
+/** Throws NodeError `project-conflict` unless the project owns each volume, or an anonymous one's unit. */
+export function refuseForeignVolumes(
+  source: AdoptionSource,
+  project: string,
+  names: readonly string[],
+): void {
+  const { ownership } = source;
+  const all = listVolumes(source);
+  for (const name of names) {
+    const [unit] = all.find((one) => one.name === name && one.anonymous)?.units ?? [];
+    const owner = unit ? ownership.ownerOf("unit", unit) : ownership.ownerOf("volume", name);
+    if (owner === project) continue;
+    const message = `cannot remove volume ${name}: project ${project} does not own it`;
+    throw new NodeError("project-conflict", message, {
+      hint: `flotilla project show ${project} lists its volumes`,
+    });
+  }
+}
