@@ -74,6 +74,37 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     expect(deleted(await first.ok("flotilla compose down -v"))).toHaveLength(1);
   });
 
+  it("run migrates the data of a service that is healthy only afterwards", async () => {
+    const healthcheck = (file: string) => ({
+      test: `test -e /data/${file}`,
+      interval: "200ms",
+      retries: 10_000,
+    });
+    const model = (version: string) => ({
+      services: {
+        db: service(["data:/data"], {
+          command: ["sh", "-c", "sleep 2; touch /data/db; exec sleep 1000"],
+          healthcheck: healthcheck("db"),
+        }),
+        api: service(["data:/data"], { healthcheck: healthcheck(version) }),
+        migrate: service(["data:/data"], {
+          profiles: ["tools"],
+          depends_on: {
+            api: { condition: "service_started" },
+            db: { condition: "service_healthy" },
+          },
+          command: ["cp", "/data/db", `/data/${version}`],
+        }),
+      },
+      volumes: { data: {} },
+    });
+    const { ok, write } = shellProject(cluster, "schema", model("1"));
+    for (const version of ["1", "2"]) {
+      write(model(version));
+      await ok("flotilla compose run --rm migrate; flotilla compose up");
+    }
+  });
+
   it("down -v deletes a volume that only run has used", async () => {
     const { ok } = shellProject(cluster, "once", {
       services: { job: service(["data:/data"]) },

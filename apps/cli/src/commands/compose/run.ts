@@ -36,7 +36,7 @@ export async function runInService(
   const { context, environment } = given;
   const output = context.output.writingBy(async (text) => void process.stderr.write(text));
   const invocation = { ...given, context: { ...context, output } };
-  const { project } = await loadWithSelection(invocation, [service]);
+  const { project, selected } = await loadWithSelection(invocation, [service]);
   const all = (options.volume ?? []).map((text) => parseRunMount(text, project.directory));
   const { depends_on: needs = {}, network_mode: mode } = project.services[service] ?? {};
   if (mode?.startsWith("service:")) {
@@ -49,6 +49,7 @@ export async function runInService(
     await up(invocation, dependencies, {
       ...images,
       deps: true,
+      awaited: awaitedBy(project, selected),
       ...(removeOrphans && { removeOrphans }),
     });
   }
@@ -71,6 +72,12 @@ export async function runInService(
   const tty =
     options.tty !== false && process.stdin.isTTY === true && process.stdout.isTTY === true;
   await runOneOff(context, body, { interactive: true, tty, copies: plan.copies });
+}
+
+/** Returns the services that these need to be healthy or completed, rather than only started. */
+function awaitedBy({ services }: Project, names: ReadonlySet<string>): Set<string> {
+  const needs = [...names].flatMap((name) => Object.entries(services[name]?.depends_on ?? {}));
+  return new Set(needs.flatMap(([name, one]) => (one.condition === "service_started" ? [] : name)));
 }
 
 /** A volume or a path that the project itself mounts must be the same one as in its services. */

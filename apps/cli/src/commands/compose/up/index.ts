@@ -35,6 +35,8 @@ export interface UpOptions extends ImageOptions {
   readonly deps: boolean;
   /** If false, new and changed containers are left stopped. */
   readonly start?: boolean;
+  /** The services that must become healthy or complete. Others need only start. Default: all. */
+  readonly awaited?: ReadonlySet<string>;
   readonly forceRecreate?: boolean;
   readonly removeOrphans?: boolean;
   readonly scale?: readonly string[];
@@ -170,6 +172,7 @@ export async function up(
   await applyPlans(deployments, plan.services, {
     ...{ context, poller, initial, machineName: hostNames(context) },
     timeoutMs: timeoutMs || undefined,
+    awaited: options.awaited,
   });
   if (conversion.hostPaths.length > 0) data.warnOfSplitPaths(services, await readSnapshot(api));
   const isChanged = plan.services.some(({ action }) => action !== "none");

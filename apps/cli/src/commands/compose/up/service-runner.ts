@@ -22,6 +22,8 @@ export interface RunnerOptions {
   readonly machineName: (id: string) => Promise<string>;
   /** Overrides the services' own deadlines. */
   readonly timeoutMs: number | undefined;
+  /** The services that must become ready, if not all. Others need only start. */
+  readonly awaited?: ReadonlySet<string> | undefined;
 }
 
 /** The failure of an update, and the last lines of the container that failed. */
@@ -76,6 +78,12 @@ export class ServiceRunner {
 
   get #deadlineMs(): number {
     return this.#options.timeoutMs ?? this.#service.update.deadlineMs;
+  }
+
+  get #needsOnlyStart(): boolean {
+    const { awaited } = this.#options;
+    const { members = [this.#service] } = this.#service;
+    return awaited !== undefined && !members.some(({ service }) => awaited.has(service));
   }
 
   /** Makes the changes. Resolves when an update is complete, or when new replicas are launched. */
@@ -212,6 +220,10 @@ export class ServiceRunner {
       rollout = await withRetries(() => this.#api.rollout(unit));
       this.#extra = rollout.surge ?? this.#extra;
       await this.#report(snapshot);
+      if (this.#needsOnlyStart && rollout.phase === "running") {
+        const { hash } = (await this.#api.rolloutHistory(unit)).at(-1) ?? {};
+        if (snapshot.states.some((state) => state.hash === hash && state.mainPid)) return;
+      }
       if (culprit !== undefined || rollout.phase === "running" || rollout.phase === "done")
         continue;
       if (rollout.phase !== "failed") await this.#say(`${service}: rolling back`);
@@ -264,6 +276,8 @@ export class ServiceRunner {
           const isKnown = untouched !== undefined || this.#monitored.includes(name);
           const judge = judges.get(key) ?? new Readiness({ isKnown });
           judges.set(key, judge);
+          const hasStarted = state?.mainPid || statusOf(unit, state) === "restarting";
+          if (this.#needsOnlyStart && hasStarted) continue;
           const isStale = unit.global && state?.hash !== unit.hash;
           const verdict = judge.judge(unit, isStale ? undefined : state, performance.now());
           if (verdict.type === "failed") throw await this.#failed(name, verdict.reason);
