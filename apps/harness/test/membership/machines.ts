@@ -14,6 +14,8 @@ interface MachineOptions {
   readonly prefix?: readonly string[];
   /** A directory with installed commands. */
   readonly bin?: string;
+  /** The data directory's path in the home directory. Default: `data`. */
+  readonly data?: string;
   /** Flags of `init` and `join` besides --data-dir. */
   readonly flags: readonly string[];
 }
@@ -33,7 +35,7 @@ export class Machine {
   constructor(root: string, name: string, options: MachineOptions) {
     this.name = name;
     this.home = mkdtempSync(join(root, `${name}-`));
-    this.data = join(this.home, "data");
+    this.data = join(this.home, options.data ?? "data");
     this.api = createClient({ endpoints: [`unix://${this.data}/api.sock`] });
     this.flags = [`--data-dir=${this.data}`, ...options.flags];
     this.env = { XDG_CONFIG_HOME: join(this.home, "config") };

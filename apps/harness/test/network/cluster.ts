@@ -1,7 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { checkContainerSupport } from "@flotilla/container";
 import { canCreateNetworks, type TestHost, TestNetwork, waitFor } from "@flotilla/test-support";
 import { Boot, childOf, removeCgroups } from "../../src/cluster/boot.js";
@@ -9,6 +9,7 @@ import { FLOTILLA } from "../../src/index.js";
 import { busyboxContext } from "../images/support.js";
 import { Machine } from "../membership/machines.js";
 import { type RunResult, run } from "../run.js";
+import { Disk } from "./disk.js";
 
 /** The image that {@link NetworkCluster.buildBusybox} builds. */
 export const BUSYBOX = "localhost/busybox:1";
@@ -30,13 +31,24 @@ export function runOn(host: TestHost, ...command: string[]): Promise<RunResult> 
 /** A machine with its own network, processes and mounts. Its `api` works from the test's process. */
 export class NetworkMachine extends Machine {
   readonly host: TestHost;
+  /** Present if the cluster has `diskBytes`. */
+  readonly disk: Disk | undefined;
   readonly #power: { boot?: Boot };
+  /** The ID at the last power loss. A disk cannot be read while its machine is off. */
+  #lastId: string | undefined;
 
-  constructor(root: string, host: TestHost, flags: readonly string[], bin?: string) {
+  constructor(
+    root: string,
+    host: TestHost,
+    flags: readonly string[],
+    bin?: string,
+    diskBytes?: number,
+  ) {
     const power: { boot?: Boot } = {};
     super(root, host.name, {
       flags,
       bin,
+      data: diskBytes === undefined ? "data" : "disk/data",
       get prefix() {
         if (power.boot === undefined) throw new Error(`${host.name} is powered off`);
         return power.boot.enter;
@@ -44,6 +56,15 @@ export class NetworkMachine extends Machine {
     });
     this.host = host;
     this.#power = power;
+    if (diskBytes !== undefined) this.disk = new Disk(dirname(this.data), diskBytes);
+  }
+
+  override get id(): string {
+    return (this.isOn ? undefined : this.#lastId) ?? super.id;
+  }
+
+  get isOn(): boolean {
+    return this.#power.boot !== undefined;
   }
 
   get ip(): string {
@@ -85,15 +106,24 @@ export class NetworkMachine extends Machine {
     await this.printed(/node is up/);
   }
 
-  /** Pulls the cable and kills all processes. Only the data directory remains. */
+  /**
+   * Pulls the cable and kills all processes. Only the data directory remains. With a {@link disk}, it
+   * also loses the writes that were not synced.
+   */
   async powerOff(): Promise<void> {
     const { boot } = this.#power;
     if (boot === undefined) return;
+    this.#lastId = existsSync(join(this.data, "machine-id")) ? this.id : undefined;
     this.#power.boot = undefined;
     await this.host.disconnect();
-    await boot.end();
+    try {
+      await this.disk?.cutPower();
+    } finally {
+      await boot.end();
+    }
     await this.daemon?.exited;
-    if (existsSync(join(this.data, "machine-id"))) await removeCgroups(this.id);
+    await this.disk?.released();
+    if (this.#lastId !== undefined) await removeCgroups(this.#lastId);
   }
 
   /** Boots with fresh namespaces and starts flotillad, without waiting: it may need a quorum. */
@@ -106,6 +136,7 @@ export class NetworkMachine extends Machine {
   /** Boots without starting flotillad. */
   async boot(): Promise<void> {
     this.#power.boot = await Boot.start(this.host);
+    await this.disk?.mount(this.#power.boot);
   }
 }
 
@@ -118,6 +149,8 @@ export interface NetworkClusterOptions {
   readonly flags?: readonly string[] | ((name: string) => readonly string[]);
   /** A directory with the `flotillad` to run. This checkout's by default. */
   readonly bin?: string;
+  /** Gives each machine a disk of this size, which can fill up and loses unsynced writes. */
+  readonly diskBytes?: number;
   /** Runs for each machine before `init` or `join`, for example to set `env` or firewall rules. */
   readonly prepare?: (machine: NetworkMachine) => unknown;
 }
@@ -131,8 +164,11 @@ export class NetworkCluster implements AsyncDisposable {
   /** A host without flotillad. */
   client!: TestHost;
 
-  constructor(network: TestNetwork) {
+  readonly #diskBytes: number | undefined;
+
+  constructor(network: TestNetwork, diskBytes?: number) {
     this.network = network;
+    this.#diskBytes = diskBytes;
   }
 
   /** The first machine's API. */
@@ -151,7 +187,8 @@ export class NetworkCluster implements AsyncDisposable {
     const hasResolver = flags.some((flag) => flag.startsWith("--dns-forward"));
     const resolver = hasResolver ? [] : ["--dns-forward=127.0.0.1:5300"];
     const host = await this.network.addHost(name);
-    const machine = new NetworkMachine(this.root, host, [...ttl, ...resolver, ...flags], bin);
+    const all = [...ttl, ...resolver, ...flags];
+    const machine = new NetworkMachine(this.root, host, all, bin, this.#diskBytes);
     this.machines.push(machine);
     await machine.boot();
     return machine;
@@ -209,7 +246,7 @@ export async function startNetworkCluster(
   options: NetworkClusterOptions = {},
 ): Promise<NetworkCluster> {
   const { machines: count = 3, workers = 0, flags = [], bin, prepare } = options;
-  const cluster = new NetworkCluster(await TestNetwork.create());
+  const cluster = new NetworkCluster(await TestNetwork.create(), options.diskBytes);
   try {
     for (let i = 1; i <= count; i++) {
       const name = `n${i}`;
