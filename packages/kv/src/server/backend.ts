@@ -236,15 +236,6 @@ export class Backend {
     }
   }
 
-  /**
-   * Whether a request would exceed the quota, in which case the caller must raise the alarm with
-   * {@link AlarmService.refuseGrowth}. Throws KvError `no-space` while any member has that alarm.
-   */
-  exceedsQuota(requestBytes: number): boolean {
-    if (this.store.alarms.has("no-space")) throw new KvError("no-space");
-    return this.store.dbSizeInUse + requestBytes > this.limits.quotaBytes;
-  }
-
   checkSize(requestBytes: number): void {
     if (requestBytes > this.limits.maxRequestBytes) throw new KvError("request-too-large");
   }

@@ -41,12 +41,29 @@ export class AlarmService {
     await raising;
   }
 
-  /** Raises the NOSPACE alarm, then rejects with `no-space`. */
-  async refuseGrowth(): Promise<never> {
+  /**
+   * Runs a write that adds `bytes` to the store. Rejects with `no-space` while any member has that
+   * alarm, and raises it if the write would exceed the quota.
+   */
+  ifRoom<T>(bytes: number, write: () => Promise<T>): Promise<T> {
+    return this.#hasRoom(bytes) ? write() : this.#refuseIfStillFull(bytes).then(write);
+  }
+
+  #hasRoom(bytes: number): boolean {
+    const { store, limits } = this.#backend;
+    return !store.alarms.has("no-space") && store.dbSizeInUse + bytes <= limits.quotaBytes;
+  }
+
+  async #refuseIfStillFull(bytes: number): Promise<void> {
     const full = new KvError("no-space");
-    await this.raise("no-space").catch((cause: unknown) => {
+    try {
+      // This member may not have applied a disarm or a compaction that another has acknowledged.
+      await this.#backend.readBarrier();
+      if (this.#hasRoom(bytes)) return;
+      if (!this.#backend.store.alarms.has("no-space")) await this.raise("no-space");
+    } catch (cause) {
       throw new KvError("no-space", full.message, { cause });
-    });
+    }
     throw full;
   }
 

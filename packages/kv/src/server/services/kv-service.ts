@@ -110,8 +110,9 @@ export class KvService {
       if (options?.caller !== undefined) this.#backend.gate.admit({ key: request.key });
       const bytes = options?.bytes ?? request.key.length + request.value.length;
       this.#backend.checkSize(bytes);
-      if (this.#backend.exceedsQuota(bytes)) return this.#backend.alarms.refuseGrowth();
-      return this.#backend.proposeFor({ type: "put", request }, options);
+      return this.#backend.alarms.ifRoom(bytes, () =>
+        this.#backend.proposeFor({ type: "put", request }, options),
+      );
     });
   }
 
@@ -134,10 +135,9 @@ export class KvService {
       const bytes = options?.bytes ?? txnBytes(request);
       this.#backend.checkSize(bytes);
       if (readsOnly(request)) return await this.#read(request, options);
-      if (puts(request) && this.#backend.exceedsQuota(bytes)) {
-        return await this.#backend.alarms.refuseGrowth();
-      }
-      return await this.#backend.proposeFor({ type: "txn", request }, options);
+      const write = (): Promise<Result<"txn">> =>
+        this.#backend.proposeFor({ type: "txn", request }, options);
+      return await (puts(request) ? this.#backend.alarms.ifRoom(bytes, write) : write());
     });
   }
 

@@ -49,9 +49,10 @@ export class LeaseService {
     const policy = options?.caller?.policy;
     requireFeature(policy, request.id === 0n ? "leases" : "lease-ids");
     const ttl = this.#backend.lessor.grantedTtl(request.ttl, request.exact);
-    if (this.#backend.exceedsQuota(0)) return await this.#backend.alarms.refuseGrowth();
     const id = request.id === 0n ? this.#freeId() : request.id;
-    const result = await this.#backend.proposeFor({ type: "lease-grant", id, ttl }, options);
+    const result = await this.#backend.alarms.ifRoom(0, () =>
+      this.#backend.proposeFor({ type: "lease-grant", id, ttl }, options),
+    );
     if (policy !== undefined) this.#access.granted(policy, id);
     return result;
   }
