@@ -57,6 +57,8 @@ export async function memoryPeak(context: Context): Promise<void> {
   if (!canLimitMemory) return log("no memory peak: it needs the memory controller of cgroup v1");
   const machine = shop.cluster.machines[random() < 0.5 ? 0 : 2];
   const cause = new RegExp(`^out-of-memory:${machine.name}$`);
+  // A machine whose units moved away during its reboot has no DNS server until it runs a container.
+  await shop.spread();
   const since = await begin(context, `exhaust 1 GB of memory on ${machine.name}`, cause);
   const own = async () =>
     (await machine.exec("pgrep", "-f", "^flotilla-dns|^\\S*caddy ")).stdout.split("\n");
