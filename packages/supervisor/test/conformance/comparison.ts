@@ -61,6 +61,8 @@ async function runOnSystemd(
       },
     };
     return await runAll(subject, scenarios, concurrency);
+  } catch (cause) {
+    throw new Error(`the scenarios failed on systemd\n${await systemd.lastWords()}`, { cause });
   } finally {
     await supervisor.detach();
     await systemd.stop();
@@ -107,9 +109,13 @@ async function runOnSupervisor(
 
 /** Removes files that scenarios left outside the supervisor's folders, which a rerun would find. */
 async function removeLeftovers(scenarios: readonly Scenario[]): Promise<void> {
+  // A scenario's name alone would also match other tests' directories, such as flotilla-limits-XXXXXX.
+  const named = scenarios
+    .flatMap(({ units, reloaded }) => [...units.values(), ...reloaded.values()])
+    .flatMap((text) => text.match(/flotilla-[\w-]+/g) ?? []);
   for (const folder of [tmpdir(), "/run", "/var/lib"]) {
     for (const name of await readdir(folder)) {
-      const isLeft = scenarios.some((one) => name.startsWith(`flotilla-${one.name}-`));
+      const isLeft = named.some((start) => name.startsWith(start));
       if (isLeft) await rm(join(folder, name), { recursive: true, force: true });
     }
   }
@@ -145,10 +151,12 @@ export function comparisonTests(scenarios: readonly Scenario[]): void {
         retried.set(scenario, [...(retried.get(scenario) ?? []), difference]);
       }
       wrong.clear();
-      const [theirs, ours] = await Promise.all([
-        runIsolatingReloads(runOnSystemd, left, concurrency),
-        runIsolatingReloads(runOnSupervisor, left, concurrency),
-      ]);
+      const runs = [runOnSystemd, runOnSupervisor].map((run) =>
+        runIsolatingReloads(run, left, concurrency),
+      );
+      // If one side fails, the other must still end before the test's clean-up begins.
+      await Promise.allSettled(runs);
+      const [theirs, ours] = await Promise.all(runs);
       for (const scenario of left) {
         const difference = describeMismatch(scenario, ours.get(scenario)!, theirs.get(scenario)!);
         if (difference === undefined) continue;
@@ -167,7 +175,7 @@ export function comparisonTests(scenarios: readonly Scenario[]): void {
   });
 
   it.for(scenarios)("$title", (scenario, { task }) => {
-    // The JSON report carries this, and the summary of `npm test` lists it.
+    // The summary of `npm test` lists these.
     if (retried.has(scenario)) Object.assign(task.meta, { retries: retried.get(scenario) });
     expect(hasRun, "whether the scenarios ran").toBe(true);
     const difference = wrong.get(scenario);

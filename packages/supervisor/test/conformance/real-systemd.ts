@@ -108,6 +108,14 @@ export class RealSystemd {
     return (await this.inside("journalctl", "-o", "cat", "_PID=1")).split("\n");
   }
 
+  /** The end of its journal and of its console. Both can be read after it has crashed. */
+  async lastWords(): Promise<string> {
+    const journal = ["-D", join(this.#directory, "run/log/journal"), "-o", "cat", "-n", "25"];
+    const { stdout } = await run("journalctl", journal).catch((error) => error);
+    const console = await readFile(join(this.#directory, "log"), "utf8");
+    return `${stdout}${console.split("\n").slice(-10).join("\n")}`;
+  }
+
   async stop(): Promise<void> {
     await run(TOOL, ["stop", this.#directory]);
   }
