@@ -2,8 +2,16 @@ import { parseArgs } from "node:util";
 import { defaultExclude, defineConfig, type ViteUserConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
 
+export type TestOptions = NonNullable<ViteUserConfig["test"]>;
+
 // Tests contact no outside server, and loading extra certificates triples the start time of each Node process.
 Reflect.deleteProperty(process.env, "NODE_EXTRA_CA_CERTS");
+// The programs under test must not find the developer's own cluster, cloud or proxy.
+const SETTINGS =
+  /^((FLOTILLA|FLEET|FLEETCTL|ETCD|ETCDCTL|COMPOSE|OS|RESTIC|AWS)_|DOCKER_(?!ROOT$))|_PROXY$/i;
+for (const name of Object.keys(process.env)) {
+  if (SETTINGS.test(name)) Reflect.deleteProperty(process.env, name);
+}
 
 /**
  * Returns patterns for the files that this run leaves out. A file's name gives its tier:
@@ -21,7 +29,7 @@ function otherTiers(): string[] {
 }
 
 /** Returns the configuration of one package's tests. Siblings resolve to their sources. */
-export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): ViteUserConfig {
+export function tests(overrides: TestOptions = {}): ViteUserConfig {
   return defineConfig({
     resolve: { conditions: ["@flotilla/source"] },
     ssr: { resolve: { conditions: ["@flotilla/source", "module", "node", "import", "default"] } },
@@ -42,25 +50,40 @@ export function tests(overrides: NonNullable<ViteUserConfig["test"]> = {}): Vite
       restoreMocks: true,
       unstubEnvs: true,
       unstubGlobals: true,
+      sequence: { sequencer: LongFilesFirst },
       ...overrides,
     },
   });
 }
 
+/** Returns the time limits of tests that start clusters. `PATIENCE` in the environment overrides the argument. */
+export function clusterTests(defaultPatience = 1): TestOptions {
+  const patience = Math.max(1, Number(process.env["PATIENCE"]) || defaultPatience);
+  const limit = 180_000 * patience;
+  return { testTimeout: limit, hookTimeout: limit, env: { PATIENCE: String(patience) } };
+}
+
 /**
- * Returns `sequence` options that order files by parts of their paths. Start long files first, so that
- * no worker is left alone with one at the end. Vitest orders the other files by size.
+ * Parts of the paths of the files that start first, so that no worker is left alone with a long one at
+ * the end. Vitest orders the other files by their last duration, or by size.
  */
-export function inOrder(first: string[]): { sequencer: typeof BaseSequencer } {
-  const rank = ({ moduleId }: TestSpecification): number => {
-    const index = first.findIndex((part) => moduleId.includes(part));
-    return index === -1 ? first.length : index;
-  };
-  return {
-    sequencer: class extends BaseSequencer {
-      override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-        return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
-      }
-    },
-  };
+const LONG_FILES = [
+  ...["soak/", "failover/", "fleet/adoption", "openstack/", "pools/", "updates/", "compose/"],
+  ...["compatibility/", "engine.", "demo/", "docs/getting-started", "autoscaling/", "durability/"],
+]
+  .map((path) => `/harness/test/${path}`)
+  .concat("/conformance/systemd.", "/conformance/backend.");
+
+/** Keeps each project's files together, because a worker is reused only within a project. */
+class LongFilesFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const projects = this.ctx.projects;
+    const rank = ({ moduleId }: TestSpecification): number => {
+      const index = LONG_FILES.findIndex((part) => moduleId.includes(part));
+      return index === -1 ? LONG_FILES.length : index;
+    };
+    return (await super.sort(files)).sort(
+      (a, b) => projects.indexOf(a.project) - projects.indexOf(b.project) || rank(a) - rank(b),
+    );
+  }
 }

@@ -59,14 +59,7 @@ fi
 repository=$(cd "$(dirname "$0")/.." && pwd)
 skipped() { echo "could not install $1: the tests that need it are skipped"; }
 
-# conda PACKAGE VERSION PROGRAM installs a program that Debian 12 lacks from conda-forge into .cache.
-conda() {
-  prefix=$repository/.cache/$1-$2
-  [ ! -x "$prefix/bin/$3" ] || return 0
-  echo "installing $1 from conda-forge"
-  timeout 180 micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge \
-    "$1=$2" >/dev/null || skipped "$1"
-}
+conda() { sh "$repository/scripts/conda-install.sh" "$@" || skipped "$1"; }
 conda docker-compose 5.5.1 docker-compose
 conda cosign 3.0.4 cosign
 [ "${1:-}" != --full ] || conda rclone 1.73.3 rclone

@@ -11,12 +11,12 @@ export const workspaces = ["packages", "apps"].flatMap((folder) =>
   readdirSync(join(root, folder)).map((name) => `${folder}/${name}`),
 );
 
-export async function run(what, [tool, ...args], { optional = false, env = {} } = {}) {
+export async function run(what, [tool, ...args], { optional = false } = {}) {
   console.log(`… ${what}`);
   const child = spawn(resolvePath(root, "node_modules/.bin", tool), args, {
     cwd: root,
     stdio: "inherit",
-    env: { ...process.env, ...env, TURBO_TELEMETRY_DISABLED: "1", TURBO_NO_UPDATE_NOTIFIER: "1" },
+    env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1", TURBO_NO_UPDATE_NOTIFIER: "1" },
   });
   const status = await new Promise((resolve) => {
     child.once("exit", resolve);
@@ -27,9 +27,4 @@ export async function run(what, [tool, ...args], { optional = false, env = {} } 
   });
   if (status !== 0 && !optional) process.exit(status ?? 1);
   return status === 0;
-}
-
-/** Runs another script of this folder. Resolves to whether it succeeded. */
-export function runScript(what, name) {
-  return run(what, [process.execPath, join(root, "scripts", name)], { optional: true });
 }

@@ -1,29 +1,23 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { relative } from "node:path";
 
 /** The argument of skipIf, runIf or skip, which may contain one level of parentheses. */
 const CONDITION = /\b(skipIf|runIf|skip)\(\s*((?:[^()]|\([^()]*\))+?)\s*(?:,\s*\(\) => \{\})?\)/g;
 const VERBS = { skipIf: "skipped if", runIf: "runs only if", skip: "skipped:" };
 
 /** One entry per file with skipped tests: their number, the first title, and the file's conditions. */
-export function describeSkipped(root, reports) {
-  const lines = reports
-    .flatMap(({ testResults }) => testResults)
-    .flatMap(({ name, assertionResults }) => {
-      const skipped = assertionResults.filter(
-        ({ status }) => !["passed", "failed"].includes(status),
-      );
-      if (skipped.length === 0) return [];
-      const source = readFileSync(name, "utf8");
-      const conditions = [...source.matchAll(CONDITION)].map(
-        ([, kind, text]) => `${VERBS[kind]} ${expand(text, source).replaceAll(/\s+/g, " ")}`,
-      );
-      return [
-        `  ${relative(root, name)}: ${skipped.length}, such as "${skipped[0].fullName.slice(0, 100)}"`,
-        ...[...new Set(conditions)].map((condition) => `      ${condition}`),
-      ];
-    });
+export function describeSkipped(root, files) {
+  const lines = files.flatMap(({ path, skipped }) => {
+    if (skipped.length === 0) return [];
+    const source = readFileSync(`${root}/${path}`, "utf8");
+    const conditions = [...source.matchAll(CONDITION)].map(
+      ([, kind, text]) => `${VERBS[kind]} ${expand(text, source).replaceAll(/\s+/g, " ")}`,
+    );
+    return [
+      `  ${path}: ${skipped.length}, such as "${skipped[0].slice(0, 100)}"`,
+      ...[...new Set(conditions)].map((condition) => `      ${condition}`),
+    ];
+  });
   return lines.length === 0 ? [] : ["Skipped tests:", ...lines, ...describeMachine(root)];
 }
 

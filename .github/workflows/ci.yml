@@ -38,7 +38,7 @@ jobs:
           fetch-depth: 0
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: npm install --global npm@11
-      # scripts/install-test-tools.sh, which both scripts call, uses it for the programs that Debian lacks.
+      # The checks and the tests use it to install the programs that Debian lacks.
       - name: Install micromamba
         uses: mamba-org/setup-micromamba@v2
         with:
@@ -46,6 +46,7 @@ jobs:
           init-shell: none
           generate-run-shell: false
       - run: npm install
+      - run: npm run check
       - run: npm run "$SCRIPT"
 
   package:
@@ -77,6 +78,9 @@ jobs:
       run:
         shell: bash
     steps:
+      - uses: actions/checkout@v4
+        with:
+          sparse-checkout: scripts
       - uses: actions/setup-node@v4
         with:
           node-version: 24
@@ -84,18 +88,4 @@ jobs:
         with:
           name: package
       - run: npm install --global ./flotilla-*.tgz
-      - name: Save a context, and convert a Compose project with local paths
-        run: |
-          flotilla context set ci --endpoint http://127.0.0.1:1
-          flotilla context ls | grep 127.0.0.1:1
-          mkdir -p shop/env shop/site && cd shop
-          echo GREETING=hello >env/web.env
-          echo FROM scratch >site/Dockerfile
-          echo 'services: { web: { build: ./site, env_file: env/web.env } }' >compose.yaml
-          echo 'services: { web: { volumes: ["./state/db:/var/lib/db", "./site:/www:ro"] } }' >more.yaml
-          COMPOSE_FILE=$(node -p '["compose.yaml", "more.yaml"].map((file) => path.resolve(file)).join(path.delimiter)')
-          export COMPOSE_FILE
-          flotilla compose convert | tee units
-          grep GREETING=hello units
-          grep 'Volume=shop.*state.*db.*:/var/lib/db' units
-          grep 'Volume=.*/content:/www:ro' units
+      - run: bash scripts/check-client.sh

@@ -1,3 +1,3 @@
-import { inOrder, tests } from "../../vitest.base.js";
+import { tests } from "../../vitest.base.js";
 
-export default tests({ sequence: inOrder(["/conformance/systemd.", "/conformance/backend."]) });
+export default tests();

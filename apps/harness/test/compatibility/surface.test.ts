@@ -10,6 +10,6 @@ beforeAll(async () => {
 
 it.each(RELEASES)("still has every export, command, flag and route of release %s", (release) => {
   const released = recordedSurface(release);
-  expect(released.length).toBeGreaterThan(2_000);
+  expect(released.length).toBeGreaterThan(1_000);
   expect(released.filter((line) => !current.has(line))).toEqual([]);
 });

@@ -2,6 +2,9 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 
+/** The export condition of a package's sources, which spares `npm test` the build of declarations. */
+const SOURCE = "@flotilla/source";
+
 const readJson = (path: string) => JSON.parse(readFileSync(path, "utf8"));
 
 export const surfaceFixture = (release: string): string =>
@@ -11,7 +14,7 @@ export const surfaceFixture = (release: string): string =>
 export const recordedSurface = (release: string): string[] =>
   readFileSync(surfaceFixture(release), "utf8").trimEnd().split("\n");
 
-/** Everything that a program may rely on in the built checkout at `root`, one sorted line each. */
+/** Everything that a program may rely on in the checkout at `root`, one sorted line each. */
 export async function surfaceOf(root: string): Promise<string[]> {
   const lines = [...exportsOf(root), ...routesOf(root), ...(await flagsOf(root))];
   return [...new Set(lines)].sort();
@@ -27,14 +30,15 @@ function* exportsOf(root: string): Generator<string> {
       const { name, private: isPrivate, exports = {}, bin = {} } = readJson(manifest);
       if (isPrivate) continue;
       for (const program of Object.keys(bin)) yield `bin ${name} ${program}`;
-      for (const [subpath, { types }] of Object.entries<{ types?: string }>(exports)) {
+      for (const [subpath, { [SOURCE]: source }] of Object.entries(exports)) {
         yield `entry ${join(name, subpath)}`;
-        if (types) entries.set(join(name, subpath), join(root, folder, workspace, types));
+        if (source) entries.set(join(name, subpath), join(root, folder, workspace, source));
       }
     }
   }
   const program = ts.createProgram([...entries.values()], {
     module: ts.ModuleKind.NodeNext,
+    customConditions: [SOURCE],
     noLib: true,
     types: [],
   });

@@ -1,0 +1,9 @@
+#!/bin/sh
+# conda-install.sh PACKAGE VERSION PROGRAM installs a program that Debian 12 lacks from conda-forge into
+# .cache/PACKAGE-VERSION, unless it is there.
+set -u
+prefix=$(cd "$(dirname "$0")/.." && pwd)/.cache/$1-$2
+[ ! -x "$prefix/bin/$3" ] || exit 0
+echo "installing $1 from conda-forge"
+exec timeout 180 micromamba create --yes --quiet --prefix "$prefix" --override-channels --channel conda-forge \
+  "$1=$2" >/dev/null
