@@ -1,6 +1,5 @@
 // `npm test [-- AREA… --shard=K/N]`: builds, installs the programs that tests use, runs the tests and prints a
-// summary. `--full` adds the `*.full.test.ts` files. An area is a part of a test file's path. Other options go to
-// vitest.
+// summary. `--full` adds the `*.full.test.ts` files. Areas and other options go to vitest.
 import { rmSync } from "node:fs";
 import { failedSteps, step, turbo } from "./steps.mjs";
 import { printSummary, REPORT } from "./test-summary.mjs";
