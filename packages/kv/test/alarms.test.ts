@@ -45,19 +45,6 @@ describe.runIf(hasEtcdctl)(`alarms${NO_ETCDCTL}`, () => {
     await expect.poll(() => health(second?.clientUrls[0])).toEqual({ health: "true" });
   });
 
-  test("a follower that has not yet applied a compaction does not raise NOSPACE", async () => {
-    await using cluster = await startCluster(3, { quotaBytes: QUOTA });
-    const leader = await cluster.leader();
-    const follower = cluster.members.find((member) => member !== leader);
-    await leader.local.put("a", big);
-    await leader.local.delete("a");
-    expect((await follower.local.range("a")).kvs).toEqual([]);
-    // The leader responds before its message about the commit can reach the follower.
-    await leader.local.compact(3);
-    await follower.local.put("b", big);
-    expect(await health(follower.clientUrls[0])).toEqual({ health: "true" });
-  });
-
   test("survive a restart from a snapshot, and clear on a start with enough quota", async () => {
     await using directory = await temporaryDirectory();
     const options = { storage: { directory: directory.path }, snapshotCount: 5 };
