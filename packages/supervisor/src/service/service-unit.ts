@@ -1,7 +1,7 @@
 import { strict as assert } from "node:assert";
 import { randomUUID } from "node:crypto";
 import type { ExecCommand, UnitModel } from "@flotilla/units";
-import { isForeignState, runningState } from "../adoption/foreign-state.js";
+import { isForeignState } from "../adoption/foreign-state.js";
 import { STATE_VERSION } from "../adoption/handover-state.js";
 import { type BusName, systemBusAddress, watchBusName } from "../bus/bus-name.js";
 import { momentOf } from "../clock.js";
@@ -15,38 +15,19 @@ import type { ServiceControl } from "../local-supervisor.js";
 import type { ProcessExit, ResourceUsage, Sandbox } from "../runtime.js";
 import type { ActiveState, ExecOptions } from "../types.js";
 import type { ManagedUnit, UnitContext, UnitDefinition, UnitState } from "../unit.js";
-import { Activation, type SavedActivation } from "./activation.js";
+import { Activation } from "./activation.js";
 import { CleanupPaths } from "./cleanup-paths.js";
 import { Credentials } from "./credentials.js";
 import { DescriptorStore } from "./descriptor-store.js";
 import { withImplied } from "./dynamic-user.js";
+import { EventInbox, type QueuedEvent } from "./event-inbox.js";
 import { ServiceMachine } from "./machine.js";
-import type { SavedMachine } from "./machine-state.js";
 import type { ServiceAction, ServiceEvent, ServiceSnapshot, TimerName } from "./protocol.js";
-import { type PreparationEvent, ServicePreparation } from "./service-preparation.js";
+import { readSavedService, type SavedService } from "./saved-service.js";
+import { ServicePreparation } from "./service-preparation.js";
 import { readServiceSettings, type ServiceSettings } from "./service-settings.js";
+import { ServiceTimers } from "./service-timers.js";
 import { StartLimit } from "./start-limit.js";
-
-/** Datagrams of sd_notify that may wait while a command is being started; more are dropped. */
-const NOTIFY_QUEUE_MAX = 256;
-
-/** The saved state that a successor needs to adopt a service. */
-export interface SavedService {
-  /** Absent in format 1. */
-  readonly version?: number;
-  /** The unit file that the service runs with. */
-  readonly content: string;
-  readonly machine: SavedMachine;
-  readonly activation?: SavedActivation;
-  readonly container?: ImageSettings;
-}
-
-interface QueuedEvent {
-  readonly event: ServiceEvent | PreparationEvent;
-  /** Returns false once the activation or preparation that sent the event has ended. */
-  readonly isCurrent: (() => boolean) | undefined;
-  readonly accepted: (() => void) | undefined;
-}
 
 /**
  * A service unit, which drives the state machine and performs its actions. Events are queued while
@@ -65,16 +46,10 @@ export class ServiceUnit implements ManagedUnit {
   /** The invocation of the latest OOM kill. */
   #oomRun: string | undefined;
   readonly #store: DescriptorStore;
-  readonly #inbox: QueuedEvent[] = [];
-  /** A start or stop is being handled, but is not yet visible in the snapshot. */
-  #isStarting = false;
-  #isStopping = false;
-  #notifyWaiting = 0;
-  #working = false;
-  #idle: Promise<void> = Promise.resolve();
+  readonly #inbox = new EventInbox((event) => this.#receive(event));
+  readonly #timers: ServiceTimers;
   /** The name watch of a running dbus service. */
   #busName: BusName | undefined;
-  readonly #timers = new Map<TimerName, () => void>();
   #disposed = false;
   readonly #preparation: ServicePreparation;
   /** The settings from a container unit's latest preparation. */
@@ -85,11 +60,11 @@ export class ServiceUnit implements ManagedUnit {
   #stopTimeoutMs: number | undefined;
 
   readonly control: ServiceControl = {
-    pids: async () => (await this.#activation?.pids()) ?? [],
+    pids: async () => (await this.#activation?.processes?.pids()) ?? [],
     signal: async (signal) => {
       const { mainPid } = this.#snapshot;
       if (!this.#activation || mainPid === 0) return false;
-      await this.#activation.kill([mainPid], [signal]);
+      await this.#activation.processes?.kill([mainPid], [signal]);
       return true;
     },
     setStopTimeout: (ms) => {
@@ -118,6 +93,9 @@ export class ServiceUnit implements ManagedUnit {
       options.triggering.random,
     );
     this.#snapshot = this.#machine.snapshot();
+    this.#timers = new ServiceTimers(options.clock, (timer) =>
+      this.#post({ type: "timer", timer }),
+    );
     this.#store = new DescriptorStore(options.runtime, this.name, (message, priority) =>
       this.#log(message, priority),
     );
@@ -128,7 +106,8 @@ export class ServiceUnit implements ManagedUnit {
    * immediately after construction.
    */
   adopt(given: unknown, sandbox: Sandbox | undefined): void {
-    const saved = this.#readSavedState(given);
+    this.#isForeign = isForeignState(given);
+    const saved = readSavedService(given, this.#machine.savedState(), this.#options.clock);
     this.#container = saved.container;
     this.#service = this.#serviceOf(this.#definition);
     this.#machine.restore(saved.machine, this.#service);
@@ -158,9 +137,8 @@ export class ServiceUnit implements ManagedUnit {
    */
   get active(): ActiveState {
     const { active } = this.#snapshot;
-    const isQueued = (type: string) => this.#inbox.some(({ event }) => event.type === type);
-    if (isDown(active) && !this.#isStarting && !isQueued("start")) return active;
-    if (this.#isStopping || isQueued("stop")) return "deactivating";
+    if (isDown(active) && !this.#inbox.has("start")) return active;
+    if (this.#inbox.has("stop")) return "deactivating";
     return isDown(active) ? "activating" : active;
   }
 
@@ -217,7 +195,7 @@ export class ServiceUnit implements ManagedUnit {
 
   async dispose(): Promise<void> {
     this.#retire();
-    await this.#idle;
+    await this.#inbox.idle;
     await this.#activation?.release(false);
     this.#activation = undefined;
     this.#preparation.release();
@@ -226,17 +204,9 @@ export class ServiceUnit implements ManagedUnit {
 
   async abandon(): Promise<void> {
     this.#retire();
-    await this.#idle;
+    await this.#inbox.idle;
     await this.#activation?.abandon();
     this.#preparation.abandon();
-  }
-
-  #readSavedState(given: unknown): Omit<SavedService, "content"> {
-    if (!isForeignState(given)) return given as SavedService;
-    this.#isForeign = true;
-    return {
-      machine: runningState(this.#machine.savedState(), given, momentOf(this.#options.clock)),
-    };
   }
 
   #serviceOf({ model, settings }: UnitDefinition): ServiceSettings {
@@ -314,8 +284,7 @@ export class ServiceUnit implements ManagedUnit {
     this.#disposed = true;
     this.#preparation.interrupt();
     this.#forgetBusName();
-    this.#inbox.length = 0;
-    for (const cancel of this.#timers.values()) cancel();
+    this.#inbox.clear();
     this.#timers.clear();
   }
 
@@ -332,40 +301,16 @@ export class ServiceUnit implements ManagedUnit {
       this.#oomKilledAt = this.#options.clock.now();
       this.#oomRun = this.#invocationId;
     }
-    if (event.type === "notify") {
-      if (this.#notifyWaiting >= NOTIFY_QUEUE_MAX) {
-        closeSent(event);
-        return;
-      }
-      this.#notifyWaiting += 1;
-    }
-    this.#inbox.push(queued);
-    if (!this.#working) this.#idle = this.#work();
+    this.#inbox.add(queued);
   }
 
-  async #work(): Promise<void> {
-    this.#working = true;
-    for (let queued = this.#inbox.shift(); queued; queued = this.#inbox.shift()) {
-      if (queued.event.type === "notify") this.#notifyWaiting -= 1;
-      // Drop events from an earlier activation.
-      if (queued.isCurrent?.() === false) {
-        closeSent(queued.event);
-        continue;
-      }
-      this.#isStarting = queued.event.type === "start";
-      this.#isStopping = queued.event.type === "stop";
-      queued.accepted?.();
-      try {
-        await this.#handle(this.#toEvent(queued.event));
-      } catch (error) {
-        // A bug in this package must not crash the process or stop the unit's event loop.
-        this.#log(`Internal error: ${error instanceof Error ? error.stack : String(error)}`);
-      }
-      this.#isStarting = false;
-      this.#isStopping = false;
-      closeSent(queued.event);
+  async #receive(event: QueuedEvent["event"]): Promise<void> {
+    try {
+      await this.#handle(this.#toEvent(event));
+    } catch (error) {
+      // A bug in this package must not crash the process or stop the unit's event loop.
+      this.#log(`Internal error: ${error instanceof Error ? error.stack : String(error)}`);
     }
-    this.#working = false;
   }
 
   async #handle(event: ServiceEvent): Promise<void> {
@@ -397,16 +342,20 @@ export class ServiceUnit implements ManagedUnit {
         this.#prepare();
         break;
       case "kill":
-        await this.#activation?.kill(action.pids, action.signals);
+        await this.#activation?.processes?.kill(action.pids, action.signals);
         break;
       case "timer":
-        this.#timer(action.timer, this.#overriddenMs(action.timer) ?? action.ms);
+        this.#timers.set(action.timer, this.#overriddenMs(action.timer) ?? action.ms);
         break;
       case "find-main":
-        this.#activation?.findMain(action.pidFile, action.waits);
+        this.#activation?.processes?.findMain(
+          action.pidFile,
+          action.waits,
+          this.#definition.settings.flag("Service", "GuessMainPID", true),
+        );
         break;
       case "watch-main":
-        this.#activation?.watchForeign(action.pid);
+        this.#activation?.processes?.watchForeign(action.pid);
         break;
       case "store":
         await this.#store.keep(
@@ -509,23 +458,11 @@ export class ServiceUnit implements ManagedUnit {
     return this.#machine.snapshot().sub === "stop-sigterm" ? this.#stopTimeoutMs : undefined;
   }
 
-  #timer(timer: TimerName, ms: number | undefined): void {
-    this.#timers.get(timer)?.();
-    this.#timers.delete(timer);
-    if (ms === undefined) return;
-    const cancel = this.#options.clock.setTimer(ms, () => {
-      this.#timers.delete(timer);
-      this.#post({ type: "timer", timer });
-    });
-    this.#timers.set(timer, cancel);
-  }
-
   #changed(snapshot: ServiceSnapshot, stateChanged: boolean): void {
     const before = this.#snapshot.active;
     this.#snapshot = snapshot;
     if (!stateChanged) return;
-    this.#isStarting = false;
-    this.#isStopping = false;
+    this.#inbox.tookEffect();
     this.#emptyStoreIfDown();
     this.#options.onChange({
       name: this.name,
@@ -554,11 +491,6 @@ export class ServiceUnit implements ManagedUnit {
       message,
     });
   }
-}
-
-/** Closes a notification's descriptors that were not stored. This also answers BARRIER=1. */
-function closeSent(event: QueuedEvent["event"]): void {
-  if (event.type === "notify") for (const one of event.descriptors ?? []) one.close();
 }
 
 function newInvocationId(): string {

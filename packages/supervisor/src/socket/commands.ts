@@ -127,7 +127,7 @@ export class SocketCommands {
 
   #kill(signals: readonly string[]): void {
     this.#arm(() => this.#kill(["SIGKILL"]));
-    void this.#activation.kill(undefined, signals);
+    void this.#activation.processes?.kill(undefined, signals);
   }
 
   #arm(run: () => void): void {

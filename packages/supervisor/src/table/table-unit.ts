@@ -373,7 +373,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     this.#inTurn(async () => {
       if (this.#pid === 0) return;
       const signals = isHard ? ["SIGKILL"] : [killSignal, "SIGCONT"];
-      await this.#activation?.kill(everyone ? undefined : [this.#pid], signals);
+      await this.#activation?.processes?.kill(everyone ? undefined : [this.#pid], signals);
     });
   }
 
