@@ -1,54 +1,23 @@
 import { messageOf } from "@flotilla/internal";
-import type { LocalSupervisor } from "@flotilla/supervisor";
-import { NEEDS, namedBy, parseUnitName, type UnitModel } from "@flotilla/units";
-import type { Logger } from "pino";
+import { parseUnitName, type UnitModel } from "@flotilla/units";
 import { PassLoop } from "../pass-loop.js";
-import type { ClusterPlanner } from "../state/cluster-planner.js";
-import { runnableModel } from "../state/cluster-state.js";
-import type { ClusterView } from "../state/cluster-view.js";
-import {
-  awaitedElsewhere,
-  type DependentsOptions,
-  isElsewhere,
-  withDependents,
-  withStarters,
-} from "../state/dependencies.js";
+import { type DependentsOptions, withDependents, withStarters } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
-import {
-  hasExited,
-  hashOfLaunch,
-  isBatch,
-  isFinished,
-  launchOf,
-  servedBy,
-  triggeredBy,
-} from "../state/launch.js";
-import { isLeftOver } from "../state/pods.js";
+import { hashOfLaunch, isBatch, servedBy, triggeredBy } from "../state/launch.js";
 import { unitHash } from "../state/registry.js";
-import { unmetConditions } from "../state/start-conditions.js";
-import type { UnitModels } from "../state/unit-models.js";
-import { unreadableOfUnit } from "../state/unreadable.js";
 import { ConnectionTemplates, type NeededTemplate } from "./connection-templates.js";
-import { isFrozen } from "./frozen-target.js";
-import type { HostUnits } from "./host-units.js";
 import type { MachinePresence } from "./machine-presence.js";
-import { leftOutOffline, waitsOffline } from "./offline-plan.js";
+import { leftOutOffline } from "./offline-plan.js";
+import { pauseDependents } from "./pause-dependents.js";
+import { StartWaits, type StartWaitsOptions } from "./start-waits.js";
 import type { LaunchMemory } from "./unit-host.js";
-import { unitStatus } from "./unit-status.js";
+import { type TargetSources, unitTargets } from "./unit-targets.js";
 import { type LoadedUnit, type UnitTarget, UnitWorker } from "./unit-worker.js";
 
-export interface AgentOptions {
-  readonly view: ClusterView;
+export interface AgentOptions extends TargetSources, StartWaitsOptions {
   readonly presence: MachinePresence;
-  readonly supervisor: LocalSupervisor;
   /** The launch that each unit was started for, including starts by the previous flotillad. */
   readonly launches: LaunchMemory;
-  readonly models: UnitModels;
-  /** Selects the global units for this machine. */
-  readonly planner: ClusterPlanner;
-  readonly machineId: string;
-  /** The host's own systemd units. Without it, none of them counts. */
-  readonly hostUnits?: HostUnits;
   /**
    * Whether this machine's claim on the unit is stored, so that no other machine gets the unit. See
    * `StatePublisher`.
@@ -58,15 +27,9 @@ export interface AgentOptions {
   readonly beforeStop: (name: string) => Promise<void>;
   /** Called when a unit is loaded or unloaded. */
   readonly onLoaded: (name: string) => void;
-  /** The TTL of the machine's lease. Nothing new starts after this long without a heartbeat. */
-  readonly ttlSeconds: number;
   /** Pause between reconciles when nothing changes, milliseconds. */
   readonly intervalMs: number;
-  readonly log: Logger;
 }
-
-/** Maximum wait for an ordering-only dependency on another machine, in milliseconds. */
-const EARLIER_MS = 90_000;
 
 /**
  * The fraction of the machine's TTL reserved for stopping WhenCutOff=stop units before other
@@ -84,23 +47,18 @@ export class Agent implements AsyncDisposable {
   readonly #options: AgentOptions;
   readonly #workers = new Map<string, UnitWorker>();
   readonly #templates: ConnectionTemplates;
+  readonly #waits: StartWaits;
   readonly #stopListening: readonly (() => void)[];
   readonly #loop: PassLoop;
   /** The last pass left a start pending, so a change on any machine may matter. */
   #isWaiting = true;
   /** The lease of the registration after which the view was last refreshed. */
   #currentFor: bigint | undefined;
-  /** The time of that refresh, from `performance.now()`. */
-  #registeredAt = 0;
   /** Units loaded since the start. */
   #loads = 0;
-  /** The time at which each unit began waiting for dependencies on other machines. */
-  readonly #heldSince = new Map<string, number>();
   /** Fires when heartbeats have failed for too long. Undefined while the machine is partitioned. */
   #cutOff: NodeJS.Timeout | undefined;
   #leftOut: ReadonlyMap<string, string> = new Map();
-  /** The units whose WaitFor= conditions count without a quorum. */
-  #awaitable: readonly string[] = [];
 
   constructor(options: AgentOptions) {
     this.#options = options;
@@ -114,6 +72,7 @@ export class Agent implements AsyncDisposable {
     ];
     options.presence.onRegistered(() => this.#loop.wake());
     this.#templates = new ConnectionTemplates(options.supervisor, () => this.wake());
+    this.#waits = new StartWaits(options, this.#workers, this.#templates);
     this.#adopt();
     this.#heard();
   }
@@ -266,14 +225,16 @@ export class Agent implements AsyncDisposable {
     if (this.#currentFor !== lease) {
       await view.refresh({ signal: AbortSignal.timeout(ttlSeconds * 1_000) });
       this.#currentFor = lease;
-      this.#registeredAt = performance.now();
+      this.#waits.registeredAt = performance.now();
     }
     if (!this.#mayAct(lease)) return;
-    const targets = this.#targets();
+    const targets = unitTargets(this.#options, this.#workers);
     for (const name of targets.keys()) {
       if (!this.#workers.has(name)) this.#workers.set(name, this.#worker(name));
     }
-    const paused = this.#pauseDependents(targets);
+    const paused = pauseDependents(this.#options, this.#workers, targets, (options) =>
+      this.#withDependents(options),
+    );
     await this.#settleTemplates(targets);
     await this.#prepare(targets);
     if (!this.#mayAct(lease)) return;
@@ -285,13 +246,14 @@ export class Agent implements AsyncDisposable {
       const target = targets.get(name);
       const isUnknown = worker.loaded?.launch === undefined && unclaimed.has(name);
       if (!knowsHost && startsNext(worker, target)) continue;
-      const waits = paused.has(name) || isUnknown || this.#awaitsOthers(name, worker, targets);
-      if (!waits) worker.launch(target, loads + this.#neededElsewhere(name, worker));
+      const waits =
+        paused.has(name) || isUnknown || this.#waits.awaitsOthers(name, worker, targets);
+      if (!waits) worker.launch(target, loads + this.#waits.neededElsewhere(name, worker));
       // A claim depends on no other unit, and wakes the agent itself.
       isWaiting ||= !isUnknown && startsNext(worker, target);
     }
     this.#isWaiting = isWaiting;
-    for (const name of this.#heldSince.keys()) if (!targets.has(name)) this.#heldSince.delete(name);
+    this.#waits.keepOnly(targets);
     for (const [name, worker] of this.#workers) {
       if (worker.loaded === undefined && !targets.has(name)) this.#workers.delete(name);
     }
@@ -300,7 +262,7 @@ export class Agent implements AsyncDisposable {
   /** Starts the units of the saved view. Adopted units are neither replaced nor unloaded. */
   async #startOffline(): Promise<void> {
     const { view, models, machineId, hostUnits, log } = this.#options;
-    const targets = this.#targets();
+    const targets = unitTargets(this.#options, this.#workers);
     const here = [...targets].flatMap(([name, file]) => models.get(name, file).model ?? []);
     // The job that a unit needs may have done its work already.
     const pending = here.filter(({ name }) => !targets.get(name.name)?.finished);
@@ -311,7 +273,7 @@ export class Agent implements AsyncDisposable {
     }
     this.#leftOut = leftOut;
     const awaitable = here.filter((model) => isBatch(model) || targets.has(model.name.name));
-    this.#awaitable = awaitable.map(({ name }) => name.name);
+    this.#waits.awaitable = awaitable.map(({ name }) => name.name);
     for (const name of targets.keys()) {
       if (!this.#workers.has(name)) this.#workers.set(name, this.#worker(name));
     }
@@ -321,43 +283,8 @@ export class Agent implements AsyncDisposable {
     if (!view.isSaved || !this.#refreshHostUnits(targets)) return;
     const loads = this.#loads + (hostUnits?.activations ?? 0);
     for (const [name, worker] of socketsFirst(this.#workers)) {
-      if (!this.#awaitsOthers(name, worker, targets)) worker.launch(targets.get(name), loads);
+      if (!this.#waits.awaitsOthers(name, worker, targets)) worker.launch(targets.get(name), loads);
     }
-  }
-
-  /**
-   * Stops the dependents of units that are being removed or replaced, if the dependents should keep
-   * running. Otherwise they would stop with their dependency and stay down. Returns the units that
-   * must wait until the dependency is unloaded.
-   */
-  #pauseDependents(targets: ReadonlyMap<string, UnitTarget>): ReadonlySet<string> {
-    const { view, models } = this.#options;
-    const going = new Set<string>();
-    for (const [name, { loaded }] of this.#workers) {
-      const goes = loaded !== undefined && loaded.hash !== targets.get(name)?.hash;
-      if (goes && launchOf(view, name) !== undefined) going.add(name);
-    }
-    if (going.size === 0) return going;
-    // A socket cannot be reopened while its service holds it.
-    const holders = new Set(
-      [...going].flatMap((name) => {
-        const target = name.endsWith(".socket") ? targets.get(name) : undefined;
-        const model = target && models.get(name, target).model;
-        return (model && triggeredBy(model)) ?? [];
-      }),
-    );
-    const all = this.#withDependents({
-      isFirst: ({ name }) => going.has(name.name) || holders.has(name.name),
-      staysHere: (name) => targets.has(name),
-    });
-    const paused = new Set([...all].filter((name) => !going.has(name) && targets.has(name)));
-    for (const name of paused) {
-      const target = targets.get(name);
-      const model = target && models.get(name, target).model;
-      const isBound = model?.unit.bindsTo.some((other) => going.has(other)) && !isBatch(model);
-      this.#workers.get(name)?.pause(isBound ?? false);
-    }
-    return paused;
   }
 
   /** Returns whether the state of the host's units is recent enough to start a unit on. */
@@ -366,73 +293,6 @@ export class Agent implements AsyncDisposable {
       startsNext(worker, targets.get(name)),
     );
     return this.#options.hostUnits?.refresh(() => this.#modelsHere(), isUrgent) ?? true;
-  }
-
-  /** Counts the dependencies of an unstarted unit that belong to other machines. */
-  #neededElsewhere(name: string, { loaded }: UnitWorker): number {
-    const { view, models, machineId } = this.#options;
-    const file = loaded?.launch === undefined ? fileOn(view, name, machineId) : undefined;
-    const model = file && models.get(name, file).model;
-    const needed = model === undefined ? [] : namedBy(model, NEEDS);
-    return needed.filter((other) => isElsewhere(other, machineId, view)).length;
-  }
-
-  /**
-   * Whether an unstarted unit must wait for units on other machines that it requires or is ordered
-   * after. A socket also waits for its service to stop, because a running service cannot be passed
-   * the socket.
-   */
-  #awaitsOthers(
-    name: string,
-    { loaded }: UnitWorker,
-    targets: ReadonlyMap<string, UnitTarget>,
-  ): boolean {
-    const { view, models, machineId, log } = this.#options;
-    const target = targets.get(name);
-    const starts = target?.launch !== undefined && !target.finished;
-    const isNext = starts && loaded !== undefined && loaded.launch === undefined;
-    const model = isNext ? models.get(name, target).model : undefined;
-    if (model === undefined) {
-      this.#heldSince.delete(name);
-      return false;
-    }
-    // Otherwise BindsTo= would start a pod that is stopped or has conditions of its own.
-    const pod = model.container?.pod?.unit;
-    if (pod !== undefined && !this.#isRunning(pod)) return true;
-    const isUnmet = view.isSaved
-      ? waitsOffline(model, view, this.#awaitable)
-      : unmetConditions(model, view, this.#trustedRevision()).length > 0;
-    if (isUnmet) return true;
-    const holder = model.socket?.service;
-    const isLeaving = (one: string): boolean =>
-      this.#workers.get(one)?.isLeaving ?? this.#templates.isLeaving(one);
-    if (holder !== undefined && isLeaving(holder)) return true;
-    const isSettled = (other: string): boolean => view.isSaved || targets.has(other);
-    const { needed, earlier } = awaitedElsewhere(model, machineId, view, isSettled);
-    const onHost = this.#options.hostUnits?.starting(model) ?? [];
-    if (needed.length + earlier.length + onHost.length === 0) return false;
-    const since = this.#heldSince.get(name);
-    const now = performance.now();
-    if (since === undefined) {
-      this.#heldSince.set(name, now);
-      log.info({ unit: name, needed, earlier, onHost }, "waiting for dependencies");
-    }
-    return needed.length > 0 || now - (since ?? now) < EARLIER_MS;
-  }
-
-  #isRunning(unit: string): boolean {
-    if (this.#workers.get(unit)?.loaded?.launch === undefined) return false;
-    return unitStatus(this.#options.supervisor, unit)?.active === "active";
-  }
-
-  /**
-   * After a power loss the store still has the states from before it, until their leases expire. So
-   * for one TTL, only states that are newer than this machine's registration satisfy WaitFor=.
-   */
-  #trustedRevision(): number {
-    const { view, machineId, ttlSeconds } = this.#options;
-    const isRecent = performance.now() - this.#registeredAt < (ttlSeconds + 1) * 1_000;
-    return isRecent ? (view.machines.get(machineId)?.modRevision ?? 0) : 0;
   }
 
   /**
@@ -444,32 +304,6 @@ export class Agent implements AsyncDisposable {
     const { view, presence, machineId } = this.#options;
     const heard = presence.lease === lease && this.#leftMs > 0;
     return heard && view.machines.has(machineId);
-  }
-
-  /** Looks only at this machine's units and the global ones. */
-  #targets(): Map<string, UnitTarget> {
-    const { view, models, planner, machineId } = this.#options;
-    const globals = new Set(planner.globalUnits(machineId));
-    const targets = new Map<string, UnitTarget>();
-    for (const name of new Set([...view.scheduledOn(machineId), ...globals])) {
-      const model = runnableModel(name, view, models);
-      const file = fileOn(view, name, machineId);
-      const desired = view.desired.get(name)?.value.state ?? "inactive";
-      if (model === undefined || desired === "inactive" || file === undefined) continue;
-      if (unreadableOfUnit(view, name) !== undefined || isLeftOver(file.content, view)) continue;
-      if (model.fleet.global && !globals.has(name)) continue;
-      const { hash, content } = file;
-      const launch = launchOf(view, name, hash);
-      const finished = isBatch(model) ? isFinished(view, name) : hasExited(view, name);
-      targets.set(name, { hash, content, launch, finished });
-    }
-    for (const [name, { loaded }] of this.#workers) {
-      const content = targets.has(name) ? undefined : this.#options.supervisor.content(name);
-      if (loaded === undefined || content === undefined) continue;
-      const current = { hash: loaded.hash, content, launch: loaded.launch, finished: false };
-      if (isFrozen(name, current, this.#options)) targets.set(name, current);
-    }
-    return targets;
   }
 
   /**
