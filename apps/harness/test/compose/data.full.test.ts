@@ -105,6 +105,28 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     }
   });
 
+  it("a copy of the project directory does not write to the original unnoticed", async () => {
+    const { ok, run, directory } = shellProject(cluster, "notes", {
+      services: { app: service(["./data:/data"]) },
+    });
+    const [original, copy] = [directory, `${directory}-copy`];
+    await ok(
+      `mkdir data; flotilla compose up; cp -a . ${copy}; ln -s ${original} ${original}-link`,
+    );
+    const both = `./data is ${copy}/data, but the project keeps its data in ${original}/data`;
+    const viaLink = await run(`flotilla compose -f ${original}-link/compose.yaml up`);
+    expect([viaLink.code, viaLink.stderr]).toEqual([0, ""]);
+    const warned = await run(`cd ${copy}; flotilla compose up`);
+    expect([warned.code, warned.stderr]).toEqual([0, expect.stringContaining(both)]);
+    await ok(/flotilla compose .*? down/.exec(warned.stderr)[0]);
+
+    const refused = await run(`cd ${copy}; flotilla compose up`);
+    expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining(both)]);
+    await ok(`cd ${copy}; ${/flotilla volume rm [^,]+/.exec(refused.stderr)[0]}
+      flotilla compose up; flotilla compose exec app touch /data/second`);
+    expect(await ok(`ls data; echo; ls ${copy}/data`)).toBe("\nsecond\n");
+  });
+
   it("down -v deletes a volume that only run has used", async () => {
     const { ok } = shellProject(cluster, "once", {
       services: { job: service(["data:/data"]) },

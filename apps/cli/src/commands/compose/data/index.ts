@@ -27,6 +27,7 @@ import {
   machinesOf,
   suits,
 } from "./groups.js";
+import { checkLinkedPaths } from "./linked-paths.js";
 import { localMachine } from "./local-machine.js";
 
 /** The state of the cluster that a command has read already. */
@@ -112,7 +113,10 @@ export class ProjectData {
     return this.#facts.volumes.some((one) => one.name === name && one.state !== "deleting");
   }
 
-  /** Returns the local paths that these services mount, with the directories whose volumes they use. */
+  /**
+   * Returns the local paths that these services mount, with the directories whose volumes they use.
+   * Throws or warns if such a volume is another path of this machine.
+   */
   async binds(services: readonly ConvertedService[]): Promise<PlannedBind[]> {
     const names = new Set(services.map(({ service }) => service));
     const volumes = new Set(services.flatMap((service) => service.volumes));
@@ -121,7 +125,12 @@ export class ProjectData {
         bind.services.some((one) => names.has(one)) ||
         (hasVolume(bind) && volumes.has(bind.volume)),
     );
-    return Promise.all(used.map((bind) => this.#plan(bind)));
+    const planned = await Promise.all(used.map((bind) => this.#plan(bind)));
+    const here = this.#facts.volumes.filter(
+      (one) => isInEffect(one) && one.machine === this.#local?.id,
+    );
+    this.#warnOnce(await checkLinkedPaths(this.#facts.project, planned, here));
+    return planned;
   }
 
   /** Returns the services whose containers have mounted a path that is gone, and gets a successor. */
