@@ -127,6 +127,34 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     expect(await ok(`ls data; echo; ls ${copy}/data`)).toBe("\nsecond\n");
   });
 
+  it("run -v from another computer leaves an uploaded directory an upload", async () => {
+    const model = { services: { web: service(["./conf:/etc/app"]) } };
+    const files = { "conf/app.conf": "red\n" };
+    const { ok, read } = shellProject(cluster, "far", model, files, { isRemote: true });
+    const output = await ok(`flotilla compose up >&2
+      flotilla compose run --rm -v ./conf:/backup web cp /backup/app.conf /backup/copy
+      echo blue >conf/app.conf; flotilla compose up >&2
+      flotilla compose exec web cat /etc/app/app.conf`);
+    expect([output, read("conf/copy")]).toEqual(["blue\n", "red\n"]);
+  });
+
+  it("run does not tie the replicas of its service to a machine", async () => {
+    const model = { services: { web: service(["./conf:/etc/app"], { scale: 2 }) } };
+    const { ok } = shellProject(cluster, "spread", model, { "conf/app.conf": "red" });
+    expect(await ok("flotilla compose run --rm web cat /etc/app/app.conf")).toBe("red");
+    expect(await ok("flotilla compose up --dry-run")).toMatch(/\.\/conf +uploaded/);
+  });
+
+  it("run -v shares a pinned directory, and fills the volume around a nested one", async () => {
+    const model = { services: { web: service(["./data:/data", "./data/in:/in"]) } };
+    const files = { "data/a": "a", "data/in/b": "b" };
+    const { ok } = shellProject(cluster, "nested", model, files, { isRemote: true });
+    const output = await ok(`flotilla compose run --rm -v /data web cat /in/b
+      flotilla compose run --rm -v ./data:/other web cp /other/a /other/in/c
+      flotilla compose up >&2; flotilla compose exec web cat /data/a /in/c`);
+    expect(output).toBe("baa");
+  });
+
   it("down -v deletes a volume that only run has used", async () => {
     const { ok } = shellProject(cluster, "once", {
       services: { job: service(["data:/data"]) },

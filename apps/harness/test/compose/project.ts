@@ -17,12 +17,13 @@ export async function limitedTo(cluster: NetworkCluster, project: string, grant:
   return { FLOTILLA_ENDPOINT: addresses.api, FLOTILLA_TOKEN: token, FLOTILLA_CA_FILE: tls.caFile };
 }
 
-/** A project directory on the first machine, in which shell scripts run as a guide has them. */
+/** A project directory on the first machine or the client, in which shell scripts run as a guide has them. */
 export function shellProject(
   cluster: NetworkCluster,
   name: string,
   model: object,
   files: Record<string, string> = {},
+  { isRemote = false } = {},
 ) {
   const directory = writeFiles(cluster.root, files);
   const [first] = cluster.machines;
@@ -32,9 +33,10 @@ export function shellProject(
       JSON.stringify({ name, ...content }).replaceAll("$", "$$$$"),
     );
   write(model);
-  const env = { ...process.env, ...first.env, FLOTILLA_ENDPOINT: `unix://${first.data}/api.sock` };
+  const socket = { FLOTILLA_ENDPOINT: `unix://${first.data}/api.sock` };
+  const env = { ...process.env, ...first.env, ...(!isRemote && socket) };
   const command = (script: string) => [
-    ...[...first.host.enter, "sh", "-ec"],
+    ...[...(isRemote ? cluster.client : first.host).enter, "sh", "-ec"],
     `flotilla() { "${process.execPath}" "${FLOTILLA}" "$@"; }; ${script}`,
   ];
   const run = (script: string) =>

@@ -38,7 +38,7 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
   const overrides = readOverrides(project, report);
   const uses = usesBySource(mounts);
   for (const [source, { path }] of overrides) {
-    if (uses.has(source) || project.disabledServices.length > 0) continue;
+    if (uses.has(source) || options.binds || project.disabledServices.length > 0) continue;
     report.refuse(
       path,
       "no service mounts this path",
@@ -58,7 +58,14 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
   const { wholeProject: whole } = options;
   const everyUse = whole && usesBySource(serviceMounts(whole, new Report(whole)));
   const chosen = new Map<LocalPath, Choice>();
+  const given = new Map(options.binds?.map((plan) => [plan.source, plan]));
   for (const path of paths) {
+    const earlier = given.get(path.source);
+    if (earlier !== undefined) {
+      const root = path.parents.findLast((one) => given.get(one.source)?.volume === earlier.volume);
+      chosen.set(path, { ...earlier, ...(root && { root }) });
+      continue;
+    }
     const all = everyUse?.get(path.source) ?? [];
     const choice = await chooseBind(path, {
       ...{ project, options, mounts, volumes, chosen },
@@ -71,9 +78,17 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
   }
 
   const { contents, overlays } = nest(chosen, inputs);
-  const plans = new Map<string, BindPlan>();
+  // A path that is no longer mounted may still be the origin of a mounted one's volume.
+  const plans = new Map<string, BindPlan>(
+    [...given].map(([source, plan]) => [source, { ...plan, services: [] }]),
+  );
   for (const [path, choice] of chosen) {
     const { source, shown, facts, uses } = path;
+    const services = [...new Set(uses.map(({ service }) => service))];
+    if (given.has(source)) {
+      plans.set(source, { ...given.get(source)!, services });
+      continue;
+    }
     const { root, subpath, inPlace = false, isShared = false, action, reason } = choice;
     const content = contents.get(path)!;
     let volume = plans.get(root?.source ?? "")?.volume ?? choice.volume;
@@ -85,14 +100,14 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
     const isFile =
       subpath === undefined && mounted ? mounted.subpath !== undefined : facts?.kind === "file";
     const hasContent = isFile || (facts !== undefined && facts.entries?.length !== 0);
-    const services = [...new Set(uses.map(({ service }) => service))];
     const isWritable = uses.some(({ mount }) => !mount.read_only);
     const plan = { source, shown, action, reason, isFile, volume, hasContent, services };
     plans.set(source, { ...plan, isWritable, inPlace, isShared, subpath, content });
     checkPath(path, plans.get(source)!, inputs);
   }
   // The order of the Compose file.
-  return { plans: new Map(local.map(([source]) => [source, plans.get(source)!])), overlays };
+  const sources = [...local.map(([source]) => source), ...given.keys()];
+  return { plans: new Map(sources.map((source) => [source, plans.get(source)!])), overlays };
 }
 
 /** Returns false if a bind mount's source must exist. */

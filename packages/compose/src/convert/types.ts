@@ -64,6 +64,8 @@ export interface ConvertOptions {
     | undefined;
   /** The project with all profiles. A service that is not selected may write to a mounted path. */
   readonly wholeProject?: Project | undefined;
+  /** The treatment of local paths from an earlier conversion, which a variant of the project keeps. */
+  readonly binds?: readonly BindPlan[] | undefined;
   /** The files of the project's deployed templates and global units, without pins, by unit name. */
   readonly deployed?: ReadonlyMap<string, string> | undefined;
   /** Tells whether a service is recreated anyway, so that it need not keep an older unit's text. */

@@ -1,7 +1,7 @@
 import type { Project } from "@flotilla/compose";
-import type { ConvertedService } from "@flotilla/compose/convert";
+import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
 import { printable } from "../../output/printable.js";
-import { ProjectData } from "./data/index.js";
+import { mountsPaths, ProjectData } from "./data/index.js";
 import { deployedServices } from "./deployed.js";
 import type { Invocation } from "./invocation.js";
 import { checkOwners, ifAbsent, resourcesOf } from "./ownership.js";
@@ -10,28 +10,43 @@ import { checkConfinement } from "./up/confinement.js";
 import { fetchImages, type ImageOptions, planImages } from "./up/images.js";
 import { checkCluster } from "./up/preflight.js";
 
+/** A one-off container of a service. */
+export interface OneOffRequest {
+  readonly service: string;
+  readonly unit: string;
+  /** Returns the project as the container needs it, given the treatment of its local paths. */
+  readonly change: (binds: readonly BindPlan[]) => Project;
+}
+
 /**
- * Converts one service for a one-off `unit`, and gives the cluster its image, secrets, uploads and
- * pinned paths. If it keeps data on a machine and is not deployed yet, `pin` must first choose
- * that machine.
+ * Converts a service for a one-off container, and gives the cluster its image, secrets, uploads and
+ * pinned paths. If it keeps data on a machine and is not deployed yet, `pin` must first choose that
+ * machine.
  */
 export async function provideService(
   invocation: Invocation,
-  project: Project,
-  { service: name, unit }: Pick<ConvertedService, "service" | "unit">,
+  original: Project,
+  request: OneOffRequest,
   options: ImageOptions,
   pin: () => Promise<void>,
-): Promise<ConvertedService> {
+): Promise<{ readonly converted: ConvertedService; readonly binds: readonly BindPlan[] }> {
+  const { service: name, unit, change } = request;
   const { context } = invocation;
   const { api } = context;
   const [stored, machines, images, units, states] = await Promise.all([
-    StoredFiles.open(api, project.name),
+    StoredFiles.open(api, original.name),
     api.machines(),
     api.images.list(),
     api.units(),
     api.states(),
   ]);
-  const data = await ProjectData.open(invocation, project, { stored, machines, units, states });
+  const state = { stored, machines, units, states };
+  // A volume outlasts the container, so only the services themselves decide which paths get one.
+  const treated = mountsPaths(original)
+    ? (await ProjectData.open(invocation, original, state)).conversion.binds
+    : [];
+  const project = change(treated);
+  const data = await ProjectData.open(invocation, project, { ...state, binds: treated });
   const { services } = data.conversion;
   const service = services.find((one) => one.service === name)!;
   // It adds a container to those of the service.
@@ -39,7 +54,7 @@ export async function provideService(
   await checkConfinement(api, project, data.conversion, [oneOff]);
   if (/^Sticky=/m.test(service.content) && !deployedServices(units, project.name).has(name)) {
     await pin();
-    return provideService(invocation, project, { service: name, unit }, options, () => {
+    return provideService(invocation, original, request, options, () => {
       throw new Error(`cannot choose a machine for ${name}: it has no replica`);
     });
   }
@@ -65,5 +80,5 @@ export async function provideService(
     );
   }
   await data.createVolumes(binds, { isSubmitted: false });
-  return service;
+  return { converted: service, binds: treated };
 }

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
 import type { Mount, Project } from "@flotilla/compose";
-import type { ConvertedService } from "@flotilla/compose/convert";
+import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
@@ -53,16 +53,18 @@ export async function runInService(
       ...(removeOrphans && { removeOrphans }),
     });
   }
-  const mounts = all.flatMap((mount) => asProjectMount(project, mount) ?? []);
-  const others = all.filter((mount) => asProjectMount(project, mount) === undefined);
   const targets = all.map(({ target }) => target);
-  const changed = withOneOff(project, { service, command, options, environment, mounts, targets });
+  const change = (binds: readonly BindPlan[]): Project => {
+    const mounts = all.flatMap((mount) => asProjectMount(project, binds, mount) ?? []);
+    return withOneOff(project, { service, command, options, environment, mounts, targets });
+  };
   // The service's own data must end up where the one-off writes it.
   const pin = (): Promise<void> => up(invocation, [service], { deps: false, start: false });
   const generated = `${project.name}-${service}-run-${randomBytes(6).toString("hex")}`;
-  const unit = `${generated}.service`;
-  const converted = await provideService(invocation, changed, { service, unit }, images, pin);
-  const plan = await place(invocation, changed, converted, others);
+  const request = { service, unit: `${generated}.service`, change };
+  const { converted, binds } = await provideService(invocation, project, request, images, pin);
+  const others = all.filter((mount) => asProjectMount(project, binds, mount) === undefined);
+  const plan = await place(invocation, change(binds), converted, others);
   const content = oneOffUnit(converted.content, { project: project.name, service }, plan, options);
   const name = options.name ?? generated;
   if (options.detach) return detach(given, `${name}.service`, content, plan, options);
@@ -81,13 +83,20 @@ function awaitedBy({ services }: Project, names: ReadonlySet<string>): Set<strin
 }
 
 /** A volume or a path that the project itself mounts must be the same one as in its services. */
-function asProjectMount(project: Project, mount: RunMount): Mount | undefined {
+function asProjectMount(
+  project: Project,
+  binds: readonly BindPlan[],
+  mount: RunMount,
+): Mount | undefined {
   const { kind, source, target, readOnly: read_only } = mount;
   if (source === undefined) return undefined;
   if (kind === "volume") {
     const isDeclared = Object.hasOwn(project.volumes, source);
     return isDeclared ? { type: "volume", source, target, read_only } : undefined;
   }
+  // Each container has its own copy of an upload, whose origin is the local path.
+  const { action, isShared } = binds.find((one) => one.source === source) ?? {};
+  if (action === "upload" && !isShared) return undefined;
   const isMounted = Object.values(project.services).some(({ volumes = [] }) =>
     volumes.some((one) => one.type === "bind" && !one.read_only && one.source === source),
   );

@@ -38,6 +38,8 @@ export interface ClusterState {
   readonly states: readonly UnitStateInfo[];
   /** Tells whether a service is recreated even if it is unchanged. */
   readonly recreates?: (service: string) => boolean;
+  /** The treatment of local paths that the project must keep. */
+  readonly binds?: readonly BindPlan[];
 }
 
 /** A project converted for one cluster, with the places of its data. */
@@ -72,10 +74,8 @@ export class ProjectData {
     state: ClusterState,
   ): Promise<ProjectData> {
     const { context } = invocation;
-    const { stored, machines, units, states, recreates } = state;
-    const hasBinds = Object.values(project.services).some(({ volumes }) =>
-      volumes?.some(({ type }) => type === "bind"),
-    );
+    const { stored, machines, units, states, recreates, binds } = state;
+    const hasBinds = mountsPaths(project);
     const [volumes, deployed, local, wholeProject] = await Promise.all([
       context.api.volumes.list(),
       deployedFiles(context.api, project.name, units),
@@ -93,6 +93,7 @@ export class ProjectData {
           deployed,
           recreates,
           wholeProject,
+          binds,
         },
         privateVariables: machines.every(holdsVariables) ? "secret" : "unsupported",
         existingVolumes: new Set(existing.map(({ name }) => name)),
@@ -269,6 +270,13 @@ export class ProjectData {
     const able = machines.filter((one) => one.availability === "active" && suits(one, services));
     return current.find((id) => able.some((one) => one.id === id)) ?? able[0]?.id;
   }
+}
+
+/** Tells whether a service of the project has a bind mount. */
+export function mountsPaths({ services }: Project): boolean {
+  return Object.values(services).some(({ volumes }) =>
+    volumes?.some(({ type }) => type === "bind"),
+  );
 }
 
 function hasVolume({ action, isShared }: BindPlan): boolean {
