@@ -1,4 +1,5 @@
 import type { Command } from "commander";
+import { composeArguments } from "./commands/compose/arguments.js";
 
 /** The commands that run a user's program, and the number of arguments before that program. */
 const ARGUMENTS_BEFORE: Readonly<Record<string, number>> = { exec: 1, run: 1, ssh: 1 };
@@ -19,38 +20,33 @@ export function separatePassedOn(program: Command, given: readonly string[]): st
     if (word === "--") break;
     if (word.startsWith("-")) {
       if (command.name() === "ssh" && IN_PLACE.includes(word.replace(/=.*/s, ""))) left = 0;
-      const option = [command, command.parent, program]
-        .flatMap((each) => each?.options ?? [])
-        .find(({ long, short }) => long === word || short === word);
+      const option = [...command.options, ...program.options].find(
+        ({ long, short }) => long === word || short === word,
+      );
       // The command of `run` may be only options for the entrypoint. After an image, ours still count.
-      const isTheirs = command.parent !== program || !(option || /^--(help$|.*=)/.test(word));
+      const isTheirs = !(option || /^--(help$|.*=)/.test(word));
       if (command.name() === "run" && left === 0 && isTheirs) {
         return [...argv.slice(0, at), "--", ...argv.slice(at)];
       }
       if (option?.required) at++;
     } else if (left === undefined) {
       command = command.commands.find((each) => each.name() === word) ?? program;
-      if (word === "run" || command.parent?.name() === "compose") {
-        argv = [...argv.slice(0, at + 1), ...spellOut(command, argv.slice(at + 1))];
-      }
+      const [before, after] = [argv.slice(0, at + 1), argv.slice(at + 1)];
+      if (word === "compose") return [...before, ...composeArguments(command, after)];
+      if (word === "run") argv = [...before, ...spellOut(command, after)];
       left = ARGUMENTS_BEFORE[word];
-      // `compose exec` is one level down.
-      if (left === undefined && word !== "compose") break;
+      if (left === undefined) break;
     } else if (left-- === 0) return [...argv.slice(0, at), "--", ...argv.slice(at)];
   }
   return [...argv];
 }
 
-/**
- * Splits groups such as `-sf` into single options, up to the user's program. Commander would give a
- * verb's `-f` and `-p` to `compose`, so those are spelled out.
- */
+/** Splits groups such as `-it` into single options, up to the user's program. */
 function spellOut(verb: Command, argv: readonly string[]): string[] {
   const words = [...argv];
   let operands = 0;
   for (let at = 0; at < words.length && words[at] !== "--"; at++) {
     const word = words[at] ?? "";
-    if (operands > 0 && verb.name() === "run" && verb.parent?.name() === "compose") break;
     const isShort = /^-[^-]/.test(word);
     if (!word.startsWith("-") && operands++ === ARGUMENTS_BEFORE[verb.name()]) break;
     const option = verb.options.find(({ long, short }) =>
@@ -58,8 +54,7 @@ function spellOut(verb: Command, argv: readonly string[]): string[] {
     );
     if (option === undefined) continue;
     const rest = isShort ? word.slice(2) : "";
-    const isTaken = !isShort || option.short === "-f" || option.short === "-p";
-    const name = (isTaken && option.long) || word.slice(0, 2);
+    const name = isShort ? word.slice(0, 2) : word;
     words.splice(at, 1, name, ...(rest === "" ? [] : [option.required ? rest : `-${rest}`]));
     if (option.required) at++;
   }

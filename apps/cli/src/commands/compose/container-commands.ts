@@ -63,7 +63,8 @@ function withProcessOptions(command: Command): Command {
     .option("-T, --no-tty", "do not allocate a terminal")
     .addOption(new Option("--no-TTY").hideHelp().implies({ tty: false }))
     .addOption(new Option("-t, --tty").hideHelp())
-    .addOption(new Option("-i, --interactive").hideHelp());
+    .addOption(new Option("-i, --interactive").hideHelp())
+    .addOption(new Option("--no-interactive").hideHelp());
 }
 
 function addStateChanges(compose: Command, action: VerbAction): void {

@@ -7,6 +7,7 @@ import type { Invocation } from "./invocation.js";
 /** Options of `flotilla compose exec`. */
 export interface ExecInServiceOptions extends ChoiceOptions {
   readonly tty?: boolean;
+  readonly interactive?: boolean;
   readonly env?: readonly string[];
   readonly user?: string;
   readonly workdir?: string;
@@ -18,7 +19,7 @@ export async function execInService(
   [service = "", ...argv]: readonly string[],
   options: ExecInServiceOptions,
 ): Promise<void> {
-  const { index, tty = true, env, user, workdir } = options;
+  const { index, tty = true, interactive = true, env, user, workdir } = options;
   const [container] = await chooseContainers(invocation, service, options);
   if (!hasProcess(container)) {
     const subject = index === undefined ? service : `replica ${index} of ${service}`;
@@ -28,7 +29,7 @@ export async function execInService(
   }
   await exec(invocation.context, container.unit.name, argv, {
     ...machineOf(container),
-    interactive: true,
+    interactive,
     tty: tty && process.stdin.isTTY === true && process.stdout.isTTY === true,
     process: {
       ...(env && { environment: assignments(env, invocation.environment) }),

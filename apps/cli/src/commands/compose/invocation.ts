@@ -1,6 +1,7 @@
 import type { Project } from "@flotilla/compose";
 import type { Command } from "commander";
 import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 import { loadComposeProject } from "./project.js";
 
@@ -11,10 +12,17 @@ export interface Invocation {
   readonly environment: Environment;
 }
 
-/** Returns the project's name. With `-p`, no Compose file is needed. */
+/** Returns the project's name. With `-p` or `COMPOSE_PROJECT_NAME`, no Compose file is needed. */
 export async function projectNameOf({ command, environment }: Invocation): Promise<string> {
   const { projectName } = command.optsWithGlobals<{ projectName?: string }>();
-  return projectName ?? (await loadComposeProject(command, environment, { quiet: true })).name;
+  const given = projectName || environment["COMPOSE_PROJECT_NAME"];
+  if (!given) return (await loadComposeProject(command, environment, { quiet: true })).name;
+  // With a dot, the name would be a prefix of another project's secrets.
+  if (/^[a-z0-9][a-z0-9_-]*$/.test(given)) return given;
+  throw new CliError(`invalid project name ${JSON.stringify(given)}`, {
+    hint: 'use lowercase letters, digits, "-" and "_", and start with a letter or a digit',
+    exitCode: 2,
+  });
 }
 
 /**

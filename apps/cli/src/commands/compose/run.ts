@@ -25,6 +25,7 @@ export interface RunInServiceOptions extends Overrides, ImageOptions {
   readonly deps: boolean;
   readonly removeOrphans?: boolean;
   readonly tty?: boolean;
+  readonly interactive?: boolean;
 }
 
 /** `flotilla compose run`. Only the container writes to standard output. */
@@ -73,7 +74,8 @@ export async function runInService(
   const body = { image, credentials, content, name, remove: options.rm === true };
   const tty =
     options.tty !== false && process.stdin.isTTY === true && process.stdout.isTTY === true;
-  await runOneOff(context, body, { interactive: true, tty, copies: plan.copies });
+  const { interactive = true } = options;
+  await runOneOff(context, body, { interactive, tty, copies: plan.copies });
 }
 
 /** Returns the services that these need to be healthy or completed, rather than only started. */

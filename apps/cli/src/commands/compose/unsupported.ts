@@ -19,7 +19,10 @@ const VERBS: Readonly<Record<string, string>> = {
 };
 
 const FOREGROUND = "up always detaches; then use flotilla compose logs -f, or wait SERVICE";
-const NO_ATTESTATIONS = "sign the image with flotilla trust sign";
+const NO_ATTESTATIONS = "sign the image with flotilla image sign";
+const DIGESTS = "up pins each image; flotilla compose images shows the digests";
+const RESOLVED = "config always prints the project as up would use it";
+const WAITS = "flotilla compose up starts stopped containers too, and waits until they are healthy";
 const ONLY_NAMED = "name the services that may change, and add --no-deps";
 
 /**
@@ -27,6 +30,21 @@ const ONLY_NAMED = "name the services that may change, and add --no-deps";
  * takes precedence.
  */
 const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  compose: { "--all-resources": "only the volumes, networks and secrets that services use count" },
+  config: {
+    "--hash <services>": "flotilla compose up --dry-run shows which services have changed",
+    "--lock-image-digests": DIGESTS,
+    "--resolve-image-digests": DIGESTS,
+    "--models": "run a model server as a service",
+    "--no-consistency": RESOLVED,
+    "--no-env-resolution": RESOLVED,
+    "--no-interpolate": RESOLVED,
+    "--no-normalize": RESOLVED,
+    "--no-path-resolution": RESOLVED,
+    "--variables": "--environment prints the variables that are set",
+  },
+  ps: { "--no-orphans": "name the services to list" },
+  start: { "--wait": WAITS, "--wait-timeout <seconds>": WAITS },
   up: {
     "--abort-on-container-exit": FOREGROUND,
     "--abort-on-container-failure": FOREGROUND,
@@ -64,13 +82,20 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 const NO_DRY_RUN = {
-  "--dry-run": "only flotilla compose up, create and down have it, after the verb",
+  "--dry-run": "only flotilla compose up, create and down have it",
 };
 
 /** Options that only change how Docker draws its output, or that answer questions never asked. */
 const WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
-  compose: ["--ansi <when>", "--progress <type>", "--parallel <count>", "--compatibility"],
-  up: ["--quiet-pull", "--quiet-build", "--no-color", "--no-log-prefix", "-y, --yes"],
+  compose: [
+    ...["--ansi <when>", "--no-ansi", "--progress <type>", "--parallel <count>"],
+    ...["--compatibility", "--verbose"],
+  ],
+  up: [
+    ...["--quiet-pull", "--quiet-build", "--no-color", "--no-log-prefix", "--timestamps"],
+    ...["--menu", "-y, --yes"],
+  ],
+  rm: ["-a, --all"],
   create: ["--quiet-pull", "-y, --yes"],
   run: ["--quiet-pull", "--quiet-build", "-q, --quiet"],
   build: ["--force-rm", "--no-rm", "--compress"],
@@ -87,8 +112,8 @@ export function addUnsupported(compose: Command): void {
       const option = new Option(flags).hideHelp();
       if (!command.options.some(({ long }) => long === option.long)) command.addOption(option);
     }
-    if (command === compose) continue;
-    refuseDockerOptions(command, { ...OPTIONS[command.name()], ...NO_DRY_RUN });
+    const refused = { ...OPTIONS[command.name()], ...(command !== compose && NO_DRY_RUN) };
+    refuseDockerOptions(command, refused);
   }
   for (const [verb, hint] of Object.entries(VERBS)) {
     compose

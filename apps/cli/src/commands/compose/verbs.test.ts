@@ -1,6 +1,8 @@
+import { Command } from "commander";
 import { expect, it } from "vitest";
 import { createProgram } from "../../program.js";
 import { parseRunMount } from "../images/run-mounts.js";
+import { projectNameOf } from "./invocation.js";
 import { formatRows } from "./template.js";
 
 it.each([
@@ -12,6 +14,13 @@ it.each([
 ])("names the alternative to compose %s", async (words, hint) => {
   const parsed = createProgram({}).parseAsync(["compose", ...words.split(" ")], { from: "user" });
   await expect(parsed).rejects.toMatchObject({ exitCode: 2, hint: expect.stringContaining(hint) });
+});
+
+it("refuses a project name that is a prefix of another project's secrets", async () => {
+  const nameOf = (name: string) =>
+    projectNameOf({ command: new Command(), environment: { COMPOSE_PROJECT_NAME: name } });
+  expect(await nameOf("shop")).toBe("shop");
+  await expect(nameOf("shop.secret")).rejects.toThrow("invalid project name");
 });
 
 const ROWS = [{ fields: { Name: "web\u001b", Ports: [80] }, labels: { tier: "front" } }];
