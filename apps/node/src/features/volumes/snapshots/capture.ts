@@ -38,6 +38,8 @@ export class Capturer {
       if (!(await pool.holds(copy))) throw withoutSnapshots(copy.name);
       await pool.directoryOf(copy.name, group);
     }
+    // A snapshot first writes out the dirty data, and frozen units would wait for that.
+    if (this.#writers(copies).length > 0) await pool.btrfs("filesystem", "sync", pool.directory);
     for (let attempt = 1; ; attempt++) {
       const id = newCopyId();
       const snapshots = copies.map(({ name }) => ({ name, group, id }));
