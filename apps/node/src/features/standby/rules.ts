@@ -81,6 +81,16 @@ export function refusalOf(
   return move?.failover === undefined ? undefined : "it is failing over";
 }
 
+/**
+ * Tells whether the next transfer must be a full one. Before 6.10.1, btrfs-progs finds no source for
+ * a clone in a parent that went the other way. Its other repeated failures may be of that kind too.
+ */
+export function isParentRefused(progress: Progress | undefined): boolean {
+  const { error = "", failures = 0 } = progress ?? {};
+  if (/(parent|source) subvol/i.test(error)) return true;
+  return failures >= 2 && error.includes("btrfs receive:") && !/no space/i.test(error);
+}
+
 /** Returns the snapshots that a promotion may need. */
 export function neededSnapshots(state: VolumeState): string[] {
   return [replicaOf(state)?.snapshot ?? [], state.move?.failover?.snapshot ?? []].flat();

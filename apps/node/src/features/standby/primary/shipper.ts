@@ -3,7 +3,7 @@ import { PassLoop } from "../../../pass-loop.js";
 import type { StandbyContext } from "../context.js";
 import type { StandbyGroup } from "../groups.js";
 import { type Progress, SNAPSHOT_GROUP } from "../records.js";
-import type { VolumeState } from "../rules.js";
+import { isParentRefused, type VolumeState } from "../rules.js";
 import { standbyVolumes, stateOf, steadyNow } from "../state.js";
 import type { VolumeLease } from "./lease.js";
 import { hasSnapshot, sendSnapshot } from "./send.js";
@@ -195,11 +195,9 @@ export class Shipper implements AsyncDisposable {
       const { home, progress } = plan.states[i]!;
       const transfer = { to: plan.target, epoch: home.epoch ?? 0, signal };
       const parent = older[i]!.find(({ id }) => id === shippedOf(i));
-      // A standby may have a snapshot of that name that btrfs does not accept as the parent.
-      const isRefused = /parent subvol/i.test(progress?.error ?? "");
       const isCommon =
         parent !== undefined &&
-        !isRefused &&
+        !isParentRefused(progress) &&
         (plan.isKnown || (await hasSnapshot(this.#context, parent, transfer)));
       await sendSnapshot(this.#context, snapshot, isCommon ? parent : undefined, transfer);
     }
