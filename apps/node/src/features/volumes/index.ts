@@ -65,7 +65,7 @@ export interface Volumes extends Feature {
   /** Other features add theirs when they open. */
   readonly annotations: VolumeAnnotation[];
   /** Takes synced snapshots of these copies at one instant. Their units are frozen meanwhile if there are several. */
-  capture(copies: readonly CopyName[], group: string): Promise<Snapshot[]>;
+  capture(copies: readonly CopyName[], group: string, freeBytes?: number): Promise<Snapshot[]>;
 }
 
 /** Volumes and sticky units. */
@@ -104,7 +104,7 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
     annotations,
     local,
     pool,
-    capture: (copies, group) => capturer.capture(copies, group),
+    capture: (copies, group, freeBytes) => capturer.capture(copies, group, freeBytes),
     beforePlan: (leadership) => binder.run(leadership),
     capabilities: ["volumes", LINK_CAPABILITY, ...(pool.isAvailable ? [SNAPSHOT_CAPABILITY] : [])],
     hooks: [hook],

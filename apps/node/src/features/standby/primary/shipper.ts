@@ -13,12 +13,18 @@ const INTERVAL_MS = 2_000;
 const BACKOFF_MS_MAX = 30_000;
 /** A volume is searched for nested subvolumes this often, and before the last transfer of a move. */
 const CHECK_MS = 30_000;
+/** With less free space, the pool cannot grow, and the units need the space that snapshots hold. */
+const FULL_BYTES = 64 << 20;
+/** In a full pool, a transfer may hold its snapshots this long, unless it serves a move. */
+const HOLD_MS = 30_000;
 
 /** One transfer of a group. It is aborted if `signature` no longer describes the group. */
 interface Round {
   readonly signature: string;
   readonly abort: AbortController;
   readonly done: Promise<void>;
+  /** When a full pool takes precedence over it. */
+  readonly holdsUntil: number;
 }
 
 /** Ships snapshots of this machine's standby volumes. A slow standby never delays the units. */
@@ -38,7 +44,10 @@ export class Shipper implements AsyncDisposable {
     this.#lease = lease;
     this.#isInUse = isInUse;
     this.#loop = new PassLoop({
-      pass: async () => this.#pass(),
+      pass: async () => {
+        await this.#freeSpace();
+        this.#pass();
+      },
       intervalMs: 2_000,
       log: context.log,
     });
@@ -56,13 +65,43 @@ export class Shipper implements AsyncDisposable {
     await Promise.all([...this.#rounds.values()].map(({ done }) => done));
   }
 
-  #pass(): void {
+  #ownGroups(): StandbyGroup[] {
     const { view, groups, machineId } = this.#context;
     const isPrimary = view.connected && standbyVolumes(view, machineId).length > 0;
-    const own = isPrimary ? groups.current().filter(({ primary }) => primary === machineId) : [];
+    return isPrimary ? groups.current().filter(({ primary }) => primary === machineId) : [];
+  }
+
+  /**
+   * A snapshot holds the files that were deleted since, until the next one has been shipped. If the
+   * pool is full and transfers are stuck, the snapshots go. The next transfer is then a full one.
+   */
+  async #freeSpace(): Promise<void> {
+    const { view, volumes, log } = this.#context;
+    const { pool } = volumes;
+    const names = this.#ownGroups().flatMap((group) => group.volumes);
+    if (names.length === 0 || (await pool.hasRoom(FULL_BYTES))) return;
+    for (const name of names) {
+      const round = this.#rounds.get(name);
+      const standby = view.records.volume.get(name)?.value.standby?.machine ?? "";
+      const isStuck = round
+        ? round.holdsUntil < steadyNow()
+        : !view.machines.has(standby) || this.#lease.progressOf(name)?.error !== undefined;
+      if (!isStuck) continue;
+      round?.abort.abort();
+      await round?.done;
+      const held = await pool.list(SNAPSHOT_GROUP, name);
+      if (held.length === 0) continue;
+      for (const snapshot of held) await pool.delete(snapshot);
+      await pool.btrfs("filesystem", "sync", pool.directory);
+      log.warn({ volume: name }, "the pool is full; the standby's next transfer is a full one");
+    }
+  }
+
+  #pass(): void {
+    const { view } = this.#context;
     const signatures = new Set<string>();
     let nextAt = Infinity;
-    for (const group of own) {
+    for (const group of this.#ownGroups()) {
       const states = group.volumes.flatMap((name) => stateOf(view, name) ?? []);
       if (states.length < group.volumes.length) continue;
       const move = states.find((state) => state.move)?.move;
@@ -133,7 +172,8 @@ export class Shipper implements AsyncDisposable {
       for (const name of volumes) this.#rounds.delete(name);
       this.#loop.wake();
     });
-    for (const name of volumes) this.#rounds.set(name, { signature, abort, done });
+    const holdsUntil = move === undefined ? steadyNow() + HOLD_MS : Infinity;
+    for (const name of volumes) this.#rounds.set(name, { signature, abort, done, holdsUntil });
     return Infinity;
   }
 
@@ -190,7 +230,8 @@ export class Shipper implements AsyncDisposable {
     for (const [i, snapshots] of older.entries()) {
       for (const one of snapshots) if (one.id !== shippedOf(i)) await pool.delete(one);
     }
-    const snapshots = await capture(copies, SNAPSHOT_GROUP);
+    // It must also be taken in a full pool, because shipping it frees the previous one.
+    const snapshots = await capture(copies, SNAPSHOT_GROUP, 0);
     for (const [i, snapshot] of snapshots.entries()) {
       const { home, progress } = plan.states[i]!;
       const transfer = { to: plan.target, epoch: home.epoch ?? 0, signal };

@@ -24,16 +24,22 @@ export class Capturer {
     this.#pidOf = pidOf;
   }
 
-  /** The snapshots are synced. If it fails, none remains. */
-  capture(copies: readonly CopyName[], group: string): Promise<Snapshot[]> {
-    const captured = this.#turn.then(() => this.#capture(copies, group));
+  /** The snapshots are synced. If it fails, none remains. It fails unless the pool has `freeBytes`. */
+  capture(
+    copies: readonly CopyName[],
+    group: string,
+    freeBytes: number = NEEDED_BYTES,
+  ): Promise<Snapshot[]> {
+    const captured = this.#turn.then(async () => {
+      await this.#pool.reserve(freeBytes);
+      return this.#capture(copies, group);
+    });
     this.#turn = captured.catch(() => undefined);
     return captured;
   }
 
   async #capture(copies: readonly CopyName[], group: string): Promise<Snapshot[]> {
     const pool = this.#pool;
-    await pool.reserve(NEEDED_BYTES);
     for (const copy of copies) {
       if (!(await pool.holds(copy))) throw withoutSnapshots(copy.name);
       await pool.directoryOf(copy.name, group);

@@ -13,6 +13,8 @@ import { freeBytes, isBtrfs, PoolFile } from "./pool-file.js";
 export const SNAPSHOT_CAPABILITY = "snapshots";
 /** The pool's directory among the volumes. No volume name starts with a dot. */
 export const POOL_NAME = ".pool";
+/** The group of the snapshots that users take. */
+export const USER_GROUP = "user";
 
 /** A read-only snapshot. It belongs to a volume's name on one machine, and outlives the volume's copies. */
 export interface Snapshot {
@@ -67,10 +69,18 @@ export class SnapshotPool {
     if (this.#file.exists) await this.#inTurn(() => this.#file.grow(bytes));
     const free = await freeBytes(this.directory);
     if (free >= bytes) return;
+    const [oldest] = await this.list(USER_GROUP);
+    const snapshots =
+      oldest && `, or delete a snapshot with flotilla volume snapshot rm ${oldest.id}`;
     throw conflict(
       `the snapshot pool has ${Math.floor(free / 2 ** 20)} MiB left, and the machine's disk is too full to grow it`,
-      "free some space, or delete snapshots with flotilla volume snapshot rm",
+      `delete files from its volumes or from the disk${snapshots ?? ""}`,
     );
+  }
+
+  /** Tells whether `bytes` fit into the open pool as it is. */
+  async hasRoom(bytes: number): Promise<boolean> {
+    return !this.#isOpen || (await freeBytes(this.directory)) >= bytes;
   }
 
   async close(): Promise<void> {

@@ -5,9 +5,8 @@ import { type CopyName, newCopyId } from "../copies.js";
 import type { LocalVolumes } from "../local-volumes.js";
 import { connectedGroup, usersByVolume } from "../placement.js";
 import { type Capturer, withoutSnapshots } from "./capture.js";
-import type { Snapshot } from "./pool.js";
+import { type Snapshot, USER_GROUP } from "./pool.js";
 
-const GROUP = "user";
 /** Each snapshot of a subvolume slows the writes to it. */
 const PER_VOLUME_MAX = 100;
 
@@ -27,7 +26,7 @@ export class UserSnapshots {
 
   async list(): Promise<Listed[]> {
     const byId = new Map<string, string[]>();
-    for (const { id, name } of await this.#local.disk.pool.list(GROUP)) {
+    for (const { id, name } of await this.#local.disk.pool.list(USER_GROUP)) {
       byId.set(id, [...(byId.get(id) ?? []), name]);
     }
     return [...byId].map(([id, volumes]) => ({ id, volumes: volumes.sort() }));
@@ -50,7 +49,7 @@ export class UserSnapshots {
       await this.#check(copy);
       copies.push(copy);
     }
-    const [first] = await this.#capturer.capture(copies, GROUP);
+    const [first] = await this.#capturer.capture(copies, USER_GROUP);
     return { id: first!.id, volumes: copies.map((copy) => copy.name).sort() };
   }
 
@@ -74,13 +73,13 @@ export class UserSnapshots {
   }
 
   async #partsOf(id: string): Promise<Snapshot[]> {
-    return (await this.#local.disk.pool.list(GROUP)).filter((one) => one.id === id);
+    return (await this.#local.disk.pool.list(USER_GROUP)).filter((one) => one.id === id);
   }
 
   async #check(copy: CopyName): Promise<void> {
     const { pool } = this.#local.disk;
     const message = `cannot take a snapshot of volume ${copy.name}`;
-    if ((await pool.list(GROUP, copy.name)).length >= PER_VOLUME_MAX) {
+    if ((await pool.list(USER_GROUP, copy.name)).length >= PER_VOLUME_MAX) {
       const hint = "delete some with flotilla volume snapshot rm";
       throw conflict(`${message}: it has ${PER_VOLUME_MAX} already`, hint);
     }
