@@ -6,7 +6,7 @@ import type { StandbyGroups } from "./groups.js";
 export interface StandbyContext
   extends Pick<
     FeatureContext,
-    "store" | "keys" | "view" | "models" | "planner" | "peers" | "machineId" | "log"
+    "store" | "member" | "keys" | "view" | "models" | "planner" | "peers" | "machineId" | "log"
   > {
   readonly volumes: Volumes;
   readonly groups: StandbyGroups;

@@ -9,7 +9,17 @@ import { standbyInfo } from "./status.js";
 
 /** Finds standby volumes that could not fail over, or that wait for an operator. */
 export function clusterFindings(context: StandbyContext): Finding[] {
-  return context.groups.current().flatMap((group) => findingOf(context, group) ?? []);
+  const groups = context.groups.current();
+  const findings = groups.flatMap((group) => findingOf(context, group) ?? []);
+  const what = quorumWarning(context);
+  if (what === undefined) return findings;
+  const finding = {
+    severity: "warning",
+    code: "standby-few-managers",
+    what,
+    hint: QUORUM_HINT,
+  } as const;
+  return [...findings, ...groups.map(({ volumes }) => ({ ...finding, where: volumes[0]! }))];
 }
 
 function findingOf(context: StandbyContext, group: StandbyGroup): Finding | undefined {
@@ -71,3 +81,18 @@ export async function machineFindings(context: StandbyContext): Promise<Finding[
       hint: `if you do not need its data, run btrfs subvolume delete ${volumes.pool.pathOf(snapshot)} there`,
     }));
 }
+
+/**
+ * Returns why the loss of one machine stops the units of standby volumes. Without a quorum, no machine
+ * can renew its volume lease, and none can promote a standby.
+ */
+export function quorumWarning({ member }: StandbyContext): string | undefined {
+  // The members of an external etcd are not listed.
+  const { members } = member.describe();
+  if (members.length === 0 || members.length >= 3) return undefined;
+  const names = members.flatMap(({ name, learner }) => (learner ? [] : name)).sort();
+  return `a standby needs three managers: if ${names.join(" or ")} fails, the store stops, the volume's units are killed, and nothing fails over`;
+}
+
+/** The advice for {@link quorumWarning}. */
+export const QUORUM_HINT = "add managers until there are three, or turn the standby off";

@@ -7,7 +7,7 @@ import { conflict, type Volumes, volumesFeature } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { StandbyController } from "./controller/standby-controller.js";
 import { standbyEvents } from "./events.js";
-import { clusterFindings, machineFindings } from "./findings.js";
+import { clusterFindings, machineFindings, QUORUM_HINT, quorumWarning } from "./findings.js";
 import { StandbyGroups } from "./groups.js";
 import { LeaseHook } from "./primary/hook.js";
 import { VolumeLease } from "./primary/lease.js";
@@ -68,10 +68,15 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
   return {
     capabilities: [CAPABILITY],
     hooks: [hook],
-    async resolver({ model }) {
+    async resolver({ model, warn }) {
       for (const { volume, standby } of model.flotilla.volumePolicies ?? []) {
         if (standby === undefined || view.records.volume.get(volume)?.value.standby) continue;
         refuseOlderMachines(volume, view);
+        const risk = quorumWarning(context);
+        if (risk)
+          warn?.(
+            `volume ${volume}: warning: ${risk} [standby-few-managers]\n  hint: ${QUORUM_HINT}`,
+          );
       }
       return {};
     },
