@@ -63,3 +63,8 @@ export async function restoreStore(config: Config, from: string): Promise<string
   data.keepCluster();
   return data.store;
 }
+
+/** Tells whether the store was restored between two revisions. The earlier may be newer than the backup. */
+export function isRestoredBetween(earlier: number, now: number): boolean {
+  return now < earlier || now - earlier >= BUMP_REVISION / 2;
+}

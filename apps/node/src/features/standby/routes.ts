@@ -15,13 +15,9 @@ export function standbyRoutes(router: Router, context: StandbyContext): void {
     const name = volumeName(call);
     await context.view.refresh();
     await streamJob(call.response, async (): Promise<Promotion> => {
-      let move: VolumeMove | undefined;
-      const plan = (): VolumeMove => {
-        move = planPromotion(context, name);
-        return move;
-      };
-      const result = await runMove(context, plan, call.signal);
-      const { lossMs = 0, snapshotAt } = move?.failover ?? {};
+      const result = await runMove(context, () => planPromotion(context, name), call.signal);
+      const [failover] = context.view.records.volume.get(name)?.value.failovers ?? [];
+      const { lossMs = 0, snapshotAt } = failover ?? {};
       return { ...result, lossMs, ...(snapshotAt !== undefined && { snapshotAt }) };
     });
   });

@@ -18,6 +18,11 @@ export function newCopyId(): string {
   return `${Date.now().toString(36).padStart(10, "0")}${randomBytes(3).toString("hex")}`;
 }
 
+/** Returns when a copy or a snapshot was created, in milliseconds since the epoch. */
+export function timeOfId(id: string): number {
+  return Number.parseInt(id.slice(0, 10), 36);
+}
+
 /** Tells whether a name and an ID are safe as parts of a path. */
 export function isCopyName({ name, id }: CopyName): boolean {
   return isVolumeName(name) && /^[0-9a-z]{16}$/.test(id);

@@ -36,7 +36,7 @@ import { VolumeDisk } from "./volume-disk.js";
 export { allModels, findVolume, listVolumes, unknownVolume } from "./catalog.js";
 export { conflict, waitUntil } from "./context.js";
 export { checkTarget, planMove } from "./controller/plan-move.js";
-export { type CopyName, copyKey, newCopyId } from "./copies.js";
+export { type CopyName, copyKey, newCopyId, timeOfId } from "./copies.js";
 export { hasEmptyCopy } from "./empty-copies.js";
 export {
   connectedGroup,

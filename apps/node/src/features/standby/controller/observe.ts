@@ -1,7 +1,8 @@
 import { messageOf } from "@flotilla/internal";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { nameOfMachine } from "../../../state/roster.js";
-import { checkTarget, SNAPSHOT_CAPABILITY } from "../../volumes/index.js";
+import { isRestoredBetween } from "../../../store/restore-store.js";
+import { checkTarget, SNAPSHOT_CAPABILITY, timeOfId } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
 import type { StandbyGroup } from "../groups.js";
 import { type Replica, replicaOf, type VolumeState } from "../rules.js";
@@ -25,7 +26,7 @@ export function observe(
   const assigned = first.home.standby?.machine;
   const isAssigned = states.every(({ home }) => home.standby?.machine === assigned);
   const obstacleOn = (machine: string): string | undefined => obstacle(context, group, machine);
-  const replica = commonReplica(states);
+  const replica = withRealLoss(view, group, first, commonReplica(states), now);
   return {
     primary: primaryOf(view, group.primary),
     isLeased: first.isLeased,
@@ -80,6 +81,22 @@ function commonReplica(states: readonly VolumeState[]): Replica | undefined {
     ({ machine, snapshot }) => machine === worst?.machine && snapshot === worst.snapshot,
   );
   return same.length === states.length ? worst : undefined;
+}
+
+/** A restored store knows nothing of the writes after its backup, so only an operator may promote. */
+function withRealLoss(
+  view: ClusterView,
+  { primary, volumes }: StandbyGroup,
+  { progress }: VolumeState,
+  replica: Replica | undefined,
+  now: number,
+): Replica | undefined {
+  const { standbyReport, volume } = view.records;
+  const source = progress ? standbyReport.get(primary) : volume.get(volumes[0]!);
+  if (!replica || !source || !isRestoredBetween(source.modRevision, view.revision)) return replica;
+  const { at = timeOfId(replica.snapshot), lossMs } = replica;
+  const maxLossMs = volume.get(volumes[0]!)?.value.standby?.maxLossMs ?? 0;
+  return { ...replica, at, lossMs: Math.max(lossMs, now - at, maxLossMs + 1) };
 }
 
 /** Orders the machines: the preferred ones, then those that hold the fewest volumes and standbys. */

@@ -1,7 +1,7 @@
 import { messageOf } from "@flotilla/internal";
 import { PassLoop } from "../../../pass-loop.js";
 import type { Records } from "../../../state/records.js";
-import type { CopyName } from "../../volumes/index.js";
+import type { CopyName, VolumeMove } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
 import { SNAPSHOT_GROUP } from "../records.js";
 import { snapshotToPromote } from "../rules.js";
@@ -13,9 +13,26 @@ export function startPromoter(context: StandbyContext, receiver: Receiver): Asyn
   const { view, machineId, log } = context;
   const { local, pool } = context.volumes;
 
-  async function clone(copy: CopyName, id: string): Promise<Records["volumeCopy"]> {
-    const snapshot = { name: copy.name, group: SNAPSHOT_GROUP, id };
+  /** A restored store names a snapshot that is long gone. Its successor must be of the whole group. */
+  async function choose({ volumes, failover }: VolumeMove, named: string): Promise<string> {
+    if (!failover?.manual) return named;
+    const names = volumes.flatMap(({ name, snapshot }) => (snapshot ? name : []));
+    const held = (await pool.list(SNAPSHOT_GROUP, names[0])).map(({ id }) => id);
+    for (const id of [named, ...held.filter((one) => one > named).reverse()]) {
+      const parts = names.map((name) => isComplete(pool, { name, group: SNAPSHOT_GROUP, id }));
+      if ((await Promise.all(parts)).every(Boolean)) return id;
+    }
+    return named;
+  }
+
+  async function clone(
+    copy: CopyName,
+    move: VolumeMove,
+    named: string,
+  ): Promise<Records["volumeCopy"]> {
     try {
+      const id = await choose(move, named);
+      const snapshot = { name: copy.name, group: SNAPSHOT_GROUP, id };
       if (!(await isComplete(pool, snapshot))) throw new Error("its snapshot is missing");
       if (!(await local.disk.has(copy))) await local.disk.clone(pool.pathOf(snapshot), copy);
       return { base: id };
@@ -33,7 +50,7 @@ export function startPromoter(context: StandbyContext, receiver: Receiver): Asyn
         if (!snapshot || local.recordOf(copy) !== undefined) continue;
         await local.announce(
           copy,
-          await receiver.exclusively(copy.name, () => clone(copy, snapshot)),
+          await receiver.exclusively(copy.name, () => clone(copy, move, snapshot)),
         );
       }
     }

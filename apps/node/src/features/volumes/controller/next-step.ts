@@ -1,4 +1,5 @@
 import type { Records } from "../../../state/records.js";
+import { timeOfId } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
 
 /** The facts that decide how a move continues. */
@@ -61,7 +62,12 @@ export function switchedHome(
     if (snapshot !== undefined) home.base = { copy: id, machine: from, snapshot };
   }
   if (failover !== undefined) {
-    const { snapshot: _snapshot, ...loss } = failover;
+    const { snapshot: named, ...loss } = failover;
+    // After a restore of the store, the standby has a newer snapshot than the one that was named.
+    if (snapshot !== undefined && snapshot !== named) {
+      loss.snapshotAt = timeOfId(snapshot);
+      loss.lossMs = Math.max(0, now - loss.snapshotAt);
+    }
     const all = [{ ...loss, at: now, from, to }, ...(known.failovers ?? [])];
     home.failovers = all.slice(0, FAILOVERS_KEPT);
   }

@@ -7,7 +7,7 @@ import { NodeError } from "../../../errors.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import { allModels, findVolume, unknownVolume } from "../catalog.js";
 import { conflict } from "../context.js";
-import { type CopyName, isCopyName } from "../copies.js";
+import { type CopyName, isCopyName, timeOfId } from "../copies.js";
 import { connectedGroup, refuseLosingStandby, usersByVolume } from "../placement.js";
 import { withoutSnapshots } from "../snapshots/capture.js";
 import { SNAPSHOT_CAPABILITY } from "../snapshots/pool.js";
@@ -132,7 +132,7 @@ async function find(context: PeerContext, call: Call): Promise<VolumeSnapshot> {
 }
 
 function describe({ view }: PeerContext, machine: string, { id, volumes }: Listed): VolumeSnapshot {
-  const createdAt = Number.parseInt(id.slice(0, 10), 36);
+  const createdAt = timeOfId(id);
   return { id, volumes, machine, machineName: nameOfMachine(view, machine), createdAt };
 }
 
