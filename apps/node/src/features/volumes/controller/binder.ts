@@ -7,6 +7,7 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
+import { nameOfMachine } from "../../../state/roster.js";
 import { hasHome, isSticky, modelOf, volumesOf } from "../../../state/ties.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
 import type { UnitModels } from "../../../state/unit-models.js";
@@ -26,8 +27,12 @@ export interface VolumeControllerOptions {
 
 /** Returns the record that keeps a sticky unit on a machine. */
 export function stickyRecord(view: ClusterView, machine: string): Records["sticky"] {
-  const { name = machine.slice(0, 8), directoryId } = view.machines.get(machine)?.value ?? {};
-  return { machine, machineName: name, ...(directoryId && { directoryId }) };
+  const directoryId = view.machines.get(machine)?.value.directoryId;
+  return {
+    machine,
+    machineName: nameOfMachine(view, machine),
+    ...(directoryId && { directoryId }),
+  };
 }
 
 /**
@@ -71,6 +76,8 @@ export class Binder {
     // Data without a record is from an earlier cluster, or newer than a restored store.
     const found = keptCopies(view).filter(({ name }) => volumes.includes(name));
     const home = found[0]?.machine ?? this.#choose(model, placed);
+    // The next plan takes the unit off a machine that is down, unless other data ties it there.
+    if (found.length === 0 && !isNewlySticky && !view.machines.has(home)) return;
     for (const name of volumes) {
       const { machine = home, id = newCopyId() } = found.find((copy) => copy.name === name) ?? {};
       const { machineName } = stickyRecord(view, machine);
