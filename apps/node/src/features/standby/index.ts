@@ -3,7 +3,7 @@ import type { StoredData } from "../../state/placement-constraint.js";
 import { modelOf, volumesOf } from "../../state/ties.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
-import { conflict, type Volumes, volumesFeature } from "../volumes/index.js";
+import { conflict, ORPHAN_CAPABILITY, type Volumes, volumesFeature } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { StandbyController } from "./controller/standby-controller.js";
 import { standbyEvents } from "./events.js";
@@ -15,6 +15,7 @@ import { Shipper } from "./primary/shipper.js";
 import { volumesHaveLeft } from "./primary/shutdown.js";
 import { STANDBY_KINDS } from "./records.js";
 import { startCleanup } from "./replica/cleanup.js";
+import { SnapshotKeeper } from "./replica/keeper.js";
 import { startPromoter } from "./replica/promoter.js";
 import { Receiver } from "./replica/receiver.js";
 import { standbyRoutes } from "./routes.js";
@@ -52,7 +53,8 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
     canFence: () => canFence(),
     onRenewed: () => hook.renew(),
   });
-  const receiver = new Receiver(context);
+  const keeper = new SnapshotKeeper(context);
+  const receiver = new Receiver(context, keeper);
   const tasks: AsyncDisposable[] = [lease];
   // A failover must not wait for a pull.
   images.expectedUnits.push(() => {
@@ -66,7 +68,7 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
     return standby ? { standby } : {};
   });
   return {
-    capabilities: [CAPABILITY],
+    capabilities: [CAPABILITY, ORPHAN_CAPABILITY],
     hooks: [hook],
     async resolver({ model, warn }) {
       for (const { volume, standby } of model.flotilla.volumePolicies ?? []) {
@@ -100,9 +102,9 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
       standbyRoutes(router, context);
       engine?.addController("standbys", new StandbyController(context));
       tasks.push(
-        new Shipper(context, lease, (name) => hook.isInUse(name)),
+        new Shipper(context, lease, keeper, (name) => hook.isInUse(name)),
         startPromoter(context, receiver),
-        startCleanup(context, receiver),
+        startCleanup(context, receiver, keeper),
       );
       units.beforeHandOver.push((seconds) => lease.handOver(seconds));
       units.beforeShutdown.push(() => volumesHaveLeft(context, () => presence.validMs > 0));

@@ -105,6 +105,28 @@ export function mayForget(state: VolumeState, machine: string, isPrimaryUp: bool
   return holder !== undefined && ![holder, home.machine, home.standby.machine].includes(machine);
 }
 
+/**
+ * Tells whether a machine's snapshots of the copy `source` may hold writes that exist nowhere else. That
+ * is so if other data has replaced the copy, or if a restored store does not lead to them.
+ */
+export function mayBeLastCopy(
+  state: VolumeState,
+  source: { readonly copy: string; readonly epoch: number },
+  facts: {
+    readonly machine: string;
+    readonly isPrimaryUp: boolean;
+    /** The store was restored since the machine got the snapshots. */
+    readonly isRestored: boolean;
+    /** The machine has that copy itself. */
+    readonly hasSource: boolean;
+  },
+): boolean {
+  if (facts.hasSource) return false;
+  if ((state.home.replacedIn ?? 0) > source.epoch) return true;
+  const isReachable = facts.isPrimaryUp || replicaOf(state)?.machine === facts.machine;
+  return facts.isRestored && !(source.copy === state.home.id && isReachable);
+}
+
 /** Returns the snapshot from which the target of a move makes its copy, once the primary cannot write. */
 export function snapshotToPromote({ progress, isLeased, move }: VolumeState): string | undefined {
   if (move === undefined || move.warming) return undefined;

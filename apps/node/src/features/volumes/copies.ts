@@ -23,6 +23,13 @@ export function timeOfId(id: string): number {
   return Number.parseInt(id.slice(0, 10), 36);
 }
 
+/** Returns an ID that sorts just before `next`. It is unique if `other` is. */
+export function idBefore(next: string, other: string): string {
+  return `${Math.max(0, timeOfId(next) - 1)
+    .toString(36)
+    .padStart(10, "0")}${other.slice(10)}`;
+}
+
 /** Tells whether a name and an ID are safe as parts of a path. */
 export function isCopyName({ name, id }: CopyName): boolean {
   return isVolumeName(name) && /^[0-9a-z]{16}$/.test(id);

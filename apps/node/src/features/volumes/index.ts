@@ -36,10 +36,11 @@ import { VolumeDisk } from "./volume-disk.js";
 export { allModels, findVolume, listVolumes, unknownVolume } from "./catalog.js";
 export { conflict, waitUntil } from "./context.js";
 export { checkTarget, planMove } from "./controller/plan-move.js";
-export { type CopyName, copyKey, newCopyId, timeOfId } from "./copies.js";
+export { type CopyName, copyKey, idBefore, newCopyId, timeOfId } from "./copies.js";
 export { hasEmptyCopy } from "./empty-copies.js";
 export {
   connectedGroup,
+  ORPHAN_CAPABILITY,
   refuseLosingStandby,
   usersByVolume,
   type VolumeMove,

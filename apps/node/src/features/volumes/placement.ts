@@ -43,24 +43,30 @@ export function hasActiveStandby({ records, machines }: ClusterView, name: strin
   return standby?.schedulable === true && (standby.availability ?? "active") === "active";
 }
 
+/** The machine keeps its last standby snapshot of a replaced copy, and as the leader records a replacement. */
+export const ORPHAN_CAPABILITY = "standby-orphans";
+
 /**
- * Refuses to give a volume another copy while its machine is down and it has a standby. The
- * first transfer of the new copy would delete the standby's snapshots.
+ * Refuses to replace a volume whose standby may have the last copy, unless all machines can keep that.
+ * With an earlier release, the first transfer of the new copy deletes the standby's snapshots.
  */
 export function refuseLosingStandby(view: ClusterView, name: string): void {
   const home = view.records.volume.get(name)?.value;
   const standby = home?.standby?.machine;
   if (home === undefined || !standby || view.machines.has(home.machine)) return;
-  const isUp = view.machines.has(standby);
   // A machine that was removed from the cluster never returns.
-  if (!isUp && !downMachines(view).some(({ id }) => id === standby)) return;
+  if (!view.machines.has(standby) && !downMachines(view).some(({ id }) => id === standby)) return;
+  const older = [...view.machines.values()]
+    .filter(({ value }) => !value.capabilities?.includes(ORPHAN_CAPABILITY))
+    .map(({ value }) => value.name);
+  if (older.length === 0) return;
   const standbyName = nameOfMachine(view, standby);
-  const start = isUp
-    ? ""
-    : `if ${standbyName} is lost, remove it with flotilla machine remove; otherwise start it and `;
+  const command = view.machines.has(standby)
+    ? `flotilla volume promote --force ${name}`
+    : `flotilla machine remove --force ${standbyName}`;
   throw conflict(
     `cannot replace volume ${name}: ${home.machineName} is down, and the standby on ${standbyName} may have the last copy of its data`,
-    `${start}run flotilla volume promote ${name} first, or restore under another name; flotilla volume rm --force ${name} deletes that data`,
+    `update flotillad on ${older.sort().join(", ")}, so that the standby keeps that copy, or first run ${command}`,
   );
 }
 

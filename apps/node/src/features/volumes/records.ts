@@ -23,6 +23,8 @@ const volume = fields({
   id: copyId,
   /** Raised whenever another copy takes effect, and when the volume gets a standby. */
   epoch: v.exactOptional(v.number()),
+  /** The last epoch that began with other data. A standby keeps its last snapshot of an earlier one. */
+  replacedIn: v.exactOptional(v.number()),
   /** Present if the volume has a standby. `machine` receives its snapshots. */
   standby: v.exactOptional(fields({ machine: v.exactOptional(v.string()), maxLossMs: v.number() })),
   /** The copy was made from a standby snapshot, which its former machine has too. */

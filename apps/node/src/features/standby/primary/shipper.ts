@@ -3,6 +3,7 @@ import { PassLoop } from "../../../pass-loop.js";
 import type { StandbyContext } from "../context.js";
 import type { StandbyGroup } from "../groups.js";
 import { type Progress, SNAPSHOT_GROUP } from "../records.js";
+import type { SnapshotKeeper } from "../replica/keeper.js";
 import { isParentRefused, type VolumeState } from "../rules.js";
 import { standbyVolumes, stateOf, steadyNow } from "../state.js";
 import type { VolumeLease } from "./lease.js";
@@ -31,6 +32,7 @@ interface Round {
 export class Shipper implements AsyncDisposable {
   readonly #context: StandbyContext;
   readonly #lease: VolumeLease;
+  readonly #keeper: SnapshotKeeper;
   readonly #isInUse: (volume: string) => boolean;
   readonly #loop: PassLoop;
   readonly #rounds = new Map<string, Round>();
@@ -39,9 +41,15 @@ export class Shipper implements AsyncDisposable {
   readonly #checkedAt = new Map<string, number>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(context: StandbyContext, lease: VolumeLease, isInUse: (volume: string) => boolean) {
+  constructor(
+    context: StandbyContext,
+    lease: VolumeLease,
+    keeper: SnapshotKeeper,
+    isInUse: (volume: string) => boolean,
+  ) {
     this.#context = context;
     this.#lease = lease;
+    this.#keeper = keeper;
     this.#isInUse = isInUse;
     this.#loop = new PassLoop({
       pass: async () => {
@@ -89,6 +97,7 @@ export class Shipper implements AsyncDisposable {
       if (!isStuck) continue;
       round?.abort.abort();
       await round?.done;
+      await this.#keeper.settle(name);
       const held = await pool.list(SNAPSHOT_GROUP, name);
       if (held.length === 0) continue;
       for (const snapshot of held) await pool.delete(snapshot);
@@ -218,6 +227,7 @@ export class Shipper implements AsyncDisposable {
     const { pool, capture } = this.#context.volumes;
     const copies = plan.volumes.map((name, i) => ({ name, id: plan.states[i]!.home.id }));
     for (const copy of copies) {
+      await this.#keeper.settle(copy.name);
       const isDue = steadyNow() - (this.#checkedAt.get(copy.name) ?? 0) > CHECK_MS;
       if (!(isDue || plan.isFinal) || !(await pool.holds(copy))) continue;
       const [problem] = await pool.unshippable(copy);

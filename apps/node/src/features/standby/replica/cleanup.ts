@@ -3,12 +3,17 @@ import type { StandbyContext } from "../context.js";
 import { SNAPSHOT_GROUP } from "../records.js";
 import { mayForget } from "../rules.js";
 import { stateOf } from "../state.js";
+import type { SnapshotKeeper } from "./keeper.js";
 import type { Receiver } from "./receiver.js";
 
 const INTERVAL_MS = 4_000;
 
 /** Deletes the snapshots of volumes that were removed, need no standby, or have a complete one elsewhere. */
-export function startCleanup(context: StandbyContext, receiver: Receiver): AsyncDisposable {
+export function startCleanup(
+  context: StandbyContext,
+  receiver: Receiver,
+  keeper: SnapshotKeeper,
+): AsyncDisposable {
   const { view, machineId, log } = context;
   const { pool } = context.volumes;
   /** By volume, the watch that last showed its record. A restored store may merely lack a record. */
@@ -25,7 +30,10 @@ export function startCleanup(context: StandbyContext, receiver: Receiver): Async
   async function pass(): Promise<void> {
     if (!pool.isAvailable || !pool.exists) return;
     const names = new Set((await pool.list(SNAPSHOT_GROUP)).map(({ name }) => name));
-    for (const name of [...names].filter(isNeedless)) {
+    for (const name of names) {
+      const wasNeedless = isNeedless(name);
+      await keeper.settle(name);
+      if (!wasNeedless) continue;
       await receiver.exclusively(name, async () => {
         const held = await pool.list(SNAPSHOT_GROUP, name);
         for (const snapshot of held) if (isNeedless(name)) await pool.delete(snapshot);

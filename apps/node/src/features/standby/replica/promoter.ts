@@ -6,7 +6,7 @@ import type { StandbyContext } from "../context.js";
 import { SNAPSHOT_GROUP } from "../records.js";
 import { snapshotToPromote } from "../rules.js";
 import { stateOf } from "../state.js";
-import { isComplete, type Receiver } from "./receiver.js";
+import type { Receiver } from "./receiver.js";
 
 /** Makes the new copies for the failovers and planned moves to this machine. The leader then switches to them. */
 export function startPromoter(context: StandbyContext, receiver: Receiver): AsyncDisposable {
@@ -19,7 +19,7 @@ export function startPromoter(context: StandbyContext, receiver: Receiver): Asyn
     const names = volumes.flatMap(({ name, snapshot }) => (snapshot ? name : []));
     const held = (await pool.list(SNAPSHOT_GROUP, names[0])).map(({ id }) => id);
     for (const id of [named, ...held.filter((one) => one > named).reverse()]) {
-      const parts = names.map((name) => isComplete(pool, { name, group: SNAPSHOT_GROUP, id }));
+      const parts = names.map((name) => pool.isComplete({ name, group: SNAPSHOT_GROUP, id }));
       if ((await Promise.all(parts)).every(Boolean)) return id;
     }
     return named;
@@ -33,7 +33,7 @@ export function startPromoter(context: StandbyContext, receiver: Receiver): Asyn
     try {
       const id = await choose(move, named);
       const snapshot = { name: copy.name, group: SNAPSHOT_GROUP, id };
-      if (!(await isComplete(pool, snapshot))) throw new Error("its snapshot is missing");
+      if (!(await pool.isComplete(snapshot))) throw new Error("its snapshot is missing");
       if (!(await local.disk.has(copy))) await local.disk.clone(pool.pathOf(snapshot), copy);
       return { base: id };
     } catch (error) {

@@ -9,6 +9,7 @@ import type { StandbyContext } from "../context.js";
 import { SNAPSHOT_GROUP } from "../records.js";
 import { neededSnapshots, refusalOf } from "../rules.js";
 import { stateOf } from "../state.js";
+import type { SnapshotKeeper } from "./keeper.js";
 
 /** The path below which a standby receives snapshots. */
 export const SNAPSHOTS_PATH = "/flotilla/v1/local/standby" as const;
@@ -16,23 +17,16 @@ export const SNAPSHOTS_PATH = "/flotilla/v1/local/standby" as const;
 /** The pool is grown after so many bytes, so that it always has room for the next ones. */
 const SPACE_STEP_BYTES = 64 << 20;
 
-/** Tells whether a snapshot exists and is complete. `btrfs receive` makes it read-only at its very end. */
-export async function isComplete(pool: SnapshotPool, snapshot: Snapshot): Promise<boolean> {
-  const found = (await pool.list(snapshot.group, snapshot.name)).some(
-    ({ id }) => id === snapshot.id,
-  );
-  if (!found) return false;
-  return (await pool.btrfs("property", "get", "-ts", pool.pathOf(snapshot), "ro")) === "ro=true";
-}
-
 /** Receives the snapshots of the volumes whose standby this machine is. */
 export class Receiver {
   readonly #context: StandbyContext;
+  readonly #keeper: SnapshotKeeper;
   /** By volume, the last work on its snapshots. */
   readonly #turns = new Map<string, { abort: AbortController; done: Promise<unknown> }>();
 
-  constructor(context: StandbyContext) {
+  constructor(context: StandbyContext, keeper: SnapshotKeeper) {
     this.#context = context;
+    this.#keeper = keeper;
   }
 
   addRoutes(router: Router): void {
@@ -43,7 +37,7 @@ export class Receiver {
         `GET ${SNAPSHOTS_PATH}/:name/:id`,
         async (call) => {
           const snapshot = await this.#admit(call);
-          await streamJob(call.response, () => isComplete(pool, snapshot));
+          await streamJob(call.response, () => pool.isComplete(snapshot));
         },
         workers,
       )
@@ -99,6 +93,7 @@ export class Receiver {
     const { pool } = this.#context.volumes;
     const { name } = snapshot;
     const directory = await pool.directoryOf(name, SNAPSHOT_GROUP);
+    await this.#keeper.settle(name);
     const held = await pool.list(SNAPSHOT_GROUP, name);
     const kept = [...this.#check(call, name), call.query.get("parent")];
     for (const one of held) if (!kept.includes(one.id)) await pool.delete(one);
@@ -118,7 +113,7 @@ export class Receiver {
           `btrfs receive: ${messageOf(program.reason).replace(/^Chroot to .*?; /, "")}`,
         );
       }
-      if (!(await isComplete(pool, snapshot))) throw new Error("the stream was incomplete");
+      if (!(await pool.isComplete(snapshot))) throw new Error("the stream was incomplete");
       await pool.btrfs("filesystem", "sync", directory);
     } catch (error) {
       await pool.delete(snapshot).catch(() => undefined);

@@ -45,7 +45,7 @@ const FAILOVERS_KEPT = 5;
  */
 export function switchedHome(
   known: Records["volume"] | undefined,
-  { to, failover }: VolumeMove,
+  { to, failover, volumes }: VolumeMove,
   copy: { readonly id: string; readonly machineName: string; readonly base: string | undefined },
   now: number,
 ): Records["volume"] {
@@ -55,6 +55,8 @@ export function switchedHome(
   const from = known.machine;
   const home: Records["volume"] = { ...kept, machine: to, machineName, id };
   home.epoch = (known.epoch ?? 0) + 1;
+  const { fetch, previous } = volumes.find((one) => one.id === id) ?? {};
+  if (!fetch && previous === undefined) home.replacedIn = home.epoch;
   if (standby !== undefined) {
     const { machine: former, ...settings } = standby;
     const machine = snapshot === undefined ? former : from;

@@ -41,12 +41,6 @@ export function planMove(
     const isThere = (home ?? source)?.machine === to;
     if (isThere && (copy ? !needsConversion(known, name) : there === undefined)) continue;
     from ??= home?.machine;
-    if (home?.standby?.machine && source !== undefined && !view.machines.has(home.machine)) {
-      throw conflict(
-        `cannot move volume ${name}: its machine ${home.machineName} is down, and it has a standby`,
-        `flotilla volume promote ${name} uses the standby's data; flotilla volume rm --force ${name} deletes it`,
-      );
-    }
     const snapshot = !isThere && canShip && home?.standby !== undefined && source?.snapshots;
     if (source !== undefined && copy)
       volumes.push({ ...fetched(known, source), ...(snapshot && { snapshot }) });

@@ -125,6 +125,13 @@ export class SnapshotPool {
     return found.filter(isCopyName).sort((a, b) => Number(a.id > b.id) - Number(a.id < b.id));
   }
 
+  /** Tells whether a snapshot exists and is complete. `btrfs receive` makes it read-only at its very end. */
+  async isComplete(snapshot: Snapshot): Promise<boolean> {
+    const all = await this.list(snapshot.group, snapshot.name);
+    if (!all.some(({ id }) => id === snapshot.id)) return false;
+    return (await this.btrfs("property", "get", "-ts", this.pathOf(snapshot), "ro")) === "ro=true";
+  }
+
   /** Deletes a snapshot, if it exists. */
   delete(snapshot: Snapshot): Promise<void> {
     return this.erase(this.pathOf(snapshot));
