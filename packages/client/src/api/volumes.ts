@@ -178,6 +178,8 @@ export interface MoveResult {
   readonly machineName: string;
   readonly units: string[];
   readonly volumes: string[];
+  /** Those of the volumes whose data came from another copy. Earlier releases leave it out. */
+  readonly copied?: string[];
 }
 
 /** The last line of a move or a restore. Empty lines before it keep the connection alive. */
@@ -206,9 +208,9 @@ export interface VolumeRoutes {
   };
   /** Identifies a path of a machine that has the capability `volume-links`. It changes nothing. */
   "POST /flotilla/v1/path-identity": { role: "deploy"; takes: MachinePath; gives: PathIdentity };
-  /** Deletes a volume and its data. */
+  /** Deletes a volume and its data, or with `NAME@ID` one orphaned copy. */
   "DELETE /flotilla/v1/volumes/:name": { role: "deploy"; query: RemoveVolumeQuery; gives: null };
-  /** Streams a volume as a tar archive. The connection is cut if the archive is incomplete. */
+  /** Streams a volume, or its copy `NAME@ID`, as a tar archive. The connection is cut if the archive is incomplete. */
   "GET /flotilla/v1/volumes/:name/archive": {
     role: "deploy";
     query: BackupQuery;
@@ -223,7 +225,10 @@ export interface VolumeRoutes {
     gives: MoveEvent;
     stream: "application/x-ndjson";
   };
-  /** Moves a volume with its units and their other volumes. It continues if the client disconnects. */
+  /**
+   * Moves a volume with its units and their other volumes. It continues if the client disconnects.
+   * `NAME@ID` switches to that orphaned copy on the target machine.
+   */
   "POST /flotilla/v1/volumes/:name/move": {
     role: "deploy";
     takes: PostMove;

@@ -46,7 +46,7 @@ export function addVolumes(program: Command, context: ContextOf): void {
   volume
     .command("rm <names...>")
     .alias("remove")
-    .description("delete volumes and their data")
+    .description("delete volumes and their data; NAME@ID deletes one orphaned copy")
     .option("--machine <machine>", "delete only the copies on this machine")
     .option("--orphaned", "delete only the copies that are not in effect")
     .option("--force", "also if the machine is down or units wait for it; they then start empty")
@@ -62,14 +62,15 @@ export function addVolumes(program: Command, context: ContextOf): void {
           force,
           ...(machine !== undefined && { machine }),
         });
-        const what = orphaned || machine !== undefined ? "copies of volume" : "volume";
+        const some = orphaned || machine !== undefined ? "copies of volume" : "volume";
+        const what = name.includes("@") ? "copy" : some;
         const kept = what === "volume" ? unlinkedText(before, [name]) : "";
         await outcomes.add({ name, result: "removed" }, `Removed ${what} ${name}\n${kept}`);
       }
     });
   volume
     .command("backup <name> <file>")
-    .description("write a volume as a tar archive; - is standard output")
+    .description("write a volume, or its copy NAME@ID, as a tar archive; - is standard output")
     .option("--live", "also while units use it; files may change as they are read")
     .option("--machine <machine>", "the machine to read from, if several have a copy")
     .option("-q, --quiet", "show no progress")
@@ -104,7 +105,9 @@ export function addVolumes(program: Command, context: ContextOf): void {
   addSnapshots(volume, context);
   const ofVolume = volume
     .command("move <name> <machine>")
-    .description("stop a volume's units, copy and verify their volumes, and start them there")
+    .description(
+      "stop a volume's units, copy and verify their volumes, and start them there; NAME@ID switches to that orphaned copy",
+    )
     .option("--unit", "NAME is a unit that has Sticky=yes or named volumes");
   addMove(ofVolume, context);
   const ofUnit = program
@@ -137,12 +140,12 @@ function addMove(command: Command, context: ContextOf): void {
 
 function moveText(
   name: string,
-  { machineName, units, volumes }: MoveResult,
+  { machineName, units, volumes, copied }: MoveResult,
   copy: boolean,
 ): string {
   if (units.length + volumes.length === 0) return `${name} is already on ${machineName}\n`;
   const lineOf = (volume: string): string =>
-    copy
+    (copied?.includes(volume) ?? copy)
       ? `Moved volume ${volume} to ${machineName}\n`
       : `Switched volume ${volume} to ${machineName} without copying: it has the data that ${machineName} already had, if any\n`;
   return [
@@ -167,6 +170,7 @@ async function list({ api, output }: Context, fields: string[], isDefault: boole
       units.map((unit) => (destination ? `${unit}:${destination}` : unit)).join(", "),
   };
   const volumes = await api.volumes.list({ sizes: fields.includes("size") });
+  if (isDefault && volumes.some(({ state }) => state === "orphaned")) fields.push("id");
   if (isDefault && volumes.some(({ standby }) => standby)) fields.push("standby");
   if (isDefault && volumes.some(({ standby }) => standby?.failovers.length)) fields.push("lost");
   await output.show(volumes, (all) => rowsText(all, columns, fields, output));

@@ -89,6 +89,11 @@ export function newerOrphan(volumes: readonly VolumeInfo[], name: string): Volum
   return hasCurrent && newest?.state === "orphaned" ? newest : undefined;
 }
 
+/** The advice for a copy that {@link newerOrphan} returns. */
+export function newerOrphanHint({ name, id, machineName }: VolumeInfo): string {
+  return `flotilla volume move ${name}@${id} ${machineName} switches to it; if you do not need its data, flotilla volume rm --force ${name}@${id} deletes it`;
+}
+
 /** The advice for a volume whose directory is gone. */
 export function missingHint(known: Known, name: string): string {
   const volumes = listVolumes(known);

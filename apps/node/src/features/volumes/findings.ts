@@ -3,7 +3,7 @@ import type { UnitModel } from "@flotilla/units";
 import { dataLossWarning, stickyHint } from "../../state/local-data.js";
 import { nameOfMachine } from "../../state/roster.js";
 import { modelOf, staysPut, tieOf, volumesOf } from "../../state/ties.js";
-import { allModels, listVolumes, missingHint, newerOrphan } from "./catalog.js";
+import { allModels, listVolumes, missingHint, newerOrphan, newerOrphanHint } from "./catalog.js";
 import type { VolumeContext } from "./context.js";
 import { keptCopies } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";
@@ -45,27 +45,23 @@ export function clusterFindings(context: VolumeContext): Finding[] {
   return [...findings, ...orphanFindings(listVolumes(context))];
 }
 
-/** Reports the orphaned copies of a volume once for each machine. */
+/** Reports each orphaned copy. While the copy in effect is unavailable, one of them may be the way out. */
 function orphanFindings(volumes: readonly VolumeInfo[]): Finding[] {
-  const orphans = volumes.filter(({ state, machineUp }) => state === "orphaned" && machineUp);
-  return orphans.flatMap((volume): Finding[] => {
-    const { name, machine, machineName } = volume;
-    const there = orphans.filter((one) => one.name === name && one.machine === machine);
-    if (volume !== there.at(-1)) return [];
+  return volumes.flatMap((volume): Finding[] => {
+    const { name, id, state, anonymous, machineUp, machineName } = volume;
+    if (state !== "orphaned" || !machineUp) return [];
+    const isBusy = (one: VolumeInfo): boolean =>
+      one.state === "moving" || (one.state === "ready" && !one.machineUp);
+    if (volumes.some((one) => one.name === name && isBusy(one))) return [];
     const isNewer = newerOrphan(volumes, name) === volume;
-    const [copies, all, newest] =
-      there.length === 1
-        ? [`a ${isNewer ? "newer " : ""}copy`, "it", "it"]
-        : [`${there.length} copies`, "them all", "the newest"];
-    const use = `flotilla volume move --no-copy ${name} ${machineName}`;
-    const remove = `flotilla volume rm --orphaned${isNewer ? " --force" : ""} --machine ${machineName} ${name}`;
-    const what = `${machineName} has ${copies} that no unit uses`;
+    const what = `${machineName} has a ${isNewer ? "newer " : ""}copy that no unit uses`;
+    const use = anonymous
+      ? ""
+      : `; flotilla volume move ${name}@${id} ${machineName} uses it instead`;
     const hint = isNewer
-      ? `${use} switches to ${newest}; if you do not need its data, ${remove} deletes ${all}`
-      : `${remove} deletes ${all}; ${use} uses ${newest} instead`;
-    return [
-      { severity: "warning", code: "volume-orphaned", where: name, key: machine, what, hint },
-    ];
+      ? newerOrphanHint(volume)
+      : `flotilla volume rm ${name}@${id} deletes it${use}`;
+    return [{ severity: "warning", code: "volume-orphaned", where: name, key: id, what, hint }];
   });
 }
 

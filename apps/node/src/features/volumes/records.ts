@@ -47,6 +47,8 @@ const volumeCopy = fields({
   empty: v.exactOptional(v.boolean()),
   /** The standby snapshot that the copy was made from. */
   base: v.exactOptional(copyId),
+  /** When another copy took its place, in milliseconds since the epoch. Those of one move share it. */
+  replacedAt: v.exactOptional(v.number()),
   /** The reason why a move could not make this copy. It has no data. */
   error: v.exactOptional(v.string()),
   /** The machine is to delete the copy, and then this record. Nothing else deletes data. */

@@ -59,7 +59,9 @@ export function ownRecord(record: string): Check {
 /** Requires that the project owns the resource in the path. */
 export function own(kind: Stored): Check {
   return (call) => {
-    const { name = "" } = call.parameters;
+    const given = call.parameters["name"] ?? "";
+    // NAME@ID is a copy of the volume NAME.
+    const name = kind === "volume" ? given.replace(/@[0-9a-z]{16}$/, "") : given;
     if (call.scope.owns(kind, name)) return;
     if (kind !== "volume" || !call.scope.hasAnonymousVolume(name)) throw notOwn(call, kind, name);
   };

@@ -2,7 +2,7 @@ import type { RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { isFinished } from "../../../state/launch.js";
-import { encodeRecord } from "../../../state/records.js";
+import { encodeRecord, type Records } from "../../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import { downMachines } from "../../../state/roster.js";
 import { isSticky, modelOf, volumesOf } from "../../../state/ties.js";
@@ -75,15 +75,18 @@ export class MoveController implements Controller {
     const { view, keys, models } = this.#options;
     const home = stickyRecord(view, to);
     const writes: RequestOp[] = [];
+    const now = Date.now();
     for (const { name, id, previous, owner, snapshot } of volumes) {
       if (previous) writes.push(...this.#discard({ name, id: previous.id }, previous.machine));
       if (owner !== undefined) continue;
       const known = view.records.volume.get(name)?.value;
+      if (known && !previous)
+        writes.push(...this.#mark({ name, id: known.id }, known.machine, { replacedAt: now }));
       const made = view.records.volumeCopy.get(copyKey({ name, id }, to))?.value;
       // An orphaned copy that takes effect again has been written to since it was promoted.
       const base = snapshot ? made?.base : undefined;
       const copy = { id, machineName: home.machineName, base };
-      const record = switchedHome(known, move, copy, Date.now());
+      const record = switchedHome(known, move, copy, now);
       writes.push(putOp(keys.of("volume", name), encodeRecord("volume", record)));
     }
     for (const unit of units) {
@@ -95,11 +98,15 @@ export class MoveController implements Controller {
   }
 
   #discard(copy: CopyName, machine: string): RequestOp[] {
+    return this.#mark(copy, machine, { discard: true });
+  }
+
+  #mark(copy: CopyName, machine: string, change: Records["volumeCopy"]): RequestOp[] {
     const { view, keys } = this.#options;
     const key = copyKey(copy, machine);
     const known = view.records.volumeCopy.get(key)?.value;
     if (known === undefined || known.discard) return [];
-    const record = encodeRecord("volumeCopy", { ...known, discard: true });
+    const record = encodeRecord("volumeCopy", { ...known, ...change });
     return [putOp(keys.of("volumeCopy", key), record)];
   }
 

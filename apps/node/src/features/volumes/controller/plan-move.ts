@@ -1,5 +1,6 @@
 import type { PostMove } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
+import { NodeError } from "../../../errors.js";
 import { hostDataOf } from "../../../state/local-data.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import { isSticky, modelOf } from "../../../state/ties.js";
@@ -17,12 +18,18 @@ type MovedVolume = VolumeMove["volumes"][number];
 /** The switch is one transaction, with two writes per volume and one per sticky unit. */
 const WRITES_MAX = 100;
 
-/** Plans the move of some units or volumes, with everything that has to stay with them. */
+/** A request to move. `id` selects the target's orphaned copy of the first volume, and rules out `copy`. */
+export type MoveOptions = Omit<PostMove, "machine"> & { readonly id?: string | undefined };
+
+/**
+ * Plans the move of some units or volumes, with everything that has to stay with them. Without `copy`,
+ * only the volumes of `start` get other data, and those whose orphaned copies belong with theirs.
+ */
 export function planMove(
   known: Known,
   start: DataGroup,
   to: string,
-  { copy = true, force = !copy }: Omit<PostMove, "machine">,
+  { id: wanted, copy = wanted === undefined, force = !copy }: MoveOptions,
 ): VolumeMove {
   const { view } = known;
   const all = allModels(known);
@@ -31,20 +38,22 @@ export function planMove(
   if (!force) for (const model of members) checkUnit(known, model, group, to);
   const copies = keptCopies(view);
   const canShip = view.machines.get(to)?.value.capabilities?.includes(SNAPSHOT_CAPABILITY);
+  const switched = copy ? new Map<string, string>() : switches(known, start, group, to, wanted);
   const volumes: MovedVolume[] = [];
   let from = view.records.sticky.get(start.units[0] ?? "")?.value.machine;
   for (const name of group.volumes) {
     const home = view.records.volume.get(name)?.value;
     const own = copies.filter((one) => one.name === name);
     const source = home ? own.find(({ id }) => id === home.id) : own[0];
-    const there = own.find((one) => one.machine === to && one !== source);
     const isThere = (home ?? source)?.machine === to;
-    if (isThere && (copy ? !needsConversion(known, name) : there === undefined)) continue;
+    const id = switched.get(name);
+    if (id === undefined && isThere && !(copy && needsConversion(known, name))) continue;
+    if (id === undefined && !copy && source && !view.machines.has(source.machine)) continue;
     from ??= home?.machine;
-    const snapshot = !isThere && canShip && home?.standby !== undefined && source?.snapshots;
-    if (source !== undefined && copy)
+    const snapshot = copy && !isThere && canShip && home?.standby && source?.snapshots;
+    if (id === undefined && source !== undefined)
       volumes.push({ ...fetched(known, source), ...(snapshot && { snapshot }) });
-    else volumes.push({ name, id: (!copy && there?.id) || newCopyId(), fetch: false });
+    else volumes.push({ name, id: id ?? newCopyId(), fetch: false });
   }
   for (const source of copy && from !== to ? copies : []) {
     const isOwn = source.machine === from && group.units.includes(source.unit ?? "");
@@ -65,6 +74,53 @@ export function planMove(
   const isDone = volumes.length === 0 && sticky.every(isHome);
   const warming = volumes.some(({ snapshot }) => snapshot);
   return { to, volumes, units: isDone ? [] : [...group.units], ...(warming && { warming }) };
+}
+
+/** Returns the copies that take effect without copying, by volume. A new ID stands for an empty one. */
+function switches(
+  { view }: Known,
+  start: DataGroup,
+  group: DataGroup,
+  to: string,
+  wanted: string | undefined,
+): Map<string, string> {
+  const { volume: homes, sticky } = view.records;
+  const copies = keptCopies(view);
+  const currentOf = (name: string) =>
+    homes.get(name)?.value ?? copies.find((one) => one.name === name);
+  const orphansOf = (name: string): VolumeCopy[] =>
+    copies.filter(
+      (one) => one.name === name && one.machine === to && one.id !== currentOf(name)?.id,
+    );
+  const places = [
+    ...start.volumes.map(currentOf),
+    ...start.units.map((unit) => sticky.get(unit)?.value),
+  ];
+  // A unit that comes to its data takes that as it is.
+  const isArriving = places.some((place) => place !== undefined && place.machine !== to);
+  const switched = new Map<string, string>();
+  const instants = new Set<number | string | undefined>();
+  for (const name of start.volumes) {
+    const isThere = currentOf(name)?.machine === to;
+    const orphan = orphansOf(name).find(({ id }) => id === (wanted ?? id));
+    if (wanted !== undefined && orphan === undefined) {
+      const message = `${nameOfMachine(view, to)} has no orphaned copy ${name}@${wanted}`;
+      throw new NodeError("not-found", message, { hint: "flotilla volume ls lists the copies" });
+    }
+    if (isThere && (isArriving || orphan === undefined)) continue;
+    switched.set(name, orphan?.id ?? newCopyId());
+    if (orphan !== undefined) instants.add(instantOf(orphan));
+  }
+  for (const name of group.volumes.filter((one) => !start.volumes.includes(one))) {
+    const twin = orphansOf(name).find((one) => instants.has(instantOf(one)));
+    if (twin !== undefined) switched.set(name, twin.id);
+  }
+  return switched;
+}
+
+/** Is the same for copies that were replaced by one move, or made from one standby snapshot. */
+function instantOf({ replacedAt, base }: VolumeCopy): number | string | undefined {
+  return replacedAt ?? base;
 }
 
 /** Throws unless all units of a group could run on a machine, with all their data. */

@@ -16,9 +16,16 @@ import { deleteOp, noneUnder, putOp, unchanged, unknownUnit } from "../../../sta
 import { nameOfMachine } from "../../../state/roster.js";
 import { hasHome, modelOf, volumesOf } from "../../../state/ties.js";
 import { refuseUnreadable } from "../../../state/unreadable.js";
-import { findMachine, findVolume, listVolumes, newerOrphan, unknownVolume } from "../catalog.js";
+import {
+  findMachine,
+  findVolume,
+  listVolumes,
+  newerOrphan,
+  newerOrphanHint,
+  unknownVolume,
+} from "../catalog.js";
 import { conflict, type VolumeContext, waitUntil } from "../context.js";
-import { planMove } from "../controller/plan-move.js";
+import { type MoveOptions, planMove } from "../controller/plan-move.js";
 import { allCopies, copyKey, newCopyId, recordOf } from "../copies.js";
 import { activeMove, type DataGroup, refuseLosingStandby, type VolumeMove } from "../placement.js";
 
@@ -27,21 +34,32 @@ export interface ChangeContext extends VolumeContext {
   readonly planner: ClusterPlanner;
 }
 
+/** A volume, or one of its copies. */
+export interface Selection {
+  readonly name: string;
+  readonly id?: string;
+}
+
 /** Attempts at a change that concurrent ones overtake. */
 const ATTEMPTS = 5;
 
 /** Moves a volume, with the units and volumes that have to stay with it. */
 export function moveVolume(
   context: ChangeContext,
-  name: string,
+  { name, id }: Selection,
   request: PostMove,
   signal: AbortSignal,
 ): Promise<MoveResult> {
   const copies = listVolumes(context).filter((one) => one.name === name);
   if (copies.length === 0) throw unknownVolume(name);
   const owner = copies.find(({ anonymous }) => anonymous)?.units[0];
+  if (owner !== undefined && id !== undefined) {
+    const hint = `flotilla volume backup ${name}@${id} - writes it as an archive`;
+    throw conflict(`cannot switch volume ${name}: an anonymous volume uses its newest copy`, hint);
+  }
   if (owner !== undefined) return moveUnit(context, owner, request, signal);
-  return move(context, { units: [], volumes: [name] }, request, signal);
+  const options = id === undefined ? request : { ...request, id, copy: false };
+  return move(context, { units: [], volumes: [name] }, options, signal);
 }
 
 /** Moves a unit that has Sticky=yes or named volumes. */
@@ -68,7 +86,7 @@ export function moveUnit(
 function move(
   context: ChangeContext,
   start: DataGroup,
-  request: PostMove,
+  request: PostMove & MoveOptions,
   signal: AbortSignal,
 ): Promise<MoveResult> {
   const to = targetMachine(context, request.machine);
@@ -116,7 +134,8 @@ export async function runMove(
     });
   });
   const volumes = planned.volumes.map(({ name }) => name);
-  return { machine: planned.to, machineName, units: planned.units, volumes };
+  const copied = planned.volumes.flatMap(({ name, fetch }) => (fetch ? name : []));
+  return { machine: planned.to, machineName, units: planned.units, volumes, copied };
 }
 
 /** Creates an empty volume, unless it exists. Without a machine, its first unit decides. */
@@ -147,7 +166,12 @@ export async function createVolume(
 export async function removeVolume(
   context: VolumeContext,
   name: string,
-  { force = false, orphaned = false, machine: given }: RemoveVolumeQuery,
+  {
+    id,
+    force = false,
+    orphaned = id !== undefined,
+    machine: given,
+  }: RemoveVolumeQuery & Pick<Selection, "id">,
 ): Promise<void> {
   const { view, keys } = context;
   const machine = given === undefined ? undefined : findMachine(view, given);
@@ -155,13 +179,14 @@ export async function removeVolume(
     const all = listVolumes(context);
     const chosen = all
       .filter((one) => one.name === name && (machine ?? one.machine) === one.machine)
-      .filter(({ state }) => !orphaned || state === "orphaned");
-    if (chosen.length === 0) throw unknownVolume(orphaned ? `${name} with an orphaned copy` : name);
+      .filter((one) => !orphaned || (one.state === "orphaned" && (id ?? one.id) === one.id));
+    const copies = id === undefined ? "an orphaned copy" : `the orphaned copy ${id}`;
+    if (chosen.length === 0) throw unknownVolume(orphaned ? `${name} with ${copies}` : name);
     const newer = orphaned && !force ? newerOrphan(all, name) : undefined;
     if (newer !== undefined && chosen.includes(newer)) {
       throw conflict(
         `cannot remove the copy of volume ${name} on ${newer.machineName}: it is newer than the one in effect`,
-        `flotilla volume move --no-copy ${name} ${newer.machineName} switches to it; --force deletes it`,
+        newerOrphanHint(newer),
       );
     }
     const writes = clearMoves(context, { units: [], volumes: [name] });
@@ -172,7 +197,7 @@ export async function removeVolume(
         if (orphaned) {
           throw conflict(
             `cannot remove the orphaned copy of volume ${name}: ${volume.machineName} is down`,
-            `flotilla volume rm --orphaned --force --machine ${volume.machine.slice(0, 8)} ${name} forgets it now, and deletes it if the machine returns; copies on other machines stay`,
+            `flotilla volume rm --force ${name}@${volume.id} forgets it now, and deletes it if the machine returns; other copies stay`,
           );
         }
         const hasStandby = view.records.volume.get(name)?.value.standby?.machine !== undefined;
@@ -184,11 +209,14 @@ export async function removeVolume(
       }
       if (volume.state !== "orphaned") {
         refuseInUse(context, volume, force);
+        if (machine !== undefined) refuseDeletingStandby(context, volume);
         if (!volume.anonymous) writes.push(deleteOp(keys.of("volume", name)));
         if (view.records.volumeName.has(name)) writes.push(deleteOp(keys.of("volumeName", name)));
       }
       if (volume.machine === "") continue;
-      const copy = allCopies(view).find((one) => one.name === name && one.id === volume.id);
+      const copy = allCopies(view).find(
+        (one) => one.name === name && one.id === volume.id && one.machine === volume.machine,
+      );
       const key = keys.of("volumeCopy", copyKey(volume, volume.machine));
       guards.push(unchanged(key, copy?.modRevision ?? 0));
       if (copy)
@@ -211,6 +239,16 @@ export function replaceable(
   if (found === undefined || found.state === "pending" || replace) return found;
   const hint = "use --replace to delete its present data, or restore under another name";
   throw conflict(`volume ${name} exists already, on ${found.machineName}`, hint);
+}
+
+/** Removing the copy in effect removes the volume, and so its standby on another machine. */
+function refuseDeletingStandby({ view }: VolumeContext, { name, machineName }: VolumeInfo): void {
+  const standby = view.records.volume.get(name)?.value.standby?.machine;
+  if (standby === undefined) return;
+  throw conflict(
+    `cannot remove volume ${name} from ${machineName} only: that would delete its standby on ${nameOfMachine(view, standby)}`,
+    "leave out --machine to delete all of its data",
+  );
 }
 
 function refuseInUse({ view }: VolumeContext, volume: VolumeInfo, force: boolean): void {

@@ -11,7 +11,7 @@ import { modelOf } from "../../../state/ties.js";
 import { allModels, findMachine, findVolume, listVolumes, unknownVolume } from "../catalog.js";
 import { conflict } from "../context.js";
 import { chooseHome } from "../controller/homes.js";
-import { newCopyId } from "../copies.js";
+import { isCopyName, newCopyId } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
 import { withSizes } from "../sizes.js";
 import { type PeerContext, sendArchive, storeArchive } from "./peer-routes.js";
@@ -23,6 +23,7 @@ import {
   removeVolume,
   replaceable,
   runMove,
+  type Selection,
   targetMachine,
 } from "./volume-changes.js";
 
@@ -66,10 +67,14 @@ export function volumeRoutes(
       call.response.writeHead(204).end();
     })
     .on("DELETE /flotilla/v1/volumes/:name", async (call) => {
-      const name = volumeName(call);
+      const { name, id } = selectionOf(call);
       const machine = call.query.get("machine");
       await view.refresh();
-      const options = { force: isSet(call, "force"), orphaned: isSet(call, "orphaned") };
+      const options = {
+        force: isSet(call, "force"),
+        orphaned: isSet(call, "orphaned"),
+        ...(id && { id, orphaned: true }),
+      };
       await removeVolume(context, name, { ...options, ...(machine !== null && { machine }) });
       call.response.writeHead(204).end();
     })
@@ -81,10 +86,10 @@ export function volumeRoutes(
       return streamJob(call.response, () => restore(call, name, context));
     })
     .on("POST /flotilla/v1/volumes/:name/move", async (call) => {
-      const name = volumeName(call);
+      const selection = selectionOf(call);
       const body = checked(PostMoveSchema, await readJson(call.request));
       await view.refresh();
-      await streamJob(call.response, async () => moveVolume(context, name, body, call.signal));
+      await streamJob(call.response, async () => moveVolume(context, selection, body, call.signal));
     })
     .on("POST /flotilla/v1/units/:name/move", async (call) => {
       const { name } = unitName(call.parameters);
@@ -95,10 +100,14 @@ export function volumeRoutes(
 }
 
 async function backUp(call: Call, context: RoutesContext): Promise<void> {
-  const name = volumeName(call);
+  const { name, id } = selectionOf(call);
   const given = call.query.get("machine");
-  const volume = findVolume(context, name, given ? findMachine(context.view, given) : undefined);
-  if (volume === undefined) throw unknownVolume(name);
+  const volume = id
+    ? listVolumes(context).find(
+        (one) => one.name === name && one.id === id && one.state !== "deleting",
+      )
+    : findVolume(context, name, given ? findMachine(context.view, given) : undefined);
+  if (volume === undefined) throw unknownVolume(id ? `${name}@${id}` : name);
   if (volume.state === "pending") {
     throw conflict(`volume ${name} has no data yet`, "it is created when its first unit starts");
   }
@@ -153,6 +162,12 @@ function isSet({ query }: Call, name: string): boolean {
   const value = query.get(name) ?? "false";
   if (value === "true" || value === "false") return value === "true";
   throw new NodeError("bad-request", `${name} must be true or false`);
+}
+
+/** Reads `NAME` or `NAME@ID` from the path. Earlier releases refuse the latter, and so delete no other copy. */
+function selectionOf(call: Call): Selection {
+  const [, name = "", id = ""] = /^(.*)@(.*)$/.exec(call.parameters["name"] ?? "") ?? [];
+  return isCopyName({ name, id }) ? { name, id } : { name: volumeName(call) };
 }
 
 /** Returns the volume that the path of a call names. */
