@@ -2,6 +2,7 @@ import { existsSync } from "node:fs";
 import { waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
 import {
+  BUSYBOX,
   canRunNetworkCluster,
   type NetworkCluster,
   type NetworkMachine,
@@ -38,4 +39,53 @@ export function settled(cluster: NetworkCluster, name: string) {
   };
   const since = Date.now();
   return waitFor("a current standby", check, SLOWLY);
+}
+
+/** A unit with the standby volume `data`. It writes nothing itself. */
+export const IDLE_UNIT = `[Container]
+Image=${BUSYBOX}
+Exec=sleep 100000
+Network=none
+StopSignal=KILL
+Volume=data:/data
+[X-Flotilla]
+VolumePolicy=data standby=yes
+`;
+
+/** Runs a script in the copy of `data` that is in effect, on its machine. */
+export async function inVolume(cluster: NetworkCluster, witness: NetworkMachine, script: string) {
+  const { primary, id } = await volumeOn(cluster, witness, "data");
+  const directory = `${primary.data}/volumes/data/${id}`;
+  const { code, stdout, stderr } = await primary.exec("sh", "-c", `cd ${directory} && ${script}`);
+  expect(code, stderr).toBe(0);
+  return stdout;
+}
+
+/** Waits until this machine has all that was written to `data` so far. */
+export function shippedTo(
+  cluster: NetworkCluster,
+  witness: NetworkMachine,
+  second: NetworkMachine,
+) {
+  const since = Date.now();
+  const check = async () => {
+    const { standby } = await volumeOn(cluster, witness, "data");
+    expect(standby).toMatchObject({ state: "current", machine: second.id });
+    return standby.snapshotAt > since;
+  };
+  return waitFor(`a current standby on ${second.name}`, check, SLOWLY);
+}
+
+/** Runs the commands that `doctor` prints for a finding. Returns them. */
+export async function followHint(machine: NetworkMachine, code: string): Promise<string[]> {
+  const { hint } = await waitFor(
+    code,
+    async () => (await machine.api.doctor()).findings.find((one) => one.code === code),
+    SLOWLY,
+  );
+  const commands = [...hint.matchAll(/(?:run|then) flotilla ([^,;(]+)/g)].map(([, one]) =>
+    one.trim(),
+  );
+  for (const command of commands) await machine.ok(...command.split(" "));
+  return commands;
 }
