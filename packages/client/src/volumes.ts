@@ -5,6 +5,7 @@ import type {
   MoveResult,
   PathIdentity,
   PostMove,
+  PromoteQuery,
   Promotion,
   PutVolume,
   RemoveVolumeQuery,
@@ -92,8 +93,11 @@ export class VolumeClient {
   }
 
   /** Promotes a volume's standby, and loses the writes that it lacks. */
-  async promote(name: string, { signal }: CallOptions = {}): Promise<Promotion> {
-    const path = pathOf("POST /flotilla/v1/volumes/:name/promote", { name });
+  async promote(
+    name: string,
+    { signal, ...query }: PromoteQuery & CallOptions = {},
+  ): Promise<Promotion> {
+    const path = pathOf("POST /flotilla/v1/volumes/:name/promote", { name }, query);
     return readOutcome(await this.#connection.open({ method: "POST", path, signal }));
   }
 

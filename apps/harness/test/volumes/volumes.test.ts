@@ -251,12 +251,11 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
   it("make their unit wait for a lost machine until they are restored elsewhere", async () => {
     const lost = await cluster.machineOf("db.service");
     await lost.stop();
-    const restore = "flotilla backup restore pg --machine MACHINE";
     const { hint } = await doctorNames(cluster.api, "data-machine-down", "db.service");
-    expect(hint).toContain(restore);
+    expect(hint).toMatch(/run flotilla volume move --no-copy \w+ n\d, .*pg starts empty/);
     await expect(cluster.api.volumes.move("pg", { machine: "n1" })).rejects.toMatchObject({
       message: expect.stringContaining("is down"),
-      hint: expect.stringMatching(/flotilla backup restore (pg|bare) --machine MACHINE/),
+      hint: expect.stringContaining("flotilla volume move --no-copy pg n"),
     });
     await expect(cluster.api.volumes.remove("bare")).rejects.toThrow(/is down/);
     const archive = Readable.from([readFileSync(join(cluster.root, "pg.tar"))]);
@@ -264,8 +263,8 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
     await doctorNames(cluster.api, "data-split", "db.service");
     await expect(cluster.api.volumes.remove("pg", { orphaned: true })).rejects.toMatchObject({
       message: expect.stringMatching(/cannot remove the orphaned copy of volume pg: .* is down/),
-      // Without --machine, --force would also delete newer copies on live machines.
-      hint: expect.stringMatching(/volume rm --orphaned --force --machine [0-9a-f]{8} pg /),
+      // Without the ID, --force would also delete newer copies on live machines.
+      hint: expect.stringMatching(/volume rm --force pg@\w{16} /),
     });
     await cluster.api.volumes.remove("bare", { force: true });
     expect((await cluster.machineOf("db.service")).name).toBe("n1");
@@ -297,7 +296,7 @@ exec /usr/bin/env PATH=/usr/bin:/bin ${program} "$@"
     rmSync(await pathOf("pg"), { recursive: true });
     const missing = async () =>
       (await cluster.flotilla("doctor")).stdout.match(/pg: its data is missing.*\n.*/)?.[0];
-    expect(await waitFor("doctor to miss the data", missing)).toContain("move --no-copy pg n1");
+    expect(await waitFor("doctor to miss the data", missing)).toMatch(/volume move pg@\w{16} n1/);
     await switchTo("n1");
     await waitFor("doctor to ignore the orphan's data", async () => !(await missing()));
     await cluster.api.volumes.remove("pg", { orphaned: true });

@@ -257,8 +257,18 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   if (engine) joined.push({ what: "engine", close: () => engine.resign(), needsStore: true });
   joined.push(...units.closers);
   closers.push({ what: "saved state", close: () => lastState.close() });
+  const advice = Object.assign({}, ...features.map((feature) => feature.advice));
   const diagnose = routes.diagnose.bind(routes);
-  const parts = { api, router: routes.router, presence, units, engine, resolvers, diagnose };
+  const parts = {
+    api,
+    router: routes.router,
+    presence,
+    units,
+    engine,
+    resolvers,
+    advice,
+    diagnose,
+  };
   // Only now, because units left by the previous flotillad wait only briefly to be adopted.
   if (!isOffline) await announce();
   const joinedLate = isOffline ? joinLate() : Promise.resolve();

@@ -18,6 +18,7 @@ import type { Engine } from "../engine/engine.js";
 import type { RolloutGate } from "../engine/rollouts/gate.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
+import type { DataAdvice } from "../state/data-advice.js";
 import type { RegistryKeys } from "../state/keys.js";
 import type { RecordKind } from "../state/kinds/kind.js";
 import type { PlacementConstraint } from "../state/placement-constraint.js";
@@ -55,6 +56,8 @@ export interface RunningParts {
   readonly units: MachineUnits;
   /** The resolvers of all features. */
   readonly resolvers: readonly UnitResolver[];
+  /** The advice of all features. */
+  readonly advice: DataAdvice;
   /** Runs all checks of `flotilla doctor`. It may be called once all features have started. */
   readonly diagnose: (signal: AbortSignal) => Promise<readonly Finding[]>;
   /** Absent on a machine that never leads. */
@@ -69,6 +72,7 @@ export interface Feature {
   readonly version?: string | undefined;
   readonly hooks?: readonly PreparationHook[];
   readonly resolver?: UnitResolver;
+  readonly advice?: DataAdvice;
   /** Findings for `flotilla doctor`. The checks run only after `start`. */
   readonly checks?: Checks;
   readonly events?: EventSources;

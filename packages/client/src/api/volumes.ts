@@ -76,6 +76,12 @@ export interface Failover {
   readonly manual: boolean;
 }
 
+/** Options of a promotion. */
+export interface PromoteQuery {
+  /** Also if the volume's units cannot run on the standby's machine, or have other data. */
+  readonly force?: boolean;
+}
+
 /** The result of a promotion. */
 export interface Promotion extends MoveResult {
   /** The writes after this time were lost, in milliseconds since the epoch. Absent if there were none. */
@@ -238,6 +244,7 @@ export interface VolumeRoutes {
   /** Promotes a volume's standby, and loses the writes that it lacks. The former copy is kept. */
   "POST /flotilla/v1/volumes/:name/promote": {
     role: "deploy";
+    query: PromoteQuery;
     gives: PromoteEvent;
     stream: "application/x-ndjson";
   };

@@ -125,7 +125,7 @@ function downMember(name: string, { spare, isLeaderless, machine }: Outage): Fin
     what: `${machine?.what ?? "this store member does not answer"}; ${margin}`,
     hint: hasStopped
       ? "start flotillad there, or fix the network; no machine can be removed until the store has a quorum"
-      : `start flotillad there. If the machine is lost, run flotilla machine remove ${name} (with your own certificates: flotilla member remove ${name}) and add another`,
+      : `${machine?.hint ?? `start flotillad there. If the machine is lost, run flotilla machine remove ${name}`} (with your own certificates: flotilla member remove ${name}) and add another`,
     explains: [{ codes: ["machine-unreachable"], where: name }, ...(machine?.explains ?? [])],
   };
 }

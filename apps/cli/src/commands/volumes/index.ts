@@ -1,6 +1,7 @@
 import type {
   MoveResult,
   PostMove,
+  PromoteQuery,
   PutVolume,
   RemoveVolumeQuery,
   VolumeInfo,
@@ -93,10 +94,11 @@ export function addVolumes(program: Command, context: ContextOf): void {
   volume
     .command("promote <name>")
     .description("fail over to a volume's standby, and lose the writes that it has not received")
+    .option("--force", "also if its units cannot run there, or have other data")
     .addOption(formatOption())
-    .action(async (name: string, _options: object, command: Command) => {
+    .action(async (name: string, { force }: PromoteQuery, command: Command) => {
       const { api, output } = context(command);
-      await output.show(await api.volumes.promote(name), (result) => {
+      await output.show(await api.volumes.promote(name, force ? { force } : {}), (result) => {
         const { volumes, machineName } = result;
         const promoted = `Promoted the standby of ${volumes.join(", ")} on ${machineName}`;
         return `${promoted}, and lost ${lossText(result)}\nThe former machine keeps its copy as an orphan\n`;

@@ -74,7 +74,7 @@ export class Doctor {
       units: reader.names().flatMap((name) => reader.info(name) ?? []),
       states: reader.allStates(),
       findings: [
-        ...stateFindings(view, cluster),
+        ...stateFindings(view, cluster, models),
         ...waitingUnitFindings(view, models),
         ...clusterFindings,
       ],

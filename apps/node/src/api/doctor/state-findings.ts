@@ -1,7 +1,9 @@
 import type { ClusterInfo, Finding } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { launchOf } from "../../state/launch.js";
+import { MachineData } from "../../state/machine-data.js";
 import { downMachines } from "../../state/roster.js";
+import type { UnitModels } from "../../state/unit-models.js";
 import { describeUnreadable } from "../../state/unreadable.js";
 
 /** At most this many unreadable records are named. */
@@ -10,17 +12,24 @@ const UNREADABLE_MAX = 10;
 const RETRIED_MAX = 10;
 
 /** Finds machines that are down, units that are being retried, and records that this version cannot read. */
-export function stateFindings(view: ClusterView, { store }: ClusterInfo): Finding[] {
+export function stateFindings(
+  view: ClusterView,
+  { store }: ClusterInfo,
+  models: UnitModels,
+): Finding[] {
+  const data = new MachineData(view, models);
   const down = downMachines(view).map(({ id, name, since }): Finding => {
     const time = since === undefined ? "" : ` since ${utc(since)}`;
     const isManager = view.records.member.get(id)?.value.role === "manager";
     const isOutside = isManager && !store.members.some((member) => member.name === name);
+    const removal =
+      data.on(id).length > 0 ? `--force ${name}, which gives up the data there` : name;
     return {
       severity: "warning",
       code: "machine-down",
       where: name,
       what: `is down${time}${isOutside ? "; it is a manager, but not a member of the store" : ""}`,
-      hint: `start flotillad there. If the machine is lost, run flotilla machine remove ${name}`,
+      hint: `start flotillad there. If the machine is lost, run flotilla machine remove ${removal}`,
       explains: displacedBy(view, id).map((where) => ({ codes: ["unit-unplaced"], where })),
     };
   });

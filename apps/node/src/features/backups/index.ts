@@ -7,6 +7,7 @@ import { secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import type { BackupNeeds } from "./context.js";
 import { Operations } from "./controller/operations.js";
+import { adviseRestore } from "./controller/restore-advice.js";
 import { startWhatIsDue } from "./controller/scheduler.js";
 import { credentialsId } from "./credentials.js";
 import { backupFindings } from "./findings.js";
@@ -49,6 +50,7 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
   return {
     capabilities: hasRestic() ? [BACKUP_CAPABILITY] : [],
     hooks: [holds],
+    advice: { restore: (lost, machine) => adviseRestore(context, lost, machine) },
     checks: { cluster: () => backupFindings(context, Date.now()) },
     start({ router, units, engine }) {
       holds.start(units);

@@ -1,7 +1,6 @@
 import { type Finding, machineDown, unitDown } from "@flotilla/client";
 import { nameOfMachine } from "../../state/roster.js";
 import type { StandbyContext } from "./context.js";
-import { promotionObstacle } from "./controller/next-step.js";
 import { observe } from "./controller/observe.js";
 import type { StandbyGroup } from "./groups.js";
 import { SNAPSHOT_GROUP } from "./records.js";
@@ -34,12 +33,10 @@ function findingOf(context: StandbyContext, group: StandbyGroup): Finding | unde
       code: "standby-not-promoted",
       where,
       what: `${primary} is down, and the standby was not promoted: ${problem}`,
-      hint: promotionObstacle(facts)
-        ? `start ${primary}, or fix that cause`
-        : `start ${primary} to lose nothing, or ${facts.isFenced ? "" : "make sure that it is off and "}run flotilla volume promote ${where}`,
+      hint: context.volumes.wayOut(group),
       explains: group.units.flatMap((unit) => [
         unitDown(unit),
-        { codes: ["data-machine-down"], where: unit },
+        { codes: ["data-machine-down", "data-split"], where: unit },
       ]),
     };
   }

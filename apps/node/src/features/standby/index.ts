@@ -13,6 +13,7 @@ import { LeaseHook } from "./primary/hook.js";
 import { VolumeLease } from "./primary/lease.js";
 import { Shipper } from "./primary/shipper.js";
 import { volumesHaveLeft } from "./primary/shutdown.js";
+import { advisePromotion } from "./promotion.js";
 import { STANDBY_KINDS } from "./records.js";
 import { startCleanup } from "./replica/cleanup.js";
 import { SnapshotKeeper } from "./replica/keeper.js";
@@ -70,6 +71,7 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
   return {
     capabilities: [CAPABILITY, ORPHAN_CAPABILITY],
     hooks: [hook],
+    advice: { promotion: (name) => advisePromotion(context, name) },
     async resolver({ model, warn }) {
       for (const { volume, standby } of model.flotilla.volumePolicies ?? []) {
         if (standby === undefined || view.records.volume.get(volume)?.value.standby) continue;

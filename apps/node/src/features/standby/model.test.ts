@@ -1,18 +1,9 @@
 import { expect, it } from "vitest";
+import { randomOf } from "../../../test/support/random.js";
 import { DECISIONS, StandbyWorld } from "../../../test/support/standby-world.js";
 
 const { SEED = "1", RUNS = "100" } = process.env;
 const seeds = Array.from({ length: Number(RUNS) }, (_, i) => Number(SEED) + i);
-
-function randomOf(seed: number): () => number {
-  let state = seed;
-  return () => {
-    state = (state + 0x6d2b79f5) | 0;
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state);
-    mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed);
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-  };
-}
 
 /** Runs five minutes of faults, and then repairs everything. */
 function run(seed: number, decisions = DECISIONS): StandbyWorld {

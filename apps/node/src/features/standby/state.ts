@@ -22,6 +22,17 @@ export function stateOf(view: ClusterView, name: string): VolumeState | undefine
   };
 }
 
+/** The reason with which a standby fails a promotion. */
+export const SNAPSHOT_MISSING = "its snapshot is missing";
+
+/** Tells whether a recent failover found no snapshot on the standby. Repeating it is of no use. */
+export function hasLostSnapshot(view: ClusterView, name: string): boolean {
+  return [...view.records.volumeMove.values()].some(
+    ({ value: { failure, volumes } }) =>
+      failure?.reason.endsWith(SNAPSHOT_MISSING) && volumes.some((one) => one.name === name),
+  );
+}
+
 /** Returns the names of the volumes that have a standby setting, optionally those of one primary. */
 export function standbyVolumes(view: ClusterView, primary?: string): string[] {
   const names: string[] = [];

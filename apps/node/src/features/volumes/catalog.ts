@@ -2,6 +2,7 @@ import type { VolumeInfo } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import type { DataAdvice } from "../../state/data-advice.js";
 import { nameOfMachine } from "../../state/roster.js";
 import { modelOf } from "../../state/ties.js";
 import type { VolumeContext } from "./context.js";
@@ -95,21 +96,27 @@ export function newerOrphanHint({ name, id, machineName }: VolumeInfo): string {
 }
 
 /** The advice for a volume whose directory is gone. */
-export function missingHint(known: Known, name: string): string {
+export function missingHint(known: Known & { readonly advice?: DataAdvice }, name: string): string {
   const volumes = listVolumes(known);
-  const { path, machineName } =
-    volumes.find((one) => one.name === name && one.state === "ready") ?? {};
+  const {
+    path,
+    machine = "",
+    machineName,
+  } = volumes.find((one) => one.name === name && one.state === "ready") ?? {};
   if (path !== undefined) {
     return `put ${path} back, or run flotilla compose up in the project's directory on ${machineName}`;
   }
-  const other = newerOrphan(volumes, name)?.machineName;
-  // The advice below would delete the standby's snapshots.
-  if (other === undefined && known.view.records.volume.get(name)?.value.standby?.machine) {
-    return `mount its disk, or run flotilla volume promote ${name} to use its standby`;
+  const newer = newerOrphan(volumes, name);
+  if (newer?.machineUp) {
+    return `${newer.machineName} has a newer copy; flotilla volume move ${name}@${newer.id} ${newer.machineName} switches to it`;
   }
-  return other === undefined
-    ? `mount its disk, or run flotilla volume restore --replace ${name}; flotilla volume rm --force ${name} starts it empty`
-    : `${other} has a newer copy; flotilla volume move --no-copy ${name} ${other} switches to it`;
+  const rescue =
+    known.advice?.promotion?.(name) ??
+    known.advice?.restore?.({ units: [], volumes: [name] }, machine);
+  // A worker does not know the backups.
+  return rescue === undefined
+    ? `mount its disk, or restore it from a backup; flotilla volume rm --force ${name} deletes all its copies, and it starts empty`
+    : `mount its disk; if the data is lost, run ${rescue.commands.join(", then ")}`;
 }
 
 /** Returns the error for a name that no volume has. */

@@ -20,6 +20,16 @@ export function conflict(message: string, hint: string): NodeError {
   return new NodeError("volume-conflict", message, { hint });
 }
 
+/** Returns the result of a decision, or its refusal. */
+export function attempt<T>(decide: () => T): T | NodeError {
+  try {
+    return decide();
+  } catch (error) {
+    if (NodeError.is(error)) return error;
+    throw error;
+  }
+}
+
 /** Checked this often besides, for conditions that are not part of the view. */
 const RECHECK_MS = 250;
 

@@ -8,9 +8,10 @@ import type { VolumeContext } from "./context.js";
 import { keptCopies } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";
 import { activeMove } from "./placement.js";
+import { type AdviceContext, homesOf, wayOut } from "./way-out.js";
 
 /** Finds units that may lose their data or wait for it, failed moves and orphaned copies. */
-export function clusterFindings(context: VolumeContext): Finding[] {
+export function clusterFindings(context: VolumeContext & AdviceContext): Finding[] {
   const { view } = context;
   const findings: Finding[] = [];
   const anonymous = keptCopies(view).filter(({ unit }) => unit !== undefined);
@@ -65,22 +66,20 @@ function orphanFindings(volumes: readonly VolumeInfo[]): Finding[] {
   });
 }
 
-function tieFindings(model: UnitModel, { view }: VolumeContext): Finding[] {
+function tieFindings(model: UnitModel, context: AdviceContext): Finding[] {
+  const { view } = context;
   const where = model.name.name;
   const tie = tieOf(model, view);
   if (tie === undefined || view.machines.has(tie.machine ?? "")) return [];
-  if (activeMove(view, { units: [where], volumes: volumesOf(model) })) return [];
+  const group = { units: [where], volumes: volumesOf(model) };
+  // Other features hold units back too, for reasons of their own.
+  const homes = new Set(homesOf(context, group));
+  if (activeMove(view, group) || (tie.machine === undefined && homes.size < 2)) return [];
+  const hint = wayOut(context, group);
   if (tie.machine === undefined) {
-    const hint = `flotilla volume move --unit ${where} MACHINE brings its data together`;
     return [{ severity: "error", code: "data-split", where, what: tie.reason, hint }];
   }
   const what = `it waits: ${tie.reason}, which is down`;
-  const restores = volumesOf(model).map(
-    (name) => `flotilla backup restore ${name} --machine MACHINE`,
-  );
-  const restore =
-    restores.join(" and ") || "flotilla backup restore --project PROJECT --machine MACHINE";
-  const hint = `start that machine; if it is lost, run ${restore} (for an archive: volume restore --replace --machine), or flotilla volume move --unit --no-copy ${where} MACHINE to start without the data`;
   const causedBy = [machineDown(nameOfMachine(view, tie.machine))];
   const explains = [unitDown(where)];
   return [{ severity: "error", code: "data-machine-down", where, what, hint, causedBy, explains }];

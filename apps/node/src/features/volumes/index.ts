@@ -2,6 +2,7 @@ import { resolve } from "node:path";
 import type { Pins } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { ClusterView } from "../../state/cluster-view.js";
+import type { DataAdvice } from "../../state/data-advice.js";
 import { isSticky } from "../../state/ties.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest } from "../../state/unit-resolver.js";
@@ -17,7 +18,7 @@ import { clusterFindings, machineFindings } from "./findings.js";
 import { VOLUME_FOLLOWERS } from "./followers.js";
 import { VolumeHook } from "./hook.js";
 import { LocalVolumes } from "./local-volumes.js";
-import { dataConstraint, refuseSplitUpdate } from "./placement.js";
+import { type DataGroup, dataConstraint, refuseSplitUpdate } from "./placement.js";
 import { checkPolicies, policiesOf, policyOf } from "./policy.js";
 import { VOLUME_KINDS } from "./records.js";
 import { LINK_CAPABILITY, linkRoutes } from "./routes/link-routes.js";
@@ -32,9 +33,10 @@ import { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapsho
 import { UserSnapshots } from "./snapshots/user-snapshots.js";
 import { storedVolumes } from "./stored-data.js";
 import { VolumeDisk } from "./volume-disk.js";
+import { wayOut } from "./way-out.js";
 
 export { allModels, findVolume, listVolumes, unknownVolume } from "./catalog.js";
-export { conflict, waitUntil } from "./context.js";
+export { attempt, conflict, waitUntil } from "./context.js";
 export { checkTarget, planMove } from "./controller/plan-move.js";
 export { type CopyName, copyKey, idBefore, newCopyId, timeOfId } from "./copies.js";
 export { hasEmptyCopy } from "./empty-copies.js";
@@ -65,6 +67,8 @@ export interface Volumes extends Feature {
   readonly pool: SnapshotPool;
   /** Other features add theirs when they open. */
   readonly annotations: VolumeAnnotation[];
+  /** Returns the hint for units whose data is on a machine that is down. */
+  wayOut(group: DataGroup): string;
   /** Takes synced snapshots of these copies at one instant. Their units are frozen meanwhile if there are several. */
   capture(copies: readonly CopyName[], group: string, freeBytes?: number): Promise<Snapshot[]>;
 }
@@ -80,7 +84,8 @@ export const volumesFeature: FeatureDefinition<Volumes> = {
 
 async function openVolumes(given: FeatureContext): Promise<Volumes> {
   const { view, directory } = given;
-  const context = { ...given, log: given.log.child({ part: "volumes" }) };
+  const advice: DataAdvice = {};
+  const context = { ...given, advice, log: given.log.child({ part: "volumes" }) };
   const closing = new AbortController();
   const disk = new VolumeDisk(
     resolve(directory.path, "volumes"),
@@ -103,6 +108,7 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
   const annotations: VolumeAnnotation[] = [];
   return {
     annotations,
+    wayOut: (group) => wayOut(context, group),
     local,
     pool,
     capture: (copies, group, freeBytes) => capturer.capture(copies, group, freeBytes),
@@ -123,6 +129,7 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
     },
     start(running) {
       const { router } = running;
+      Object.assign(advice, running.advice);
       const { supervisor } = running.units;
       for (const { name, mainPid, active } of supervisor.list()) {
         const content = supervisor.content(name) ?? "";

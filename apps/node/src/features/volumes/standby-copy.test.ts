@@ -4,8 +4,7 @@ import { startImageState } from "../../../test/support/image-state.js";
 import { observeMachines } from "../pools/observe.js";
 import { missingHint } from "./catalog.js";
 import { MoveController } from "./controller/move-controller.js";
-import { clusterFindings } from "./findings.js";
-import { removeVolume, replaceable, runMove } from "./routes/volume-changes.js";
+import { replaceable, runMove } from "./routes/volume-changes.js";
 
 const [OLD, NEW, SNAPSHOT] = ["a", "b", "c"].map((digit) => digit.repeat(16));
 const REPLACE = { machine: "m3", replace: true };
@@ -19,7 +18,7 @@ async function startCluster(...machines) {
   return { ...state, log: pino({ level: "silent" }) };
 }
 
-it("refuses to replace a volume whose standby has the last copy, except by a promotion", async () => {
+it("refuses to replace a volume whose standby an earlier release would delete, except by a promotion", async () => {
   const cluster = await startCluster("m2", "m3");
   const refusal = "the standby on m2 may have the last copy";
   const move = { to: "m3", units: [], volumes: [{ name: "db", id: NEW, fetch: false }] };
@@ -43,27 +42,18 @@ it("replaces a volume whose machine is up", async () => {
   expect(replaceable(await startCluster("m1", "m2", "m3"), "db", REPLACE)?.id).toBe(OLD);
 });
 
-it("reports orphaned copies once per machine, and advises deleting only that machine's", async () => {
-  const cluster = await startCluster("m1", "m2", "m3");
-  for (const [digit, machine] of [
-    ["1", "m2"],
-    ["2", "m2"],
-    ["3", "m3"],
-  ]) {
-    await cluster.put("volumeCopy", `db@${digit.repeat(16)}/${machine}`, {});
+it("replaces a volume whose machine is down, if all machines can keep the standby's snapshot", async () => {
+  const cluster = await startCluster("m2", "m3");
+  for (const [id, { value }] of [...cluster.view.machines]) {
+    await cluster.put("machine", id, { ...value, capabilities: ["standby-orphans"] });
   }
-  const removal = (machine) => expect.stringContaining(`rm --orphaned --machine ${machine} db`);
-  expect(clusterFindings(cluster)).toMatchObject([
-    { key: "m2", what: "m2 has 2 copies that no unit uses", hint: removal("m2") },
-    { key: "m3", what: "m3 has a copy that no unit uses", hint: removal("m3") },
-  ]);
+  expect(replaceable(cluster, "db", REPLACE)?.id).toBe(OLD);
 });
 
 it("advises a promotion before anything that deletes the standby", async () => {
-  const cluster = await startCluster("m2");
-  const hint = expect.stringContaining("flotilla volume promote db");
-  expect(missingHint(cluster, "db")).toEqual(hint);
-  await expect(removeVolume(cluster, "db", {})).rejects.toMatchObject({ hint });
+  const promotion = () => ({ commands: ["flotilla volume promote db"] });
+  const cluster = { ...(await startCluster("m1", "m2")), advice: { promotion } };
+  expect(missingHint(cluster, "db")).toMatch(/run flotilla volume promote db$/);
 });
 
 it.each([

@@ -108,7 +108,9 @@ describe("the data of a lost machine", () => {
     expect(() => plan(cluster, snapshots, { volume: "/srv/a", machine: "m1" })).toThrow(
       "m1 has other data",
     );
-    expect(adviseRestore(cluster, { units: ["a@2.service"], volumes: [] }).commands).toEqual([
+    const lost = { units: ["a@2.service"], volumes: [] };
+    expect(adviseRestore(cluster, lost, "m1")).toBeUndefined();
+    expect(adviseRestore(cluster, lost, "m3").commands).toEqual([
       "flotilla backup restore /srv/a --machine m3",
     ]);
     expect(plan(cluster, snapshots, { volume: "/srv/a", machine: "m3" }).places).toEqual([
@@ -132,7 +134,8 @@ describe("the data of a lost machine", () => {
         };
         await cluster.put("volume", "data", record);
       }
-      const advise = () => adviseRestore(cluster, { units: ["a.service"], volumes: ["data"] });
+      const advise = () =>
+        adviseRestore(cluster, { units: ["a.service"], volumes: ["data"] }, "m1");
       const lost = cluster.value("machine", "m2");
       await cluster.remove("machine", "m2");
       if (standby === "down") await cluster.remove("machine", "m3");
@@ -151,21 +154,21 @@ describe("the data of a lost machine", () => {
     },
   );
 
-  it("is advised for a machine that has restic and can run the unit, with what stays missing", async () => {
+  it("is advised for a machine that has restic, with the volumes that come back", async () => {
     const cluster = await startBackupState();
     await cluster.unit("a", "Volume=one:/a\nVolume=cache:/b", "VolumePolicy=cache backup=none");
-    await cluster.unit("pinned", "Volume=two:/a", "Machine=m2");
     await backUp(cluster);
     await cluster.remove("machine", "m2");
     await cluster.put("machine", "m1", {
       ...cluster.value("machine", "m1"),
       capabilities: ["volumes"],
     });
-    expect(adviseRestore(cluster, { units: ["a.service"], volumes: [] })).toEqual({
+    const lost = { units: ["a.service"], volumes: ["one", "cache"] };
+    expect(adviseRestore(cluster, lost, "m3")).toEqual({
       commands: ["flotilla backup restore one --machine m3"],
-      machineName: "m3",
-      lacking: ["cache"],
+      machine: "m3",
+      volumes: ["one"],
     });
-    expect(adviseRestore(cluster, { units: [], volumes: ["two"] })).toBeUndefined();
+    expect(adviseRestore(cluster, lost, "m1")).toBeUndefined();
   });
 });

@@ -4,9 +4,9 @@ import { removalHint } from "./removal-hint.js";
 const used = { machine: "id", what: "volume db" };
 const orphan = { machine: "id", what: "a copy of volume old", isUnused: true };
 
-it("advises a restore before the removal of a lost machine whose data is in use", () => {
+it("advises --force and doctor for a lost machine whose data is in use", () => {
   expect(removalHint("m1", false, [orphan, used])).toMatch(
-    /backup restore VOLUME --machine MACHINE.*then flotilla machine remove --force m1/,
+    /run flotilla machine remove --force m1.*flotilla doctor/,
   );
 });
 

@@ -8,5 +8,5 @@ export function removalHint(name: string, isUp: boolean, data: readonly StoredDa
   const remove = `flotilla machine remove --force ${name}`;
   return data.every(({ isUnused }) => isUnused)
     ? `no unit uses that data. If the machine is lost, run ${remove}, which gives it up`
-    : `start it and move its data first. If it is lost, run flotilla backup restore VOLUME --machine MACHINE for each volume, and then ${remove}, which gives up the data there`;
+    : `start it and move its data first. If it is lost, run ${remove}, which gives up the data there; flotilla doctor shows how to bring its units back`;
 }

@@ -6,7 +6,7 @@ import { checkTarget, SNAPSHOT_CAPABILITY, timeOfId } from "../../volumes/index.
 import type { StandbyContext } from "../context.js";
 import type { StandbyGroup } from "../groups.js";
 import { type Replica, replicaOf, type VolumeState } from "../rules.js";
-import { stateOf } from "../state.js";
+import { hasLostSnapshot, stateOf } from "../state.js";
 import type { GroupFacts } from "./next-step.js";
 
 /** A failed failover or move is repeated after this long. A move stops the units, so it waits longer. */
@@ -131,6 +131,8 @@ function moveOf(
 }
 
 function backoffOf(view: ClusterView, group: StandbyGroup, now: number): GroupFacts["backoff"] {
+  if (!view.machines.has(group.primary) && hasLostSnapshot(view, group.volumes[0]!))
+    return "failover";
   for (const { value: move } of view.records.volumeMove.values()) {
     if (!move.failure || !move.volumes.some(({ name }) => group.volumes.includes(name))) continue;
     const kind = move.failover ? "failover" : "move";

@@ -5,7 +5,7 @@ import type { CopyName, VolumeMove } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
 import { SNAPSHOT_GROUP } from "../records.js";
 import { snapshotToPromote } from "../rules.js";
-import { stateOf } from "../state.js";
+import { SNAPSHOT_MISSING, stateOf } from "../state.js";
 import type { Receiver } from "./receiver.js";
 
 /** Makes the new copies for the failovers and planned moves to this machine. The leader then switches to them. */
@@ -33,7 +33,7 @@ export function startPromoter(context: StandbyContext, receiver: Receiver): Asyn
     try {
       const id = await choose(move, named);
       const snapshot = { name: copy.name, group: SNAPSHOT_GROUP, id };
-      if (!(await pool.isComplete(snapshot))) throw new Error("its snapshot is missing");
+      if (!(await pool.isComplete(snapshot))) throw new Error(SNAPSHOT_MISSING);
       if (!(await local.disk.has(copy))) await local.disk.clone(pool.pathOf(snapshot), copy);
       return { base: id };
     } catch (error) {

@@ -12,7 +12,8 @@ import { needsConversion } from "../policy.js";
 import { SNAPSHOT_CAPABILITY } from "../snapshots/pool.js";
 import type { VolumeControllerOptions } from "./binder.js";
 
-type Known = Pick<VolumeControllerOptions, "view" | "models" | "planner">;
+/** The parts that the plan of a move depends on. */
+export type MoveKnown = Pick<VolumeControllerOptions, "view" | "models" | "planner">;
 type MovedVolume = VolumeMove["volumes"][number];
 
 /** The switch is one transaction, with two writes per volume and one per sticky unit. */
@@ -26,7 +27,7 @@ export type MoveOptions = Omit<PostMove, "machine"> & { readonly id?: string | u
  * only the volumes of `start` get other data, and those whose orphaned copies belong with theirs.
  */
 export function planMove(
-  known: Known,
+  known: MoveKnown,
   start: DataGroup,
   to: string,
   { id: wanted, copy = wanted === undefined, force = !copy }: MoveOptions,
@@ -35,7 +36,7 @@ export function planMove(
   const all = allModels(known);
   const group = connectedGroup(start, usersByVolume(all));
   const members = all.filter(({ name }) => group.units.includes(name.name));
-  if (!force) for (const model of members) checkUnit(known, model, group, to);
+  if (!force) checkTarget(known, group, to);
   const copies = keptCopies(view);
   const canShip = view.machines.get(to)?.value.capabilities?.includes(SNAPSHOT_CAPABILITY);
   const switched = copy ? new Map<string, string>() : switches(known, start, group, to, wanted);
@@ -78,7 +79,7 @@ export function planMove(
 
 /** Returns the copies that take effect without copying, by volume. A new ID stands for an empty one. */
 function switches(
-  { view }: Known,
+  { view }: MoveKnown,
   start: DataGroup,
   group: DataGroup,
   to: string,
@@ -112,6 +113,7 @@ function switches(
     if (orphan !== undefined) instants.add(instantOf(orphan));
   }
   for (const name of group.volumes.filter((one) => !start.volumes.includes(one))) {
+    if (currentOf(name)?.machine !== places[0]?.machine) continue;
     const twin = orphansOf(name).find((one) => instants.has(instantOf(one)));
     if (twin !== undefined) switched.set(name, twin.id);
   }
@@ -124,52 +126,56 @@ function instantOf({ replacedAt, base }: VolumeCopy): number | string | undefine
 }
 
 /** Throws unless all units of a group could run on a machine, with all their data. */
-export function checkTarget(known: Known, group: DataGroup, to: string): void {
+export function checkTarget(known: MoveKnown, group: DataGroup, to: string): void {
+  const target = nameOfMachine(known.view, to);
   for (const unit of group.units) {
-    const model = modelOf(unit, known.view, known.models);
-    if (model !== undefined) checkUnit(known, model, group, to);
+    const { refusals, left } = obstaclesOn(known, unit, group, to);
+    if (refusals.length > 0) {
+      const hint = "choose another machine, or use --force and change the unit afterwards";
+      throw conflict(`${unit} cannot run on ${target}: ${refusals.join("; ")}`, hint);
+    }
+    if (left.length === 0) continue;
+    throw conflict(
+      `${unit} has data outside volumes, which a move does not copy: ${left.join(", ")}`,
+      `stop the unit, copy that data to ${target}, and repeat the command with --force`,
+    );
   }
 }
 
 function fetched(
-  { view }: Known,
+  { view }: MoveKnown,
   { name, id, machine, unit, destination }: VolumeCopy,
 ): MovedVolume {
   if (!view.machines.has(machine)) {
     throw conflict(
       `cannot copy volume ${name}: its machine ${nameOfMachine(view, machine)} is down`,
-      `start that machine, run flotilla backup restore ${name} --machine MACHINE (for an archive: volume restore --replace --machine), or use --no-copy to start without the data`,
+      "start that machine, or use --no-copy to start without the data",
     );
   }
   const owner = unit !== undefined && destination !== undefined && { owner: { unit, destination } };
   return { name, id: newCopyId(), previous: { machine, id }, fetch: true, ...owner };
 }
 
-/** Refuses a move after which the unit would not run, or would run without some of its data. */
-function checkUnit({ view, planner }: Known, model: UnitModel, group: DataGroup, to: string): void {
-  const unit = model.name.name;
-  const target = nameOfMachine(view, to);
-  const { machineId, machineOf } = model.fleet;
+/** Returns why a unit would not run on a machine after a move, and the data that it would leave behind. */
+export function obstaclesOn(
+  { view, models, planner }: MoveKnown,
+  unit: string,
+  group: DataGroup,
+  to: string,
+): { readonly refusals: readonly string[]; readonly left: readonly string[] } {
+  const model = modelOf(unit, view, models);
   const verdict = planner
     .current()
     .explain(unit)
     .find(({ machine }) => machine === to);
-  if (verdict?.current) return;
-  const obstacles = (verdict?.refusals ?? [])
+  if (model === undefined || verdict?.current) return { refusals: [], left: [] };
+  const { machineId, machineOf } = model.fleet;
+  const refusals = (verdict?.refusals ?? [])
     .filter(({ option }) => option !== "MachineID" && option !== "Failures")
     .filter(
       ({ option }) => option !== "MachineOf" || machineOf.some((one) => !group.units.includes(one)),
     )
     .map(({ reason }) => reason);
-  if (!to.startsWith(machineId ?? "")) obstacles.push(`it has MachineID=${machineId}`);
-  if (obstacles.length > 0) {
-    const hint = "choose another machine, or use --force and change the unit afterwards";
-    throw conflict(`${unit} cannot run on ${target}: ${obstacles.join("; ")}`, hint);
-  }
-  const left = hostDataOf(model, view.units.get(unit)?.value.content ?? "");
-  if (left.length === 0) return;
-  throw conflict(
-    `${unit} has data outside volumes, which a move does not copy: ${left.join(", ")}`,
-    `stop the unit, copy that data to ${target}, and repeat the command with --force`,
-  );
+  if (!to.startsWith(machineId ?? "")) refusals.push(`it has MachineID=${machineId}`);
+  return { refusals, left: hostDataOf(model, view.units.get(unit)?.value.content ?? "") };
 }

@@ -8,7 +8,6 @@ import type {
 } from "@flotilla/client";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
-import type { ClusterPlanner } from "../../../state/cluster-planner.js";
 import { isFinished } from "../../../state/launch.js";
 import { isFromCompose } from "../../../state/local-data.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -17,6 +16,7 @@ import { nameOfMachine } from "../../../state/roster.js";
 import { hasHome, modelOf, volumesOf } from "../../../state/ties.js";
 import { refuseUnreadable } from "../../../state/unreadable.js";
 import {
+  allModels,
   findMachine,
   findVolume,
   listVolumes,
@@ -24,15 +24,21 @@ import {
   newerOrphanHint,
   unknownVolume,
 } from "../catalog.js";
-import { conflict, type VolumeContext, waitUntil } from "../context.js";
+import { attempt, conflict, type VolumeContext, waitUntil } from "../context.js";
 import { type MoveOptions, planMove } from "../controller/plan-move.js";
 import { allCopies, copyKey, newCopyId, recordOf } from "../copies.js";
-import { activeMove, type DataGroup, refuseLosingStandby, type VolumeMove } from "../placement.js";
+import {
+  activeMove,
+  connectedGroup,
+  type DataGroup,
+  refuseLosingStandby,
+  usersByVolume,
+  type VolumeMove,
+} from "../placement.js";
+import { type AdviceContext, homesOf, wayOut } from "../way-out.js";
 
 /** The parts that requests about volumes depend on. */
-export interface ChangeContext extends VolumeContext {
-  readonly planner: ClusterPlanner;
-}
+export type ChangeContext = VolumeContext & AdviceContext;
 
 /** A volume, or one of its copies. */
 export interface Selection {
@@ -90,7 +96,18 @@ function move(
   signal: AbortSignal,
 ): Promise<MoveResult> {
   const to = targetMachine(context, request.machine);
-  return runMove(context, () => planMove(context, start, to, request), signal);
+  const plan = (): VolumeMove => {
+    const planned = attempt(() => planMove(context, start, to, request));
+    if (!NodeError.is(planned)) return planned;
+    const group = connectedGroup(start, usersByVolume(allModels(context)));
+    if (
+      request.copy === false ||
+      homesOf(context, group).every((one) => context.view.machines.has(one))
+    )
+      throw planned;
+    throw conflict(planned.message, wayOut(context, start));
+  };
+  return runMove(context, plan, signal);
 }
 
 /** Returns the ID of a machine that can take volumes now. */
@@ -203,7 +220,7 @@ export async function removeVolume(
         const hasStandby = view.records.volume.get(name)?.value.standby?.machine !== undefined;
         const hint =
           hasStandby && volume.state !== "orphaned"
-            ? `flotilla volume promote ${name} uses its standby; --force deletes the standby's data now, and the machine's if it returns`
+            ? `flotilla volume rm --force ${name} deletes the standby's data now, and the machine's if it returns; flotilla doctor shows how to keep it`
             : "--force forgets the volume now, and deletes its data if the machine returns";
         throw conflict(`cannot remove volume ${name}: ${volume.machineName} is down`, hint);
       }
@@ -288,7 +305,7 @@ async function change(
   { view, store, keys }: VolumeContext,
   decide: () => { readonly writes: RequestOp[]; readonly guards?: Compare[] },
 ): Promise<void> {
-  for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+  for (let tries = 0; tries < ATTEMPTS; tries++) {
     const { writes, guards = [] } = decide();
     if (writes.length === 0) return;
     const current = unchangedVolumes({ view, keys });

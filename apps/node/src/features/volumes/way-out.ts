@@ -1,0 +1,156 @@
+import { NodeError } from "../../errors.js";
+import { shellWord } from "../../shell-word.js";
+import type { DataAdvice, Rescue } from "../../state/data-advice.js";
+import { nameOfMachine } from "../../state/roster.js";
+import { isSticky, modelOf } from "../../state/ties.js";
+import { allModels } from "./catalog.js";
+import { attempt } from "./context.js";
+import { type MoveKnown, obstaclesOn, planMove } from "./controller/plan-move.js";
+import { keptCopies, timeOfId, type VolumeCopy } from "./copies.js";
+import { connectedGroup, type DataGroup, refuseLosingStandby, usersByVolume } from "./placement.js";
+
+/** The parts that advice about data depends on. */
+export interface AdviceContext extends MoveKnown {
+  readonly advice: DataAdvice;
+}
+
+/**
+ * Returns the hint for units whose data is on a machine that is down, or on several machines. It is
+ * one sequence of complete commands, each taken from the decision that will accept it.
+ */
+export function wayOut(known: AdviceContext, start: DataGroup): string {
+  const { view } = known;
+  const group = connectedGroup(start, usersByVolume(allModels(known)));
+  const down = homesOf(known, group).filter((machine) => !view.machines.has(machine));
+  const steps = attempt(() => stepsFor(known, group));
+  const advice = NodeError.is(steps) ? `${steps.hint}` : steps;
+  if (down.length === 0) return advice;
+  const standbys = group.volumes
+    .flatMap((name) => view.records.volume.get(name)?.value.standby?.machine ?? [])
+    .filter((id) => !view.machines.has(id) && !view.records.member.get(id)?.value.removed);
+  const names = (ids: string[]) =>
+    [...new Set(ids)].map((id) => nameOfMachine(view, id)).join(" and ");
+  const second = standbys.length > 0 ? `, or ${names(standbys)} to use the standby` : "";
+  const isOne = new Set([...down, ...standbys]).size === 1;
+  return `start ${names(down)} to lose nothing${second}; if ${isOne ? "it is" : "they are"} lost, ${advice}`;
+}
+
+/** Each volume gets the best that is left: its standby, a later copy, a backup, an earlier copy, nothing. */
+function stepsFor(known: AdviceContext, group: DataGroup): string {
+  const { view, advice } = known;
+  const isUp = (machine: string): boolean => view.machines.has(machine);
+  const lost = new Set(group.volumes.filter((name) => !homesOf(known, volume(name)).every(isUp)));
+  const rescue = (find: (name: string) => Rescue | undefined): Rescue[] =>
+    [...lost].flatMap((name) => {
+      const found = lost.has(name) ? find(name) : undefined;
+      for (const one of found?.volumes ?? []) lost.delete(one);
+      return found ?? [];
+    });
+  const promotions = rescue((name) => advice.promotion?.(name));
+  for (const name of lost) refuseLosingStandby(view, name);
+  const later = rescue((name) => toOrphan(known, name, true));
+  const survivors = homesOf(known, group).filter(isUp);
+  const places = [...survivors, ...[...promotions, ...later].map(({ machine }) => machine)];
+  const targets = targetsOf(known, group, places);
+  const restores = targets.flatMap(
+    (machine) => advice.restore?.({ units: group.units, volumes: [...lost] }, machine) ?? [],
+  );
+  const [restore] = restores;
+  for (const name of restore?.volumes ?? []) lost.delete(name);
+  const earlier = rescue((name) => toOrphan(known, name, false));
+  const to = restore?.machine ?? targets[0]!;
+  const empty = rescue((name) => toCopy(known, name, to, undefined));
+  const rescues = [...restores.slice(0, 1), ...promotions, ...later, ...earlier, ...empty];
+  const commands = rescues.flatMap((one) => one.commands);
+  const remarks = [
+    ...earlier.map(({ volumes }) => `${volumes.join(", ")} gets an older copy`),
+    ...empty.map(({ volumes }) => `${volumes.join(", ")} starts empty`),
+  ];
+  if (empty.length > 0) remarks.push("load a dump or an archive afterwards if you have one");
+  const isApart = [...survivors, ...rescues.map(({ machine }) => machine)].some(
+    (one) => one !== to,
+  );
+  const stranded = group.units.find(
+    (unit) => !homesOf(known, { units: [unit], volumes: [] }).every(isUp),
+  );
+  const target = nameOfMachine(view, to);
+  if (commands.length === 0 && stranded !== undefined) {
+    commands.push(`flotilla volume move --unit --no-copy ${shellWord(stranded)} ${target}`);
+    remarks.push(`${stranded} starts without the files that it kept there`);
+  } else if (isApart && empty.length === 0) {
+    const [unit] = group.units;
+    const isForced = group.units.some((one) => obstaclesOn(known, one, group, to).left.length > 0);
+    const what = unit === undefined ? group.volumes[0] : `--unit ${shellWord(unit)}`;
+    commands.push(`flotilla volume move ${isForced ? "--force " : ""}${what} ${target}`);
+    if (isForced) remarks.push("a move copies no files outside volumes");
+  }
+  return `run ${commands.join(", then ")}${remarks.length > 0 ? ` (${remarks.join("; ")})` : ""}`;
+}
+
+/** Returns the machines that can run a group's units, the preferred ones first. Throws if there is none. */
+function targetsOf(known: AdviceContext, group: DataGroup, preferred: readonly string[]): string[] {
+  const { view } = known;
+  const able = [...new Set([...preferred, ...[...view.machines.keys()].sort()])]
+    .flatMap((id) => view.machines.get(id)?.value ?? [])
+    .filter(({ schedulable, capabilities }) => schedulable && capabilities?.includes("volumes"));
+  const refusalsOn = (id: string): string[] =>
+    group.units.flatMap((unit) => obstaclesOn(known, unit, group, id).refusals);
+  const active = able.filter(({ availability = "active" }) => availability === "active");
+  const targets = active.map(({ id }) => id).filter((id) => refusalsOn(id).length === 0);
+  if (targets.length > 0) return targets;
+  const closed = able.find((one) => !active.includes(one));
+  const [first] = active;
+  const hint = closed
+    ? `run flotilla machine uncordon ${closed.name} (no active machine can take the units)`
+    : first
+      ? `change the units or add a machine, because ${first.name} refuses them: ${refusalsOn(first.id)[0]}`
+      : "add a machine";
+  throw new NodeError("volume-conflict", "no machine suits the units", { hint });
+}
+
+/** Switches to the newest orphaned copy. A later one continues the data of the copy in effect. */
+function toOrphan(known: AdviceContext, name: string, isLater: boolean): Rescue | undefined {
+  const { view } = known;
+  const home = view.records.volume.get(name)!.value;
+  const usedUntil = (copy: VolumeCopy): number => copy.replacedAt ?? timeOfId(copy.id);
+  // The ID of a standby's last snapshot sorts just before that of its copy.
+  const continues = ({ id, replacedAt }: VolumeCopy): boolean =>
+    replacedAt === undefined && timeOfId(id) >= timeOfId(home.id) - 1;
+  const [orphan] = keptCopies(view)
+    .filter(
+      (one) => one.name === name && view.machines.has(one.machine) && (!isLater || continues(one)),
+    )
+    .sort((a, b) => usedUntil(b) - usedUntil(a));
+  return orphan && toCopy(known, name, orphan.machine, orphan.id);
+}
+
+function toCopy(
+  known: AdviceContext,
+  name: string,
+  machine: string,
+  id: string | undefined,
+): Rescue {
+  const move = planMove(known, volume(name), machine, { copy: false, id });
+  const what = id === undefined ? `--no-copy ${name}` : `${name}@${id}`;
+  return {
+    commands: [`flotilla volume move ${what} ${nameOfMachine(known.view, machine)}`],
+    volumes: move.volumes.flatMap((one) => (one.fetch ? [] : one.name)),
+    machine,
+  };
+}
+
+/** Returns the machines of a group's sticky units, and then those of its volumes. */
+export function homesOf({ view, models }: MoveKnown, { units, volumes }: DataGroup): string[] {
+  const sticky = units.filter((unit) => {
+    const model = modelOf(unit, view, models);
+    return model !== undefined && isSticky(model);
+  });
+  return [
+    ...sticky.map((unit) => view.records.sticky.get(unit)),
+    ...volumes.map((name) => view.records.volume.get(name)),
+  ].flatMap((home) => home?.value.machine ?? []);
+}
+
+function volume(name: string): DataGroup {
+  return { units: [], volumes: [name] };
+}

@@ -1,0 +1,198 @@
+import { describe, expect, it } from "vitest";
+import { modelOf, tieOf } from "../src/state/ties.js";
+import { commandsOf, startLostDataWorld } from "./support/lost-data-world.js";
+import { randomOf } from "./support/random.js";
+
+const { SEED = "1", RUNS = "150" } = process.env;
+const MACHINES = ["m1", "m2", "m3", "m4"];
+const METHODS = ["stop", "live", "snapshot", "dump", "none"];
+const WAITING = ["standby-not-promoted", "data-machine-down", "data-split"];
+
+const policy = (volume: string, method: string) =>
+  `VolumePolicy=${volume} backup=${method}${method === "dump" ? " backup-command=true" : ""}`;
+
+/** Runs what doctor prints until no unit waits for its data. Returns the commands. */
+async function followDoctor(world, roundsMax: number): Promise<string[]> {
+  const commands: string[] = [];
+  for (let round = 0; ; round++) {
+    const finding = world.findings().find(({ code }) => WAITING.includes(code));
+    if (finding === undefined) break;
+    expect(round, `${commands.join("; ")}; and then: ${finding.hint}`).toBeLessThan(roundsMax);
+    for (const command of commandsOf(finding.hint)) {
+      commands.push(command);
+      await world.run(command).catch((cause) => {
+        throw new Error(`${commands.join("; ")}: ${cause.message}`, { cause });
+      });
+    }
+  }
+  for (const unit of world.view.units.keys()) {
+    const tie = tieOf(modelOf(unit, world.view, world.models), world.view);
+    expect([...world.view.machines.keys()], commands.join("; ")).toContain(tie.machine);
+  }
+  return commands;
+}
+
+it("leads to the best data for each backup method, standby and set of lost machines", async () => {
+  const world = await startLostDataWorld();
+  const cases = [...METHODS, "off"].flatMap((method) =>
+    ["none", "syncing", "current", "lagging"].flatMap((standby) =>
+      [["m1"], ["m1", "m2"]].flatMap((lost) =>
+        [false, true].map((isRemoved) => ({ method, standby, lost, isRemoved })),
+      ),
+    ),
+  );
+  for (const { method, standby, lost, isRemoved } of cases) {
+    await world.reset("m1", "m2", "m3");
+    await world.unit("db.service", ["data"], method === "off" ? [] : [policy("data", method)]);
+    await world.volume("data", "m1");
+    if (standby !== "none")
+      await world.standby("data", "m2", { current: 1, lagging: 60_000 }[standby]);
+    if (method !== "off") await world.backUp();
+    for (const machine of lost) {
+      await world.remove("machine", machine);
+      if (isRemoved) await world.run(`machine remove --force ${machine}`);
+    }
+    const refusal = await world.run("volume move data m3").catch((error) => error);
+    const commands = await followDoctor(world, 1);
+    const hasStandby = ["current", "lagging"].includes(standby) && !lost.includes("m2");
+    const best = hasStandby ? "standby" : METHODS.slice(0, 3).includes(method) ? "backup" : "empty";
+    const where = JSON.stringify({ method, standby, lost, isRemoved, commands });
+    expect(world.dataOf("data"), where).toBe(best);
+    expect(world.kept("data"), where).toContain("current");
+    expect(commandsOf(refusal.hint), where).toEqual(commands);
+  }
+});
+
+it("leads out of random losses, and keeps all data that has survived", {
+  timeout: 60_000 + 500 * Number(RUNS),
+}, async () => {
+  const world = await startLostDataWorld();
+  const seen = new Set<string>();
+  for (let seed = Number(SEED); seed < Number(SEED) + Number(RUNS); seed++) {
+    const random = randomOf(seed);
+    const pick = (items) => items[Math.floor(random() * items.length)];
+    await world.reset(...MACHINES);
+    const names = ["a", "b", "c"].slice(0, pick([1, 2, 3]));
+    const policies = names.map((name) => policy(name, pick(METHODS)));
+    const isSticky = random() < 0.3;
+    const path = isSticky && random() < 0.5 ? ["/srv/files"] : [];
+    const shared = pick([0, 1]);
+    await world.unit(
+      "db.service",
+      [...names.slice(shared), ...path, ...(names.length > 1 ? [] : names.slice(0, shared))],
+      [...policies.slice(names.length > 1 ? shared : 0), `Sticky=${isSticky ? "yes" : "no"}`],
+    );
+    if (shared) await world.unit("web.service", names.slice(0, 2), policies.slice(0, 2));
+    if (isSticky) await world.put("sticky", "db.service", { machine: "m1", machineName: "m1" });
+    const second = pick(["m2", "m3"]);
+    for (const name of names) {
+      if (random() < 0.3)
+        await world.copy(name, pick(MACHINES), "earlier", { replacedAt: pick([1, 2]) });
+      await world.volume(name, random() < 0.85 ? "m1" : "m4");
+      if (random() < 0.15) await world.copy(name, pick(MACHINES), "later");
+      if (random() < 0.6) await world.standby(name, second, pick([undefined, 1, 1, 60_000]));
+    }
+    if (random() < 0.7) await world.backUp();
+    const survivor = pick(["m2", "m3", "m4"]);
+    for (const id of MACHINES) {
+      const machine = world.value("machine", id);
+      if (id !== survivor && random() < (id === "m1" ? 0.9 : 0.3))
+        await world.remove("machine", id);
+      else if (random() < 0.2)
+        await world.put("machine", id, { ...machine, availability: "cordoned" });
+      else if (random() > 0.8) {
+        const capabilities = machine.capabilities.filter((one) => one !== "backups");
+        await world.put("machine", id, { ...machine, capabilities });
+      }
+    }
+    const before = names.map((name) => ({
+      name,
+      kept: world.kept(name),
+      isUp: world.view.machines.has(world.value("volume", name).machine),
+    }));
+    // One round may be needed to uncordon a machine, and one for a sticky unit.
+    const commands = await followDoctor(world, 3).catch((cause) => {
+      throw new Error(`SEED=${seed}: ${cause.message}`, { cause });
+    });
+    for (const { name, kept, isUp } of before) {
+      const where = `SEED=${seed}, ${name}: ${commands.join("; ")}`;
+      expect(world.kept(name), where).toEqual(expect.arrayContaining(kept));
+      if (isUp) expect(world.dataOf(name), where).toBe("current");
+      seen.add(world.dataOf(name));
+    }
+  }
+  if (Number(RUNS) >= 150)
+    expect([...seen].sort()).toEqual(["backup", "current", "earlier", "empty", "later", "standby"]);
+});
+
+describe("a command changes only what it names", () => {
+  async function twoVolumes() {
+    const world = await startLostDataWorld();
+    await world.reset("m1", "m2", "m3");
+    await world.unit("db.service", ["a", "b"]);
+    return world;
+  }
+
+  it("keeps the data of a unit's other volume in a move without copying", async () => {
+    const world = await twoVolumes();
+    await world.copy("b", "m2", "earlier", { replacedAt: 1 });
+    for (const name of ["a", "b"]) await world.volume(name, "m1");
+    await world.run("volume move --no-copy a m2");
+    expect(["a", "b"].map(world.dataOf)).toEqual(["empty", "current"]);
+    expect(world.value("volume", "b").machine).toBe("m2");
+  });
+
+  it("switches to one of several copies, with the copies of the same instant", async () => {
+    const world = await twoVolumes();
+    const ids = [];
+    for (const replacedAt of [1, 2, 3]) {
+      ids.push(await world.copy("a", "m1", `a${replacedAt}`, { replacedAt }));
+      if (replacedAt < 3) await world.copy("b", "m1", `b${replacedAt}`, { replacedAt });
+    }
+    for (const name of ["a", "b"]) await world.volume(name, "m1");
+    await world.run(`volume move a@${ids[2]} m1`);
+    expect(["a", "b"].map(world.dataOf)).toEqual(["a3", "current"]);
+    await world.run(`volume move a@${ids[0]} m1`);
+    expect(["a", "b"].map(world.dataOf)).toEqual(["a1", "b1"]);
+    await expect(world.run(`volume move a@${ids[1]} m2`)).rejects.toThrow(
+      "m2 has no orphaned copy",
+    );
+  });
+
+  it("deletes one orphaned copy, and never the one in effect by its ID", async () => {
+    const world = await twoVolumes();
+    const first = await world.copy("a", "m2", "first");
+    await world.copy("a", "m2", "second");
+    await world.volume("a", "m1");
+    const [{ hint }] = world.findings().filter(({ key }) => key === first);
+    await world.run(/flotilla (.*?) deletes it/.exec(hint)[1]);
+    const current = `volume rm --force a@${world.value("volume", "a").id}`;
+    await expect(world.run(current)).rejects.toThrow("with the orphaned copy");
+    expect(world.kept("a")).toEqual(["second", "current"]);
+  });
+
+  it("keeps the standby if only the copies of another machine are to go", async () => {
+    const world = await twoVolumes();
+    await world.volume("a", "m1");
+    await world.standby("a", "m2", 1);
+    await world.remove("machine", "m1");
+    await expect(world.run("volume rm --force a --machine m1")).rejects.toThrow(
+      "its standby on m2",
+    );
+  });
+});
+
+it("puts a volume that was removed by force on a machine that is up", async () => {
+  const world = await startLostDataWorld();
+  await world.reset("m1", "m2");
+  await world.unit("db.service", ["data"]);
+  await world.volume("data", "m2");
+  await world.put("schedule", "db.service", { machine: "m2", reason: "" });
+  await world.remove("machine", "m2");
+  await world.run("volume rm --force data");
+  await world.bind();
+  expect(world.value("volume", "data")).toBeUndefined();
+  await world.put("schedule", "db.service", { machine: "m1", reason: "" });
+  await world.bind();
+  expect(world.value("volume", "data").machineName).toBe("m1");
+});
