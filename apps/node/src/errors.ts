@@ -15,6 +15,8 @@ export type NodeErrorCode =
   | "update-conflict"
   | "pool-conflict"
   | "project-conflict"
+  | "deployment-in-progress"
+  | "plan-changed"
   | "store-in-use"
   | "not-launched"
   | "forbidden-origin"

@@ -33,6 +33,7 @@ import { BackupClient } from "./backups.js";
 import { type CallOptions, call, type Input } from "./call.js";
 import { Connection, type ConnectionOptions } from "./connection.js";
 import { ContainerClient } from "./containers.js";
+import { DeploymentClient } from "./deployments.js";
 import { diagnose } from "./doctor/diagnose.js";
 import { ClientError } from "./errors.js";
 import { readEvents } from "./event-stream.js";
@@ -95,6 +96,8 @@ export class Client {
   readonly pools: PoolClient;
   /** Compose projects, their grants and their revisions. */
   readonly projects: ProjectClient;
+  /** The deployments that change projects. */
+  readonly deployments: DeploymentClient;
   /** The keys of containers with `Store=`. */
   readonly stores: StoreClient;
   /** Updates of Flotilla itself. */
@@ -114,6 +117,7 @@ export class Client {
     this.alerts = new AlertClient(this.#connection);
     this.pools = new PoolClient(this.#connection);
     this.projects = new ProjectClient(this.#connection);
+    this.deployments = new DeploymentClient(this.#connection);
     this.stores = new StoreClient(this.#connection);
     this.updates = new UpdateClient(this.#connection);
     this.secrets = new SecretClient(this.#connection);

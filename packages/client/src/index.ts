@@ -5,6 +5,7 @@ export type * from "./api/backups.js";
 export * from "./api/ca-rotation.js";
 export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 export * from "./api/containers.js";
+export type * from "./api/deployments.js";
 export type { Diagnosis, Finding, FindingMatch } from "./api/doctor.js";
 export type { ErrorBody } from "./api/errors.js";
 export type * from "./api/events.js";
@@ -67,7 +68,9 @@ export {
   STALE_HEADER,
   type TlsOptions,
 } from "./connection.js";
+export * from "./container-status.js";
 export * from "./containers.js";
+export * from "./deployments.js";
 export { machineDown, noQuorum, unitDown } from "./doctor/causes.js";
 export { type DiagnosisInput, diagnose } from "./doctor/diagnose.js";
 export { type Endpoint, parseEndpoint } from "./endpoint.js";

@@ -35,9 +35,11 @@ export function ask(
   given: ProjectRequest = {},
 ): Promise<Answer> {
   const { api, ca, files, token, agent } = caller;
-  const { name = "", query, body, upload } = given;
+  const { name = "", id = "", query, body, upload } = given;
   const [method, pattern = ""] = route.split(" ");
-  const path = pattern.replace(/:\w+/, encodeURIComponent(name)) + (query ? `?${query}` : "");
+  const path =
+    pattern.replace(/:\w+/, encodeURIComponent(name)).replace(":id", id) +
+    (query ? `?${query}` : "");
   const type = upload ? "application/octet-stream" : "application/json";
   const options = {
     method,

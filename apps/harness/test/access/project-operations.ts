@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process";
+import { randomUUID } from "node:crypto";
 import type { Client } from "@flotilla/client";
 import { waitFor } from "../../src/index.js";
 
@@ -6,6 +7,8 @@ import { waitFor } from "../../src/index.js";
 export interface ProjectRequest {
   /** The value of the route's parameter. */
   readonly name?: string;
+  /** The value of its second parameter. */
+  readonly id?: string;
   readonly query?: string;
   readonly body?: object;
   /** Raw bytes. They follow `body` as its first line, if there is one. */
@@ -88,6 +91,18 @@ const project =
 const named =
   (suffix: string, more: ProjectRequest = {}): Entry =>
   (p) => ({ name: p + suffix, ...more });
+const NO_CHANGE = { request: { action: "start", services: [] } } as const;
+/** A request about a deployment that has ended. */
+const deployment =
+  (more: ProjectRequest = {}): Entry =>
+  (name) => {
+    const id = randomUUID();
+    const before = async (admin: Client) => {
+      await admin.deployments.submit(name, id, NO_CHANGE);
+      for await (const _ of admin.deployments.follow(name, id));
+    };
+    return { name, id, before, shows: id, ...more };
+  };
 const VALUE = { body: { value: btoa("value") } };
 
 /**
@@ -220,6 +235,14 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "POST /projects/:name/revisions": project(),
   "GET /projects/:name/revisions": project(),
   "POST /projects/:name/rollback": project({ body: { revision: 999 }, fails: "project-conflict" }),
+  "POST /deployments/:name/plan": project({ body: { action: "stop" } }),
+  "PUT /deployments/:name/:id": deployment({ body: NO_CHANGE }),
+  "POST /deployments/:name/:id/prepare": deployment({ body: {} }),
+  "POST /deployments/:name/:id/start": deployment(),
+  "POST /deployments/:name/:id/cancel": deployment(),
+  "GET /deployments/:name/:id": deployment(),
+  "GET /deployments/:name/:id/progress": deployment(),
+  "GET /deployments/:name": project({ shows: "start" }),
 
   ...refused(`GET /metrics, GET /members, GET /alerts, GET /pools, GET /updates, GET /trust,
     POST /units/:name/move, POST /units/:name/commit, POST /path-identity, POST /volumes/:name/link,

@@ -20,6 +20,8 @@ const STATUS: Partial<Record<NodeErrorCode, number>> = {
   "update-conflict": 409,
   "pool-conflict": 409,
   "project-conflict": 409,
+  "deployment-in-progress": 409,
+  "plan-changed": 409,
   "store-in-use": 409,
   "not-launched": 409,
   "forbidden-origin": 403,

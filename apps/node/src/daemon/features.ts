@@ -3,6 +3,7 @@ import { alertsFeature } from "../features/alerts/index.js";
 import { auditFeature } from "../features/audit/index.js";
 import { backupsFeature } from "../features/backups/index.js";
 import { containerStoreFeature } from "../features/container-store/index.js";
+import { deploymentsFeature } from "../features/deployments/index.js";
 import type { FeatureDefinition } from "../features/feature.js";
 import { imagesFeature } from "../features/images/index.js";
 import { ingressFeature } from "../features/ingress/index.js";
@@ -44,6 +45,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   restartsFeature,
   spreadingFeature,
   projectsFeature,
+  deploymentsFeature,
   backupsFeature,
 ];
 

@@ -7,6 +7,8 @@ import { parseUnit } from "./unit-models.js";
 export interface Submitter {
   /** The project that the caller is limited to. */
   readonly project?: string | undefined;
+  /** The next files of the units and templates that the same deployment changes; undefined if it removes one. */
+  readonly alongside?: ReadonlyMap<string, UnitModel | undefined>;
 }
 
 /** Checks a limited caller's file. `resolve` pins it, and the result is the file to store. */
@@ -54,7 +56,7 @@ async function pinUnit(
   resolvers: readonly UnitResolver[],
   name: string,
   content: string,
-  caller: Pick<ResolveRequest, "project" | "warn">,
+  caller: Pick<ResolveRequest, "project" | "alongside" | "warn">,
 ): Promise<string> {
   const { model } = parseUnit(name, content);
   if (model === undefined) return content;

@@ -4,6 +4,7 @@ import type { BackupRoutes } from "./backups.js";
 import type { CaRotationRoutes } from "./ca-rotation.js";
 import type { ClusterInfo, Health, ServiceInfo } from "./cluster.js";
 import type { ContainerRoutes } from "./containers.js";
+import type { DeploymentRoutes } from "./deployments.js";
 import type { Diagnosis } from "./doctor.js";
 import type { ClusterEvent, EventsQuery } from "./events.js";
 import type { ExecInput, ExecOutput, PostExec } from "./exec.js";
@@ -79,6 +80,7 @@ export interface Routes
   extends ImageRoutes,
     ContainerRoutes,
     BackupRoutes,
+    DeploymentRoutes,
     IngressRoutes,
     TrustRoutes,
     AlertRoutes,

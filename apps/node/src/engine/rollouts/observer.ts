@@ -26,6 +26,7 @@ interface Observation {
   readonly state: string;
   readonly sinceMs: number;
   readonly restarts: number | undefined;
+  readonly wasHealthy: boolean;
 }
 
 export interface ObserverOptions {
@@ -132,7 +133,9 @@ export class Observer {
     const problem =
       (current && problemOf(current, entry.restarts)) ??
       ((isOver || hasExited(view, unit)) && "exited");
-    if (problem) {
+    // Stopping a container that migrates its data could leave data that neither version can read.
+    const mayMigrate = problem === "unhealthy" && strategy.patient && !entry.wasHealthy;
+    if (problem && !mayMigrate) {
       const culprit = this.#culprit(unit, file);
       const detail = culprit ? `: ${culprit.name} ${PROBLEMS[culprit.problem]}` : "";
       return bad(problem, PROBLEMS[problem] + detail, culprit?.name);
@@ -209,6 +212,7 @@ export class Observer {
       state: words,
       sinceMs: known !== undefined && known.state === words ? known.sinceMs : now,
       restarts: known?.restarts ?? record?.restarts,
+      wasHealthy: known?.wasHealthy === true || record?.health === "healthy",
     };
     places.set(place, entry);
     return entry;

@@ -170,9 +170,12 @@ describe("routes", () => {
     const actions = (isGet: boolean, wanted: Lane | undefined) =>
       lanes.filter((one) => one.isGet === isGet && one.lane === wanted).map(({ action }) => action);
     expect(actions(false, undefined).sort()).toEqual([
+      "deployments plan",
+      "deployments prepare",
       "path-identity",
       "plan",
       "projects check",
+      "projects resources check",
       "signatures target",
     ]);
     expect(actions(true, "logs")).toContain("logs");

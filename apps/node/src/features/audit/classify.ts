@@ -11,10 +11,13 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "GET /flotilla/v1/backups",
   "GET /flotilla/v1/ca/rotation",
   "GET /flotilla/v1/certificates",
+  "GET /flotilla/v1/deployments/:name/:id/progress",
   "GET /flotilla/v1/join-tokens",
   "GET /flotilla/v1/secret-key/rotation",
   "GET /flotilla/v1/tokens",
   "GET /flotilla/v1/units/:name/processes",
+  "POST /flotilla/v1/deployments/:name/plan",
+  "POST /flotilla/v1/deployments/:name/:id/prepare",
   "POST /flotilla/v1/path-identity",
   "POST /flotilla/v1/plan",
   "POST /flotilla/v1/projects/:name/check",
@@ -34,6 +37,8 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "POST /flotilla/v1/projects/:name/rollback": "rollback",
   [JOIN_ROUTE]: "join",
 } satisfies Partial<Record<Route | typeof JOIN_ROUTE, string>>;
+
+const DEPLOYMENT_ACTIONS = ["up", "rollback", "down", "start", "stop", "restart"];
 
 const VERBS: Readonly<Partial<Record<string, string>>> = {
   GET: "get",
@@ -76,7 +81,12 @@ export function laneOf(route: string, access: Access): Lane | undefined {
 }
 
 /** Returns a short name for a route, such as `secrets set` or `volumes move`. */
-export function actionOf(route: string): string {
+export function actionOf(route: string, body?: unknown): string {
+  if (route === "PUT /flotilla/v1/deployments/:name/:id") {
+    const { action } = (body as { request?: { action?: unknown } } | undefined)?.request ?? {};
+    const known = DEPLOYMENT_ACTIONS.find((one) => one === action);
+    if (known !== undefined) return known;
+  }
   const named = ACTIONS[route];
   if (named !== undefined) return named;
   const [method = "", path = ""] = route.split(" ");

@@ -28,9 +28,9 @@ export function targetOwner(
       return unit && ownership.ownerOf("unit", unit);
     }
     const collection = route.split("/")[3] ?? "";
-    if (collection === "projects") return ownership.project(target) && target;
+    const [name = ""] = target.split(/[ ,]/);
+    if (/^(projects|deployments)$/.test(collection)) return ownership.project(name) && name;
     const kind = KINDS.get(collection);
-    const [name] = target.split(/[ ,]/);
     return kind && name ? ownership.ownerOf(kind, name) : undefined;
   };
 }

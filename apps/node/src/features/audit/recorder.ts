@@ -54,7 +54,7 @@ export function recorder(options: RecorderOptions): Observer {
         ...(remoteAddress === undefined ? {} : { address: plainAddress(remoteAddress) }),
         machine,
         ...(project === undefined ? {} : { project }),
-        action: actionOf(route),
+        action: actionOf(route, notedBody(request)),
         route,
         ...subject,
         ...end,

@@ -9,6 +9,8 @@ import { ENDPOINT_HINT, MachineEndpoint } from "./machine-endpoint.js";
 import { quotaFindings, setQuotas } from "./quotas.js";
 import { storeRoutes } from "./routes.js";
 
+export { removeStoreKeys } from "./routes.js";
+
 const CAPABILITY = "store";
 const QUOTA_MS = 10_000;
 

@@ -5,6 +5,7 @@ import {
   hasUserNamespaces,
   openDockerEngine,
 } from "@flotilla/container";
+import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { RegistryClientOptions } from "@flotilla/image/registry";
 import { CONFINEMENT } from "../../state/confined.js";
 import { NO_CONTAINER_INIT } from "../../state/container-init.js";
@@ -63,6 +64,8 @@ export interface Images extends Feature {
   readonly expectedUnits: (() => readonly string[])[];
   /** Returns the options of a client for a reference's registry, with the cluster's login and CA. */
   clientOptionsFor(reference: string): Promise<RegistryClientOptions>;
+  /** Returns the digest that a reference names for a caller, if the cluster has the image. */
+  readonly digestOf: (reference: string, caller: Parameters<ImagesOf>[0]) => string | undefined;
   /** Returns the digests of the images that only the cluster has. */
   withoutRegistry(): string[];
   /** Fetches an image to this machine, and passes its archive to `read`. */
@@ -100,7 +103,6 @@ async function openImages(
   { secrets, network, names, projects }: Needs,
 ): Promise<Images> {
   const { ownership } = projects;
-  projects.findImagesWith((digest) => context.view.records.image.has(digest));
   const { view, machineId, member } = context;
   const { commands } = context.directory;
   const log = context.log.child({ part: "images" });
@@ -174,6 +176,14 @@ async function openImages(
       const { accessOptions, connectionOptions } = await import("./registry-access.js");
       const access = accessOptions(await logins.for(reference));
       return { ...connectionOptions(settings.insecureRegistries), ...access };
+    },
+    digestOf(name, caller) {
+      const reference = tryParseReference(name);
+      if (reference === undefined) return undefined;
+      const tag = formatReference(reference);
+      const own = imagesOf(caller)?.names();
+      if (own !== undefined) return own.get(reference.digest ?? tag);
+      return reference.digest ?? view.records.imageTag.get(tag)?.value.digest;
     },
     withoutRegistry: () => imagesWithoutRegistry(view),
     async save(digest, cancel, read) {

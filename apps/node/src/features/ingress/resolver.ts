@@ -8,14 +8,20 @@ import { buildRoutes } from "./route-table.js";
 
 /** Refuses a unit whose `Ingress=` lines cannot work or contradict another unit's. It pins nothing. */
 export function ingressResolver(view: ClusterView, routes: ClusterRoutes): UnitResolver {
-  return async ({ name, model }) => {
+  return async ({ name, model, alongside = new Map<string, undefined>() }) => {
     const rules = model.flotilla.ingress;
     if (rules === undefined) return {};
     checkKind(name, model);
     const secrets = rules.flatMap(({ secrets }) => (secrets ? [secrets.cert, secrets.key] : []));
     const missing = (): string | undefined => secrets.find((one) => !view.records.secret.has(one));
     const conflict = () => {
-      const others = routes.claims().filter(({ unit, owner }) => unit !== name && owner !== name);
+      const staying = routes.claims().filter(({ owner }) => !alongside.has(owner));
+      const coming = [...alongside].flatMap(([unit, next]) =>
+        claimsOf(unit, next?.flotilla.ingress ?? []),
+      );
+      const others = [...staying, ...coming].filter(
+        ({ unit, owner }) => unit !== name && owner !== name,
+      );
       const { conflicts } = buildRoutes([...others, ...claimsOf(name, rules)]);
       return conflicts.find(({ claim }) => claim.unit === name);
     };

@@ -9,13 +9,24 @@ import { resourceRoutes } from "./resource-routes.js";
 import { RevisionLog } from "./revisions/revision-log.js";
 import { projectRoutes } from "./routes.js";
 
+export { checkDefinitions } from "./conflicts.js";
+export { inNamespace, resourcesOf } from "./resources.js";
+export {
+  changedServices,
+  deployedGroups,
+  type UnitGroup,
+  versionOf,
+} from "./revisions/deployed-state.js";
+export type { StoredRevision } from "./revisions/revision-log.js";
+export { nameOf } from "./routes.js";
 export type { Ownership };
 
 /** The services that projects offer to other features. */
 export interface Projects extends Feature {
   readonly ownership: Ownership;
-  /** Images depend on projects, so they supply the lookup that a rollback needs. */
-  findImagesWith(hasImage: (digest: string) => boolean): void;
+  readonly confinement: Confinement;
+  readonly writer: ProjectWriter;
+  readonly revisions: RevisionLog;
 }
 
 /** Projects: their resources, grants and revisions. */
@@ -28,21 +39,20 @@ export const projectsFeature: FeatureDefinition<Projects> = {
 async function openProjects(context: FeatureContext): Promise<Projects> {
   const ownership = new Ownership(context);
   const confinement = new Confinement({ ...context, ownership });
-  let hasImage = (_digest: string): boolean => false;
+  const writer = new ProjectWriter({ ...context, ownership });
+  const revisions = new RevisionLog({ ...context, ownership, writer });
   return {
     ownership,
-    findImagesWith(lookup) {
-      hasImage = lookup;
-    },
+    confinement,
+    writer,
+    revisions,
     hooks: [confinementHook],
     resolver: confinement.resolver,
-    start({ router, engine, resolvers }) {
+    start({ router, engine }) {
       checkRoute(router, confinement);
-      const writer = new ProjectWriter({ ...context, ownership });
-      const revisions = new RevisionLog({ ...context, ownership, writer });
       const parts = { ...context, ownership, writer, revisions };
       router.limit(projectGate({ ...parts, confinement }));
-      projectRoutes(router, { ...parts, confinement, resolvers, hasImage });
+      projectRoutes(router, parts);
       resourceRoutes(router, parts);
       engine?.addController(
         "projects",

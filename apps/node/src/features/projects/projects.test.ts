@@ -1,28 +1,22 @@
 import { withPins } from "@flotilla/client";
-import { pino } from "pino";
 import { expect, it } from "vitest";
 import { digestOf, startImageState } from "../../../test/support/image-state.js";
-import { RolloutController } from "../../engine/rollouts/rollout-controller.js";
-import { ClusterPlanner } from "../../state/cluster-planner.js";
 import { CONFINED_PIN } from "../../state/confined.js";
 import { Registry } from "../../state/registry.js";
 import { retainedReferences } from "../../state/retained.js";
-import { Confinement } from "./confinement/index.js";
 import { checkDefinitions, refuseForeignVolumes } from "./conflicts.js";
 import { ProjectController } from "./controller.js";
 import { Ownership } from "./ownership.js";
 import { ProjectWriter } from "./project-writer.js";
 import { RevisionLog } from "./revisions/revision-log.js";
-import { Rollbacks } from "./revisions/rollback.js";
 
-const ADMIN = { kind: "user", role: "admin", name: "admin" };
 const IMAGE = digestOf("1");
 const WEB = "shop-web@.service";
 
 /** Units are inactive, so rollouts finish without machines. */
 async function setUp() {
   const state = await startImageState();
-  const { store, keys, view, models, put } = state;
+  const { store, keys, view, put } = state;
   const leadership = (await store.put(keys.engine, "m1")).revision;
   await put("image", IMAGE, { platforms: [], size: 1 });
   const ownership = new Ownership(state);
@@ -32,13 +26,6 @@ async function setUp() {
   const registry = new Registry(state);
   const clock = { ms: 0 };
   const controller = new ProjectController({ ...parts, now: () => clock.ms });
-  const rollbacks = new Rollbacks({
-    ...parts,
-    confinement: new Confinement(parts),
-    resolvers: [],
-    hasImage: (digest) => parts.view.records.image.has(digest),
-  });
-  const planner = new ClusterPlanner(view, models);
   async function submit(project, service, lines = "", replicas = 1) {
     const source = `[Container]\nImage=localhost/base\n${lines}\n[X-Compose]\nProject=${project}\nService=${service}\n`;
     const content = withPins(source, { "image:localhost/base:latest": IMAGE });
@@ -55,19 +42,12 @@ async function setUp() {
       await submit("shop", "web", lines, replicas);
       await revisions.end("shop", "ci");
     },
-    async rollback(revision, caller = ADMIN) {
-      const result = await rollbacks.start("shop", revision, caller);
-      const rollouts = new RolloutController({ ...state, planner, log: pino({ level: "silent" }) });
-      for (let pass = 0; pass < 3; pass++) await rollouts.run(leadership);
-      return result;
-    },
     async minutes(count) {
       for (let minute = 0; minute < count; minute++) {
         clock.ms += 60_000;
         await controller.run(leadership);
       }
     },
-    remove: async (kind, name) => view.reaches((await store.delete(keys.of(kind, name))).revision),
     files: () =>
       Object.fromEntries([...view.units].map(([name, one]) => [name, one.value.content])),
   };
@@ -195,54 +175,4 @@ it("names an author only for the changes of an announced deployment", async () =
   await submit("shop", "web", "User=3");
   const authors = (await revisions.list("shop")).map(({ cause, author }) => author ?? cause);
   expect(authors).toEqual(["found", "interrupted", "found"]);
-});
-
-it("restores files, replicas and services in both directions", async () => {
-  const { up, submit, registry, rollback, files } = await setUp();
-  await submit("shop", "old");
-  await up("User=1", 1);
-  const first = files();
-  for (const name of ["shop-old@.service", "shop-old@1.service"]) await registry.destroy(name);
-  await submit("shop", "added");
-  await up("User=2", 3);
-  const last = files();
-  expect(await rollback()).toMatchObject({ restores: 3, revision: 5, rollouts: [WEB] });
-  await rollback(2);
-  expect(files()).toEqual(first);
-  await rollback(4);
-  expect(files()).toEqual(last);
-});
-
-it("does not restore the count of an autoscaler that is gone", async () => {
-  const { up, put, remove, registry, rollback, files } = await setUp();
-  const policy = { min: 1, max: 3, cpu: 50, intervalMs: 1_000, upWindowMs: 0, downWindowMs: 0 };
-  await put("autoscaler", WEB, { policy, decisions: [] });
-  await up("User=1", 3);
-  await remove("autoscaler", WEB);
-  for (const number of [2, 3]) await registry.destroy(`shop-web@${number}.service`);
-  await up("User=2", 1);
-  expect(await rollback(1)).toMatchObject({ rollouts: [WEB], created: [] });
-  expect(Object.keys(files()).sort()).toEqual([WEB, "shop-web@1.service"]);
-});
-
-it("changes nothing if an image or a volume is gone, or a limited caller may not run it", async () => {
-  const { up, put, remove, rollback, files, minutes } = await setUp();
-  await put("volume", "shop_data", { machine: "m1", machineName: "m1", id: "0".repeat(16) });
-  await up("Volume=shop_data:/data\nVolume=/etc:/host");
-  await up("User=2");
-  await minutes(1);
-  const before = files();
-  await expect(rollback(1, { ...ADMIN, role: "deploy", project: "shop" })).rejects.toMatchObject({
-    code: "not-allowed",
-  });
-  await remove("image", IMAGE);
-  await remove("volume", "shop_data");
-  await expect(rollback(1)).rejects.toMatchObject({
-    diagnostics: [
-      `web: the image localhost/base:latest@${IMAGE} no longer exists`,
-      "web: the volume shop_data no longer exists",
-    ],
-  });
-  await expect(rollback(9)).rejects.toThrow("has no revision 9");
-  expect(files()).toEqual(before);
 });

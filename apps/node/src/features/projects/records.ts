@@ -26,6 +26,8 @@ const project = fields({
     fields({
       author: v.string(),
       at: v.number(),
+      /** The revision that it restores, if it is a rollback. */
+      restores: v.exactOptional(v.number()),
       /** The project had no units when it began. */
       isDown: v.exactOptional(v.boolean()),
     }),

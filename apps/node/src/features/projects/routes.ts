@@ -13,7 +13,9 @@ import { NodeError } from "../../errors.js";
 import { GRANT_KINDS } from "./grants.js";
 import { unknownProject } from "./project-writer.js";
 import { isProjectName } from "./records.js";
-import { type RollbackOptions, Rollbacks } from "./revisions/rollback.js";
+import type { RevisionLog, RevisionLogOptions } from "./revisions/revision-log.js";
+
+type RoutesOptions = RevisionLogOptions & { readonly revisions: RevisionLog };
 
 /** A list of names in a request. */
 export const names: v.GenericSchema<string[]> = v.pipe(
@@ -35,15 +37,13 @@ export const DeploymentSchema: v.GenericSchema<unknown, PostDeployment> = v.obje
   defines: resources,
   external: resources,
 });
-const RollbackSchema = v.strictObject({ revision: v.exactOptional(positive) });
 
 /** Workers do not follow the records of projects. */
 const MANAGER = { manager: true };
 
 /** Adds the routes of projects and their revisions. */
-export function projectRoutes(router: Router, options: RollbackOptions): void {
+export function projectRoutes(router: Router, options: RoutesOptions): void {
   const { view, writer, revisions } = options;
-  const rollbacks = new Rollbacks(options);
   const list = (): ProjectInfo[] => {
     const services = servicesByProject(options);
     return [...view.records.project.keys()].sort().map((name) => info(name, services, options));
@@ -83,10 +83,6 @@ export function projectRoutes(router: Router, options: RollbackOptions): void {
     .on("POST /flotilla/v1/projects/:name/revisions", async (call) => {
       await revisions.end(nameOf(call), call.caller.name);
       call.response.writeHead(204).end();
-    })
-    .on("POST /flotilla/v1/projects/:name/rollback", async (call) => {
-      const { revision } = checked(RollbackSchema, await readJson(call.request));
-      sendJson(call.response, 200, await rollbacks.start(nameOf(call), revision, call.caller));
     });
 }
 
@@ -98,7 +94,7 @@ export function nameOf({ parameters: { name = "" } }: Pick<Call, "parameters">):
   });
 }
 
-function servicesByProject({ view, models }: RollbackOptions): Map<string, Set<string>> {
+function servicesByProject({ view, models }: RoutesOptions): Map<string, Set<string>> {
   const services = new Map<string, Set<string>>();
   for (const [name, { value }] of view.units) {
     const { project, service = "" } = models.get(name, value).compose ?? {};
@@ -110,7 +106,7 @@ function servicesByProject({ view, models }: RollbackOptions): Map<string, Set<s
 function info(
   name: string,
   services: ReadonlyMap<string, ReadonlySet<string>>,
-  { ownership }: RollbackOptions,
+  { ownership }: RoutesOptions,
 ): ProjectInfo {
   const record = ownership.project(name);
   if (record === undefined) throw unknownProject(name);
@@ -119,7 +115,7 @@ function info(
   return { name, createdAt, services: own, ...(revision && { revision }), grants, limits };
 }
 
-function detail(name: string, options: RollbackOptions): ProjectDetail {
+function detail(name: string, options: RoutesOptions): ProjectDetail {
   const owns: { [K in ProjectResourceKind]?: string[] } = {};
   for (const id of options.writer.owned(name)) {
     const [kind, resource = ""] = id.split(/\/(.*)/) as [ProjectResourceKind, string];
@@ -129,7 +125,7 @@ function detail(name: string, options: RollbackOptions): ProjectDetail {
 }
 
 /** The project's volumes, secrets and images stay, without an owner. */
-async function remove(name: string, options: RollbackOptions): Promise<void> {
+async function remove(name: string, options: RoutesOptions): Promise<void> {
   const { view, ownership, writer, revisions } = options;
   await view.refresh();
   await writer.update(name, () => {
@@ -148,7 +144,7 @@ async function remove(name: string, options: RollbackOptions): Promise<void> {
 }
 
 /** A credential that outlived its project would create it again, without limits. */
-function refuseCredentials(project: string, { tokens, records }: RollbackOptions["view"]): void {
+function refuseCredentials(project: string, { tokens, records }: RoutesOptions["view"]): void {
   for (const [kind, all] of Object.entries({ token: tokens, context: records.client })) {
     for (const { value } of all.values()) {
       if (value.project !== project || value.role !== "deploy") continue;

@@ -5,6 +5,7 @@ import { RESTART_KINDS, RESTARTS_CAPABILITY } from "./records.js";
 import { restartRoutes } from "./routes.js";
 
 export { isRestarting } from "./records.js";
+export { newRestart } from "./routes.js";
 
 /** A machine answers once the unit has stopped and started. The restart outlasts a timeout. */
 const ANSWER_MS = 200_000;

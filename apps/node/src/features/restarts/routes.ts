@@ -35,10 +35,8 @@ export function restartRoutes(router: Router, context: Context): void {
   router.on("PUT /flotilla/v1/restarts/:name", async ({ request, response, parameters }) => {
     const target = unitName(parameters);
     const { name } = target;
-    const { units, ...settings } = checked(PutSchema, await readJson(request));
-    const parts = partsOf(target, units, context);
+    const record = newRestart(target, checked(PutSchema, await readJson(request)), context);
     checkLeader(name, context);
-    const record: RestartRecord = { parts, ...settings, phase: "running", reason: "" };
     const known = view.records.restart.get(name);
     if (known?.value.phase === "running") throw inProgress(name);
     const key = keys.of("restart", name);
@@ -52,10 +50,24 @@ export function restartRoutes(router: Router, context: Context): void {
   });
 }
 
+/** Returns the record that starts a rolling restart. Throws NodeError `not-launched` if nothing runs. */
+export function newRestart(
+  target: UnitName,
+  {
+    units,
+    ...settings
+  }: Pick<RestartRecord, "healthyMs" | "deadlineMs" | "awaitLast"> & {
+    readonly units?: readonly string[] | undefined;
+  },
+  context: Pick<Context, "view" | "models">,
+): RestartRecord {
+  return { parts: partsOf(target, units, context), ...settings, phase: "running", reason: "" };
+}
+
 function partsOf(
   { name, isTemplate }: UnitName,
   chosen: readonly string[] | undefined,
-  { view, models }: Context,
+  { view, models }: Pick<Context, "view" | "models">,
 ): RestartPart[] {
   const all = isTemplate ? instancesOf(name, view) : [name];
   if (!view.units.has(name) && !all.some((unit) => view.units.has(unit))) throw unknownUnit(name);

@@ -133,7 +133,12 @@ export class Vault {
   }
 
   /** Removes all versions. Throws NodeError if a unit uses it or, without `force`, a rollback would. */
-  async remove(kind: SecretKind, name: string, force: boolean): Promise<void> {
+  async remove(
+    kind: SecretKind,
+    name: string,
+    force: boolean,
+    fence: readonly Compare[] = [],
+  ): Promise<void> {
     const { store, keys, view } = this.#options;
     const reference = referenceOf(kind, name);
     const key = keys.of(kind, name);
@@ -148,7 +153,7 @@ export class Vault {
       refuseInUse(`${kind} ${name}`, uses, force);
       const { key: start, rangeEnd } = noneUnder(valueKey(keys, valueId(reference, "")));
       const result = await store.txn({
-        compare: [unchanged(key, known.modRevision), ...noNewUses(keys, view)],
+        compare: [unchanged(key, known.modRevision), ...noNewUses(keys, view), ...fence],
         success: [
           deleteOp(key),
           { type: "delete", request: { key: start, ...(rangeEnd && { rangeEnd }) } },

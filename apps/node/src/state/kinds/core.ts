@@ -95,6 +95,8 @@ const schemas = {
       revert: v.boolean(),
       /** Starts an extra instance before it stops one that serves. */
       surge: v.exactOptional(v.boolean()),
+      /** A unit that has yet to become healthy may be unhealthy until the deadline. */
+      patient: v.exactOptional(v.boolean()),
     }),
     /** The extra instance, and the run that marks it as the rollout's own: see `surgeOf`. */
     surge: v.exactOptional(fields({ unit: v.string(), run: v.string() })),

@@ -1,6 +1,8 @@
 import type {
   ClusterEvent,
   ClusterInfo,
+  DeploymentFailure,
+  DeploymentInfo,
   Diagnosis,
   Explanation,
   IngressAddress,
@@ -24,6 +26,25 @@ export function unit<T extends UnitInfo>(info: T, scope: Scope): T {
 /** Conceals other units in the `reason` of a rollout, restart, move or event. */
 export function reason<T extends { readonly reason: string }>(value: T, scope: Scope): T {
   return { ...value, reason: scope.conceal(value.reason) };
+}
+
+/** Conceals other units in a deployment's failures, and in the reasons of unplaced containers. */
+export function deployment(info: DeploymentInfo, scope: Scope): DeploymentInfo {
+  const conceal = (text: string): string => scope.conceal(text);
+  const shown = <T extends { readonly failure?: DeploymentFailure }>(one: T): T => {
+    if (one.failure === undefined) return one;
+    const { message, hint, details } = one.failure;
+    const texts = { ...(hint && { hint: conceal(hint) }), details: details?.map(conceal) ?? [] };
+    return { ...one, failure: { ...one.failure, message: conceal(message), ...texts } };
+  };
+  return {
+    ...shown(info),
+    services: info.services.map(shown),
+    containers: info.containers.map((one) =>
+      one.detail ? { ...one, detail: conceal(one.detail) } : one,
+    ),
+    warnings: info.warnings.map(conceal),
+  };
 }
 
 export function explanation({ pools: _, ...all }: Explanation, scope: Scope): Explanation {

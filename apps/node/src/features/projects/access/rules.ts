@@ -28,6 +28,7 @@ const IMAGE = {};
 const OWN_UNIT = { check: check.ownUnit };
 const OWN_ROLLOUT = { check: check.ownRecord("rollout") };
 const OWN_PROJECT = { check: check.ownProject };
+const DEPLOYMENT = { ...OWN_PROJECT, show: show.deployment };
 const ENTRY = { check: check.entry };
 
 /** The rules of all routes. A new route is a type error until it has one. */
@@ -61,6 +62,20 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/rollback": OWN_PROJECT,
+  "GET /flotilla/v1/deployments/:name": {
+    ...OWN_PROJECT,
+    show: (all, scope) => all.map((one) => show.deployment(one, scope)),
+  },
+  "POST /flotilla/v1/deployments/:name/plan": OWN_PROJECT,
+  "POST /flotilla/v1/deployments/:name/:id/prepare": DEPLOYMENT,
+  "PUT /flotilla/v1/deployments/:name/:id": {
+    ...OWN_PROJECT,
+    show: (result, scope) => ({ ...result, deployment: show.deployment(result.deployment, scope) }),
+  },
+  "POST /flotilla/v1/deployments/:name/:id/start": DEPLOYMENT,
+  "POST /flotilla/v1/deployments/:name/:id/cancel": DEPLOYMENT,
+  "GET /flotilla/v1/deployments/:name/:id": DEPLOYMENT,
+  "GET /flotilla/v1/deployments/:name/:id/progress": DEPLOYMENT,
   "DELETE /flotilla/v1/stores/:name": OWN_PROJECT,
 
   "GET /flotilla/v1/units": {

@@ -67,7 +67,7 @@ export function deployedGroups(project: string, source: StateSource): UnitGroup[
 }
 
 /** Tells whether a unit file has an autoscaling policy. */
-export function hasPolicy(name: string, content: string): boolean {
+function hasPolicy(name: string, content: string): boolean {
   return content.includes("Autoscale") && !!parseUnit(name, content).model?.flotilla.autoscale;
 }
 

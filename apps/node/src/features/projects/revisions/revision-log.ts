@@ -27,7 +27,7 @@ export interface StoredRevision extends ProjectRevision {
 }
 
 /** The facts about a revision that do not follow from the units. */
-export type Origin = Pick<ProjectRevision, "author" | "cause" | "restores" | "at">;
+type Origin = Pick<ProjectRevision, "author" | "cause" | "restores" | "at">;
 
 /** The parts of the daemon that {@link RevisionLog} uses. */
 export interface RevisionLogOptions extends StateSource, Pick<FeatureContext, "store" | "keys"> {
@@ -71,21 +71,31 @@ export class RevisionLog {
   }
 
   /** Returns the stored revisions, followed by the deployed state if it is not among them yet. */
-  async list(project: string): Promise<ProjectRevision[]> {
+  async known(project: string): Promise<StoredRevision[]> {
     const stored = await this.stored(project);
     const record = this.#options.ownership.project(project);
     if (record === undefined) throw unknownProject(project);
     const next = this.#next(project, record, stored, originOf(record));
-    const all = [...stored, ...(next ? [next] : [])];
+    return [...stored, ...(next ? [next] : [])];
+  }
+
+  /** Like `known`, without the unit files. */
+  async list(project: string): Promise<ProjectRevision[]> {
+    const all = await this.known(project);
     return all.map(({ groups: _groups, volumes: _volumes, ...revision }) => revision);
   }
 
   /** Records the state that a deployment starts from, and notes its author. */
-  begin(project: string, author: string): Promise<void> {
+  begin(project: string, author: string, restores?: number): Promise<void> {
     return this.#options.writer.update(project, async (known) => {
       const { record = known, also = [] } = await this.#save(project, known, originOf(known));
       const isDown = deployedGroups(project, this.#options).length === 0;
-      const deployment = { author, at: Date.now(), ...(isDown && { isDown }) };
+      const deployment = {
+        author,
+        at: Date.now(),
+        ...(isDown && { isDown }),
+        ...(restores && { restores }),
+      };
       return { record: { ...record, deployment }, also };
     });
   }
@@ -93,10 +103,10 @@ export class RevisionLog {
   /** Records the deployed state, unless the newest revision has it. */
   async end(project: string, author: string): Promise<void> {
     const { writer } = this.#options;
-    const origin = { author, cause: "up", at: Date.now() };
     let isTooLarge = false;
     await writer.update(project, async (known) => {
-      const change = await this.#save(project, known, origin);
+      const deployment = { ...known.deployment, author, at: Date.now() };
+      const change = await this.#save(project, known, originOf({ deployment }));
       isTooLarge = change.also?.length === 0;
       return change;
     });
@@ -112,7 +122,7 @@ export class RevisionLog {
   }
 
   /** Returns the change that adds a revision and drops the oldest. One that is too large is skipped. */
-  append(
+  #append(
     project: string,
     known: ProjectRecord,
     stored: readonly StoredRevision[],
@@ -133,7 +143,7 @@ export class RevisionLog {
   }
 
   /** Builds the revision that follows the stored ones. */
-  build(
+  #build(
     known: ProjectRecord,
     stored: readonly StoredRevision[],
     groups: readonly UnitGroup[],
@@ -170,7 +180,7 @@ export class RevisionLog {
       const { deployment, ...rest } = known;
       return { record: deployment === undefined ? known : rest };
     }
-    return this.append(project, known, stored, next);
+    return this.#append(project, known, stored, next);
   }
 
   #next(
@@ -182,7 +192,7 @@ export class RevisionLog {
     const groups = deployedGroups(project, this.#options);
     const before = known.deployment?.isDown ? [] : (stored.at(-1)?.groups ?? []);
     if (groups.length === 0 || changedServices(before, groups).length === 0) return undefined;
-    return this.build(known, stored, groups, origin);
+    return this.#build(known, stored, groups, origin);
   }
 
   #key(project: string, revision?: number): string {
@@ -191,9 +201,10 @@ export class RevisionLog {
   }
 }
 
-function originOf({ deployment }: ProjectRecord): Origin {
+function originOf({ deployment }: Pick<ProjectRecord, "deployment">): Origin {
   if (deployment === undefined) return { cause: "found", at: Date.now() };
-  return { cause: "up", author: deployment.author, at: deployment.at };
+  const { author, at, restores } = deployment;
+  return restores ? { cause: "rollback", author, at, restores } : { cause: "up", author, at };
 }
 
 function deleteRange(from: string, to: string): RequestOp {

@@ -1,0 +1,144 @@
+import type { DeploymentFailure } from "@flotilla/client";
+import { awaitedBy } from "../../../api/explain-state.js";
+import { containerChanges } from "../../pods/index.js";
+import { containerName } from "../names.js";
+import type { AwaitStep } from "../program.js";
+import type { Container, ProjectUnit } from "../project-reader.js";
+import { Readiness, UNPLACED_MS, type Verdict } from "./readiness.js";
+import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
+
+/** The lowest exit status that the supervisor uses for a command that could not be executed. */
+const NOT_EXECUTED = 200;
+/** The exit code of a unit whose program could not be executed (systemd.exec(5)). */
+const EXEC_FAILED = 203;
+
+const READY: Verdict = { type: "ready" };
+const WAITING: Verdict = { type: "waiting" };
+
+/** Waits until every container has reached the step's state, one has failed, or the time is up. */
+export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
+  const { view, models, reader, project, task } = run;
+  const { until, units, pods = [], mayVanish } = step;
+  if (until === "gone" || until === "stopped") {
+    const left = units.find((name) =>
+      [...(view.states.get(name)?.values() ?? [])].some(
+        ({ value }) =>
+          until === "gone" || value.launched || !/^(inactive|failed)$/.test(value.active),
+      ),
+    );
+    if (left === undefined) return { type: "next" };
+    return inTime(run, `${left} to stop`, { hint: "flotilla compose kill stops it at once" });
+  }
+  // The leader derives the units of containers from their pod, so they may be missing or outdated.
+  const behind = pods.find((pod) => containerChanges(pod, view, models).length > 0);
+  if (behind !== undefined) return inTime(run, `the containers of ${behind}`, {});
+  let waiting: ProjectUnit | undefined;
+  let ms: number | undefined;
+  for (const name of units) {
+    const unit = reader.unit(project, name);
+    if (unit === undefined && mayVanish) continue;
+    if (unit === undefined) {
+      const message = `cannot start ${task.service}: ${name} was destroyed`;
+      return { type: "fail", failure: { code: "superseded", message } };
+    }
+    for (const container of unit.containers) {
+      const verdict = JUDGES[until](unit, container, step, run);
+      if (verdict.type === "failed") return failed(unit, container, verdict.reason, step);
+      if (verdict.type !== "ready") waiting ??= unit;
+      if (verdict.type === "waiting" && verdict.leftMs)
+        ms = Math.min(ms ?? Infinity, verdict.leftMs);
+    }
+  }
+  if (waiting === undefined) return { type: "next" };
+  const awaits = awaitedBy(waiting.name, view, models);
+  const outcome = inTime(run, containerName(waiting.service, waiting.name), {
+    hint: "the cluster keeps trying; see flotilla compose ps, or raise --wait-timeout",
+    ...(awaits ? { details: [awaits] } : { unit: waiting.name }),
+  });
+  return outcome.type === "wait" && ms !== undefined ? { type: "wait", ms } : outcome;
+}
+
+/** Waits, or fails if the task's time limit has passed. */
+export function inTime(
+  { task: { deadlineMs }, memory, nowMs }: StepRun,
+  what: string,
+  more: Partial<DeploymentFailure>,
+): Outcome {
+  if (nowMs - memory.sinceMs <= deadlineMs) return { type: "wait" };
+  const message = `timed out after ${deadlineMs / 1_000} s waiting for ${what}`;
+  return { type: "fail", failure: { code: "timeout", message, ...more } };
+}
+
+type Judge = (unit: ProjectUnit, container: Container, step: AwaitStep, run: StepRun) => Verdict;
+
+const JUDGES: Readonly<Record<"created" | "started" | "ready", Judge>> = {
+  created({ hash, unplaced }, { state }, _, { nowMs, memory }) {
+    if (state?.hash === hash && !state.launched) return READY;
+    const isHopeless = unplaced !== undefined && nowMs - memory.sinceMs > UNPLACED_MS;
+    return isHopeless ? { type: "failed", reason: "has no machine" } : WAITING;
+  },
+
+  /** As in Docker, a container has started even if its program fails at once. */
+  started(unit, container, step, run) {
+    const { status, state } = container;
+    if (status === "completed" || status === "exited") return READY;
+    if (/^(starting|running|healthy|unhealthy)$/.test(status)) {
+      return state?.mainPid || state?.active === "active" ? READY : WAITING;
+    }
+    if (status !== "failed" && status !== "restarting") return judge(unit, container, step, run);
+    const answer = exitCodeOf(unit, container, run);
+    if (answer === undefined) return { type: "waiting", leftMs: ANSWER_MS };
+    const hasRun = answer.value !== undefined && answer.value < NOT_EXECUTED;
+    return hasRun ? READY : { type: "failed", reason: "cannot run its command" };
+  },
+
+  /** A program that exits may be waiting for its database. One that cannot be run never recovers. */
+  ready(unit, container, step, run) {
+    const verdict = judge(unit, container, step, run);
+    if (verdict.type !== "looping") return verdict;
+    const answer = exitCodeOf(unit, container, run);
+    if (answer?.value === EXEC_FAILED) return { type: "failed", reason: "cannot run its command" };
+    return answer === undefined ? { type: "waiting", leftMs: ANSWER_MS } : WAITING;
+  },
+};
+
+function judge(unit: ProjectUnit, container: Container, step: AwaitStep, run: StepRun): Verdict {
+  const { name, global, model } = unit;
+  if (global && container.status === "unplaced")
+    return { type: "failed", reason: "has no machine" };
+  const key = `${name} ${global ? container.machine : ""}`;
+  const readiness =
+    run.memory.judges.get(key) ??
+    new Readiness({
+      isKnown: step.known?.includes(name) === true,
+      isJob: model?.service?.type === "oneshot" && !global,
+      isPatient: run.task.patient === true,
+    });
+  run.memory.judges.set(key, readiness);
+  return readiness.judge(container, run.nowMs);
+}
+
+function exitCodeOf(
+  { name }: ProjectUnit,
+  { machine = "" }: Container,
+  { memory, effects }: StepRun,
+): { readonly value: number | undefined } | undefined {
+  return memory.answer(`${name} ${machine}`, () => effects.exitCode(name, machine));
+}
+
+function failed(unit: ProjectUnit, { machine }: Container, why: string, step: AwaitStep): Outcome {
+  const { name, service, shown, unplaced = "no machine fits" } = unit;
+  const isUnplaced = machine === undefined && unit.desired !== "inactive" && why !== "was stopped";
+  const verb = step.until === "created" ? "create" : "start";
+  return {
+    type: "fail",
+    failure: {
+      code: "service-failed",
+      message: `cannot ${verb} ${service}: ${shown} ${why}${isUnplaced ? `: ${unplaced}` : ""}`,
+      hint: isUnplaced
+        ? `it starts as soon as a machine can run it; flotilla explain ${name} shows more`
+        : `flotilla compose logs ${service} shows more; fix it and run up again`,
+      ...(machine !== undefined && { unit: name, machine }),
+    },
+  };
+}

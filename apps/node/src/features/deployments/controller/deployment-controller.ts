@@ -1,0 +1,246 @@
+import { isActiveDeployment } from "@flotilla/client";
+import type { RequestOp } from "@flotilla/kv";
+import { Attempts } from "../../../engine/attempts.js";
+import { commit } from "../../../engine/commit.js";
+import type { Controller } from "../../../engine/engine.js";
+import { NodeError } from "../../../errors.js";
+import { nested, transactions } from "../../../state/guarded-writes.js";
+import { unchanged } from "../../../state/registry.js";
+import { REQUEST_BYTES } from "../../../store/node-store.js";
+import { txnOpsMax } from "../../../store/txn-limit.js";
+import type { FeatureContext } from "../../feature.js";
+import type { Projects } from "../../projects/index.js";
+import { refuseUnconfined } from "../admission.js";
+import type { DeploymentLog, StoredDeployment } from "../deployment-log.js";
+import { isWrite, type Program, type Task } from "../program.js";
+import type { ProjectReader } from "../project-reader.js";
+import type { DeploymentRecord, TaskRecord } from "../records.js";
+import { failureOf, runStep } from "./run-step.js";
+import { type Effects, type Outcome, StepMemory } from "./step-run.js";
+
+/** The parts of the daemon that {@link DeploymentController} uses. */
+export interface DeploymentControllerOptions
+  extends Pick<FeatureContext, "store" | "keys" | "view" | "models" | "log">,
+    Pick<Projects, "confinement" | "revisions"> {
+  readonly deployments: DeploymentLog;
+  readonly reader: ProjectReader;
+  readonly effects: Effects;
+  /** A monotonic clock in milliseconds. */
+  readonly now: () => number;
+}
+
+/** This leader's knowledge of one active deployment. */
+interface Progress {
+  program?: Program;
+  /** By task and step, or by the record's revision while it is being prepared. */
+  readonly memories: Map<string, StepMemory>;
+}
+
+/** How long a client may leave its reservation without renewal. */
+const PREPARATION_MS = 30_000;
+/** Deadlines are checked this often. */
+const CHECK_MS = 500;
+
+const hasEnded = ({ state }: TaskRecord): boolean => state !== "waiting" && state !== "applying";
+
+/**
+ * Runs the programs of deployments. A step's writes and the record of its completion are one fenced
+ * transaction, so a new leader neither skips nor repeats a change.
+ */
+export class DeploymentController implements Controller {
+  readonly #options: DeploymentControllerOptions;
+  readonly #attempts: Attempts;
+  readonly #progress = new Map<string, Progress>();
+  #leadership: number | undefined;
+
+  constructor(options: DeploymentControllerOptions) {
+    this.#options = options;
+    this.#attempts = new Attempts(options.log, options.now);
+  }
+
+  run(leadership: number): Promise<number | undefined> {
+    const { view } = this.#options;
+    const due = [...view.records.deployment].flatMap(([name, { value }]) =>
+      isActiveDeployment(value) || !view.records.project.has(name.split("/")[0] ?? "") ? name : [],
+    );
+    for (const name of this.#progress.keys()) {
+      if (leadership !== this.#leadership || !due.includes(name)) this.#progress.delete(name);
+    }
+    this.#leadership = leadership;
+    return this.#attempts.each(due, (name) => this.#advance(name, leadership));
+  }
+
+  async #advance(name: string, leadership: number): Promise<number | undefined> {
+    const { deployments, view } = this.#options;
+    const [project = "", id = ""] = name.split("/");
+    const stored = deployments.find(project, id);
+    if (stored === undefined) return undefined;
+    if (!view.records.project.has(project) && !view.unreadable.has(`projects/${project}`)) {
+      await commit(this.#options, leadership, { success: deployments.deletions(stored) });
+      return undefined;
+    }
+    if (!isActiveDeployment(stored.record)) return undefined;
+    const progress: Progress = this.#progress.get(name) ?? { memories: new Map() };
+    this.#progress.set(name, progress);
+    if (stored.record.phase === "preparing") return this.#expire(stored, progress, leadership);
+    const program = progress.program ?? (await deployments.program(stored));
+    if (program === undefined) {
+      const failure = { code: "failed", message: "the plan of the deployment is damaged" };
+      await this.#write(stored, { phase: "failed", failure }, leadership);
+      return undefined;
+    }
+    progress.program = program;
+    return this.#runTasks(stored, program, progress, leadership);
+  }
+
+  async #expire(stored: StoredDeployment, { memories }: Progress, term: number): Promise<number> {
+    const nowMs = this.#options.now();
+    const memory = memories.get(`${stored.modRevision}`) ?? new StepMemory(nowMs);
+    memories.clear();
+    memories.set(`${stored.modRevision}`, memory);
+    const leftMs = memory.sinceMs + PREPARATION_MS - nowMs;
+    if (leftMs > 0) return leftMs;
+    const message = "the deployment was not started: its client stopped responding";
+    const failure = { code: "abandoned", message, hint: "run the command again" };
+    await this.#write(stored, { phase: "failed", failure }, term);
+    return 0;
+  }
+
+  /** Advances every task as far as possible. Progress without writes is saved with the next write. */
+  async #runTasks(
+    first: StoredDeployment,
+    program: Program,
+    progress: Progress,
+    leadership: number,
+  ): Promise<number> {
+    let stored = first;
+    let tasks = stored.record.tasks ?? [];
+    let waitMs = CHECK_MS;
+    for (const [index, task] of program.tasks.entries()) {
+      for (let own = tasks[index]; own !== undefined && !hasEnded(own); own = tasks[index]) {
+        const gate = gateOf(task, tasks);
+        if (gate === "closed") break;
+        if (gate === "skip") {
+          tasks = tasks.with(index, { ...own, state: "skipped" });
+          break;
+        }
+        // The cleanup is fenced by the record, which must not change while it runs.
+        if (task.steps[own.step]?.type === "clean-up" && own.state === "waiting") {
+          tasks = tasks.with(index, { ...own, state: "applying" });
+          waitMs = 0;
+          break;
+        }
+        const outcome = this.#look(stored, program, index, own.step, progress);
+        const next = afterOutcome(own, task, outcome);
+        if (next !== own) tasks = tasks.with(index, next);
+        if (outcome.type === "wait") {
+          waitMs = Math.min(waitMs, outcome.ms ?? CHECK_MS);
+          break;
+        }
+        progress.memories.delete(`${index}.${own.step}`);
+        if (outcome.type === "fail" || outcome.writes === undefined) continue;
+        const written = await this.#write(stored, { tasks }, leadership, outcome);
+        if (written === undefined) return 0;
+        stored = written;
+        tasks = stored.record.tasks ?? [];
+      }
+    }
+    if (tasks.every(hasEnded)) await this.#finish(stored, tasks, leadership);
+    else if (tasks !== stored.record.tasks) await this.#write(stored, { tasks }, leadership);
+    return waitMs;
+  }
+
+  #look(
+    stored: StoredDeployment,
+    { tasks, files, runs }: Program,
+    index: number,
+    position: number,
+    { memories }: Progress,
+  ): Outcome {
+    const { project, id, key, modRevision } = stored;
+    const task = tasks[index] as Task;
+    const step = task.steps[position];
+    if (step === undefined) return { type: "next" };
+    // Grants and limits may have changed since the submission, or other units may have used them up.
+    if (position === task.steps.findIndex(isWrite)) {
+      try {
+        refuseUnconfined(this.#options.confinement, project, runs);
+      } catch (error) {
+        if (!NodeError.is(error)) throw error;
+        return { type: "fail", failure: failureOf(error) };
+      }
+    }
+    const nowMs = this.#options.now();
+    const name = `${index}.${position}`;
+    const memory = memories.get(name) ?? new StepMemory(nowMs);
+    memories.set(name, memory);
+    const fence = [unchanged(key, modRevision)];
+    const run = { project, id: `${id}.${name}`, task, files, fence, memory, nowMs };
+    return runStep(step, { ...this.#options, ...run });
+  }
+
+  async #finish(stored: StoredDeployment, tasks: TaskRecord[], leadership: number): Promise<void> {
+    const { revisions, log } = this.#options;
+    const { project, id, record } = stored;
+    const warnings = [...record.warnings];
+    if (record.revision !== undefined) {
+      await revisions.end(project, record.author).catch((error: unknown) => {
+        if (!NodeError.is(error) || error.code !== "bad-request") throw error;
+        warnings.push(`warning: cannot record the revision: ${error.message}`);
+      });
+    }
+    const failure = tasks.find((task) => task.failure)?.failure;
+    const phase = failure === undefined ? "done" : "failed";
+    const change = { tasks, phase, warnings, ...(failure && { failure }) } as const;
+    if (await this.#write(stored, change, leadership)) {
+      log.info(
+        { project, id, action: record.action, phase, code: failure?.code },
+        "deployment ended",
+      );
+    }
+  }
+
+  /** Resolves to undefined if the deployment has changed meanwhile, or the leader has. */
+  async #write(
+    stored: StoredDeployment,
+    change: Partial<DeploymentRecord>,
+    leadership: number,
+    { writes = [], compare = [] }: Omit<Extract<Outcome, { type: "next" }>, "type"> = {},
+  ): Promise<StoredDeployment | undefined> {
+    const { store, deployments } = this.#options;
+    const { key, modRevision } = stored;
+    const record = { ...stored.record, ...change };
+    const guarded = writes.map((success) => ({ compare: [], success }));
+    // Only hundreds of replicas need several transactions. Repeating the earlier ones is harmless.
+    const parts = transactions(guarded, REQUEST_BYTES / 4, txnOpsMax(store)).map(nested);
+    const last: RequestOp[] = [...(parts.pop() ?? []), deployments.putOp(key, record)];
+    let revision = 0;
+    for (const success of [...parts, last]) {
+      const write = { compare: [unchanged(key, modRevision), ...compare], success };
+      const result = await commit(this.#options, leadership, write);
+      if (!result.succeeded) return undefined;
+      revision = result.revision;
+    }
+    return { ...stored, record, modRevision: revision };
+  }
+}
+
+/** Decides whether a task may proceed, given the progress of all tasks. */
+function gateOf({ after, unless = [] }: Task, all: TaskRecord[]): "open" | "closed" | "skip" {
+  const isLost = (index: number): boolean => /^(failed|reverted|skipped)$/.test(all[index]!.state);
+  if (unless.some(isLost) || after.some(({ task, required }) => required && isLost(task))) {
+    return "skip";
+  }
+  return after.every(({ task }) => hasEnded(all[task]!)) ? "open" : "closed";
+}
+
+/** Returns `own` if nothing has changed. */
+function afterOutcome(own: TaskRecord, { steps }: Task, outcome: Outcome): TaskRecord {
+  if (outcome.type === "wait")
+    return own.state === "applying" ? own : { ...own, state: "applying" };
+  if (outcome.type === "fail") {
+    return { ...own, state: outcome.isReverted ? "reverted" : "failed", failure: outcome.failure };
+  }
+  const step = own.step + (outcome.skips ? 2 : 1);
+  return { ...own, step, state: step >= steps.length ? "done" : "applying" };
+}

@@ -1,0 +1,82 @@
+import { readText, type UnitStatusReport } from "@flotilla/client";
+import type { Compare } from "@flotilla/kv";
+import { NodeError } from "../../../errors.js";
+import { removeStoreKeys } from "../../container-store/index.js";
+import type { FeatureContext } from "../../feature.js";
+import type { Ownership } from "../../projects/index.js";
+import type { Vault } from "../../secrets/index.js";
+import { listVolumes, removeVolume } from "../../volumes/index.js";
+import { ownedVolumes } from "../owned-volumes.js";
+import type { Effects } from "./step-run.js";
+
+/** The parts of the daemon that effects use. */
+export interface EffectsOptions extends FeatureContext {
+  readonly ownership: Ownership;
+  readonly vault: Vault;
+}
+
+/** Returns the effects on a real cluster. */
+export function clusterEffects(options: EffectsOptions): Effects {
+  const { peers, store, view } = options;
+  const path = (unit: string) => `/flotilla/v1/local/units/${encodeURIComponent(unit)}` as const;
+  return {
+    async exitCode(unit, machine) {
+      const response = await peers.open(machine, { route: `GET ${path(unit)}/status` }).catch(skip);
+      if (response === undefined) return undefined;
+      const { exitCode, exitSignal } = JSON.parse(await readText(response)) as UnitStatusReport;
+      return exitSignal === undefined ? exitCode : 128;
+    },
+    // A container that has just exited, or whose machine is down, needs no timeout.
+    async setStopTimeout(unit, machine, timeoutMs) {
+      const request = { route: `PUT ${path(unit)}/stop-timeout`, body: { timeoutMs } } as const;
+      (await peers.open(machine, request).catch(skip))?.resume();
+    },
+    async cleanUp(project, { volumes, keys }, fence) {
+      const isCurrent = async (): Promise<boolean> =>
+        (await store.txn({ compare: fence, success: [] })).succeeded;
+      await removeUnusedFiles(project, fence, options);
+      for (const volume of volumes) {
+        await view.refresh();
+        if (!ownedVolumes(project, options).has(volume) || !(await isCurrent())) continue;
+        await removeVolume(options, volume, {});
+      }
+      if (keys && (await isCurrent())) await removeStoreKeys(project, options);
+    },
+  };
+}
+
+function skip(error: unknown): undefined {
+  if (!NodeError.is(error)) throw error;
+  return undefined;
+}
+
+/** Removes a project's files that no unit or rollback needs, and its key with the last of them. */
+async function removeUnusedFiles(
+  project: string,
+  fence: readonly Compare[],
+  options: EffectsOptions,
+): Promise<void> {
+  const { vault, ownership } = options;
+  const prefix = `compose.${project}.`;
+  const key = `${prefix}key`;
+  const files = (["secret", "config"] as const).flatMap((kind) =>
+    vault
+      .list(kind)
+      .filter(({ name }) => name.startsWith(prefix))
+      .filter(({ name }) => (ownership.ownerOf(kind, name) ?? project) === project)
+      .map((file) => ({ ...file, kind })),
+  );
+  let isNeeded = false;
+  for (const { kind, name, units, retained } of files.filter((one) => one.name !== key)) {
+    const removal =
+      units.length > 0 || retained ? undefined : vault.remove(kind, name, false, fence);
+    if (!(await removal?.then(() => true, skip))) isNeeded = true;
+  }
+  // The name of a shared upload's volume has a fingerprint too.
+  isNeeded ||= listVolumes(options).some(
+    ({ name, state }) =>
+      state !== "deleting" && name.startsWith(`${project}.bind.`) && /\.v[0-9a-f]{16}$/.test(name),
+  );
+  if (isNeeded || !files.some(({ name }) => name === key)) return;
+  await vault.remove("config", key, false, fence).catch(skip);
+}

@@ -1,0 +1,62 @@
+import type { Container } from "../project-reader.js";
+
+/** The verdict on one container. `failed` has a reason that follows the container's name. */
+export type Verdict =
+  /** `looping` is waiting, for a container that has restarted several times. */
+  | { readonly type: "ready" | "looping" }
+  /** The verdict changes in `leftMs` unless the container does. */
+  | { readonly type: "waiting"; readonly leftMs?: number }
+  | { readonly type: "failed"; readonly reason: string };
+
+/** A container without a health check must stay up this long. */
+export const STABLE_MS = 1_000;
+/** A machine may be about to register, or another unit about to leave. */
+export const UNPLACED_MS = 10_000;
+/** Many programs exit until their database is up. */
+const RESTARTS_MAX = 4;
+
+/** The rules for one container. */
+export interface ReadinessOptions {
+  /** It ran before, or an update has monitored it, so it is known to stay up. */
+  readonly isKnown: boolean;
+  readonly isJob: boolean;
+  /** It may be unhealthy until the deadline. */
+  readonly isPatient: boolean;
+}
+
+/** Judges one container by what it does over time. */
+export class Readiness {
+  readonly #options: ReadinessOptions;
+  #seen = "";
+  #sinceMs = 0;
+  #restarts: number | undefined;
+
+  constructor(options: ReadinessOptions) {
+    this.#options = options;
+  }
+
+  /** `nowMs` is the time of a monotonic clock. */
+  judge({ status, state }: Container, nowMs: number): Verdict {
+    const { isKnown, isJob, isPatient } = this.#options;
+    const seen = `${status} ${state?.mainPid}`;
+    if (seen !== this.#seen) [this.#seen, this.#sinceMs] = [seen, nowMs];
+    const lastedMs = nowMs - this.#sinceMs;
+    if (status === "completed") return { type: "ready" };
+    if (status === "failed") return { type: "failed", reason: "failed" };
+    if (status === "unhealthy" && !isPatient) return { type: "failed", reason: "is unhealthy" };
+    if (status === "stopped") return { type: "failed", reason: "was stopped" };
+    if (status === "unplaced" && lastedMs > UNPLACED_MS) {
+      return { type: "failed", reason: "has no machine" };
+    }
+    if (state !== undefined && status !== "pending") {
+      this.#restarts ??= state.restarts;
+      const isLooping = state.restarts - this.#restarts >= RESTARTS_MAX;
+      if (isLooping && status === "restarting") return { type: "looping" };
+    }
+    if (isJob) return { type: "waiting" };
+    if (status === "healthy" || status === "exited") return { type: "ready" };
+    if (status !== "running") return { type: "waiting" };
+    const leftMs = isKnown && state?.restarts === 0 ? 0 : STABLE_MS - lastedMs;
+    return leftMs > 0 ? { type: "waiting", leftMs } : { type: "ready" };
+  }
+}

@@ -1,0 +1,121 @@
+import type { DeploymentFailure, RolloutFailure } from "@flotilla/client";
+import { NodeError } from "../../../errors.js";
+import { unitHash } from "../../../state/registry.js";
+import { containerName, templateOf } from "../names.js";
+import { isWrite, type Step } from "../program.js";
+import { awaitContainers, inTime } from "./await-containers.js";
+import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
+import { isMoving, writeStep } from "./write-steps.js";
+
+/** Looks at a step once. A refusal fails the task; any other error is thrown, to be retried. */
+export function runStep(step: Step, run: StepRun): Outcome {
+  try {
+    return isWrite(step) ? writeStep(step, run) : waitStep(step, run);
+  } catch (error) {
+    const isRefusal = NodeError.is(error) && error.code !== "store-unavailable";
+    if (isRefusal) return { type: "fail", failure: failureOf(error) };
+    const outcome = inTime(run, "the store", {});
+    if (outcome.type === "fail") return outcome;
+    throw error;
+  }
+}
+
+/** Turns an API error into a failure. */
+export function failureOf({ code, message, hint, diagnostics }: NodeError): DeploymentFailure {
+  return { code, message, ...(hint && { hint }), ...(diagnostics && { details: diagnostics }) };
+}
+
+function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: StepRun): Outcome {
+  const { view, memory, effects, project, fence } = run;
+  const after = (work: () => Promise<unknown>): Outcome =>
+    memory.answer("", work) ? { type: "next" } : { type: "wait", ms: ANSWER_MS };
+  switch (step.type) {
+    case "await":
+      return awaitContainers(step, run);
+    case "await-idle":
+      return { type: isMoving(view.rollouts.get(step.unit)?.value) ? "wait" : "next" };
+    case "await-rollout":
+      return awaitRollout(step, run);
+    case "await-restart":
+      return awaitRestart(step.unit, run);
+    case "clean-up":
+      return after(() => effects.cleanUp(project, step, fence));
+    case "stop-timeout":
+      return after(async () => {
+        for (const unit of step.units) {
+          for (const [machine, { value }] of [...(view.states.get(unit) ?? [])]) {
+            if (value.mainPid > 0) await effects.setStopTimeout(unit, machine, step.timeoutMs);
+          }
+        }
+      });
+  }
+}
+
+/** The rollout enforces its own deadlines. */
+function awaitRollout(
+  { unit, undo, isBrief, hasData }: Extract<Step, { type: "await-rollout" }>,
+  run: StepRun,
+): Outcome {
+  const { view, files, task } = run;
+  const { service } = task;
+  const rollout = view.rollouts.get(unit)?.value;
+  const isOwn = rollout?.hash === unitHash(files[unit] ?? "");
+  if (rollout === undefined || (!isOwn && !undo)) {
+    const message = `cannot update ${service}: another client has changed ${unit}`;
+    const hint = "flotilla compose ps shows the result";
+    return { type: "fail", failure: { code: "superseded", message, hint } };
+  }
+  const runsNewFile = (name: string): boolean =>
+    [...(view.states.get(name)?.values() ?? [])].some(
+      ({ value }) => value.hash === rollout.hash && value.mainPid > 0,
+    );
+  const replicas = [...rollout.units, rollout.surge?.unit ?? unit];
+  if (isBrief && rollout.phase === "running" && replicas.some(runsNewFile)) return { type: "next" };
+  if (isMoving(rollout)) return { type: "wait" };
+  // The extra replica of a start-first update may still be stopping.
+  const isLeaving = [...view.states.keys()].some(
+    (name) => !view.units.has(name) && templateOf(name) === unit,
+  );
+  if (isLeaving && inTime(run, unit, {}).type === "wait") return { type: "wait" };
+  const { phase, reason, failure } = rollout;
+  if (phase === (isOwn ? "done" : "reverted")) return { type: "next" };
+  const isReverted = phase === "reverted";
+  const data = hasData ? ", but the data in volumes was not" : "";
+  const outcome = isReverted ? `it was rolled back${data}` : "the update is stopped";
+  return {
+    type: "fail",
+    isReverted,
+    failure: {
+      code: "rollout-failed",
+      message: `cannot update ${service}: ${inWords(reason, failure, service)}; ${outcome}`,
+      hint: `flotilla compose logs ${service} shows more`,
+      ...placeOf(failure),
+      replaced: phase !== "failed",
+    },
+  };
+}
+
+function awaitRestart(unit: string, { view, task: { service } }: StepRun): Outcome {
+  const { phase = "done", reason = "", failure } = view.records.restart.get(unit)?.value ?? {};
+  if (phase !== "failed") return { type: phase === "done" ? "next" : "wait" };
+  return {
+    type: "fail",
+    failure: {
+      code: "service-failed",
+      message: `cannot restart ${service}: ${inWords(reason, failure, service)}`,
+      hint: `the remaining replicas were left running; flotilla compose logs ${service} shows more`,
+      ...placeOf(failure),
+    },
+  };
+}
+
+function inWords(reason: string, failure: RolloutFailure | undefined, service: string): string {
+  return failure?.unit
+    ? reason.replace(failure.unit, containerName(service, failure.unit))
+    : reason;
+}
+
+function placeOf(failure: RolloutFailure | undefined): Pick<DeploymentFailure, "unit" | "machine"> {
+  const { unit, container = unit, machine } = failure ?? {};
+  return { ...(container && { unit: container }), ...(machine && { machine }) };
+}

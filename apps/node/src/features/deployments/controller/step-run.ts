@@ -1,0 +1,77 @@
+import type { DeploymentFailure } from "@flotilla/client";
+import type { Compare, RequestOp } from "@flotilla/kv";
+import type { FeatureContext } from "../../feature.js";
+import type { Program, Step, Task } from "../program.js";
+import type { ProjectReader } from "../project-reader.js";
+import type { Readiness } from "./readiness.js";
+
+/** The result of looking at a step once. */
+export type Outcome =
+  /** It must be looked at again in `ms`, even if the view does not change. */
+  | { readonly type: "wait"; readonly ms?: number }
+  | {
+      readonly type: "next";
+      /** Each group is applied atomically. The last is applied together with the task's progress. */
+      readonly writes?: readonly (readonly RequestOp[])[];
+      readonly compare?: readonly Compare[];
+      /** The following step has nothing to wait for. */
+      readonly skips?: boolean;
+    }
+  | { readonly type: "fail"; readonly failure: DeploymentFailure; readonly isReverted?: boolean };
+
+/** The effects of steps that take time. Each may be repeated. */
+export interface Effects {
+  /** Asks a machine for the last exit code of a unit. */
+  exitCode(unit: string, machine: string): Promise<number | undefined>;
+  setStopTimeout(unit: string, machine: string, timeoutMs: number): Promise<void>;
+  /** `fence` holds while the deployment is at this step. */
+  cleanUp(
+    project: string,
+    step: Extract<Step, { type: "clean-up" }>,
+    fence: readonly Compare[],
+  ): Promise<void>;
+}
+
+/** One step of one task, and everything that is needed to carry it out. */
+export interface StepRun extends Pick<FeatureContext, "keys" | "view" | "models"> {
+  readonly reader: ProjectReader;
+  readonly effects: Effects;
+  readonly project: string;
+  /** The same for every repetition of the step, and different for every other step. */
+  readonly id: string;
+  readonly task: Task;
+  readonly files: Program["files"];
+  readonly fence: readonly Compare[];
+  readonly memory: StepMemory;
+  /** The time of a monotonic clock. */
+  readonly nowMs: number;
+}
+
+/** The delay before an answer is looked for again. */
+export const ANSWER_MS = 25;
+
+/** This leader's observations during one step. A new leader starts afresh, which only makes it wait longer. */
+export class StepMemory {
+  readonly sinceMs: number;
+  readonly judges: Map<string, Readiness> = new Map();
+  readonly #answers = new Map<string, { value?: unknown; error?: unknown } | undefined>();
+
+  constructor(nowMs: number) {
+    this.sinceMs = nowMs;
+  }
+
+  /** Starts `work` once, so that no pass waits for it. Returns undefined until it has ended. */
+  answer<T>(key: string, work: () => Promise<T>): { readonly value: T } | undefined {
+    if (!this.#answers.has(key)) {
+      this.#answers.set(key, undefined);
+      work().then(
+        (value) => this.#answers.set(key, { value }),
+        (error: unknown) => this.#answers.set(key, { error }),
+      );
+    }
+    const answer = this.#answers.get(key);
+    if (answer === undefined || !("error" in answer)) return answer as { value: T } | undefined;
+    this.#answers.delete(key);
+    throw answer.error;
+  }
+}

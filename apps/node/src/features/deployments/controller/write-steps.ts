@@ -1,0 +1,123 @@
+import type { RequestOp } from "@flotilla/kv";
+import { parseUnitName } from "@flotilla/units";
+import { NodeError } from "../../../errors.js";
+import { instancesOf } from "../../../state/instances.js";
+import { isDown } from "../../../state/launch.js";
+import { newRollout } from "../../../state/new-rollout.js";
+import { checkPodChange } from "../../../state/pods.js";
+import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
+import { destroyOps, putOp, unchanged, unitHash } from "../../../state/registry.js";
+import { newRollback } from "../../../state/rollback.js";
+import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
+import { versionOf } from "../../projects/index.js";
+import { isRestarting, newRestart } from "../../restarts/index.js";
+import type { WriteStep } from "../program.js";
+import { STABLE_MS } from "./readiness.js";
+import type { Outcome, StepRun } from "./step-run.js";
+
+type StepOf<Type> = Extract<WriteStep, { type: Type }>;
+
+/** Builds a step's writes from the view. Throws NodeError if the cluster's state forbids them. */
+export function writeStep(step: WriteStep, run: StepRun): Outcome {
+  switch (step.type) {
+    case "put":
+      return { type: "next", writes: step.units.map((unit) => putOps(unit, step, run)) };
+    case "destroy":
+      return destroy(step, run);
+    case "rollout":
+      return beginRollout(step, run);
+    case "restart":
+      return beginRestart(step, run);
+  }
+}
+
+/** Tells whether a rollout changes units without a further command. */
+export function isMoving(rollout: RolloutRecord | undefined): boolean {
+  return rollout?.phase === "running" || rollout?.phase === "reverting";
+}
+
+/** Returns the writes that give a unit a file and a desired state. */
+export function putOps(
+  unit: string,
+  { desired: state, file, again }: Omit<StepOf<"put">, "type" | "units">,
+  { keys, view, files, id }: Pick<StepRun, "keys" | "view" | "files" | "id">,
+): RequestOp[] {
+  refuseUnreadable(unreadableOfUnit(view, unit));
+  const known = view.units.get(unit)?.value;
+  const content = file === undefined ? known?.content : files[file];
+  // A one-off with `--rm` is destroyed when it exits, and an autoscaler removes replicas.
+  if (content === undefined) return [];
+  const ops: RequestOp[] = [];
+  if (content !== known?.content) {
+    checkPodChange(unit, content, view);
+    const record = { ...known, content, hash: unitHash(content) };
+    ops.push(putOp(keys.unit(unit), encodeRecord("unit", record)));
+  }
+  const wanted = view.desired.get(unit)?.value;
+  const isNewRun =
+    state === "launched" && (again || wanted?.state !== "launched" || isDown(view, unit));
+  // The run is named after the step, so repeating the step does not run a job twice.
+  const record = { ...wanted, state, ...(isNewRun && { run: id }) };
+  return [...ops, putOp(keys.desired(unit), encodeRecord("desired", record))];
+}
+
+function destroy({ units }: StepOf<"destroy">, { keys, view }: StepRun): Outcome {
+  // Templates and timers go first, or they could bring an instance back.
+  const sources = units.filter((name) => /@\.|\.timer$/.test(name));
+  const instances = units.flatMap((name) => (name.includes("@.") ? instancesOf(name, view) : []));
+  const all = new Set([...sources, ...units, ...instances]);
+  return { type: "next", writes: [...all].map((name) => destroyOps(keys, name)) };
+}
+
+function beginRollout({ unit, strategy, undo }: StepOf<"rollout">, run: StepRun): Outcome {
+  const { keys, view, files } = run;
+  const content = files[unit] ?? "";
+  const last = view.rollouts.get(unit);
+  refuseUnreadable(unreadableOfUnit(view, unit));
+  const back = undo && last ? undoing(unit, last.value, content, run) : undefined;
+  // The cluster enforces the deadlines of the earlier rollout.
+  if (back === undefined && isMoving(last?.value)) return { type: "wait" };
+  checkPodChange(unit, content, view);
+  const record = back ?? newRollout(parseUnitName(unit), content, strategy, view);
+  return {
+    type: "next",
+    compare: [unchanged(keys.rollout(unit), last?.modRevision ?? 0)],
+    writes: [[putOp(keys.rollout(unit), encodeRecord("rollout", record))]],
+  };
+}
+
+/** The usual reason for a rollback: an update hangs, and the user wants the version that it replaces. */
+function undoing(
+  unit: string,
+  last: RolloutRecord,
+  content: string,
+  { view }: StepRun,
+): RolloutRecord | undefined {
+  const previous = last.contents[last.previous ?? last.before[unit] ?? ""];
+  const isActive = last.phase === "running" || last.phase === "paused";
+  if (!isActive || previous === undefined || previous === last.contents[last.hash])
+    return undefined;
+  const back = newRollback(unit, last, view);
+  const restored = back.contents[back.before[unit] ?? ""] ?? "";
+  return versionOf(restored) === versionOf(content) ? back : undefined;
+}
+
+function beginRestart({ unit, units, awaitLast }: StepOf<"restart">, run: StepRun): Outcome {
+  const { keys, view, task } = run;
+  if (isRestarting(view, unit)) return { type: "wait" };
+  const settings = { healthyMs: STABLE_MS, deadlineMs: task.deadlineMs, awaitLast };
+  const left = units.filter((name) => view.units.has(name));
+  try {
+    const record = newRestart(parseUnitName(unit), { ...settings, units: left }, run);
+    const key = keys.of("restart", unit);
+    return {
+      type: "next",
+      compare: [unchanged(key, view.records.restart.get(unit)?.modRevision ?? 0)],
+      writes: [[putOp(key, encodeRecord("restart", record))]],
+    };
+  } catch (error) {
+    // Replicas that have no machine yet start afresh anyway.
+    if (NodeError.is(error) && error.code === "not-launched") return { type: "next", skips: true };
+    throw error;
+  }
+}

@@ -1,0 +1,250 @@
+import {
+  type DeploymentPlan,
+  type DeploymentRequest,
+  isActiveDeployment,
+  type PutDeployment,
+} from "@flotilla/client";
+import type { Caller } from "../../api/auth/caller.js";
+import { describeError } from "../../api/http-errors.js";
+import { NodeError } from "../../errors.js";
+import { isThere, unchanged } from "../../state/registry.js";
+import type { FeatureContext } from "../feature.js";
+import type { Images } from "../images/index.js";
+import { checkDefinitions, type Projects } from "../projects/index.js";
+import { type AdmissionOptions, admit, type Candidate } from "./admission.js";
+import { putOps } from "./controller/write-steps.js";
+import type { DeploymentLog, Reservation, StoredDeployment } from "./deployment-log.js";
+import { ownedVolumes } from "./owned-volumes.js";
+import { type PlanRequest, planDeployment } from "./plan/index.js";
+import type { ProjectState } from "./plan/project-state.js";
+import type { Program } from "./program.js";
+import type { ProjectReader } from "./project-reader.js";
+import type { DeploymentRecord } from "./records.js";
+import { rollbackTarget } from "./rollback-target.js";
+
+/** The parts of the daemon that {@link Deployer} uses. */
+export interface DeployerOptions
+  extends AdmissionOptions,
+    Pick<FeatureContext, "keys" | "models">,
+    Pick<Projects, "writer" | "revisions">,
+    Pick<Images, "digestOf"> {
+  readonly deployments: DeploymentLog;
+  readonly reader: ProjectReader;
+}
+
+/** A deployment that has its program. */
+export interface Submitted {
+  readonly stored: StoredDeployment;
+  readonly program: Program;
+}
+
+/** Accepts deployments on any manager. The leader's controller runs them. */
+export class Deployer {
+  readonly #options: DeployerOptions;
+
+  constructor(options: DeployerOptions) {
+    this.#options = options;
+  }
+
+  /** Plans a deployment, and changes nothing. */
+  async plan(project: string, request: DeploymentRequest, caller: Caller): Promise<DeploymentPlan> {
+    return (await this.#plan(project, request, caller)).program.plan;
+  }
+
+  /** Reserves a project for an `up`, or renews the reservation. */
+  async prepare(
+    project: string,
+    id: string,
+    reservation: Reservation,
+    caller: Caller,
+  ): Promise<StoredDeployment> {
+    const { deployments, view } = this.#options;
+    await view.refresh();
+    if (!deployments.find(project, id))
+      return this.#reserve(project, id, "up", caller, reservation);
+    return deployments.update(project, id, (known) =>
+      known.phase === "preparing" ? known : undefined,
+    );
+  }
+
+  /** Plans, checks and stores a deployment. Throws NodeError before any unit changes if it is refused. */
+  async submit(
+    project: string,
+    id: string,
+    body: PutDeployment,
+    caller: Caller,
+  ): Promise<Submitted> {
+    const { deployments, view } = this.#options;
+    const { request, expected, after } = body;
+    await view.refresh();
+    const known = deployments.find(project, id);
+    if (known?.record.tasks !== undefined) return this.#submitted(known);
+    const check = async (): Promise<Omit<Candidate, "id">> => {
+      const planned = await this.#plan(project, request, caller);
+      if ((expected ?? planned.program.plan.digest) === planned.program.plan.digest) return planned;
+      const message = `project ${project} has changed since the plan was made`;
+      throw new NodeError("plan-changed", message, { hint: "review the new plan" });
+    };
+    const cancels = request.action === "rollback" ? this.#undoable(project) : undefined;
+    // A rollback that is refused must leave the running deployment alone.
+    if (request.action === "rollback") {
+      const planned = await check();
+      if (cancels !== undefined) await admit({ ...planned, id }, this.#options);
+    }
+    const stored = await this.#reserve(project, id, request.action, caller, { after, cancels });
+    refuseEnded(stored);
+    try {
+      return await this.#accept(stored, { ...(await check()), id }, body.hold === true);
+    } catch (error) {
+      // A client that has reserved the project decides itself whether to try again.
+      if (known !== undefined) throw error;
+      const { code, message } = describeError(error)[1].error;
+      await this.#end(project, id, { phase: "failed", failure: { code, message } });
+      throw error;
+    }
+  }
+
+  /** Starts a deployment that is held. */
+  async start(project: string, id: string): Promise<StoredDeployment> {
+    await this.#options.view.refresh();
+    const stored = await this.#options.deployments.update(project, id, (known) =>
+      known.phase === "preparing" && known.tasks ? { ...known, phase: "running" } : undefined,
+    );
+    if (stored.record.tasks !== undefined) return stored;
+    throw new NodeError("project-conflict", `cannot start deployment ${id}: it was not submitted`);
+  }
+
+  /** Cancels a deployment, and records the state that it leaves as a revision. */
+  async cancel(project: string, id: string): Promise<StoredDeployment> {
+    const { view, deployments, revisions } = this.#options;
+    await view.refresh();
+    const { record } = deployments.get(project, id);
+    if (isActiveDeployment(record) && record.revision) await revisions.catchUp(project);
+    return this.#end(project, id, { phase: "cancelled" });
+  }
+
+  #end(project: string, id: string, end: Partial<DeploymentRecord>): Promise<StoredDeployment> {
+    return this.#options.deployments.update(project, id, (known) =>
+      isActiveDeployment(known) ? { ...known, ...end } : undefined,
+    );
+  }
+
+  #undoable(project: string): string | undefined {
+    const { id, record } = this.#options.deployments.list(project).at(-1) ?? {};
+    return record?.phase === "running" && /^(up|rollback)$/.test(record.action) ? id : undefined;
+  }
+
+  async #reserve(
+    project: string,
+    id: string,
+    action: DeploymentRecord["action"],
+    { name: author }: Caller,
+    reservation: Reservation,
+  ): Promise<StoredDeployment> {
+    const { writer, deployments } = this.#options;
+    await writer.create([project]);
+    const record = { action, author, at: Date.now(), phase: "preparing" as const, warnings: [] };
+    return deployments.reserve(project, id, record, reservation);
+  }
+
+  async #plan(
+    project: string,
+    given: DeploymentRequest,
+    caller: Caller,
+  ): Promise<Omit<Candidate, "id">> {
+    const { view, reader, digestOf } = this.#options;
+    await view.refresh();
+    const request: PlanRequest =
+      given.action === "rollback"
+        ? { ...(await rollbackTarget(project, given.revision, this.#options)), action: "rollback" }
+        : given;
+    const state: ProjectState = {
+      project,
+      units: reader.units(project, { isLimited: caller.project !== undefined }),
+      volumes: request.action === "down" ? ownedVolumes(project, this.#options) : new Map(),
+      digestOf: (reference) => digestOf(reference, caller),
+      boundsOf: (template) => view.records.autoscaler.get(template)?.value.policy,
+      incomingFile(unit) {
+        const { phase, hash = "", contents } = view.rollouts.get(unit)?.value ?? {};
+        return phase === "running" || phase === "paused" ? contents?.[hash] : undefined;
+      },
+    };
+    // A limited caller gets its names one by one, and is not told who has the others.
+    const defines = request.action === "up" && !caller.project ? request.defines : undefined;
+    const warnings = checkDefinitions(this.#options, project, defines).map(
+      (one) => `warning: ${one}`,
+    );
+    const program = planDeployment(request, state);
+    return { request, state, caller, program: { ...program, plan: { ...program.plan, warnings } } };
+  }
+
+  async #accept(stored: StoredDeployment, candidate: Candidate, hold: boolean): Promise<Submitted> {
+    const { deployments, writer, revisions, ownership } = this.#options;
+    const { project, id } = stored;
+    const { request, caller } = candidate;
+    const { program, warnings } = await admit(candidate, this.#options);
+    const { services, restores } = program.plan;
+    const isRevision =
+      /^(up|rollback)$/.test(request.action) &&
+      services.some(({ action }) => action !== "none" && action !== "start");
+    if (isRevision && request.action === "up" && caller.project === undefined) {
+      await writer.declare(project, request);
+    }
+    if (!(await deployments.saveProgram(stored, program))) {
+      throw new NodeError("project-conflict", `deployment ${id} is being submitted already`);
+    }
+    if (isRevision) await revisions.begin(project, caller.name, restores);
+    await this.#submitNew(stored, program);
+    const tasks = program.tasks.map(({ after: _, unless: _unless, steps: _steps, ...task }) => ({
+      ...task,
+      state: "waiting" as const,
+      step: 0,
+    }));
+    const submitted = {
+      ...{ action: request.action, author: caller.name, tasks, warnings },
+      ...(restores && { restores }),
+      ...(isRevision && { revision: (ownership.project(project)?.revision ?? 0) + 1 }),
+    };
+    const updated = await deployments.update(project, id, (record) => {
+      refuseEnded({ id, record });
+      return { ...record, ...submitted, phase: hold ? "preparing" : "running" };
+    });
+    return { stored: updated, program };
+  }
+
+  /**
+   * Submits new services without starting them, so that volumes are placed knowing all their users,
+   * and a service shows as created while it waits.
+   */
+  async #submitNew({ id, key }: StoredDeployment, { tasks, files }: Program): Promise<void> {
+    const { keys, view, writer } = this.#options;
+    // A new service may take over the name or the routes of one that is removed first.
+    const removed = tasks.flatMap(({ steps }) => steps).some(({ type }) => type === "destroy");
+    const writes = tasks
+      .filter(({ action }) => action === "create")
+      .flatMap(({ steps }) => steps.flatMap((step) => (step.type === "put" ? step : [])))
+      .filter(({ file = "" }) => file.endsWith(".service"))
+      .filter(({ file = "" }) => !removed || /^(?:Volume|Mount)=/m.test(files[file] ?? ""))
+      .flatMap(({ units, file = "" }) =>
+        units.map((unit) => ({
+          compare: [isThere(key), unchanged(keys.unit(unit), 0)],
+          success: putOps(unit, { desired: "inactive", file }, { keys, view, files, id }),
+        })),
+      );
+    await writer.commit(writes);
+  }
+
+  async #submitted(stored: StoredDeployment): Promise<Submitted> {
+    const program = await this.#options.deployments.program(stored);
+    if (program !== undefined) return { stored, program };
+    throw new NodeError("not-found", `the plan of deployment ${stored.id} is no longer kept`);
+  }
+}
+
+function refuseEnded({ id, record }: Pick<StoredDeployment, "id" | "record">): void {
+  if (record.phase === "preparing") return;
+  const cause = record.failure?.message ?? `it is ${record.phase}`;
+  throw new NodeError("project-conflict", `cannot submit deployment ${id}: ${cause}`, {
+    hint: "run the command again",
+  });
+}

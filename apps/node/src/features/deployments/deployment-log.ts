@@ -1,0 +1,169 @@
+import { isActiveDeployment } from "@flotilla/client";
+import type { RequestOp } from "@flotilla/kv";
+import { NodeError } from "../../errors.js";
+import { encodeRecord } from "../../state/records.js";
+import { deleteOp, noneUnder, putOp, unchanged } from "../../state/registry.js";
+import type { FeatureContext } from "../feature.js";
+import type { Program } from "./program.js";
+import type { DeploymentRecord } from "./records.js";
+
+/** A deployment as the view has it. */
+export interface StoredDeployment {
+  readonly project: string;
+  readonly id: string;
+  readonly key: string;
+  readonly record: DeploymentRecord;
+  readonly createRevision: number;
+  readonly modRevision: number;
+}
+
+/** The conditions under which a project may be reserved. */
+export interface Reservation {
+  /** The ID that the newest deployment must have. */
+  readonly after?: string | undefined;
+  /** The ID of an active deployment to cancel. */
+  readonly cancels?: string | undefined;
+}
+
+/** A follower must still find its deployment after the next ones have begun. */
+const KEPT = 5;
+const ATTEMPTS = 20;
+/** A program is stored in parts, because etcd's default --max-request-bytes is 1.5 MiB. */
+const PART_BYTES = 256 * 1024;
+
+/** The deployments of projects. At most one of each project is active. */
+export class DeploymentLog {
+  readonly #options: Pick<FeatureContext, "store" | "keys" | "view">;
+
+  constructor(options: Pick<FeatureContext, "store" | "keys" | "view">) {
+    this.#options = options;
+  }
+
+  /** Lists a project's deployments, oldest first. */
+  list(project: string): StoredDeployment[] {
+    return [...this.#options.view.records.deployment.keys()]
+      .filter((name) => name.startsWith(`${project}/`))
+      .flatMap((name) => this.find(project, name.slice(project.length + 1)) ?? [])
+      .sort((a, b) => a.createRevision - b.createRevision);
+  }
+
+  find(project: string, id: string): StoredDeployment | undefined {
+    const { view, keys } = this.#options;
+    const known = view.records.deployment.get(`${project}/${id}`);
+    if (known === undefined) return undefined;
+    const { value: record, createRevision, modRevision } = known;
+    const key = keys.of("deployment", `${project}/${id}`);
+    return { project, id, key, record, createRevision, modRevision };
+  }
+
+  /** Like `find`, but throws NodeError `not-found`. */
+  get(project: string, id: string): StoredDeployment {
+    const found = this.find(project, id);
+    if (found !== undefined) return found;
+    throw new NodeError("not-found", `project ${project} has no deployment ${id}`, {
+      hint: `the cluster keeps the last ${KEPT}`,
+    });
+  }
+
+  /** Creates a deployment, unless it exists. Throws `deployment-in-progress` if another is in the way. */
+  async reserve(
+    project: string,
+    id: string,
+    record: DeploymentRecord,
+    { after, cancels }: Reservation,
+  ): Promise<StoredDeployment> {
+    const { store, keys, view } = this.#options;
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      const own = this.find(project, id);
+      if (own !== undefined) return own;
+      const all = this.list(project);
+      const last = all.at(-1);
+      const isActive = last !== undefined && isActiveDeployment(last.record);
+      if ((isActive && last.id !== cancels) || (after ?? last?.id ?? "") !== (last?.id ?? "")) {
+        throw inProgress(project, last);
+      }
+      const range = noneUnder(keys.of("deployment", `${project}/`));
+      const { revision } = await store.txn({
+        compare: [{ ...range, target: "mod", result: "less", revision: view.revision + 1 }],
+        success: [
+          this.putOp(keys.of("deployment", `${project}/${id}`), record),
+          ...(isActive ? [this.putOp(last.key, { ...last.record, phase: "cancelled" })] : []),
+          ...all.slice(0, 1 - KEPT).flatMap((old) => this.deletions(old)),
+        ],
+      });
+      await view.reaches(revision);
+    }
+    throw inProgress(project, this.list(project).at(-1));
+  }
+
+  /** Changes a record, unless `change` returns undefined. It is called again after a concurrent change. */
+  async update(
+    project: string,
+    id: string,
+    change: (known: DeploymentRecord) => DeploymentRecord | undefined,
+  ): Promise<StoredDeployment> {
+    const { store, view } = this.#options;
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      const known = this.get(project, id);
+      const record = change(known.record);
+      if (record === undefined) return known;
+      const { succeeded, revision } = await store.txn({
+        compare: [unchanged(known.key, known.modRevision)],
+        success: [this.putOp(known.key, record)],
+      });
+      await view.reaches(revision);
+      if (succeeded) return { ...known, record, modRevision: revision };
+    }
+    throw new NodeError("project-conflict", `deployment ${id} keeps changing`, {
+      hint: "try again",
+    });
+  }
+
+  /** Stores a program. Resolves to false if the deployment has one already. */
+  async saveProgram(stored: StoredDeployment, program: Program): Promise<boolean> {
+    const { store } = this.#options;
+    const bytes = Buffer.from(JSON.stringify(program));
+    for (let start = 0; start < bytes.length; start += PART_BYTES) {
+      const key = this.#prefix(stored) + `${start / PART_BYTES}`.padStart(4, "0");
+      const request = { key: Buffer.from(key), value: bytes.subarray(start, start + PART_BYTES) };
+      const success: RequestOp[] = [{ type: "put", request }];
+      if (!(await store.txn({ compare: [unchanged(key, 0)], success })).succeeded) return false;
+    }
+    return true;
+  }
+
+  /** Reads a program. Resolves to undefined if it is missing or damaged. */
+  async program(stored: StoredDeployment): Promise<Program | undefined> {
+    const { kvs } = await this.#options.store.range(this.#prefix(stored), { prefix: true });
+    try {
+      return JSON.parse(Buffer.concat(kvs.map(({ value }) => value)).toString()) as Program;
+    } catch {
+      return undefined;
+    }
+  }
+
+  putOp(key: string, record: DeploymentRecord): RequestOp {
+    return putOp(key, encodeRecord("deployment", record));
+  }
+
+  /** Returns the operations that delete a deployment and its program. */
+  deletions(stored: StoredDeployment): RequestOp[] {
+    const { key, rangeEnd = key } = noneUnder(this.#prefix(stored));
+    return [deleteOp(stored.key), { type: "delete", request: { key, rangeEnd } }];
+  }
+
+  #prefix({ project, id }: StoredDeployment): string {
+    return `${this.#options.keys.privatePrefix}deployments/${project}/${id}/`;
+  }
+}
+
+function inProgress(project: string, other: StoredDeployment | undefined): NodeError {
+  const whose = other ? `: ${other.record.action} by ${other.record.author}` : "";
+  return new NodeError(
+    "deployment-in-progress",
+    `project ${project} has another deployment${whose}`,
+    {
+      hint: `flotilla compose -p ${project} follow waits for it; then try again`,
+    },
+  );
+}

@@ -1,0 +1,256 @@
+import type { UpRequest } from "@flotilla/client";
+import type { UnitModel } from "@flotilla/units";
+import { NodeError } from "../../../errors.js";
+import { withContainers } from "../../../state/pods.js";
+import { STABLE_MS } from "../controller/readiness.js";
+import { containerName, instanceLike, templateOf } from "../names.js";
+import type { Gate, Program } from "../program.js";
+import type { ProjectUnit } from "../project-reader.js";
+import { compareService } from "./compare-service.js";
+import { addRemovals, withPodContainers } from "./plan-removal.js";
+import { ProgramBuilder } from "./program-builder.js";
+import { conditionsOf, inDependencyOrder, isDown, type ProjectState } from "./project-state.js";
+import {
+  changesFile,
+  createSteps,
+  desiredOf,
+  launchSteps,
+  type ServiceChange,
+} from "./service-steps.js";
+import { isJob, type Member, type RestoredService, readWanted, type Wanted } from "./wanted.js";
+
+/** An `up`, or a rollback whose revision has been read. */
+export interface Target extends Omit<UpRequest, "action"> {
+  readonly services: readonly RestoredService[];
+  readonly restores?: number;
+}
+
+/** The tasks that end when a service is launched and when it is ready, by its template or unit. */
+type Milestones = Map<string, { readonly launched: number; readonly ready: number }>;
+
+/** Plans the change from the deployed services to the wanted ones. */
+export function planUp(target: Target, state: ProjectState): Program {
+  const { remove = [], inactive = [], restores } = target;
+  const builder = new ProgramBuilder(target);
+  const all = readAll(target, state);
+  const regrouped = regroupedUnits(all, state);
+  const names = all.flatMap(({ members }) => members.map(({ service }) => service));
+  // The update of a pod removes the containers that its file no longer has.
+  const unwanted = state.units.filter(
+    ({ service, pod, role }) =>
+      remove.includes(service) && !names.includes(service) && !pod && role !== "one-off",
+  );
+  const removed = withPodContainers([...unwanted, ...regrouped], state);
+  addRemovals(builder, removed, state, names);
+  const first = builder.afterAll();
+  const rest = { ...state, units: state.units.filter((one) => !removed.includes(one)) };
+  const milestones: Milestones = new Map();
+  const restarted = new Set<string>();
+  let settled = first.length === 0;
+  for (const wanted of all) {
+    const services = wanted.members.map(({ service }) => service);
+    const plan = compareService(wanted, rest, {
+      restart: wanted.restartsAfter?.some((other) => restarted.has(other)) === true,
+      isRegrouped: removed.some(({ service }) => services.includes(service)),
+      inactive,
+    });
+    if (/^(update|replace|restart)$/.test(plan.action)) for (const s of services) restarted.add(s);
+    const timer = plan.action === "none" ? undefined : wanted.timer?.unit;
+    builder.services.push({ ...plan, ...(timer && { timer }) });
+    if (plan.action === "none" && restores !== undefined) continue;
+    const deadlineMs = target.deadlineMs ?? wanted.update.deadlineMs;
+    const hasData = reachesData(wanted, all, state);
+    const patient = hasData && changesFile(plan) && wanted.update.strict !== true;
+    const unawaited = wanted.members
+      .filter((one) => !isAwaited(one, target, all))
+      .map((one) => one.service);
+    const change = { wanted, plan, deadlineMs, hasData, patient, inactive, unawaited };
+    noteContainers(builder, change, target, state, removed);
+    noteFiles(builder, change, rest);
+    addTasks(builder, change, { target, state: rest, first, milestones });
+    settled &&= plan.action === "none" && (target.until === "created" || isUp(change, state));
+  }
+  const templates = removed.filter(({ role }) => role === "template");
+  builder.runs.push(...templates.map(({ name, content }) => ({ name, content, instances: 0 })));
+  if (builder.services.some(({ action }) => action !== "none")) builder.cleanUp();
+  return builder.build({ settled, restores });
+}
+
+function readAll({ services }: Target, state: ProjectState): Wanted[] {
+  const read = services.map((one) => readWanted(one, state));
+  const names = read.flatMap(({ members }) => members.map(({ service }) => service));
+  const twice = names.find((name, index) => names.indexOf(name) !== index);
+  if (twice !== undefined) throw new NodeError("bad-request", `services: ${twice} occurs twice`);
+  // A service cannot join or leave a pod without being recreated.
+  const all = read.filter(
+    (one) => one.recreate !== "never" || regroupedUnits([one], state).length === 0,
+  );
+  return inDependencyOrder(all, ({ model }) => dependenciesOf(model, all));
+}
+
+function dependenciesOf(model: UnitModel, all: readonly Wanted[]): Wanted[] {
+  const named = conditionsOf(model).map(({ unit }) => unit);
+  return all.filter(({ members }) => members.some(({ unit }) => named.includes(unit)));
+}
+
+/** Returns the units of services that join or leave a pod. A pod that one leaves is removed whole. */
+function regroupedUnits(all: readonly Wanted[], { units }: ProjectState): ProjectUnit[] {
+  const templates = new Set<string>();
+  for (const { name, service, pod, role, model } of units) {
+    const wanted = all.find(({ members }) => members.some((one) => one.service === service));
+    if (wanted === undefined || role === "one-off") continue;
+    const isInPod = pod !== undefined || model?.pod !== undefined;
+    const template = templateOf(pod ?? name);
+    if ((isInPod || wanted.model.pod) && template !== wanted.unit) templates.add(template);
+  }
+  return units.filter(({ name, pod }) => templates.has(templateOf(pod ?? name)));
+}
+
+/** Tells whether a service, or one that it depends on, has a writable volume. */
+function reachesData(wanted: Wanted, all: readonly Wanted[], { units }: ProjectState): boolean {
+  const named = conditionsOf(wanted.model).map(({ unit }) => unit);
+  const deployed = units.filter(({ name }) => named.includes(templateOf(name)));
+  return [wanted, ...dependenciesOf(wanted.model, all), ...deployed]
+    .flatMap(({ model }) => (model ? withContainers(model) : []))
+    .some(({ container }) => container?.volumes.some(({ readOnly }) => !readOnly));
+}
+
+function isAwaited({ service, unit }: Member, target: Target, all: readonly Wanted[]): boolean {
+  if (target.until !== "started" || target.awaited?.includes(service)) return true;
+  const conditions = all.flatMap(({ model }) => conditionsOf(model));
+  return conditions.some((one) => one.unit === unit && one.state !== "started");
+}
+
+/** Tells whether all of a service's containers are ready, and known to stay so. */
+function isUp({ wanted, inactive }: ServiceChange, { units }: ProjectState): boolean {
+  if (wanted.timer) return true;
+  const members = wanted.members.filter(({ service }) => !inactive.includes(service));
+  return members.every((member) =>
+    member.instances.every((name) =>
+      units
+        .find((one) => one.name === name)
+        ?.containers.every(
+          ({ status, state }) =>
+            status === "completed" ||
+            (!isJob(member) &&
+              (status === "healthy" || (status === "running" && state?.restarts === 0))),
+        ),
+    ),
+  );
+}
+
+function noteContainers(
+  builder: ProgramBuilder,
+  { wanted, plan, inactive }: ServiceChange,
+  { until }: Target,
+  { units }: ProjectState,
+  removed: readonly ProjectUnit[],
+): void {
+  const before = units.filter(({ role }) => role === "container");
+  const going = before.filter(
+    ({ name, pod = name }) => plan.remove.includes(pod) || plan.replace.includes(pod),
+  );
+  for (const unit of going) builder.note(unit, "remove");
+  for (const { service, unit } of wanted.members) {
+    for (const instance of wanted.instances) {
+      const name = instanceLike(unit, instance);
+      const known = before.find((one) => one.name === name);
+      const pod = units.find((one) => one.name === known?.pod);
+      const isDue =
+        known && ((pod && isDown(pod)) || (isDown(known) && !inactive.includes(service)));
+      if (known === undefined)
+        builder.note(
+          { name, shown: containerName(service, name), service, role: "container" },
+          "create",
+        );
+      else if (going.includes(known) || removed.includes(known)) builder.note(known, "replace");
+      else if (plan.start.includes(instance)) {
+        if (isDue && until !== "created") builder.note(known, "start");
+      } else if (plan.action === "restart") {
+        builder.note(known, until === "created" ? "stop" : "restart");
+      }
+    }
+  }
+}
+
+/** New replicas of an unchanged service get the stored file, whose pins give them the same image. */
+function noteFiles(builder: ProgramBuilder, change: ServiceChange, { units }: ProjectState): void {
+  const { wanted, plan } = change;
+  const { unit, instances, timer } = wanted;
+  if (plan.action === "none") return;
+  const stored = units.find(({ name }) => name === unit);
+  const content = changesFile(plan) ? wanted.content : (stored ?? wanted).content;
+  if (changesFile(plan) || plan.add.length > 0) builder.files[unit] = content;
+  builder.runs.push({
+    name: unit,
+    content,
+    ...(unit.includes("@.") && { instances: instances.length }),
+  });
+  if (timer === undefined) return;
+  builder.files[timer.unit] = timer.content;
+  builder.runs.push({ name: timer.unit, content: timer.content });
+}
+
+interface TaskContext {
+  readonly target: Target;
+  readonly state: ProjectState;
+  /** The removals, which precede every change. */
+  readonly first: readonly Gate[];
+  readonly milestones: Milestones;
+}
+
+/** Adds a task that launches a service, and one for each member that waits until it is ready. */
+function addTasks(builder: ProgramBuilder, change: ServiceChange, context: TaskContext): void {
+  const { target, state, first, milestones } = context;
+  const { wanted, plan, deadlineMs, patient, inactive } = change;
+  const { service, unit, members } = wanted;
+  const common = { action: plan.action, deadlineMs, ...(patient && { patient }) };
+  const going = [...plan.remove, ...(plan.action === "restart" ? wanted.instances : plan.replace)];
+  const timeouts = builder.stopTimeout(
+    state.units.filter(({ name, pod = name }) => going.includes(pod)),
+  );
+  if (target.until === "created") {
+    const steps = [...timeouts, ...createSteps(change, state)];
+    builder.add({ ...common, service, deadlineMs: builder.stopMs, after: first, steps });
+    return;
+  }
+  const needed = conditionsOf(wanted.model).flatMap((condition) => {
+    const other = milestones.get(condition.unit);
+    return other ? { ...condition, ...other } : [];
+  });
+  // A service that only has to be started may not become healthy before its dependant runs.
+  const gates = needed.map(({ state: needs, optional, launched, ready }) => ({
+    task: needs === "started" ? launched : ready,
+    required: !optional,
+  }));
+  const steps = [...timeouts, ...launchSteps(change, state)];
+  const launched = builder.add({ ...common, service, unit, after: [...first, ...gates], steps });
+  const awaited = members.filter((one) => !inactive.includes(one.service));
+  const unless = [
+    ...needed.flatMap(({ optional, ready }) => (optional ? [] : ready)),
+    ...awaited.map((_, index) => launched + 1 + index),
+  ];
+  const isKnown =
+    plan.action === "none" || (plan.action === "update" && wanted.update.healthyMs >= STABLE_MS);
+  for (const member of awaited) {
+    const containersOf = (keep: (instance: string) => boolean): string[] =>
+      wanted.instances.filter(keep).map((instance) => instanceLike(member.unit, instance));
+    const step = {
+      type: "await",
+      until: change.unawaited.includes(member.service) ? "started" : "ready",
+      units: containersOf((name) => willRun(name, change)),
+      known: containersOf((name) => isKnown && ![...plan.add, ...plan.start].includes(name)),
+      pods: wanted.model.pod ? wanted.instances : [],
+      mayVanish: wanted.isAutoscaled,
+    } as const;
+    const after = [{ task: launched, required: true }];
+    const ready = builder.add({ ...common, service: member.service, after, unless, steps: [step] });
+    milestones.set(member.unit, { launched, ready });
+  }
+}
+
+/** A rollback waits only for the containers that it starts, because a rollout judges the others. */
+function willRun(name: string, { wanted, plan }: ServiceChange): boolean {
+  const isNew = plan.add.includes(name);
+  return desiredOf(wanted, name) === "launched" && (wanted.desired === undefined || isNew);
+}

@@ -1,0 +1,90 @@
+import { createHash } from "node:crypto";
+import type { PlannedContainer, ServicePlan } from "@flotilla/client";
+import type { Gate, Program, Step, Task } from "../program.js";
+import type { ProjectUnit } from "../project-reader.js";
+
+/** How long a stop or the cleanup may take, in milliseconds. */
+const STOP_MS = 600_000;
+
+/** Collects the parts of a program. */
+export class ProgramBuilder {
+  readonly services: ServicePlan[] = [];
+  readonly tasks: Task[] = [];
+  readonly files: Record<string, string> = {};
+  readonly runs: Program["runs"][number][] = [];
+  readonly #containers = new Map<string, PlannedContainer>();
+  readonly #stopTimeoutMs: number | undefined;
+
+  constructor({ stopTimeoutMs }: { readonly stopTimeoutMs?: number }) {
+    this.#stopTimeoutMs = stopTimeoutMs;
+  }
+
+  /** The time limit of a task that stops containers. */
+  get stopMs(): number {
+    return STOP_MS + (this.#stopTimeoutMs ?? 0);
+  }
+
+  /** Adds a task, and returns its index. */
+  add(task: Task): number {
+    return this.tasks.push(task) - 1;
+  }
+
+  /** Adds the row of a service whose file stays as it is. */
+  describe(service: string, action: ServicePlan["action"], parts: Partial<ServicePlan>): void {
+    const empty = { changed: [], instances: [], add: [], start: [], remove: [], replace: [] };
+    this.services.push({ service, action, ...empty, ...parts });
+  }
+
+  /** Notes the effect on a container, in place of an earlier one. */
+  note(
+    {
+      name: unit,
+      shown: name,
+      service,
+      role,
+    }: Pick<ProjectUnit, "name" | "shown" | "service" | "role">,
+    action: PlannedContainer["action"],
+  ): void {
+    this.#containers.set(unit, {
+      name,
+      service: role === "one-off" ? name : service,
+      unit,
+      action,
+    });
+  }
+
+  /** Returns gates that wait for all tasks so far. */
+  afterAll(): Gate[] {
+    return this.tasks.map((_, task) => ({ task, required: true }));
+  }
+
+  /** Returns the step that applies the request's stop timeout to these units, if it has one. */
+  stopTimeout(units: readonly ProjectUnit[]): Step[] {
+    const timeoutMs = this.#stopTimeoutMs;
+    const names = units.filter(({ model }) => model?.container).map(({ name }) => name);
+    return timeoutMs === undefined ? [] : [{ type: "stop-timeout", units: names, timeoutMs }];
+  }
+
+  /** Adds the last task, which runs only if all others have succeeded. */
+  cleanUp(volumes: readonly string[] = [], keys = false): void {
+    const steps: Step[] = [{ type: "clean-up", volumes, keys }];
+    this.add({ service: "", action: "remove", deadlineMs: STOP_MS, after: this.afterAll(), steps });
+  }
+
+  /** Returns the program. By default it is settled if it has no tasks. */
+  build({
+    volumes = [],
+    restores,
+    settled = this.tasks.length === 0,
+  }: {
+    volumes?: readonly string[];
+    restores?: number | undefined;
+    settled?: boolean;
+  }): Program {
+    const { services, tasks, files, runs } = this;
+    const containers = [...this.#containers.values()];
+    const changes = { services, containers, volumes, ...(restores && { restores }) };
+    const digest = createHash("sha256").update(JSON.stringify(changes)).digest("hex").slice(0, 32);
+    return { plan: { digest, ...changes, settled, warnings: [] }, tasks, files, runs };
+  }
+}

@@ -1,0 +1,65 @@
+import type { ContainerStatus, ServiceUpdate } from "@flotilla/client";
+import type { StartCondition, UnitModel } from "@flotilla/units";
+import { withContainers } from "../../../state/pods.js";
+import { templateOf } from "../names.js";
+import type { ProjectUnit } from "../project-reader.js";
+
+/** Everything that the planner knows about the cluster. */
+export interface ProjectState {
+  readonly project: string;
+  readonly units: readonly ProjectUnit[];
+  /** The volumes that the project owns, each with its units if it is anonymous. */
+  readonly volumes: ReadonlyMap<string, readonly string[]>;
+  /** Returns the digest that an image reference names now. */
+  digestOf(reference: string): string | undefined;
+  /** Returns the bounds that were set for a template through the API. */
+  boundsOf(template: string): { readonly min: number; readonly max: number } | undefined;
+  /** Returns the file that a rollout in progress gives to a template or unit. */
+  incomingFile(unit: string): string | undefined;
+}
+
+/** The defaults of Compose's `update_config`. */
+export const DEFAULT_UPDATE: ServiceUpdate = {
+  atOnce: 1,
+  healthyMs: 2_000,
+  deadlineMs: 300_000,
+  revert: true,
+  surge: false,
+};
+
+/** Tells whether a unit has a container with one of these statuses. */
+export function hasStatus(unit: ProjectUnit, ...statuses: ContainerStatus[]): boolean {
+  return unit.containers.some(({ status }) => statuses.includes(status));
+}
+
+/** Tells whether a container does not run, is not about to, and has not completed. */
+export function isDown(unit: ProjectUnit): boolean {
+  return hasStatus(unit, "stopped", "exited", "failed");
+}
+
+/** Returns the start conditions of a unit and of its pod's containers. */
+export function conditionsOf(model: UnitModel | undefined): StartCondition[] {
+  return (model ? withContainers(model) : []).flatMap(({ flotilla }) => flotilla.waitFor ?? []);
+}
+
+/** Returns the deployed service that a start condition names. */
+export function serviceNamed(unit: string, { units }: ProjectState): string | undefined {
+  return units.find(({ name, role }) => role !== "one-off" && templateOf(name) === unit)?.service;
+}
+
+/**
+ * Sorts items so that each comes after those that it needs, and otherwise keeps their order. Files
+ * from different deployments can form a cycle, in which one item comes too early.
+ */
+export function inDependencyOrder<T>(items: readonly T[], needs: (item: T) => readonly T[]): T[] {
+  const seen = new Set<T>();
+  const ordered: T[] = [];
+  const visit = (item: T): void => {
+    if (seen.has(item) || !items.includes(item)) return;
+    seen.add(item);
+    for (const other of needs(item)) visit(other);
+    ordered.push(item);
+  };
+  for (const item of items) visit(item);
+  return ordered;
+}

@@ -1,0 +1,94 @@
+import type { DeploymentPlan, PostProjectCheck } from "@flotilla/client";
+import type { Desired, RolloutRecord } from "../../state/records.js";
+import type { TaskRecord } from "./records.js";
+
+/** A step that changes records, in the same transaction that records its completion. */
+export type WriteStep =
+  | {
+      readonly type: "put";
+      readonly units: readonly string[];
+      readonly desired: Desired;
+      /** A key of {@link Program.files}. Without it, only the desired state changes. */
+      readonly file?: string;
+      /** Starts another run even of a unit that has completed. */
+      readonly again?: boolean;
+    }
+  /** A template takes all of its instances with it. */
+  | { readonly type: "destroy"; readonly units: readonly string[] }
+  | {
+      readonly type: "rollout";
+      readonly unit: string;
+      readonly strategy: RolloutRecord["strategy"];
+      /** Reverts a rollout in progress instead, if that leads to the same version. */
+      readonly undo: boolean;
+    }
+  | {
+      readonly type: "restart";
+      readonly unit: string;
+      readonly units: readonly string[];
+      readonly awaitLast: boolean;
+    };
+
+/** A step that waits for containers. */
+export interface AwaitStep {
+  readonly type: "await";
+  readonly until: "gone" | "stopped" | "created" | "started" | "ready";
+  readonly units: readonly string[];
+  /** The pods that the containers are derived from. */
+  readonly pods?: readonly string[];
+  /** Containers that are known to stay up, because they ran before or an update has monitored them. */
+  readonly known?: readonly string[];
+  /** An autoscaler may remove some. */
+  readonly mayVanish?: boolean;
+}
+
+/** One step of a task. Every step can be repeated by a new leader. */
+export type Step =
+  | WriteStep
+  | AwaitStep
+  /** Waits until the unit has no rollout in progress. */
+  | { readonly type: "await-idle"; readonly unit: string }
+  /** Each follows the step that began it. */
+  | { readonly type: "await-restart"; readonly unit: string }
+  | {
+      readonly type: "await-rollout";
+      readonly unit: string;
+      readonly undo: boolean;
+      /** It is enough that one replica runs the new file. */
+      readonly isBrief: boolean;
+      readonly hasData: boolean;
+    }
+  | { readonly type: "stop-timeout"; readonly units: readonly string[]; readonly timeoutMs: number }
+  /** Deletes unused secrets and config files, and then these volumes and the keys in the store. */
+  | { readonly type: "clean-up"; readonly volumes: readonly string[]; readonly keys: boolean };
+
+/** A condition for a task's start. Tasks are named by their index, and wait only for earlier ones. */
+export interface Gate {
+  readonly task: number;
+  /** The waiting task is skipped unless that one succeeds. */
+  readonly required: boolean;
+}
+
+/** A sequence of steps for one service. Tasks run concurrently, as far as their gates allow. */
+export interface Task
+  extends Pick<TaskRecord, "service" | "unit" | "action" | "deadlineMs" | "patient"> {
+  readonly after: readonly Gate[];
+  /** The task is given up, even in progress, as soon as one of these has not succeeded. */
+  readonly unless?: readonly number[];
+  readonly steps: readonly Step[];
+}
+
+/** A plan, and the tasks that carry it out. */
+export interface Program {
+  readonly plan: DeploymentPlan;
+  readonly tasks: readonly Task[];
+  /** The unit files that steps write, by template, global unit or timer. */
+  readonly files: Readonly<Record<string, string>>;
+  /** The files that it runs. They are checked before each task if the author is limited to the project. */
+  readonly runs: PostProjectCheck["units"];
+}
+
+/** Tells whether a step changes records. */
+export function isWrite(step: Step): step is WriteStep {
+  return ["put", "destroy", "rollout", "restart"].includes(step.type);
+}

@@ -1,0 +1,86 @@
+import {
+  type ContainerProgress,
+  type DeploymentInfo,
+  isActiveDeployment,
+  type ServiceProgress,
+} from "@flotilla/client";
+import type { FeatureContext } from "../feature.js";
+import type { StoredDeployment } from "./deployment-log.js";
+import { templateOf } from "./names.js";
+import type { ProjectReader } from "./project-reader.js";
+import type { TaskRecord } from "./records.js";
+
+type Source = Pick<FeatureContext, "view">;
+
+/** Describes a deployment. Without a reader, its containers are left out. */
+export function describeDeployment(
+  stored: StoredDeployment,
+  source: Source & { readonly reader?: ProjectReader },
+): DeploymentInfo {
+  const { id, project, record } = stored;
+  const { action, author, at, phase, failure, warnings, restores, revision, tasks = [] } = record;
+  const names = new Set(tasks.flatMap(({ service }) => service || []));
+  const services = [...names].map((name) => {
+    const own = tasks.filter(({ service }) => service === name);
+    return describeService(own, isActiveDeployment(record), source);
+  });
+  const containers = source.reader ? containersOf(stored, names, source.reader, source) : [];
+  return {
+    ...{ id, project, action, author, at, phase, services, containers, warnings },
+    ...(failure && { failure }),
+    ...(restores && { restores }),
+    ...(revision && { revision }),
+  };
+}
+
+function describeService(
+  tasks: TaskRecord[],
+  isActive: boolean,
+  { view }: Source,
+): ServiceProgress {
+  const { service, action, deadlineMs, patient } = tasks.at(-1) as TaskRecord;
+  const common = { service, action, deadlineMs, ...(patient && { patient }) };
+  const failed = tasks.find(({ failure }) => failure);
+  if (failed?.failure) return { ...common, state: failed.state, failure: failed.failure };
+  if (tasks.every(({ state }) => state === "done")) return { ...common, state: "done" };
+  if (!isActive || tasks.some(({ state }) => state === "skipped")) {
+    return { ...common, state: "skipped" };
+  }
+  if (tasks.every(({ state }) => state === "waiting")) return { ...common, state: "waiting" };
+  const isReverting = tasks.some(({ unit = "", state }) => {
+    const { phase, failure } = view.rollouts.get(unit)?.value ?? {};
+    return state === "applying" && phase === "reverting" && failure !== undefined;
+  });
+  return { ...common, state: isReverting ? "reverting" : "applying" };
+}
+
+function containersOf(
+  { project, createRevision }: StoredDeployment,
+  services: ReadonlySet<string>,
+  reader: ProjectReader,
+  { view }: Source,
+): ContainerProgress[] {
+  const order = [...services];
+  const units = reader
+    .units(project)
+    .filter(({ model }) => model?.container !== undefined)
+    .filter(({ role, service, shown }) => services.has(role === "one-off" ? shown : service))
+    .sort((a, b) => order.indexOf(a.service) - order.indexOf(b.service));
+  return units.flatMap(({ name: unit, shown: name, service, pod, unplaced, containers }) => {
+    const parts = [unit, pod ?? unit].flatMap((one) => {
+      const restart = view.records.restart.get(templateOf(one));
+      const isOwn = restart !== undefined && restart.modRevision > createRevision;
+      return isOwn ? restart.value.parts.filter((part) => part.unit === one && part.restarted) : [];
+    });
+    return containers.map(({ status, machine, state }) => {
+      const detail = status === "unplaced" ? unplaced : state?.progress;
+      const machineName = view.machines.get(machine ?? "")?.value.name ?? machine;
+      return {
+        ...{ name, service, unit, status, restarts: state?.restarts ?? 0 },
+        ...(state && machine && machineName && { hash: state.hash, machine, machineName }),
+        ...(detail && { detail }),
+        ...(parts.some((part) => (part.machine ?? machine) === machine) && { restarted: true }),
+      };
+    });
+  });
+}

@@ -1,0 +1,122 @@
+import { type ContainerStatus, containerStatus, type UnitInfo } from "@flotilla/client";
+import type { UnitModel } from "@flotilla/units";
+import { UnitReader } from "../../api/unit-info.js";
+import { UnplacedReasons } from "../../engine/placement/unplaced-reasons.js";
+import { fileOn } from "../../state/file-on.js";
+import { launchOf } from "../../state/launch.js";
+import type { StateRecord } from "../../state/records.js";
+import { surgeOf } from "../../state/surge.js";
+import type { FeatureContext } from "../feature.js";
+import type { Ownership } from "../projects/index.js";
+import { containerName, isTimer, templateOf } from "./names.js";
+
+/** A unit on one machine. */
+export interface Container {
+  readonly status: ContainerStatus;
+  readonly machine: string | undefined;
+  readonly state: StateRecord | undefined;
+}
+
+/** A unit of a project, as the planner sees it. */
+export interface ProjectUnit extends UnitInfo {
+  readonly service: string;
+  /** Such as `web-2`. */
+  readonly shown: string;
+  readonly content: string;
+  readonly model: UnitModel | undefined;
+  /** `extra` is the additional replica of a start-first update, and `one-off` comes from `run`. */
+  readonly role: "container" | "template" | "pod" | "timer" | "extra" | "one-off";
+  /** One for each machine if it is global, and otherwise exactly one. */
+  readonly containers: readonly Container[];
+}
+
+/** The parts of the daemon that {@link ProjectReader} uses. */
+export interface ProjectReaderOptions extends Pick<FeatureContext, "view" | "models" | "planner"> {
+  readonly ownership: Ownership;
+}
+
+const ONE_OFF = "One-off of Compose service ";
+
+/** Reads the units of projects, and the status of their containers, from the view. */
+export class ProjectReader {
+  readonly #options: ProjectReaderOptions;
+  readonly #reader: UnitReader;
+
+  constructor(options: ProjectReaderOptions) {
+    const { view, models, planner } = options;
+    this.#options = options;
+    this.#reader = new UnitReader(view, models, new UnplacedReasons(view, planner));
+  }
+
+  /** Lists a project's units. A limited caller does not get those that have no owner yet. */
+  units(project: string, { isLimited = false } = {}): ProjectUnit[] {
+    const { view, ownership } = this.#options;
+    const names = [...view.units].flatMap(([name, { value }]) => {
+      if (!name.startsWith(`${project}-`) && !value.content.includes(ONE_OFF)) return [];
+      const owner = ownership.ownerOf("unit", name);
+      return owner === project || (owner === undefined && !isLimited) ? name : [];
+    });
+    return names
+      .sort((a, b) => a.localeCompare(b, "en", { numeric: true }))
+      .flatMap((name) => this.unit(project, name) ?? []);
+  }
+
+  /** Returns a unit, if its file says that it belongs to the project. */
+  unit(project: string, name: string): ProjectUnit | undefined {
+    const { view, models } = this.#options;
+    const file = view.units.get(name)?.value;
+    const info = this.#reader.info(name);
+    if (file === undefined || info === undefined) return undefined;
+    const { model } = models.get(name, file);
+    const unit = { ...info, content: file.content, model };
+    if (info.compose?.project === project) {
+      const { service } = info.compose;
+      const role = this.#roleOf(name, model);
+      const containers = role === "template" ? [] : this.#containersOf(info);
+      return { ...unit, service, shown: containerName(service, name), role, containers };
+    }
+    const [service = ""] = info.description.slice(ONE_OFF.length).split(" ", 1);
+    if (info.description !== `${ONE_OFF}${service} of project ${project}`) return undefined;
+    const stem = name.replace(/\.service$/, "");
+    const shown = stem.startsWith(`${project}-`) ? stem.slice(project.length + 1) : stem;
+    return { ...unit, service, shown, role: "one-off", containers: this.#containersOf(info) };
+  }
+
+  #roleOf(name: string, model: UnitModel | undefined): ProjectUnit["role"] {
+    if (name.includes("@.")) return "template";
+    if (isTimer(name)) return "timer";
+    const whole = model?.container?.pod?.unit ?? name;
+    if (surgeOf(templateOf(whole), this.#options.view) === whole) return "extra";
+    return model?.pod ? "pod" : "container";
+  }
+
+  #containersOf(unit: UnitInfo): Container[] {
+    const { view, planner } = this.#options;
+    const { name, global, target, desired } = unit;
+    if (!global) return [this.#containerOn(unit, target)];
+    const scheduler = planner.current();
+    const machines = [...view.machines.keys()].filter(
+      (id) =>
+        view.states.get(name)?.has(id) ||
+        (desired !== "inactive" && scheduler.globalUnits(id).includes(name)),
+    );
+    if (machines.length > 0) return machines.sort().map((id) => this.#containerOn(unit, id));
+    const status = desired === "launched" ? "unplaced" : "stopped";
+    return [{ status, machine: undefined, state: undefined }];
+  }
+
+  #containerOn(unit: UnitInfo, machine: string | undefined): Container {
+    const { view } = this.#options;
+    const { name } = unit;
+    const shown = this.#reader.states(name).find((one) => one.machine === machine);
+    const state = view.states.get(name)?.get(machine ?? "")?.value;
+    const status = containerStatus(unit, shown);
+    if (state === undefined || unit.desired !== "launched" || /^(stopping|completed)$/.test(status))
+      return { status, machine, state };
+    // Unlike a client, the view can tell which launch a state is about.
+    const launch = launchOf(view, name, fileOn(view, name, machine ?? "")?.hash);
+    const isEarlier = !launch?.startsWith(state.hash) || (state.ended ?? launch) !== launch;
+    const isAboutToStart = status === "exited" && !unit.exited && state.ended === undefined;
+    return { status: isEarlier || isAboutToStart ? "pending" : status, machine, state };
+  }
+}

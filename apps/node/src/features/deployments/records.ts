@@ -1,0 +1,59 @@
+import type { DeploymentFailure, DeploymentRequest, ServicePlan } from "@flotilla/client";
+import * as v from "valibot";
+import { fields } from "../../state/kinds/kind.js";
+
+const FailureSchema: v.GenericSchema<DeploymentFailure> = fields({
+  code: v.string(),
+  message: v.string(),
+});
+
+const TaskSchema = fields({
+  /** Empty for the cleanup. */
+  service: v.string(),
+  /** The template or global unit, if the task may update it. */
+  unit: v.exactOptional(v.string()),
+  action: v.string() as v.GenericSchema<ServicePlan["action"]>,
+  deadlineMs: v.number(),
+  patient: v.exactOptional(v.boolean()),
+  state: v.picklist(["waiting", "applying", "done", "failed", "reverted", "skipped"]),
+  /** The index of the step that is next or in progress. */
+  step: v.number(),
+  failure: v.exactOptional(FailureSchema),
+});
+
+const DeploymentSchema = fields({
+  action: v.string() as v.GenericSchema<DeploymentRequest["action"]>,
+  author: v.string(),
+  at: v.number(),
+  phase: v.picklist(["preparing", "running", "done", "failed", "cancelled"]),
+  /** The progress of each task of its program. Absent until it is submitted. */
+  tasks: v.exactOptional(v.array(TaskSchema)),
+  failure: v.exactOptional(FailureSchema),
+  warnings: v.array(v.string()),
+  restores: v.exactOptional(v.number()),
+  /** The revision that it records at its end. */
+  revision: v.exactOptional(v.number()),
+});
+
+/** The progress of one task. */
+export type TaskRecord = v.InferOutput<typeof TaskSchema>;
+/** The progress of one deployment. Its program is under the private prefix. */
+export type DeploymentRecord = v.InferOutput<typeof DeploymentSchema>;
+
+/** Record kinds for deployments. */
+export const DEPLOYMENT_KINDS = {
+  /** By `PROJECT/ID`. */
+  deployment: {
+    folder: "deployments",
+    schema: DeploymentSchema,
+    writer: "manager",
+    followers: "managers",
+  },
+} as const;
+
+/** A machine with this capability runs deployments when it leads. */
+export const DEPLOYMENTS_CAPABILITY = "deployments";
+
+declare module "../../state/records.js" {
+  interface Kinds extends KindsOf<typeof DEPLOYMENT_KINDS> {}
+}

@@ -1,0 +1,150 @@
+import { type Pins, type ServiceUpdate, splitPins, withPins } from "@flotilla/client";
+import { NodeError } from "../../errors.js";
+import { parseUnit } from "../../state/unit-models.js";
+import type { FeatureContext } from "../feature.js";
+import {
+  changedServices,
+  deployedGroups,
+  inNamespace,
+  type Projects,
+  resourcesOf,
+  type StoredRevision,
+  type UnitGroup,
+  versionOf,
+} from "../projects/index.js";
+import { currentVersion } from "../secrets/index.js";
+import { isTimer } from "./names.js";
+import type { Target } from "./plan/plan-up.js";
+import { DEFAULT_UPDATE } from "./plan/project-state.js";
+import type { RestoredService } from "./plan/wanted.js";
+
+/** The parts of the daemon that {@link rollbackTarget} uses. */
+export interface RollbackOptions
+  extends Pick<FeatureContext, "view" | "models">,
+    Pick<Projects, "ownership" | "revisions"> {}
+
+/** Reads a revision as the services to deploy. Throws NodeError if it cannot be restored. */
+export async function rollbackTarget(
+  project: string,
+  number: number | undefined,
+  options: RollbackOptions,
+): Promise<Target> {
+  const stored = await options.revisions.known(project);
+  const deployed = deployedGroups(project, options);
+  const revision = choose(stored, deployed, number, options);
+  if (revision === undefined) {
+    const problem = number === undefined ? "no earlier revision" : `no revision ${number}`;
+    throw new NodeError("project-conflict", `project ${project} has ${problem}`, {
+      hint: "flotilla compose history lists the revisions that are kept",
+    });
+  }
+  const { groups, revision: restores } = revision;
+  const changed = changedServices(deployed, groups);
+  if (changed.length === 0) return { services: [], restores };
+  const touched = groups.filter(({ service }) => changed.includes(service));
+  const problems = new Set(
+    touched.flatMap((group) => missingParts(project, group, revision, options)),
+  );
+  if (problems.size > 0) {
+    const message = `cannot restore revision ${restores} of project ${project}`;
+    throw new NodeError("project-conflict", message, {
+      diagnostics: [...problems],
+      hint: "nothing was changed; choose another revision, or run up with the earlier Compose file",
+    });
+  }
+  const services = groups
+    .filter(({ name }) => !isTimer(name))
+    .map((group) => restored(group, groups, deployed, options));
+  return { services, remove: deployed.map(({ service }) => service), restores };
+}
+
+function choose(
+  stored: readonly StoredRevision[],
+  deployed: readonly UnitGroup[],
+  number: number | undefined,
+  { view }: RollbackOptions,
+): StoredRevision | undefined {
+  const hasFailed = ({ name, content }: UnitGroup): boolean => {
+    const { phase = "", hash = "", contents = {} } = view.rollouts.get(name)?.value ?? {};
+    const isRejected = ["failed", "reverting", "reverted"].includes(phase);
+    return isRejected && versionOf(contents[hash] ?? "") === versionOf(content);
+  };
+  return stored.findLast(({ revision, groups }) =>
+    number === undefined
+      ? changedServices(deployed, groups).length > 0 && !groups.some(hasFailed)
+      : revision === number,
+  );
+}
+
+function restored(
+  group: UnitGroup,
+  groups: readonly UnitGroup[],
+  deployed: readonly UnitGroup[],
+  options: RollbackOptions,
+): RestoredService {
+  const { name, service } = group;
+  const current = deployed.find((one) => one.name === name);
+  // The count that an autoscaler once chose is not restored, even if its policy is gone.
+  const isAutoscaled =
+    group.isAutoscaled || options.view.records.autoscaler.get(name)?.value.policy;
+  const { units } = isAutoscaled && current ? current : group;
+  const timer = groups.find((one) => one.service === service && isTimer(one.name));
+  return {
+    unit: name,
+    content: repinned(group.content, options),
+    instances: Object.keys(units),
+    desired: { ...units, ...timer?.units },
+    update: updateOf(group, options),
+    ...(timer && { timer: { unit: timer.name, content: timer.content } }),
+  };
+}
+
+/** A revision has no update policy, so a service goes back at the pace of its last rollout. */
+function updateOf({ name, content }: UnitGroup, { view }: RollbackOptions): ServiceUpdate {
+  const last = view.rollouts.get(name)?.value.strategy;
+  if (last === undefined) return DEFAULT_UPDATE;
+  const { atOnce, healthyMs, surge = false } = last;
+  // The planner adds the monitoring time again.
+  const isJob = parseUnit(name, content).model?.service?.type === "oneshot";
+  const deadlineMs = Math.max(last.deadlineMs - (isJob ? 0 : healthyMs), DEFAULT_UPDATE.deadlineMs);
+  return { atOnce, healthyMs, deadlineMs, surge, revert: true };
+}
+
+/** Compose gives each value of its secrets a new name. An external secret keeps its current value. */
+function repinned(content: string, { view }: RollbackOptions): string {
+  const pins: Pins = Object.fromEntries(
+    Object.entries(splitPins(content).pins).map(([reference, version]) => [
+      reference,
+      currentVersion(view, reference) ?? version,
+    ]),
+  );
+  return withPins(content, pins);
+}
+
+function missingParts(
+  project: string,
+  { name, service, content }: UnitGroup,
+  { volumes }: StoredRevision,
+  { view, ownership }: RollbackOptions,
+): string[] {
+  const pinned = Object.entries(splitPins(content).pins).flatMap(([key, version]) => {
+    const [kind, reference] = key.split(/:(.*)/);
+    if (kind === "image")
+      return view.records.image.has(version) ? [] : `image ${reference}@${version}`;
+    const isStored = kind === "secret" || kind === "config";
+    return isStored && !currentVersion(view, key) ? `${kind} ${reference}` : [];
+  });
+  const { model } = parseUnit(name, content);
+  // Another project may have taken a name that was derived from this one's.
+  const isThere = (volume: string): boolean =>
+    view.records.volume.has(volume) &&
+    (!inNamespace(project, "volume", volume) ||
+      ownership.ownerOf("volume", volume) === undefined ||
+      ownership.mayUse(project, "volume", volume) ||
+      ownership.project(project)?.external?.includes(`volume/${volume}`) === true);
+  // A unit would recreate a missing volume, and start without its data.
+  const lost = (model ? resourcesOf(model) : [])
+    .filter((one) => one.kind === "volume" && volumes.includes(one.name))
+    .flatMap((one) => (isThere(one.name) ? [] : `volume ${one.name}`));
+  return [...pinned, ...lost].map((what) => `${service}: the ${what} no longer exists`);
+}

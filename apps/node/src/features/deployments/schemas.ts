@@ -1,0 +1,88 @@
+import type { DeploymentRequest, PostPreparation, PutDeployment } from "@flotilla/client";
+import { PROJECT_RESOURCE_KINDS } from "@flotilla/client";
+import { isValidUnitName } from "@flotilla/units";
+import * as v from "valibot";
+
+const SERVICES_MAX = 500;
+const NAMES_MAX = 5_000;
+
+const optional = v.exactOptional;
+const count = (min: number) =>
+  v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(2 ** 31 - 1));
+const names = v.pipe(v.array(v.pipe(v.string(), v.maxLength(512))), v.maxLength(NAMES_MAX));
+const unit = v.pipe(v.string(), v.check(isValidUnitName, "must be a unit name"));
+const resources = optional(v.record(v.picklist(PROJECT_RESOURCE_KINDS), names));
+const flag = optional(v.boolean());
+const stopTimeoutMs = optional(count(0));
+
+const Service = v.strictObject({
+  unit,
+  content: v.string(),
+  instances: v.pipe(
+    v.array(unit),
+    v.maxLength(NAMES_MAX),
+    v.transform((all) => [...new Set(all)]),
+  ),
+  timer: optional(v.strictObject({ unit, content: v.string() })),
+  update: optional(
+    v.strictObject({
+      atOnce: count(1),
+      healthyMs: count(0),
+      deadlineMs: count(1),
+      revert: v.boolean(),
+      surge: v.boolean(),
+      strict: flag,
+    }),
+  ),
+  onePerMachine: flag,
+  scaled: flag,
+  restartsAfter: optional(names),
+  recreate: optional(v.picklist(["always", "never"])),
+});
+
+/** The body of the released rollback route. */
+export const RollbackSchema: v.GenericSchema<unknown, { revision?: number }> = v.strictObject({
+  revision: optional(count(1)),
+});
+
+/** A change of a project. */
+export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.variant("action", [
+  v.strictObject({
+    action: v.literal("up"),
+    services: v.pipe(v.array(Service), v.maxLength(SERVICES_MAX)),
+    remove: optional(names),
+    inactive: optional(names),
+    awaited: optional(names),
+    until: optional(v.picklist(["created", "started", "ready"])),
+    deadlineMs: optional(count(1)),
+    stopTimeoutMs,
+    defines: resources,
+    external: resources,
+  }),
+  v.strictObject({ action: v.literal("rollback"), revision: optional(count(1)) }),
+  v.strictObject({
+    action: v.picklist(["start", "stop", "restart"]),
+    services: optional(names),
+    stopTimeoutMs,
+  }),
+  v.strictObject({
+    action: v.literal("down"),
+    services: optional(names),
+    stopTimeoutMs,
+    volumes: optional(names),
+    keys: flag,
+  }),
+]);
+
+/** The body that reserves a project. */
+export const PreparationSchema: v.GenericSchema<unknown, PostPreparation> = v.strictObject({
+  after: optional(v.string()),
+});
+
+/** The body that submits a deployment. */
+export const SubmissionSchema: v.GenericSchema<unknown, PutDeployment> = v.strictObject({
+  request: RequestSchema,
+  after: optional(v.string()),
+  expected: optional(v.string()),
+  hold: flag,
+});

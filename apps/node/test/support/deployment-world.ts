@@ -1,0 +1,184 @@
+import { randomUUID } from "node:crypto";
+import { isActiveDeployment } from "@flotilla/client";
+import { pino } from "pino";
+import { RolloutController } from "../../src/engine/rollouts/rollout-controller.js";
+import { DeploymentController } from "../../src/features/deployments/controller/deployment-controller.js";
+import { Deployer } from "../../src/features/deployments/deployer.js";
+import { DeploymentLog } from "../../src/features/deployments/deployment-log.js";
+import { describeDeployment } from "../../src/features/deployments/progress.js";
+import { ProjectReader } from "../../src/features/deployments/project-reader.js";
+import { PodController } from "../../src/features/pods/controller/pod-controller.js";
+import { Confinement } from "../../src/features/projects/confinement/index.js";
+import { Ownership } from "../../src/features/projects/ownership.js";
+import { ProjectWriter } from "../../src/features/projects/project-writer.js";
+import { RevisionLog } from "../../src/features/projects/revisions/revision-log.js";
+import { RestartController } from "../../src/features/restarts/controller/restart-controller.js";
+import { ClusterPlanner } from "../../src/state/cluster-planner.js";
+import { launchOf } from "../../src/state/launch.js";
+import { digestOf, startImageState } from "./image-state.js";
+
+export const ADMIN = { kind: "user", role: "admin", name: "admin" };
+export const TENANT = { kind: "user", role: "deploy", name: "ci", project: "shop" };
+export const IMAGE = digestOf("1");
+const TICK_MS = 1_000;
+
+/**
+ * A service of the project `shop`. `Environment=ACT=…` tells the simulated machine what its container
+ * does: `fail`, or `migrate`, which is unhealthy for a minute.
+ */
+export function service(name: string, { version = 1, replicas = 1, lines = "", ...more } = {}) {
+  const { needs = {}, job, act = "serve", ...rest } = more;
+  const conditions = Object.entries(needs).map(
+    ([one, as]) => `WaitFor=shop-${one}@.service ${as}\n`,
+  );
+  const content =
+    `[Container]\nImage=localhost/base\nNetwork=shop_default\nEnvironment=V=${version} ACT=${act}\n${lines}\n` +
+    `${job ? "[Service]\nType=oneshot\n" : ""}[X-Flotilla]\n${conditions.join("")}` +
+    `[X-Compose]\nProject=shop\nService=${name}\n`;
+  const instances = Array.from({ length: replicas }, (_, i) => `shop-${name}@${i + 1}.service`);
+  return { unit: `shop-${name}@.service`, content, instances, ...rest };
+}
+
+/** The deployer and the controllers on a real store, with a simulated machine and clock. */
+export async function startWorld() {
+  const state = await startImageState("m1");
+  const { store, keys, view, models, put } = state;
+  await put("image", IMAGE, { platforms: [], size: 1 });
+  const ownership = new Ownership(state);
+  const writer = new ProjectWriter({ ...state, ownership });
+  const planner = new ClusterPlanner(view, models);
+  const confinement = new Confinement({ ...state, ownership });
+  const clock = { ms: 0 };
+  const tags = { base: IMAGE };
+  const pin = async ({ pins, model }) => {
+    const key = "image:localhost/base:latest";
+    return model.container ? { [key]: pins[key] ?? tags.base } : {};
+  };
+  const parts = {
+    ...{ ...state, ownership, writer, planner, confinement },
+    revisions: new RevisionLog({ ...state, ownership, writer }),
+    deployments: new DeploymentLog(state),
+    reader: new ProjectReader({ view, models, planner, ownership }),
+    resolvers: [pin, confinement.resolver],
+    digestOf: () => tags.base,
+    log: pino({ level: "silent" }),
+    now: () => clock.ms,
+  };
+  const deployer = new Deployer(parts);
+  /** Such as `start db@1 v1`, `up db@1 v1` and `stop db@1`, in order. */
+  const events: string[] = [];
+  const cleanups = [];
+  const runs = new Map<string, { launch: string; sinceMs: number; isUp?: boolean }>();
+  const remove = async (kind, name) =>
+    view.reaches((await store.delete(keys.of(kind, name))).revision);
+  const effects = {
+    exitCode: async () => 1,
+    setStopTimeout: async (unit, _, ms) => void events.push(`timeout ${short(unit)} ${ms}`),
+    cleanUp: async (_, step) => void cleanups.push(step),
+  };
+  async function restart(unit: string) {
+    runs.delete(unit);
+    return "done";
+  }
+  let leadership = 0;
+  let controllers = [];
+
+  async function changeLeader() {
+    await store.delete(keys.engine);
+    leadership = (await store.put(keys.engine, "m1")).revision;
+    await view.reaches(leadership);
+    controllers = [
+      new RolloutController(parts),
+      new PodController(parts),
+      new RestartController({ ...parts, restart }),
+      new DeploymentController({ ...parts, effects }),
+    ];
+  }
+
+  /** A container starts in one tick, and is healthy, complete or failed in the next. */
+  async function runMachine() {
+    for (const name of new Set([...view.units.keys(), ...view.states.keys()])) {
+      const file = view.units.get(name)?.value;
+      const launch = launchOf(view, name);
+      if (runs.has(name) && runs.get(name).launch !== launch) {
+        runs.delete(name);
+        if (view.states.get(name).get("m1").value.mainPid) events.push(`stop ${short(name)}`);
+      }
+      if (name.endsWith(".timer")) continue;
+      if (!file || view.desired.get(name)?.value.state === "inactive") {
+        if (view.states.has(name)) await remove("state", `${name}/m1`);
+        continue;
+      }
+      if (!view.schedule.has(name)) await put("schedule", name, { machine: "m1", reason: "" });
+      const record = { hash: file.hash, load: "loaded", restarts: 0, ...(await act(name, launch)) };
+      const known = view.states.get(name)?.get("m1")?.value;
+      if (JSON.stringify(known, Object.keys(record)) !== JSON.stringify(record))
+        await put("state", `${name}/m1`, record);
+    }
+  }
+
+  async function act(name: string, launch: string | undefined) {
+    const down = { active: "inactive", sub: "dead", mainPid: 0 };
+    if (launch === undefined) return { ...down, launched: false, changedAt: 0 };
+    const { content } = view.units.get(name).value;
+    const [, version, kind] = /V=(\d+) ACT=(\w+)/.exec(content);
+    if (!runs.has(name)) {
+      runs.set(name, { launch, sinceMs: clock.ms });
+      events.push(`start ${short(name)} v${version}`);
+    }
+    const run = runs.get(name);
+    const base = { launched: true, changedAt: run.sinceMs };
+    const up = { ...base, active: "active", sub: "running", mainPid: run.sinceMs + 1 };
+    const ageMs = clock.ms - run.sinceMs;
+    if (ageMs === 0) return { ...up, health: "starting" };
+    if (kind === "fail") return { ...base, ...down, active: "failed", ended: launch };
+    if (kind === "migrate" && ageMs < 60_000) return { ...up, health: "unhealthy" };
+    if (!run.isUp) events.push(`up ${short(name)} v${version}`);
+    const isJob = content.includes("oneshot") && !content.includes("[Pod]");
+    if (isJob && !run.isUp) await put("finished", name, { launch, machine: "m1", at: 0 });
+    run.isUp = true;
+    return isJob ? { ...base, ...down, ended: launch, done: true } : { ...up, health: "healthy" };
+  }
+
+  async function tick() {
+    clock.ms += TICK_MS;
+    for (const controller of controllers) await controller.run(leadership);
+    await runMachine();
+  }
+
+  const info = (id: string) => describeDeployment(parts.deployments.get("shop", id), parts);
+  async function submit(request, { caller = ADMIN, ...more } = {}) {
+    const id = randomUUID();
+    const { program } = await deployer.submit("shop", id, { request, ...more }, caller);
+    return { id, plan: program.plan };
+  }
+  async function finish(id: string, eachTick = async () => {}) {
+    for (let ticks = 0; isActiveDeployment(info(id)) && ticks < 1_000; ticks++) {
+      await eachTick();
+      await tick();
+    }
+    return info(id);
+  }
+  /** Runs a deployment to its end. `events` then has only its own. */
+  async function deploy(request, options = {}) {
+    events.length = 0;
+    const { id, plan } = await submit(request, options);
+    return { ...(await finish(id)), plan };
+  }
+
+  await changeLeader();
+  return {
+    ...{ ...parts, deployer, events, cleanups, tags, remove, info },
+    ...{ tick, changeLeader, submit, finish, deploy },
+    leadership: () => leadership,
+    controller: () => controllers.at(-1),
+    up: (services, more = {}) => deploy({ action: "up", services, ...more }),
+    plan: (request, caller = ADMIN) => deployer.plan("shop", request, caller),
+    files: () =>
+      Object.fromEntries([...view.units].map(([name, one]) => [name, one.value.content])),
+  };
+}
+
+function short(unit: string): string {
+  return unit.replace(/^shop-|\.service$/g, "");
+}

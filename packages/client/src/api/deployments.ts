@@ -1,0 +1,303 @@
+import type { ProjectResources } from "./projects.js";
+
+/** The rolling update of one service. Times are milliseconds. */
+export interface ServiceUpdate {
+  readonly atOnce: number;
+  /** How long a replica must stay healthy before the next is updated. */
+  readonly healthyMs: number;
+  /** The time limit for a replica to become healthy. */
+  readonly deadlineMs: number;
+  /** Roll the service back if a replica fails. */
+  readonly revert: boolean;
+  /** Run one more replica during the update. */
+  readonly surge: boolean;
+  /**
+   * An unhealthy new container fails at once. By default it gets until the time limit if the service
+   * or one of its dependencies has a writable volume, because it may be migrating the data.
+   */
+  readonly strict?: boolean;
+}
+
+/** A service, or a pod that stands for several. Its file names the project and service in [X-Compose]. */
+export interface WantedService {
+  /** A template or a global unit. */
+  readonly unit: string;
+  /** The unit file. Its `WaitFor=` lines order the deployment. */
+  readonly content: string;
+  /** The template's instances, or the global unit. An autoscaled service keeps its live count. */
+  readonly instances: readonly string[];
+  /** The timer that starts a scheduled job. */
+  readonly timer?: { readonly unit: string; readonly content: string };
+  /** Default: one replica at a time, with 2 s of monitoring, 5 minutes and a rollback. */
+  readonly update?: ServiceUpdate;
+  /** Each replica needs its own machine, so surplus ones are removed before an update. */
+  readonly onePerMachine?: boolean;
+  /** The number of `instances` applies even to an autoscaled service. */
+  readonly scaled?: boolean;
+  /** The services after whose update or restart this one is restarted. */
+  readonly restartsAfter?: readonly string[];
+  /** `always` replaces containers that are unchanged. `never` keeps those that differ. */
+  readonly recreate?: "always" | "never";
+}
+
+/** Creates and updates services. */
+export interface UpRequest {
+  readonly action: "up";
+  readonly services: readonly WantedService[];
+  /** Deployed services to remove first, such as orphans. */
+  readonly remove?: readonly string[];
+  /** Services in these pods that are neither started again nor waited for. */
+  readonly inactive?: readonly string[];
+  /** The state that containers must reach. `created` leaves new ones stopped. Default: `ready`. */
+  readonly until?: "created" | "started" | "ready";
+  /** Services that must be `ready` even if `until` is `started`, besides those that others wait for. */
+  readonly awaited?: readonly string[];
+  /** Overrides the services' time limits, in milliseconds. */
+  readonly deadlineMs?: number;
+  /** The time before SIGKILL for containers that are stopped, in milliseconds. */
+  readonly stopTimeoutMs?: number;
+  /** The resources that the project defines. It takes those that are free. */
+  readonly defines?: ProjectResources;
+  /** The resources that the project only uses. */
+  readonly external?: ProjectResources;
+}
+
+/** Restores all services of a revision. It cancels a running `up` or `rollback` instead of waiting. */
+export interface RollbackRequest {
+  readonly action: "rollback";
+  /** Default: the newest revision that differs from the deployed state. */
+  readonly revision?: number;
+}
+
+/** Changes whether deployed services run. For a scheduled job, `start` and `stop` apply to the schedule. */
+export interface LifecycleRequest {
+  readonly action: "start" | "stop" | "restart";
+  /** Default: all. A completed job is started, and a scheduled one restarted, only if it is named. */
+  readonly services?: readonly string[];
+  /** The time before SIGKILL, in milliseconds. */
+  readonly stopTimeoutMs?: number;
+}
+
+/** Removes services and their one-off containers. */
+export interface DownRequest {
+  readonly action: "down";
+  /** Default: all. */
+  readonly services?: readonly string[];
+  /** The time before SIGKILL, in milliseconds. */
+  readonly stopTimeoutMs?: number;
+  /** Volumes to delete afterwards. Those that the project does not own are left out of the plan. */
+  readonly volumes?: readonly string[];
+  /** Also delete the project's keys in the store. */
+  readonly keys?: boolean;
+}
+
+/** A change of a project. */
+export type DeploymentRequest = UpRequest | RollbackRequest | LifecycleRequest | DownRequest;
+
+/** The change of one service. */
+export interface ServicePlan {
+  readonly service: string;
+  /**
+   * `update` is a rolling update. `replace` changes all units at once. `start` and `scale` keep the
+   * unit file. `schedule` changes only the timer.
+   */
+  readonly action:
+    | "create"
+    | "update"
+    | "replace"
+    | "restart"
+    | "scale"
+    | "schedule"
+    | "start"
+    | "stop"
+    | "remove"
+    | "none";
+  /** The unit keys that differ. Their values may be confidential. */
+  readonly changed: readonly string[];
+  /** The instances that the service has afterwards. */
+  readonly instances: readonly string[];
+  /** Instances to create, to start again, and to destroy. */
+  readonly add: readonly string[];
+  readonly start: readonly string[];
+  readonly remove: readonly string[];
+  /** Instances that get another file. */
+  readonly replace: readonly string[];
+  /** The timer that is set, started or stopped. */
+  readonly timer?: string;
+}
+
+/** The effect of a deployment on one container. A global service counts as one. */
+export interface PlannedContainer {
+  /** Such as `web-2`. */
+  readonly name: string;
+  /** The name under which its progress is reported. For a one-off container, that is its own. */
+  readonly service: string;
+  readonly unit: string;
+  /** `restart`, `start` and `stop` keep the container's files; `replace` does not. */
+  readonly action: "create" | "replace" | "restart" | "start" | "stop" | "remove";
+}
+
+/** Everything that a deployment changes. */
+export interface DeploymentPlan {
+  /** Equal for equal plans: see {@link PutDeployment.expected}. */
+  readonly digest: string;
+  /** Each service comes after those that it waits for. */
+  readonly services: readonly ServicePlan[];
+  readonly containers: readonly PlannedContainer[];
+  /** The volumes that are deleted. */
+  readonly volumes: readonly string[];
+  /** There is nothing to change and nothing to wait for. */
+  readonly settled: boolean;
+  readonly warnings: readonly string[];
+  /** The revision that a rollback restores. */
+  readonly restores?: number;
+}
+
+/** The state of one container, in the words of `flotilla compose ps`. */
+export type ContainerStatus =
+  | "stopped"
+  | "unplaced"
+  | "pending"
+  | "starting"
+  | "running"
+  | "healthy"
+  | "unhealthy"
+  | "restarting"
+  | "stopping"
+  | "exited"
+  | "completed"
+  | "failed";
+
+/** A container of a deployment that has not ended yet, or has just ended. */
+export interface ContainerProgress {
+  readonly name: string;
+  readonly service: string;
+  readonly unit: string;
+  readonly status: ContainerStatus;
+  /** The hash of the file that its machine has. */
+  readonly hash?: string;
+  /** The ID and the name of its machine. */
+  readonly machine?: string;
+  readonly machineName?: string;
+  readonly restarts: number;
+  /** Why it has no machine, or the progress of its image's pull. */
+  readonly detail?: string;
+  /** The deployment's rolling restart has restarted it. */
+  readonly restarted?: boolean;
+}
+
+/** The reason why a service or a deployment has failed. */
+export interface DeploymentFailure {
+  /**
+   * `service-failed`, `rollout-failed`, `timeout`, `superseded` (another client changed the units),
+   * `abandoned` (its client never started it), or the code of an API error.
+   */
+  readonly code: string;
+  readonly message: string;
+  readonly hint?: string;
+  /** Further lines, such as the dependency that a container waits for. */
+  readonly details?: readonly string[];
+  /** The unit whose journal has the cause, and the ID of its machine. */
+  readonly unit?: string;
+  readonly machine?: string;
+  /** The unit has been given another file since it failed. */
+  readonly replaced?: boolean;
+}
+
+/** The progress of one service. */
+export interface ServiceProgress {
+  readonly service: string;
+  readonly action: ServicePlan["action"];
+  /** `skipped` means that a service which it requires has failed, or that the deployment was cancelled. */
+  readonly state: "waiting" | "applying" | "reverting" | "done" | "failed" | "reverted" | "skipped";
+  /** The time limit for each of its containers, in milliseconds. */
+  readonly deadlineMs?: number;
+  /** An unhealthy container gets until the time limit: see {@link ServiceUpdate.strict}. */
+  readonly patient?: boolean;
+  readonly failure?: DeploymentFailure;
+}
+
+/** A deployment. The cluster keeps the last five of each project. */
+export interface DeploymentInfo {
+  readonly id: string;
+  readonly project: string;
+  readonly action: DeploymentRequest["action"];
+  /** The authenticated caller. */
+  readonly author: string;
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+  /** While it is `preparing`, its client builds and uploads. It is active then and while `running`. */
+  readonly phase: "preparing" | "running" | "done" | "failed" | "cancelled";
+  readonly services: readonly ServiceProgress[];
+  /** The present state of its services' containers. Empty in a list. */
+  readonly containers: readonly ContainerProgress[];
+  /** The first failure. */
+  readonly failure?: DeploymentFailure;
+  readonly warnings: readonly string[];
+  /** The revision that a rollback restores. */
+  readonly restores?: number;
+  /** The number of the revision that it records, if it changes any service. */
+  readonly revision?: number;
+}
+
+/** Reserves a project. */
+export interface PostPreparation {
+  /** Refuse unless this is the ID of the project's newest deployment. Empty if there must be none. */
+  readonly after?: string;
+}
+
+/** Submits a deployment. */
+export interface PutDeployment extends PostPreparation {
+  readonly request: DeploymentRequest;
+  /** Refuse with `plan-changed` unless the plan has this digest. */
+  readonly expected?: string;
+  /** Stay in `preparing` until it is started. New services are submitted, so their volumes can be filled. */
+  readonly hold?: boolean;
+}
+
+/** A deployment that the cluster has accepted, and the plan that it runs. */
+export interface SubmittedDeployment {
+  readonly deployment: DeploymentInfo;
+  readonly plan: DeploymentPlan;
+}
+
+/** One line of a deployment's progress. The last has the type `done`, whatever the outcome. */
+export type DeploymentLine =
+  | { readonly type: "progress"; readonly result: DeploymentInfo }
+  | { readonly type: "done"; readonly result: DeploymentInfo };
+
+/** Routes for deployments. `:name` is the project. The client chooses `:id`, such as a UUID. */
+export interface DeploymentRoutes {
+  /** Lists a project's last deployments, oldest first; 404 while a manager is too old to run them. */
+  "GET /flotilla/v1/deployments/:name": { role: "read"; gives: DeploymentInfo[] };
+  /** Plans a deployment. It changes nothing. */
+  "POST /flotilla/v1/deployments/:name/plan": {
+    role: "deploy";
+    takes: DeploymentRequest;
+    gives: DeploymentPlan;
+  };
+  /** Reserves the project for 30 s, or renews that; 409 `deployment-in-progress` if another has it. */
+  "POST /flotilla/v1/deployments/:name/:id/prepare": {
+    role: "deploy";
+    takes: PostPreparation;
+    gives: DeploymentInfo;
+  };
+  /** Submits a deployment, which continues without the caller; 409 `deployment-in-progress` if another is active. */
+  "PUT /flotilla/v1/deployments/:name/:id": {
+    role: "deploy";
+    takes: PutDeployment;
+    gives: SubmittedDeployment;
+  };
+  /** Starts a deployment that was submitted with `hold`. */
+  "POST /flotilla/v1/deployments/:name/:id/start": { role: "deploy"; gives: DeploymentInfo };
+  /** Cancels a deployment. Rolling updates that have begun continue, and nothing is undone. */
+  "POST /flotilla/v1/deployments/:name/:id/cancel": { role: "deploy"; gives: DeploymentInfo };
+  /** Returns a deployment. */
+  "GET /flotilla/v1/deployments/:name/:id": { role: "read"; gives: DeploymentInfo };
+  /** Streams a deployment's state at each change, until it has ended. */
+  "GET /flotilla/v1/deployments/:name/:id/progress": {
+    role: "read";
+    gives: DeploymentLine;
+    stream: "application/x-ndjson";
+  };
+}

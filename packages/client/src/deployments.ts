@@ -1,0 +1,114 @@
+import type {
+  DeploymentInfo,
+  DeploymentLine,
+  DeploymentPlan,
+  DeploymentRequest,
+  PostPreparation,
+  PutDeployment,
+  SubmittedDeployment,
+} from "./api/deployments.js";
+import { type CallOptions, call } from "./call.js";
+import type { Connection } from "./connection.js";
+import { ClientError } from "./errors.js";
+import { readLines } from "./lines.js";
+import { pathOf } from "./path.js";
+import { resumed, SILENCE_MS } from "./resumed.js";
+
+/** A submission checks the images of all services before it responds, in milliseconds. */
+const SUBMIT_MS = 600_000;
+
+/** Tells whether a deployment keeps others of its project waiting. */
+export function isActiveDeployment({ phase }: Pick<DeploymentInfo, "phase">): boolean {
+  return phase === "preparing" || phase === "running";
+}
+
+/**
+ * Calls for deployments, which the cluster runs without the caller. Older nodes reject them with the
+ * code `not-found`.
+ *
+ * @example
+ * ```ts
+ * const id = crypto.randomUUID();
+ * await api.deployments.submit("shop", id, { request: { action: "restart" } });
+ * for await (const { phase } of api.deployments.follow("shop", id)) console.log(phase);
+ * ```
+ */
+export class DeploymentClient {
+  readonly #connection: Connection;
+
+  constructor(connection: Connection) {
+    this.#connection = connection;
+  }
+
+  /** Lists a project's last deployments, oldest first. */
+  list(name: string, options: CallOptions = {}): Promise<DeploymentInfo[]> {
+    const input = { ...options, parameters: { name } };
+    return call(this.#connection, "GET /flotilla/v1/deployments/:name", input);
+  }
+
+  /** Returns a deployment. */
+  get(name: string, id: string, options: CallOptions = {}): Promise<DeploymentInfo> {
+    const input = { ...options, parameters: { name, id } };
+    return call(this.#connection, "GET /flotilla/v1/deployments/:name/:id", input);
+  }
+
+  /** Plans a deployment. It changes nothing. */
+  plan(name: string, body: DeploymentRequest, options: CallOptions = {}): Promise<DeploymentPlan> {
+    const input = { ...options, parameters: { name }, body };
+    return call(this.#connection, "POST /flotilla/v1/deployments/:name/plan", input);
+  }
+
+  /** Reserves a project while the caller builds and uploads. Repeat it within 30 s until the start. */
+  prepare(
+    name: string,
+    id: string,
+    body: PostPreparation = {},
+    options: CallOptions = {},
+  ): Promise<DeploymentInfo> {
+    const input = { ...options, parameters: { name, id }, body };
+    return call(this.#connection, "POST /flotilla/v1/deployments/:name/:id/prepare", input);
+  }
+
+  /** Submits a deployment. Repeating it with the same ID changes nothing. */
+  submit(
+    name: string,
+    id: string,
+    body: PutDeployment,
+    options: CallOptions = {},
+  ): Promise<SubmittedDeployment> {
+    const input = { ...options, parameters: { name, id }, body, timeoutMs: SUBMIT_MS };
+    return call(this.#connection, "PUT /flotilla/v1/deployments/:name/:id", input);
+  }
+
+  /** Starts a deployment that was submitted with `hold`. */
+  start(name: string, id: string, options: CallOptions = {}): Promise<DeploymentInfo> {
+    const input = { ...options, parameters: { name, id } };
+    return call(this.#connection, "POST /flotilla/v1/deployments/:name/:id/start", input);
+  }
+
+  /** Cancels a deployment, unless it has ended. */
+  cancel(name: string, id: string, options: CallOptions = {}): Promise<DeploymentInfo> {
+    const input = { ...options, parameters: { name, id } };
+    return call(this.#connection, "POST /flotilla/v1/deployments/:name/:id/cancel", input);
+  }
+
+  /** Yields a deployment's state at each change, ending with its outcome. It resumes on any node. */
+  follow(name: string, id: string, { signal }: CallOptions = {}): AsyncGenerator<DeploymentInfo> {
+    const connection = this.#connection;
+    const path = pathOf("GET /flotilla/v1/deployments/:name/:id/progress", { name, id });
+    async function* open(): AsyncGenerator<DeploymentInfo | undefined> {
+      // The node may be gone even before the first response, and the deployment still runs.
+      if (isFirst) yield undefined;
+      isFirst = false;
+      const response = await connection.open({ method: "GET", path, signal });
+      for await (const text of readLines(response, { silenceMs: SILENCE_MS })) {
+        const line = text === "" ? undefined : (JSON.parse(text) as DeploymentLine);
+        yield line?.result;
+        if (line?.type === "done") return;
+      }
+      throw new ClientError("unreachable", "the connection was closed before the deployment ended");
+    }
+    let isFirst = true;
+    return resumed({ open, endless: false, signal });
+  }
+}
