@@ -165,6 +165,24 @@ describe.runIf(canRunImages)("a credential that is limited to a project", () => 
     expect(await stateOfOthers()).toEqual(before);
   });
 
+  it("gets the same code as an unlimited one for a name that does not exist yet", async () => {
+    const limited = await known(await token("shop", "deploy"));
+    const made = await manager.api.createToken({ name: "all", role: "deploy" });
+    const unlimited = await known({ ...limited, token: made.token });
+    const creates = /^PUT \/\w+\/:name$|\/restore$/;
+    const [own, all] = [{}, {}];
+    for (const [key, entry] of Object.entries(PROJECT_OPERATIONS)) {
+      if (entry === "refused" || !/^\S+ \/(?!projects|stores|services)\w+\/:/.test(key)) continue;
+      if (creates.test(key) && !/rollouts|restarts|autoscalers/.test(key)) continue;
+      const request = entry("shop", tenants);
+      request.name = request.name.replace(/(?<=shop[-_])/, "absent");
+      own[key] = (await ask(limited, fullRoute(key), request)).outcome;
+      all[key] = (await ask(unlimited, fullRoute(key), request)).outcome;
+    }
+    expect(own).toHaveProperty(["GET /rollouts/:name"], "not-found");
+    expect(own).toEqual(all);
+  });
+
   it("cannot run a command through a worker in another project's container", async () => {
     const caller = await known(await onWorker("deploy"));
     for (const verb of ["exec", "restart"]) {

@@ -8,6 +8,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { CALLERS } from "./project.js";
 import { script, testProject } from "./test-project.js";
 
 let cluster: NetworkCluster;
@@ -23,90 +24,108 @@ describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => 
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  it.concurrent("waits for a container that restarts until it can run, but not beyond the limit", async () => {
-    const app = testProject(cluster, "patient");
-    const policy = { deploy: { restart_policy: { delay: "700ms" } }, volumes: ["runs:/runs"] };
-    const counting =
-      "echo >>/runs/n; [ $(wc -l </runs/n) -gt 8 ] && exec sleep 1000; echo no database; exit 1";
-    app.write(
-      {
-        late: script(counting, policy),
-        never: script("echo no database; exit 1", { restart: "always" }),
-        typo: script("", { command: ["no-such-program"], deploy: policy.deploy }),
-      },
-      { volumes: { runs: {} } },
-    );
-    expect(await app.ok("up", "late")).toMatch(
-      /late-1: keeps exiting.*no database.*late-1: running/s,
-    );
-    const { code, stderr } = await app.run("up", "--wait-timeout=2", "never");
-    expect([code, stderr]).toEqual([124, expect.stringContaining("timed out after 2 s")]);
-    expect((await app.run("up", "typo")).stderr).toContain("typo-1 cannot run its command");
-    await app.ok("down");
-  });
-
-  it.concurrent("runs a scheduled service on its schedule only", async () => {
-    const app = testProject(cluster, "cron");
-    const write = (schedule: string) =>
-      app.write({ job: script("echo ran", { "x-flotilla": { schedule } }) });
-    write("2199-01-01");
-    await app.ok("up");
-    expect(await app.ok("up")).toContain("is up to date");
-    await app.ok("stop");
-    expect((await cluster.api.unit("cron-job.timer")).desired).not.toBe("launched");
-    await app.ok("start");
-    expect((await cluster.api.unit("cron-job.timer")).desired).toBe("launched");
-    expect((await cluster.api.unit("cron-job@1.service")).desired).toBe("inactive");
-    write("*:*:0/3");
-    await app.ok("up");
-    await waitFor("two runs", async () => (await app.ok("logs")).match(/\| ran/g)?.length >= 2);
-    await app.ok("down");
-    expect((await cluster.api.units()).filter(({ name }) => name.startsWith("cron-"))).toEqual([]);
-  });
-
-  it.concurrent("restarts replicas in turn, and keeps their files until --force-recreate", async () => {
-    const app = testProject(cluster, "turns");
-    const slow =
-      "rm -f /ready; echo >>/starts; sleep 2; [ -e /broken ] && exit 1; touch /ready; exec sleep 1000";
-    const depends_on = { web: { condition: "service_healthy", restart: true } };
-    app.write({
-      web: script(slow, { scale: 2, healthcheck: { test: "test -e /ready", start_period: "5m" } }),
-      proxy: script("exec sleep 1000", { depends_on }),
-    });
-    await app.ok("up");
-    const starts = async () =>
-      (await app.ok("exec", "-T", "--index=2", "web", "wc", "-l", "/starts")).split(" ")[0];
-    let fewest = 2;
-    const restarting = app.ok("restart", "-t", "0", "web");
-    for (let isOver = false; !isOver; ) {
-      const web = (await cluster.api.states()).filter(({ name }) => name.startsWith("turns-web"));
-      fewest = Math.min(
-        fewest,
-        web.filter(({ health, active }) => active === "active" && health === "healthy").length,
+  it.concurrent.for(CALLERS)(
+    "waits for a container that restarts until it can run, but not beyond the limit, for $caller",
+    async ({ prefix, isLimited }) => {
+      const app = testProject(cluster, `${prefix}patient`, {}, isLimited);
+      const policy = { deploy: { restart_policy: { delay: "700ms" } }, volumes: ["runs:/runs"] };
+      const counting =
+        "echo >>/runs/n; [ $(wc -l </runs/n) -gt 8 ] && exec sleep 1000; echo no database; exit 1";
+      app.write(
+        {
+          late: script(counting, policy),
+          never: script("echo no database; exit 1", { restart: "always" }),
+          typo: script("", { command: ["no-such-program"], deploy: policy.deploy }),
+        },
+        { volumes: { runs: {} } },
       );
-      isOver = await Promise.race([
-        restarting.then(() => true),
-        new Promise((done) => setTimeout(done, 200, false)),
+      expect(await app.ok("up", "late")).toMatch(
+        /late-1: keeps exiting.*no database.*late-1: running/s,
+      );
+      const { code, stderr } = await app.run("up", "--wait-timeout=2", "never");
+      expect([code, stderr]).toEqual([124, expect.stringContaining("timed out after 2 s")]);
+      expect((await app.run("up", "typo")).stderr).toContain("typo-1 cannot run its command");
+      await app.ok("down");
+    },
+  );
+
+  it.concurrent.for(CALLERS)(
+    "runs a scheduled service on its schedule only, for $caller",
+    async ({ prefix, isLimited }) => {
+      const app = testProject(cluster, `${prefix}cron`, {}, isLimited);
+      const write = (schedule: string) =>
+        app.write({ job: script("echo ran", { "x-flotilla": { schedule } }) });
+      write("2199-01-01");
+      await app.ok("up");
+      expect(await app.ok("up")).toContain("is up to date");
+      await app.ok("stop");
+      expect((await cluster.api.unit(`${prefix}cron-job.timer`)).desired).not.toBe("launched");
+      await app.ok("start");
+      expect((await cluster.api.unit(`${prefix}cron-job.timer`)).desired).toBe("launched");
+      expect((await cluster.api.unit(`${prefix}cron-job@1.service`)).desired).toBe("inactive");
+      write("*:*:0/3");
+      await app.ok("up");
+      await waitFor("two runs", async () => (await app.ok("logs")).match(/\| ran/g)?.length >= 2);
+      await app.ok("down");
+      expect(
+        (await cluster.api.units()).filter(({ name }) => name.startsWith(`${prefix}cron-`)),
+      ).toEqual([]);
+    },
+  );
+
+  it.concurrent.for(CALLERS)(
+    "restarts replicas in turn, and keeps their files until --force-recreate, for $caller",
+    async ({ prefix, isLimited }) => {
+      const app = testProject(cluster, `${prefix}turns`, {}, isLimited);
+      const slow =
+        "rm -f /ready; echo >>/starts; sleep 2; [ -e /broken ] && exit 1; touch /ready; exec sleep 1000";
+      const depends_on = { web: { condition: "service_healthy", restart: true } };
+      app.write({
+        web: script(slow, {
+          scale: 2,
+          healthcheck: { test: "test -e /ready", start_period: "5m" },
+        }),
+        proxy: script("exec sleep 1000", { depends_on }),
+      });
+      await app.ok("up");
+      const starts = async () =>
+        (await app.ok("exec", "-T", "--index=2", "web", "wc", "-l", "/starts")).split(" ")[0];
+      let fewest = 2;
+      const restarting = app.ok("restart", "-t", "0", "web");
+      for (let isOver = false; !isOver; ) {
+        const web = (await cluster.api.states()).filter(({ name }) =>
+          name.startsWith(`${prefix}turns-web`),
+        );
+        fewest = Math.min(
+          fewest,
+          web.filter(({ health, active }) => active === "active" && health === "healthy").length,
+        );
+        isOver = await Promise.race([
+          restarting.then(() => true),
+          new Promise((done) => setTimeout(done, 200, false)),
+        ]);
+      }
+      expect(await restarting).toMatch(/web-1: restarted.*web-2: restarted.*proxy-1: restarted/s);
+      expect(fewest).toBe(1);
+      expect(await starts()).toBe("2");
+
+      await app.ok("exec", "-T", "--index=1", "web", "touch", "/broken");
+      const { mainPid } = await stateOf(`${prefix}turns-web@2.service`);
+      const { code, stderr } = await app.run("restart", "--no-deps", "web");
+      expect([code, stderr]).toEqual([
+        1,
+        expect.stringContaining("cannot restart web: web-1 failed"),
       ]);
-    }
-    expect(await restarting).toMatch(/web-1: restarted.*web-2: restarted.*proxy-1: restarted/s);
-    expect(fewest).toBe(1);
-    expect(await starts()).toBe("2");
+      expect((await stateOf(`${prefix}turns-web@2.service`)).mainPid).toBe(mainPid);
 
-    await app.ok("exec", "-T", "--index=1", "web", "touch", "/broken");
-    const { mainPid } = await stateOf("turns-web@2.service");
-    const { code, stderr } = await app.run("restart", "--no-deps", "web");
-    expect([code, stderr]).toEqual([
-      1,
-      expect.stringContaining("cannot restart web: web-1 failed"),
-    ]);
-    expect((await stateOf("turns-web@2.service")).mainPid).toBe(mainPid);
-
-    await app.ok("up", "--force-recreate", "web");
-    expect(await starts()).toBe("1");
-    expect(await cluster.ok("restart", "turns-web@")).toContain("Restarted the instances");
-    await app.ok("down");
-  });
+      await app.ok("up", "--force-recreate", "web");
+      expect(await starts()).toBe("1");
+      expect(await cluster.ok("restart", `${prefix}turns-web@`)).toContain(
+        "Restarted the instances",
+      );
+      await app.ok("down");
+    },
+  );
 
   it.concurrent("builds an image that it cannot pull", async () => {
     const app = testProject(cluster, "unpublished", DOCKERFILE);

@@ -9,6 +9,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
+import { CALLERS, commandsOf } from "./project.js";
 
 const LITERAL = `100% %i $HOME \${HOME} $$ "a" 'b' \\n \\\n[Service]\r\n\té😀\u2028 `;
 const IDLE = {
@@ -21,18 +22,16 @@ const IDLE = {
 let cluster: NetworkCluster;
 
 /** A project directory. `write` replaces its Compose file; values are taken literally. */
-function project(name: string, files: Record<string, string> = {}) {
+function project(name: string, files: Record<string, string> = {}, isLimited = false) {
   const directory = writeFiles(cluster.root, files);
   const file = join(directory, "compose.yaml");
-  const args = ["compose", "-p", name, "-f", file];
   return {
     directory,
     write(model: object): void {
       const json = JSON.stringify(model, null, 2).replaceAll("\u2028", "\\u2028");
       writeFileSync(file, json.replaceAll("$", "$$$$"));
     },
-    ok: (...more: string[]) => cluster.ok(...args, ...more),
-    run: (...more: string[]) => cluster.flotilla(...args, ...more),
+    ...commandsOf(cluster, name, file, isLimited),
     async pids() {
       const states = (await cluster.api.states()).filter((one) => one.name.startsWith(`${name}-`));
       return Object.fromEntries(
@@ -126,77 +125,84 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
     expect(readFileSync(join(app.directory, "data/z"), "utf8")).toBe("1\n");
   });
 
-  it("changes only what differs, and leaves dependants running", async () => {
-    const app = project("diff");
-    const web = {
-      ...IDLE,
-      depends_on: { db: { condition: "service_healthy" } },
-      ports: ["8080-8082:80"],
-    };
-    const everywhere = { ...IDLE, deploy: { mode: "global" } };
-    app.write({ services: { web, db: IDLE, everywhere } });
-    await app.ok("up");
-    const first = await app.pids();
-    expect(await app.ok("up")).toContain("Project diff is up to date.");
-    expect(await app.pids()).toEqual(first);
+  it.for(CALLERS)(
+    "changes only what differs, and leaves dependants running, for $caller",
+    async ({ prefix, isLimited }) => {
+      const app = project(`${prefix}diff`, {}, isLimited);
+      const port = isLimited ? 9080 : 8080;
+      const web = {
+        ...IDLE,
+        depends_on: { db: { condition: "service_healthy" } },
+        ports: [`${port}-${port + 2}:80`],
+      };
+      const everywhere = isLimited ? IDLE : { ...IDLE, deploy: { mode: "global" } };
+      app.write({ services: { web, db: IDLE, everywhere } });
+      await app.ok("up");
+      const first = await app.pids();
+      expect(await app.ok("up")).toContain(`Project ${prefix}diff is up to date.`);
+      expect(await app.pids()).toEqual(first);
 
-    app.write({ services: { web: { ...web, scale: 2 }, db: { ...IDLE, user: "7" } } });
-    const { stdout, stderr } = await app.run("up");
-    expect(stdout).toMatch(/update +db +changed: User\n +scale +web +from 1 to 2 replicas/);
-    expect(stderr).toContain("not in the Compose file: everywhere");
-    const second = await app.pids();
-    expect(second).toMatchObject({ "web@1": first["web@1"], everywhere: first.everywhere });
-    expect(second["db@1"]).not.toBe(first["db@1"]);
-    expect(await app.ok("ps", "web")).toMatch(
-      /web-1\s+n1\s+healthy.*:8080->80.*\nweb-2.*:8081->80/,
-    );
+      app.write({ services: { web: { ...web, scale: 2 }, db: { ...IDLE, user: "7" } } });
+      const { stdout, stderr } = await app.run("up");
+      expect(stdout).toMatch(/update +db +changed: User\n +scale +web +from 1 to 2 replicas/);
+      expect(stderr).toContain("not in the Compose file: everywhere");
+      const second = await app.pids();
+      expect(second).toMatchObject({ ...first, "db@1": expect.any(Number) });
+      expect(second["db@1"]).not.toBe(first["db@1"]);
+      expect(await app.ok("ps", "web")).toMatch(
+        new RegExp(`web-1\\s+n1\\s+healthy.*:${port}->80.*\\nweb-2.*:${port + 1}->80`),
+      );
 
-    await app.ok("up", "--remove-orphans", "--scale", "web=1");
-    expect(Object.keys(await app.pids())).toEqual(["db@1", "web@1"]);
-    expect((await app.run("exec", "web", "sh", "-c", "exit 7")).code).toBe(7);
-    expect(await cluster.ok("compose", "-p", "diff", "down")).toMatch(/web: removed.*db: removed/s);
-  });
+      await app.ok("up", "--remove-orphans", "--scale", "web=1");
+      expect(Object.keys(await app.pids())).toEqual(["db@1", "web@1"]);
+      expect((await app.run("exec", "web", "sh", "-c", "exit 7")).code).toBe(7);
+      expect(await app.ok("down")).toMatch(/web: removed.*db: removed/s);
+    },
+  );
 
-  it("rolls a failed service or job back, with its last lines", async () => {
-    const app = project("fail");
-    const write = (migrate: string, web: string) =>
-      app.write({
-        services: {
-          migrate: { image: BUSYBOX, command: ["sh", "-c", migrate] },
-          web: {
-            ...IDLE,
-            command: ["sh", "-c", web],
-            healthcheck: { test: "test -e /ready" },
-            depends_on: { migrate: { condition: "service_completed_successfully" } },
+  it.for(CALLERS)(
+    "rolls a failed service or job back, with its last lines, for $caller",
+    async ({ prefix, isLimited }) => {
+      const app = project(`${prefix}fail`, {}, isLimited);
+      const write = (migrate: string, web: string) =>
+        app.write({
+          services: {
+            migrate: { image: BUSYBOX, command: ["sh", "-c", migrate] },
+            web: {
+              ...IDLE,
+              command: ["sh", "-c", web],
+              healthcheck: { test: "test -e /ready" },
+              depends_on: { migrate: { condition: "service_completed_successfully" } },
+            },
           },
-        },
+        });
+      const good = "echo serving; touch /ready; exec sleep 1000";
+      write("echo migrated", good);
+      await app.ok("up");
+      const before = await app.pids();
+
+      write("echo no such table; exit 1", `${good}0`);
+      const job = await app.run("up");
+      expect(job.code).toBe(1);
+      expect(job.stderr).toMatch(
+        /not started or updated: web.*cannot update migrate: .*no such table/s,
+      );
+      await expect.poll(() => app.pids()).toEqual(before);
+
+      write("echo migrated", "echo bad flag; exit 3");
+      const service = await app.run("up");
+      expect(service.code).toBe(1);
+      expect(service.stderr).toMatch(
+        /cannot update web: web-1 failed; it was rolled back.*bad flag/s,
+      );
+      expect(await app.ok("ps", "-a")).toMatch(/migrate-1\s+n1\s+completed.*web-1\s+n1\s+healthy/s);
+      await waitFor("the log", async () => {
+        const lines = await app.ok("logs");
+        expect(lines.match(/migrate-1 \| migrated/g)).toHaveLength(1);
+        return lines.match(/web-1 +\| serving/g).length === 2;
       });
-    const good = "echo serving; touch /ready; exec sleep 1000";
-    write("echo migrated", good);
-    await app.ok("up");
-    const before = await app.pids();
-
-    write("echo no such table; exit 1", `${good}0`);
-    const job = await app.run("up");
-    expect(job.code).toBe(1);
-    expect(job.stderr).toMatch(
-      /not started or updated: web.*cannot update migrate: .*no such table/s,
-    );
-    await expect.poll(() => app.pids()).toEqual(before);
-
-    write("echo migrated", "echo bad flag; exit 3");
-    const service = await app.run("up");
-    expect(service.code).toBe(1);
-    expect(service.stderr).toMatch(
-      /cannot update web: web-1 failed; it was rolled back.*bad flag/s,
-    );
-    expect(await app.ok("ps", "-a")).toMatch(/migrate-1\s+n1\s+completed.*web-1\s+n1\s+healthy/s);
-    await waitFor("the log", async () => {
-      const lines = await app.ok("logs");
-      expect(lines.match(/migrate-1 \| migrated/g)).toHaveLength(1);
-      return lines.match(/web-1 +\| serving/g).length === 2;
-    });
-  });
+    },
+  );
 
   it("starts a service that needs its dependant, and updates one replica start-first", async () => {
     const app = project("order");

@@ -5,7 +5,7 @@ import {
   type NetworkCluster,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { limitedTo, shellProject } from "./project.js";
+import { shellProject } from "./project.js";
 
 let cluster: NetworkCluster;
 
@@ -41,8 +41,7 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
       services: { db: service([`${volume}:/data`]) },
       volumes: { [volume]: keys },
     });
-    const tenant = shellProject(cluster, "shop", model("db_data"));
-    Object.assign(tenant.env, await limitedTo(cluster, "shop"));
+    const tenant = shellProject(cluster, "shop", model("db_data"), {}, { isLimited: true });
     await tenant.ok(`flotilla compose up
       flotilla compose exec db touch /data/file
       flotilla compose down`);

@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { writeFiles } from "../images/support.js";
 import { BUSYBOX, type NetworkCluster } from "../network/cluster.js";
+import { commandsOf } from "./project.js";
 
 /** A service that runs a shell script, and is updated and stopped without delay. */
 export const script = (text: string, more: object = {}) => ({
@@ -15,14 +16,13 @@ export function testProject(
   cluster: NetworkCluster,
   name: string,
   files: Record<string, string> = {},
+  isLimited = false,
 ) {
   const file = join(writeFiles(cluster.root, files), "compose.yaml");
-  const args = ["compose", "-p", name, "-f", file];
   return {
     write(services: object, more: object = {}): void {
       writeFileSync(file, JSON.stringify({ services, ...more }).replaceAll("$", "$$$$"));
     },
-    ok: (...more: string[]) => cluster.ok(...args, ...more),
-    run: (...more: string[]) => cluster.flotilla(...args, ...more),
+    ...commandsOf(cluster, name, file, isLimited),
   };
 }
