@@ -34,6 +34,7 @@ Restart=always
 RestartSec=1
 KillMode=process
 RestartKillSignal=SIGUSR2
+OOMPolicy=continue
 TimeoutStopSec=160
 LimitNOFILE=65536
 

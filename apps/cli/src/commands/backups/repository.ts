@@ -20,6 +20,8 @@ const FILE_VARIABLES = [
   "GOOGLE_APPLICATION_CREDENTIALS",
   "RCLONE_CONFIG",
 ];
+/** These expire within hours, and override lasting credentials. */
+const EXPIRING = ["AWS_SESSION_TOKEN", "GOOGLE_ACCESS_TOKEN"];
 const RULES = ["last", "hourly", "daily", "weekly", "monthly", "yearly"];
 
 /** Collects a repository's password and credentials from files and the environment. */
@@ -29,6 +31,14 @@ export async function readRepository(
   environment: Environment,
 ): Promise<BackupRepository> {
   const variables = backendVariables(location, environment);
+  const named = (options.env ?? []).map((text) => text.split("=", 1)[0]);
+  const expiring = EXPIRING.find((name) => name in variables && !named.includes(name));
+  if (expiring !== undefined) {
+    throw new CliError(`${expiring} is set, and scheduled backups would fail once it expires`, {
+      hint: `unset it and give lasting credentials, or store it anyway with --env ${expiring}`,
+      exitCode: 2,
+    });
+  }
   for (const text of options.env ?? []) {
     const [, name = "", assigned] = /^([^=]*)(?:=(.*))?$/s.exec(text) ?? [];
     const value = assigned ?? environment[name];

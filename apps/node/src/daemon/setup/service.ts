@@ -41,6 +41,8 @@ RestartPreventExitStatus=78
 # keep running, and the next daemon adopts them.
 KillMode=process
 RestartKillSignal=SIGUSR2
+# If the kernel kills a child, such as restic, for its memory, the machine must not drain.
+OOMPolicy=continue
 # flotillad ends a drain after 150 s.
 TimeoutStopSec=160
 LimitNOFILE=65536

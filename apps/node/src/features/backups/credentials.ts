@@ -1,13 +1,10 @@
-import { existsSync } from "node:fs";
-import { readdir, rm, writeFile } from "node:fs/promises";
+import { readdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { BackupContext } from "./context.js";
 import { type Access, Restic } from "./restic/restic.js";
 
 /** The start of the IDs of all stored credentials. */
 export const CREDENTIALS = "backup:";
-/** This file exists while the repository may have a lock of a restic that was killed here. */
-const INTERRUPTED = "interrupted";
 
 /**
  * Returns the ID of an encrypted value. Only managers get the `owner`'s access, with the user's
@@ -41,21 +38,12 @@ export async function openRestic(
   signal: AbortSignal,
 ): Promise<Restic> {
   const access = await readAccess(context, version, holder, signal);
-  const directory = workDirectory(context.directory.path);
-  const restic = await Restic.open(access, directory);
-  const mark = join(directory, INTERRUPTED);
-  if (existsSync(mark) && (await restic.unlock())) await rm(mark, { force: true });
-  return restic;
+  return await Restic.open(access, workDirectory(context.directory.path));
 }
 
-/**
- * Deletes the temporary files of a daemon that died. Only this machine can tell that the locks of
- * its restic are stale, so it removes them when it next has the credentials.
- */
+/** Deletes the temporary files of a daemon that died. */
 export async function clearScratch(dataDirectory: string): Promise<void> {
-  const directory = workDirectory(dataDirectory);
-  const scratch = join(directory, "scratch");
+  const scratch = join(workDirectory(dataDirectory), "scratch");
   const entries = await readdir(scratch).catch(() => []);
-  if (entries.length > 0) await writeFile(join(directory, INTERRUPTED), "");
   for (const entry of entries) await rm(join(scratch, entry), { recursive: true, force: true });
 }

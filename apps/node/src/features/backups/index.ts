@@ -14,7 +14,7 @@ import { backupFindings } from "./findings.js";
 import { Holds } from "./machine/holds.js";
 import { startTasks } from "./machine/tasks.js";
 import { BACKUP_CAPABILITY, BACKUP_KINDS } from "./records.js";
-import { hasRestic } from "./restic/restic.js";
+import { resticVersion } from "./restic/program.js";
 import { backupRoutes } from "./routes.js";
 
 export { type Recovery, recover } from "./recovery/recover.js";
@@ -48,7 +48,10 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
       .map(({ value }) => credentialsId(value.credentials, "machine")),
   );
   return {
-    capabilities: hasRestic() ? [BACKUP_CAPABILITY] : [],
+    capabilities: await resticVersion().then(
+      () => [BACKUP_CAPABILITY],
+      () => [],
+    ),
     hooks: [holds],
     advice: { restore: (lost, machine) => adviseRestore(context, lost, machine) },
     checks: { cluster: () => backupFindings(context, Date.now()) },

@@ -65,7 +65,6 @@ export async function backUp(
     const present = await listSnapshots(restic, signal);
     const errors = await recordAll(outcomes, present, operation);
     if (errors.size < outcomes.length) await prune(director, restic, settings, present, operation);
-    else await restic.unlock();
     return errors;
   });
   if (failures.size > 0) throw failureOf(failures, items);

@@ -8,6 +8,7 @@ import { nameOfMachine } from "../../../state/roster.js";
 import type { BackupContext, Job } from "../context.js";
 import { clearScratch, openRestic } from "../credentials.js";
 import { BACKUP_CAPABILITY } from "../records.js";
+import { INSTALL_HINT } from "../restic/program.js";
 import type { Restic } from "../restic/restic.js";
 import { type RestoreTask, restoreHere } from "./restore-data.js";
 import {
@@ -58,7 +59,7 @@ export function requireCapable({ view }: Pick<BackupContext, "view">, machine: s
   const name = nameOfMachine(view, machine);
   if (record === undefined) throw new NodeError("machine-unreachable", `machine ${name} is down`);
   throw new NodeError("volume-conflict", `machine ${name} cannot make backups`, {
-    hint: "install restic there, upgrade flotillad if it is older, and restart it",
+    hint: `${INSTALL_HINT}; upgrade flotillad if it is older, and restart it`,
   });
 }
 

@@ -7,9 +7,11 @@ import { createInterface } from "node:readline";
 import type { Readable, Writable } from "node:stream";
 import { text } from "node:stream/consumers";
 import type { BackupRepository } from "@flotilla/client";
-import { NodeError } from "../../../errors.js";
-import { findProgram } from "../../../find-program.js";
-import { FULL, ResticError, resticError } from "./errors.js";
+import { workloadOomScore } from "../../../oom-score.js";
+import { backendEnvironment, sftpOptions } from "./backend.js";
+import { isHopeless, ResticError, resticError } from "./errors.js";
+import { Locks } from "./locks.js";
+import { resticVersion } from "./program.js";
 
 /** A repository, with the ID of the restic key that the password opens, if it is known. */
 export interface Access extends BackupRepository {
@@ -49,33 +51,35 @@ export const LINES_MAX = 1_000;
 
 /** Has the same path for every source, and the source's own owner and mode. */
 const MOUNT_SCRIPT = 'mount --rbind -- "$1" "$2" && shift 2 && exec "$@"';
-
-/** Tells whether restic is installed. */
-export function hasRestic(): boolean {
-  return findProgram("restic", process.env["PATH"] ?? "") !== undefined;
-}
+const HOST_SCRIPT =
+  '{ echo "$1" >/proc/sys/kernel/hostname || hostname "$1"; } 2>/dev/null && shift && exec "$@"';
+const OOM_SCRIPT = '{ echo "$1" >/proc/self/oom_score_adj; } 2>/dev/null; shift; exec "$@"';
 
 /** Runs restic on one repository. Disposing of it deletes its temporary files. */
 export class Restic implements AsyncDisposable {
   readonly location: string;
   /** A private directory for temporary files. */
   readonly scratch: string;
+  /** 14 for restic 0.14. */
+  readonly version: number;
+  readonly #locks: Locks;
   readonly #environment: Readonly<Record<string, string>>;
   readonly #options: readonly string[];
 
-  private constructor(access: Access, directory: string, scratch: string) {
-    const { location, password, keyHint, environment, files = {} } = access;
+  private constructor(access: Access, directory: string, scratch: string, version: number) {
+    const { location, password, keyHint, files = {} } = access;
     const paths = Object.fromEntries(Object.keys(files).map((name) => [name, join(scratch, name)]));
     this.location = location;
     this.scratch = scratch;
+    this.version = version;
+    this.#locks = new Locks(join(directory, "locks"));
     this.#options = sftpOptions(location, paths);
     this.#environment = {
-      ...environment,
+      ...backendEnvironment(access),
       ...paths,
       PATH: process.env["PATH"] ?? "/usr/bin:/bin",
       HOME: homedir(),
       TMPDIR: scratch,
-      RESTIC_REPOSITORY: location,
       RESTIC_PASSWORD: password,
       RESTIC_KEY_HINT: keyHint ?? "",
       RESTIC_CACHE_DIR: join(directory, "cache"),
@@ -85,15 +89,13 @@ export class Restic implements AsyncDisposable {
 
   /** `directory` holds restic's cache, and the temporary files in `scratch`. */
   static async open(access: Access, directory: string): Promise<Restic> {
-    if (!hasRestic()) {
-      throw new NodeError("failed", "restic is not installed", { hint: "install its package" });
-    }
+    const version = await resticVersion();
     await mkdir(join(directory, "scratch"), { recursive: true, mode: 0o700 });
     const scratch = await mkdtemp(join(directory, "scratch/"));
     for (const [name, content] of Object.entries(access.files ?? {})) {
       await writeFile(join(scratch, name), content, { mode: 0o600 });
     }
-    return new Restic(access, directory, scratch);
+    return new Restic(access, directory, scratch, version);
   }
 
   /** Runs a command that prints JSON, without a lock, so that it also works on a full repository. */
@@ -102,25 +104,28 @@ export class Restic implements AsyncDisposable {
     return JSON.parse(output.slice(Math.max(0, output.search(/^[[{]/m))) || "null");
   }
 
-  /** Removes the locks of dead processes. Resolves to false if that fails. */
-  async unlock(): Promise<boolean> {
+  /** If one of this machine's runs has failed, removes its lock and all that have expired. */
+  async #unlock(): Promise<void> {
     const options = { signal: new AbortController().signal, limitMs: 15_000 };
-    return await this.#spawn(["unlock"], options).then(
-      () => true,
-      () => false,
-    );
+    const unlock = (host: string): Promise<Outcome> => this.#spawn(["unlock"], options, host);
+    await this.#locks.clear(unlock).catch(() => undefined);
   }
 
   /** Runs a command. If a lock is in its way, it removes stale locks and tries once more. */
   async run(args: readonly string[], options: RunOptions): Promise<Outcome> {
+    if (args.includes("--no-lock")) return await this.#spawn(args, options);
+    // Only this machine can tell that the locks of its earlier runs are stale.
+    await this.#unlock();
+    const attempt = (): Promise<Outcome> =>
+      this.#locks.track((host) => this.#spawn(args, options, host));
     try {
-      return await this.#spawn(args, options);
+      return await attempt();
     } catch (error) {
       // A killed restic leaves its lock, and so does one that is interrupted while it takes it.
-      if (!args.includes("--no-lock")) await this.unlock();
+      await this.#unlock();
       const wasLocked = error instanceof ResticError && error.problem === "locked";
       if (!wasLocked || options.write !== undefined) throw error;
-      return await this.#spawn(args, options);
+      return await attempt();
     }
   }
 
@@ -128,9 +133,9 @@ export class Restic implements AsyncDisposable {
     await rm(this.scratch, { recursive: true, force: true });
   }
 
-  async #spawn(args: readonly string[], options: RunOptions): Promise<Outcome> {
+  async #spawn(args: readonly string[], options: RunOptions, host?: string): Promise<Outcome> {
     const { signal, limitMs = QUICK_MS, write, read, accepted = [] } = options;
-    const { argv, cwd } = await this.#command(args, options);
+    const { argv, cwd } = await this.#command(args, options, host);
     signal.throwIfAborted();
     const child = spawn(argv[0]!, argv.slice(1), { cwd, env: this.#environment, detached: true });
     const errors: string[] = [];
@@ -150,7 +155,7 @@ export class Restic implements AsyncDisposable {
     signal.addEventListener("abort", onAbort);
     createInterface({ input: child.stderr }).on("line", (line) => {
       if (line.trim() !== "" && errors.length < LINES_MAX) errors.push(plainError(line));
-      if (line.includes("retrying") && FULL.test(line)) giveUp();
+      if (isHopeless(line, errors)) giveUp();
     });
     child.stdin.on("error", () => undefined);
     let isClosed = false;
@@ -186,10 +191,17 @@ export class Restic implements AsyncDisposable {
   async #command(
     args: readonly string[],
     { mount, isUrgent }: RunOptions,
+    host: string | undefined,
   ): Promise<{ readonly argv: readonly string[]; readonly cwd: string }> {
     // A restic that outlived the daemon could save a snapshot of a service that runs again.
     const argv = ["setpriv", "--pdeathsig", "KILL"];
     if (!isUrgent) argv.push("nice", "-n", "15", "ionice", "-t", "-c", "2", "-n", "7");
+    // If memory runs out, the kernel is to kill restic before any application.
+    argv.push("sh", "-c", OOM_SCRIPT, "sh", String(Math.min(1_000, workloadOomScore() + 500)));
+    if (host !== undefined) {
+      const alone = args[0] === "unlock" ? ["--pid", "--fork", "--kill-child"] : [];
+      argv.push("unshare", "--uts", ...alone, "sh", "-c", HOST_SCRIPT, "sh", host);
+    }
     let cwd = this.scratch;
     if (mount !== undefined) {
       cwd = await mkdtemp(join(this.scratch, "root-"));
@@ -214,22 +226,4 @@ function plainError(line: string): string {
   } catch {
     return line.trim();
   }
-}
-
-/** Makes ssh use the given key and known hosts, and never prompt. */
-function sftpOptions(location: string, files: Readonly<Record<string, string>>): string[] {
-  if (!location.startsWith("sftp:")) return [];
-  const url = location.startsWith("sftp://") ? new URL(location) : undefined;
-  const host = url
-    ? `${url.username && `${decodeURIComponent(url.username)}@`}${url.hostname.replaceAll(/[[\]]/g, "")}`
-    : location.split(":")[1];
-  const { SSH_KEY: key, SSH_KNOWN_HOSTS: knownHosts } = files;
-  const command = [
-    "ssh -o BatchMode=yes -o ServerAliveInterval=60",
-    url?.port && `-p ${url.port}`,
-    key && `-o IdentitiesOnly=yes -i '${key}'`,
-    knownHosts && `-o 'UserKnownHostsFile=${knownHosts}'`,
-    `-s -- ${host} sftp`,
-  ];
-  return ["-o", `sftp.command=${command.filter(Boolean).join(" ")}`];
 }
