@@ -7,6 +7,18 @@ import { NodeError } from "../../../errors.js";
 /** The name of a dump's file in its snapshot. */
 export const DUMP_FILE = "dump";
 const STDERR_LIMIT = 500;
+/** Runs the pipeline in `$0` with pipefail, which older versions of dash lack. */
+const PIPELINE_SCRIPT = `for shell in /bin/sh bash; do
+  if $shell -o pipefail -c : 2>/dev/null; then exec $shell -o pipefail -ec "$0"; fi
+done
+echo "no shell of the image can detect a failure in a pipeline; install bash, or remove the |" >&2
+exit 1`;
+
+/** Returns the arguments that run a command line, and fail if any command in it does. */
+export function dumpArguments(command: string): string[] {
+  const hasPipe = /(?<!\|)\|(?!\|)/.test(command);
+  return hasPipe ? ["/bin/sh", "-c", PIPELINE_SCRIPT, command] : ["/bin/sh", "-ec", command];
+}
 
 /** Runs a dump command in its container. Rejects unless it prints something and succeeds. */
 export async function writeDump(
@@ -28,7 +40,7 @@ export async function writeDump(
       yield chunk;
     }
   }
-  const argv = ["/bin/sh", "-c", command];
+  const argv = dumpArguments(command);
   const executed = supervisor.exec(
     unit,
     {
@@ -59,6 +71,6 @@ export async function writeDump(
   throw new NodeError(
     "failed",
     `the dump command in ${unit} ${isSuccess ? "printed nothing" : failure}${detail && `: ${detail}`}`,
-    { hint: "it must write the dump to standard output" },
+    { hint: "it must write the dump to standard output, and each command in it must succeed" },
   );
 }
