@@ -84,7 +84,7 @@ async function saveAll(
     for (let machine = machines.pop(); machine !== undefined; machine = machines.pop()) {
       const own = items.filter((item) => item.machine === machine);
       const parents = Object.fromEntries(
-        own.flatMap(({ key }) => (newest.has(key) ? [[key, newest.get(key)!.id]] : [])),
+        own.flatMap(({ key }) => (newest.get(key)?.format ? [[key, newest.get(key)!.id]] : [])),
       );
       let error = "its machine reported nothing";
       const reported = await director

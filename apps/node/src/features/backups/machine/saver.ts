@@ -11,6 +11,7 @@ import type { BackupTags, Tags } from "../restic/snapshots.js";
 import { type Saved, type SaveOptions, savePath, saveStream } from "../restic/transfer.js";
 import { DUMP_FILE, writeDump } from "./dump.js";
 import type { Holds, UnitFilter } from "./holds.js";
+import { tracksWrites, whileInUse } from "./mapped-writes.js";
 
 /** The group of the btrfs snapshots that backups read. */
 export const SNAPSHOT_GROUP = "backup";
@@ -188,13 +189,17 @@ export class Saver {
     await this.#succeed(item, "dump", saved);
   }
 
-  #savePath(item: Item, source: string, options: { readonly tags: Tags }): Promise<Saved> {
+  async #savePath(item: Item, source: string, options: { readonly tags: Tags }): Promise<Saved> {
     const excluded = [resolve(this.#parts.directory.path), this.#restic.location]
       .filter((path) => path !== source && isWithin(path, source))
       .map((path) => relative(source, path));
     const parent = this.#task.parents[item.key];
     const all = { ...this.#job, label: item.name, parent, excluded, ...options };
-    return savePath(this.#restic, source, all);
+    if (!(await tracksWrites(source)))
+      return savePath(this.#restic, source, { ...all, parent: undefined });
+    const save = (): Promise<Saved> => savePath(this.#restic, source, all);
+    const isInUse = all.tags.item === "draft" || all.tags.method === "live";
+    return isInUse ? whileInUse(source, all.signal, save) : save();
   }
 
   async #sourceOf(item: Item): Promise<string> {

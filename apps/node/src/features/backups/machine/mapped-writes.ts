@@ -1,0 +1,38 @@
+import { statfs } from "node:fs/promises";
+import { runProgram } from "../../volumes/index.js";
+import { mountsWithin } from "./mounts.js";
+
+/** ext4, XFS and btrfs change a file's times at the first write to a mapped page that is clean. */
+const TRACKING = [0xef53, 0x58465342, 0x9123683e];
+/** File times come from a coarse clock, and some have whole seconds. */
+const SLACK_S = 2;
+
+/** Tells whether a file below `source` keeps its times only while it keeps its content, once it is synced. */
+export async function tracksWrites(source: string): Promise<boolean> {
+  const isAlone = (await mountsWithin(source)).every((mount) => mount === source);
+  return isAlone && TRACKING.includes((await statfs(source)).type);
+}
+
+/**
+ * Runs `save` on files that are in use, so that its snapshot can be the parent of another. restic skips
+ * a file whose times are unchanged, but a write to a mapped page that is dirty already changes none.
+ * After a sync, a file can have such pages only if its times have changed since. Those get a new ctime.
+ */
+export async function whileInUse<T>(
+  source: string,
+  signal: AbortSignal,
+  save: () => Promise<T>,
+): Promise<T> {
+  const since = Math.floor(Date.now() / 1_000) - SLACK_S;
+  await runProgram(["sync", "--file-system", "--", source], signal);
+  const saved = await save();
+  const changed = [source, "-ignore_readdir_race", "-type", "f", "-newerct", `@${since}`];
+  // An append-only file cannot be touched, and cannot be mapped for writing either.
+  const touch = ["-exec", "sh", "-c", 'touch -ach -- "$@" 2>/dev/null; true', "sh", "{}", "+"];
+  // A directory that vanishes is an error for find, which continues with the others.
+  await runProgram(["find", ...changed, ...touch], signal).catch((error: Error) => {
+    if (!error.message.split("; ").every((line) => /No such file or directory$/.test(line)))
+      throw error;
+  });
+  return saved;
+}
