@@ -5,7 +5,7 @@ import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/registry.js";
 import { errorText } from "../context.js";
 import { openRestic } from "../credentials.js";
-import { CLUSTER, type Item, listItems } from "../items.js";
+import { CLUSTER, groupsOf, type Item, listItems } from "../items.js";
 import type { ItemOutcome } from "../machine/saver.js";
 import { SETTINGS } from "../records.js";
 import type { Restic } from "../restic/restic.js";
@@ -70,6 +70,18 @@ export async function backUp(
   if (failures.size > 0) throw failureOf(failures, items);
 }
 
+/** Puts the machines into queues. Those that may stop replicas of one service are in the same one. */
+export function queuesOf(items: readonly Item[]): string[][] {
+  const machines = [...new Set(items.map(({ machine }) => machine))].map((machine) => {
+    const stopped = items.filter((item) => item.machine === machine && item.method === "stop");
+    return {
+      machine,
+      users: stopped.flatMap(({ writers }) => writers.map((unit) => unit.replace(/@.*/, "@"))),
+    };
+  });
+  return groupsOf(machines).map((group) => group.map(({ machine }) => machine));
+}
+
 async function saveAll(
   director: Director,
   restic: Restic,
@@ -78,10 +90,13 @@ async function saveAll(
 ): Promise<(ItemOutcome & { readonly problem?: string })[]> {
   const { tags, items } = backup;
   const newest = newestByItem(backup.earlier, { ...tags, time: Number.POSITIVE_INFINITY });
-  const machines = [...new Set(items.map(({ machine }) => machine))];
+  const queues = queuesOf(items).values();
+  function* machines(): Generator<string> {
+    for (const queue of queues) yield* queue;
+  }
   async function saveMachines(): Promise<ItemOutcome[]> {
     const outcomes: ItemOutcome[] = [];
-    for (let machine = machines.pop(); machine !== undefined; machine = machines.pop()) {
+    for (const machine of machines()) {
       const own = items.filter((item) => item.machine === machine);
       const parents = Object.fromEntries(
         own.flatMap(({ key }) => (newest.get(key)?.format ? [[key, newest.get(key)!.id]] : [])),

@@ -11,6 +11,14 @@ import { parseUnit } from "../../../state/unit-models.js";
 /** Selects units. */
 export type UnitFilter = (model: UnitModel) => boolean;
 
+/** Units that are kept stopped. */
+export interface Hold extends Disposable {
+  /** The units that were stopped. */
+  readonly units: readonly string[];
+  /** When the first was asked to stop, on the clock of `performance.now`. */
+  readonly since: number;
+}
+
 const POLL_MS = 50;
 /** How long a job may keep a backup waiting, and how long a service may take to stop. */
 const WAIT_MS = 10 * 60_000;
@@ -57,8 +65,9 @@ export class Holds implements PreparationHook {
   }
 
   /** Stops the matching units until the result is disposed of. Jobs are left to finish first. */
-  async hold(matches: UnitFilter, signal: AbortSignal): Promise<Disposable> {
+  async hold(matches: UnitFilter, signal: AbortSignal): Promise<Hold> {
     await this.#untilNone(() => this.running(matches).filter(isJob), signal);
+    const since = performance.now();
     const own: UnitFilter = (model) => matches(model);
     this.#held.add(own);
     const restarted = new Set<string>();
@@ -79,7 +88,7 @@ export class Holds implements PreparationHook {
       this.#held.delete(own);
       throw error;
     }
-    return { [Symbol.dispose]: () => void this.#held.delete(own) };
+    return { units: [...restarted], since, [Symbol.dispose]: () => void this.#held.delete(own) };
   }
 
   async #untilNone(list: () => readonly UnitModel[], signal: AbortSignal): Promise<void> {

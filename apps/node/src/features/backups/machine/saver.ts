@@ -3,20 +3,22 @@ import { relative, resolve } from "node:path";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
-import type { Snapshot as PoolSnapshot } from "../../volumes/index.js";
+import { type Snapshot as PoolSnapshot, waitUntil } from "../../volumes/index.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
 import { groupsOf, type Item, isWithin, writesTo } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 import type { BackupTags, Tags } from "../restic/snapshots.js";
 import { type Saved, type SaveOptions, savePath, saveStream } from "../restic/transfer.js";
 import { DUMP_FILE, writeDump } from "./dump.js";
-import type { Holds, UnitFilter } from "./holds.js";
+import type { Hold, Holds, UnitFilter } from "./holds.js";
 import { tracksWrites, whileInUse } from "./mapped-writes.js";
 
 /** The group of the btrfs snapshots that backups read. */
 export const SNAPSHOT_GROUP = "backup";
 /** A service is started again after this long, and its backup fails. */
 const STOP_MS = 15 * 60_000;
+/** How long a service may take to become healthy again before the backup continues. */
+const RETURN_MS = 5 * 60_000;
 /** Each restic takes a while to start, so several run at once while a service is stopped. */
 const STOPPED_CONCURRENCY = 3;
 
@@ -132,9 +134,51 @@ export class Saver {
     }
     if (running.length > 0)
       await report({ type: "status", text: `stopping ${running.join(", ")}` });
-    using _hold = await holds.hold(writes, signal);
-    const since = performance.now();
-    await whileStopped();
+    const serving = running.filter((unit) => this.#conditionOf(unit) === "serving");
+    const hold = await holds.hold(writes, signal);
+    try {
+      using _hold = hold;
+      await whileStopped();
+      await this.#saveChanges(items, drafts);
+    } finally {
+      await this.#awaitReturn(hold, serving);
+    }
+  }
+
+  /** The next replica must not stop before this one serves again. Reports the whole pause. */
+  async #awaitReturn({ units, since }: Hold, serving: readonly string[]): Promise<void> {
+    const { signal, report } = this.#job;
+    const awaited = units.filter((unit) => serving.includes(unit));
+    const deadline = performance.now() + RETURN_MS;
+    await waitUntil(this.#parts.view, signal, () => {
+      const isComing = awaited.some((unit) => this.#conditionOf(unit) === "coming");
+      return !isComing || performance.now() > deadline;
+    });
+    const seconds = ((performance.now() - since) / 1_000).toFixed(1);
+    for (const unit of awaited) {
+      void report(
+        this.#conditionOf(unit) === "serving"
+          ? { type: "status", text: `${unit} is back after ${seconds} s` }
+          : { type: "warning", text: `${unit} is not back after ${seconds} s` },
+      );
+    }
+  }
+
+  /** Other machines go by the published state, which must be of the present process. */
+  #conditionOf(unit: string): "serving" | "coming" | "down" {
+    const { view, supervisor, machineId } = this.#parts;
+    const { active = "inactive", mainPid } = unitStatus(supervisor, unit) ?? {};
+    if (active === "inactive" || active === "failed") return "down";
+    const state = view.states.get(unit)?.get(machineId)?.value;
+    if (active !== "active" || state?.active !== active || state.mainPid !== mainPid)
+      return "coming";
+    const { health = "healthy" } = state;
+    return health === "healthy" ? "serving" : health === "unhealthy" ? "down" : "coming";
+  }
+
+  /** `drafts` has the snapshots of the first pass. It is empty if no unit was running. */
+  async #saveChanges(items: readonly Item[], drafts: ReadonlyMap<string, string>): Promise<void> {
+    const { signal } = this.#job;
     const saveAll = async (limit: AbortSignal): Promise<void> => {
       const iterator = items.values();
       const saveNext = async (): Promise<void> => {
@@ -146,7 +190,7 @@ export class Saver {
       };
       await Promise.all(Array.from({ length: STOPPED_CONCURRENCY }, saveNext));
     };
-    if (running.length === 0) return saveAll(signal);
+    if (drafts.size === 0) return saveAll(signal);
     const limit = new AbortController();
     const hint = "give the volume snapshots, or a dump command";
     const tooLong = new NodeError(
@@ -156,8 +200,6 @@ export class Saver {
     );
     const timer = setTimeout(() => limit.abort(tooLong), STOP_MS);
     await saveAll(AbortSignal.any([signal, limit.signal])).finally(() => clearTimeout(timer));
-    const seconds = ((performance.now() - since) / 1_000).toFixed(1);
-    void report({ type: "status", text: `starting ${running.join(", ")} after ${seconds} s` });
   }
 
   async #save(
