@@ -6,8 +6,9 @@ import type { BackupContext, Job } from "../context.js";
 import { type Item, writesTo } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 import type { Snapshot } from "../restic/snapshots.js";
-import { restoreFiles, sizeOf } from "../restic/transfer.js";
+import { restoreSparse } from "../restic/sparse.js";
 import type { Holds } from "./holds.js";
+import { mountsWithin } from "./mounts.js";
 
 /** A request to make a new copy of a volume, or to replace a path, from a snapshot. */
 export interface RestoreTask extends Pick<Item, "type" | "name" | "owner"> {
@@ -27,19 +28,10 @@ export async function fillFromSnapshot(
   signal: AbortSignal,
   pool?: SnapshotPool,
 ): Promise<void> {
-  const bytes = await sizeOf(restic, snapshot, signal);
-  const isPooled = pool !== undefined && (await isSubvolume(directory));
-  if (isPooled) await pool.reserve(bytes);
-  const { bavail, bsize } = await statfs(directory);
-  if (!isPooled && bytes + RESERVE_BYTES > bavail * bsize) {
-    const [needed, free] = [bytes + RESERVE_BYTES, bavail * bsize].map((n) =>
-      Math.ceil(n / 2 ** 20),
-    );
-    throw new NodeError("failed", `it needs ${needed} MiB, but the disk has ${free} MiB free`, {
-      hint: "free some space, or use another machine",
-    });
-  }
-  await restoreFiles(restic, snapshot, directory, signal);
+  await restoreSparse(restic, snapshot, directory, signal, async (bytes) => {
+    if (pool !== undefined && (await isSubvolume(directory))) return pool.reserve(bytes);
+    await requireRoom(directory, bytes);
+  });
   await runProgram(["sync", "--file-system", directory], signal);
 }
 
@@ -93,6 +85,23 @@ export async function restoreHere(
     await rename(restored, path);
   });
   return replaced;
+}
+
+/** Counts the free space of each file system that is mounted in the directory too. */
+async function requireRoom(directory: string, bytes: number): Promise<void> {
+  const mounts = await mountsWithin(directory);
+  const byDevice = new Map<number, number>();
+  for (const path of [directory, ...mounts]) {
+    const { bavail, bsize } = await statfs(path);
+    byDevice.set((await lstat(path)).dev, bavail * bsize);
+  }
+  const free = [...byDevice.values()].reduce((sum, one) => sum + one);
+  const needed = bytes + (mounts.includes(directory) ? 0 : RESERVE_BYTES);
+  if (needed <= free) return;
+  const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`;
+  throw new NodeError("failed", `it needs ${mib(needed)}, but the disk has ${mib(free)} free`, {
+    hint: "free some space; the present data is kept, so both must fit",
+  });
 }
 
 /** The root of every btrfs subvolume has this inode number. */

@@ -29,7 +29,7 @@ const STALL_MS = 30 * 60_000;
 /** The limit for commands that report no progress. */
 export const LONG_MS: number = 48 * 3_600_000;
 /** Every snapshot of files has this one directory. A single file is `data/content`. */
-const ROOT = "data";
+export const ROOT = "data";
 const FILE = "data/content";
 const INCOMPLETE = 3;
 
@@ -110,9 +110,11 @@ export async function restoreFiles(
   snapshot: string,
   directory: string,
   signal: AbortSignal,
+  options: readonly string[] = [],
 ): Promise<void> {
   const mount = { source: directory, entry: ROOT };
-  const args = ["restore", "--no-lock", "--target", ".", "--include", `/${ROOT}`, snapshot];
+  const included = options.includes("--exclude") ? [] : ["--include", `/${ROOT}`];
+  const args = ["restore", "--no-lock", "--target", ".", ...included, ...options, snapshot];
   await restic.run(args, { signal, mount, limitMs: LONG_MS, isUrgent: true });
 }
 
