@@ -7,6 +7,7 @@ import type { MachineUnits } from "../../../agent/machine-units.js";
 import { NodeError } from "../../../errors.js";
 import { isBatch, ONE_OFF_LABEL } from "../../../state/launch.js";
 import { parseUnit } from "../../../state/unit-models.js";
+import { requireWhole } from "./in-place.js";
 
 /** Selects units. */
 export type UnitFilter = (model: UnitModel) => boolean;
@@ -49,6 +50,8 @@ export class Holds implements PreparationHook {
     const isHeld = (): boolean => [...this.#held].some((matches) => matches(model));
     if (isHeld()) progress("waiting: its data is being backed up or restored");
     while (isHeld()) await delay(POLL_MS, undefined, { signal });
+    for (const { source } of (model.pod ?? model.container)?.binds ?? [])
+      await requireWhole(source);
   }
 
   async adopt(): Promise<undefined> {}

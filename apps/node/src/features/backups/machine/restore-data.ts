@@ -3,11 +3,12 @@ import { dirname, join } from "node:path";
 import { NodeError } from "../../../errors.js";
 import { FILE_ENTRY, runProgram, type SnapshotPool } from "../../volumes/index.js";
 import type { BackupContext, Job } from "../context.js";
-import { type Item, writesTo } from "../items.js";
+import { type Item, isWithin } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 import type { Snapshot } from "../restic/snapshots.js";
 import { restoreSparse } from "../restic/sparse.js";
 import type { Holds } from "./holds.js";
+import { excludedFrom, replaceInPlace } from "./in-place.js";
 import { mountsWithin } from "./mounts.js";
 
 /** A request to make a new copy of a volume, or to replace a path, from a snapshot. */
@@ -59,7 +60,7 @@ export async function restoreBeside(
 
 /** Carries out a task on this machine. Returns where a path's earlier data is now, if it had any. */
 export async function restoreHere(
-  { volumes, holds }: BackupContext & { readonly holds: Holds },
+  { volumes, holds, directory }: BackupContext & { readonly holds: Holds },
   restic: Restic,
   task: RestoreTask,
   { signal }: Job,
@@ -74,10 +75,33 @@ export async function restoreHere(
     return null;
   }
   const path = await realpath(name).catch(() => name);
+  // A unit that only reads would keep the earlier files.
+  const hold = (): Promise<Disposable> =>
+    holds.hold(
+      (model) =>
+        ((model.pod ?? model.container)?.binds ?? []).some(({ source }) => isWithin(source, name)),
+      signal,
+    );
+  const fixed = {
+    mounts: await mountsWithin(path),
+    excluded: excludedFrom(path, directory.path, restic),
+  };
+  if (!snapshot.file && fixed.mounts.length + fixed.excluded.length > 0) {
+    using _hold = await hold();
+    const fill = (): Promise<void> => fillFromSnapshot(restic, snapshot.id, path, signal);
+    return (await replaceInPlace(path, id, fixed, fill)).join(" and ") || null;
+  }
   const aside = `${path}.before-restore-${id}`;
   let replaced: string | null = null;
   await restoreBeside(restic, snapshot, path, signal, async (restored) => {
-    using _hold = await holds.hold((model) => writesTo(model, task), signal);
+    using _hold = await hold();
+    if (fixed.mounts.includes(path)) {
+      await runProgram(["cp", "--archive", "--", path, aside], signal);
+      await runProgram(["sync", "--", aside], signal);
+      replaced = aside;
+      await runProgram(["cp", "--archive", "--", restored, path], signal);
+      return void (await runProgram(["sync", "--", path], signal));
+    }
     if (await lstat(path).catch(() => undefined)) {
       await rename(path, aside);
       replaced = aside;

@@ -1,16 +1,17 @@
 import { readdir, realpath } from "node:fs/promises";
-import { relative, resolve } from "node:path";
+import { relative } from "node:path";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
 import { type Snapshot as PoolSnapshot, waitUntil } from "../../volumes/index.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
-import { groupsOf, type Item, isWithin, writesTo } from "../items.js";
+import { groupsOf, type Item, writesTo } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 import type { BackupTags, Tags } from "../restic/snapshots.js";
 import { type Saved, type SaveOptions, savePath, saveStream } from "../restic/transfer.js";
 import { DUMP_FILE, writeDump } from "./dump.js";
 import type { Hold, Holds, UnitFilter } from "./holds.js";
+import { ASIDE, excludedFrom, requireWhole } from "./in-place.js";
 import { tracksWrites, whileInUse } from "./mapped-writes.js";
 
 /** The group of the btrfs snapshots that backups read. */
@@ -232,9 +233,9 @@ export class Saver {
   }
 
   async #savePath(item: Item, source: string, options: { readonly tags: Tags }): Promise<Saved> {
-    const excluded = [resolve(this.#parts.directory.path), this.#restic.location]
-      .filter((path) => path !== source && isWithin(path, source))
-      .map((path) => relative(source, path));
+    const own = excludedFrom(source, this.#parts.directory.path, this.#restic);
+    const excluded = own.map((path) => relative(source, path));
+    if (item.type === "path") excluded.push(`**/${ASIDE}*`);
     const parent = this.#task.parents[item.key];
     const all = { ...this.#job, label: item.name, parent, excluded, ...options };
     if (!(await tracksWrites(source)))
@@ -245,7 +246,7 @@ export class Saver {
   }
 
   async #sourceOf(item: Item): Promise<string> {
-    if (item.type === "path") return realpath(item.name);
+    if (item.type === "path") return requireWhole(item.name).then(() => realpath(item.name));
     const { local } = this.#parts.volumes;
     if (local.recordOf(copyOf(item))?.discard) throw new Error("it was moved or removed");
     return realpath(await local.expect(copyOf(item)));
