@@ -63,7 +63,7 @@ export class BackupClient {
     await call(this.#connection, "DELETE /flotilla/v1/backup-settings", options);
   }
 
-  /** Lets a restored cluster make backups. */
+  /** Ends a trial restore, and lets a restored cluster make backups. */
   async resume(options: CallOptions = {}): Promise<void> {
     await call(this.#connection, "POST /flotilla/v1/backup-settings/resume", options);
   }

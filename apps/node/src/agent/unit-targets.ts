@@ -5,6 +5,7 @@ import type { ClusterView } from "../state/cluster-view.js";
 import { fileOn } from "../state/file-on.js";
 import { hasExited, isBatch, isFinished, launchOf } from "../state/launch.js";
 import { isLeftOver } from "../state/pods.js";
+import { isTrial } from "../state/trial.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { unreadableOfUnit } from "../state/unreadable.js";
 import { isFrozen } from "./frozen-target.js";
@@ -36,7 +37,7 @@ export function unitTargets(
     if (unreadableOfUnit(view, name) !== undefined || isLeftOver(file.content, view)) continue;
     if (model.fleet.global && !globals.has(name)) continue;
     const { hash, content } = file;
-    const launch = launchOf(view, name, hash);
+    const launch = model.timer && isTrial(view) ? undefined : launchOf(view, name, hash);
     const finished = isBatch(model) ? isFinished(view, name) : hasExited(view, name);
     targets.set(name, { hash, content, launch, finished });
   }

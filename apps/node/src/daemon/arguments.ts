@@ -139,7 +139,12 @@ function parseSetup(type: "init" | "join", argv: readonly string[]): Invocation 
         "with --restore-from: the repository's password; - reads standard input",
       )
       .option("--backup <id>", "with --restore-from: the backup to restore (default: the newest)")
-      .option("--no-data", "with --restore-from: restore no volumes; their units wait");
+      .option("--no-data", "with --restore-from: restore no volumes; their units wait")
+      .option(
+        "--trial",
+        "with --restore-from: hold back floating addresses, alerts, pools and schedules until `flotilla backup resume`",
+        false,
+      );
   }
   const flags = parseFlags(command, argv, (name) => SETUP_HELP[name]);
   const { config, foreground, check, systemRoot, restore, clusterKey } = command.opts<{
@@ -196,19 +201,22 @@ function restoreFromOf(command: Command): { restoreFrom?: Omit<RestoreFrom, "env
     passwordFile,
     backup,
     data,
+    trial,
   } = command.opts<{
     restoreFrom?: string;
     passwordFile?: string;
     backup?: string;
     data: boolean;
+    trial: boolean;
   }>();
-  if (repository === undefined && (passwordFile ?? backup) === undefined && data) return {};
+  if (repository === undefined && (passwordFile ?? backup) === undefined && data && !trial)
+    return {};
   if (repository === undefined || passwordFile === undefined) {
     command.error(
       "error: a restore needs both '--restore-from <repository>' and '--password-file <file>'",
     );
   }
-  return { restoreFrom: { repository, passwordFile, backup, skipData: !data } };
+  return { restoreFrom: { repository, passwordFile, backup, skipData: !data, isTrial: trial } };
 }
 
 /** Adds the daemon's options, parses, and returns those given. An option without help is hidden. */

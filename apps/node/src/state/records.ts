@@ -4,11 +4,17 @@ import { HISTORY_KINDS } from "./kinds/history.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
 import { withFacts, withoutFacts } from "./machine-facts.js";
+import { TRIAL_KINDS } from "./trial.js";
 
 export type { Availability, Desired } from "./kinds/core.js";
 
 /** The kinds that exist without any feature. Authentication reads those of members and clients. */
-export const BASE_KINDS = { ...CORE_KINDS, ...HISTORY_KINDS, ...MEMBERSHIP_KINDS } as const;
+export const BASE_KINDS = {
+  ...CORE_KINDS,
+  ...HISTORY_KINDS,
+  ...MEMBERSHIP_KINDS,
+  ...TRIAL_KINDS,
+} as const;
 
 /** A copy of an object type that an interface can extend. */
 export type KindsOf<T extends Record<string, RecordKind>> = { readonly [K in keyof T]: T[K] };

@@ -68,6 +68,8 @@ export interface BackupItemStatus {
 export interface BackupStatus {
   /** Absent if backups are off. */
   readonly settings?: BackupSettings;
+  /** The cluster is a trial restore, which holds back everything that would act for the original. */
+  readonly trial?: boolean;
   readonly items: BackupItemStatus[];
   /** The operations in progress. `type` is `configure`, `backup`, `verify` or `restore`. */
   readonly running: {
@@ -151,7 +153,7 @@ export interface BackupRoutes {
   };
   /** Turns backups off, and cancels the operations in progress. The repository is not changed. */
   "DELETE /flotilla/v1/backup-settings": { role: "admin"; gives: null };
-  /** Lets a restored cluster make backups. It never deletes those from before. */
+  /** Ends a trial restore, and lets a restored cluster make backups. It never deletes those from before. */
   "POST /flotilla/v1/backup-settings/resume": { role: "admin"; gives: null };
   /** Lists the backups in the repository, oldest first. */
   "GET /flotilla/v1/backups": { role: "deploy"; gives: BackupInfo[] };

@@ -112,8 +112,12 @@ export async function dump(
 
 /** `flotilla backup resume`. */
 export async function resume({ api, output }: Context): Promise<void> {
+  const ended = (await api.backups.status()).trial ? "The trial has ended\n" : "";
   await api.backups.resume();
-  await output.show(await api.backups.status(), () => "Backups are on\n");
+  await output.show(
+    await api.backups.status(),
+    ({ settings }) => `${ended}Backups are ${settings ? "on" : "off"}\n`,
+  );
 }
 
 /** `flotilla backup disable`. */

@@ -4,7 +4,7 @@ import { backendVariables } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { DataDirectory } from "../../config/data-directory.js";
 import { NodeError } from "../../errors.js";
-import { type Recovery, recover } from "../../features/backups/index.js";
+import { HELD_BACK, type Recovery, recover } from "../../features/backups/index.js";
 import { say } from "./report.js";
 
 /** The options of `flotillad init --restore-from`. */
@@ -13,6 +13,7 @@ export interface RestoreFrom {
   readonly passwordFile: string;
   readonly backup: string | undefined;
   readonly skipData: boolean;
+  readonly isTrial: boolean;
   /** The process's environment, which has the credentials of the repository's storage. */
   readonly environment: Readonly<Record<string, string | undefined>>;
 }
@@ -21,7 +22,7 @@ const PASSED_ON = /^((HTTPS?|NO)_PROXY|SSL_CERT_FILE|SSH_AUTH_SOCK)$/i;
 
 /** Restores a backup's data on this machine, and returns the files that the cluster starts from. */
 export async function restoreFrom(
-  { repository, passwordFile, backup, skipData, environment }: RestoreFrom,
+  { repository, passwordFile, backup, skipData, isTrial, environment }: RestoreFrom,
   directory: DataDirectory,
   name: string,
 ): Promise<Recovery> {
@@ -40,13 +41,16 @@ export async function restoreFrom(
     repository: { location, password, environment: variables as Record<string, string> },
     backup,
     skipData,
+    isTrial,
     dataDirectory: resolve(directory.path),
     machine: { id: directory.machineId, directoryId: directory.directoryId, name },
     say,
   });
   for (const note of recovery.notes) say(`note: ${note}`);
   say(
-    "Backups are paused, because the original cluster may still run. To resume them: flotilla backup resume",
+    isTrial
+      ? `This is a trial: ${HELD_BACK} are held back. If this cluster is to replace the original, resume them: flotilla backup resume`
+      : "Backups are paused, because the original cluster may still run. To resume them: flotilla backup resume",
   );
   return recovery;
 }

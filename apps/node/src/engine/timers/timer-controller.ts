@@ -8,6 +8,7 @@ import { isClusterTimer, launchOf } from "../../state/launch.js";
 import { encodeRecord, type TimerRecord } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";
 import { TrackedNames } from "../../state/tracked-names.js";
+import { isTrial } from "../../state/trial.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
@@ -87,6 +88,7 @@ export class TimerController implements Controller {
     }
     const next = nextOf(name, timer, pastOf(known, timer.unit, view), now);
     if (next === undefined || next > now) return next;
+    if (isTrial(view)) return undefined;
     await this.#write(name, { ...known, elapsedAt: now }, leadership, timer.unit);
     return now;
   }

@@ -1,5 +1,6 @@
 import { withLimit } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
+import { isTrial } from "../../state/trial.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { alertFindings } from "./findings.js";
@@ -54,7 +55,7 @@ async function openAlerts(context: FeatureContext, { secrets }: Needs): Promise<
 
   async function sendAlerts(): Promise<void> {
     if (!hasLease()) return sender?.pass([]);
-    const all = await loadReceivers();
+    const all = isTrial(view) ? [] : await loadReceivers();
     const isWatcher =
       config.store === "embedded" ||
       (all.length > 0 && sendersOf(view).slice(0, WATCHERS_MAX).includes(machineId));

@@ -1,9 +1,10 @@
 import { type Finding, machineDown } from "@flotilla/client";
+import { isTrial } from "../../state/trial.js";
 import { PRUNE } from "./controller/back-up.js";
 import { VERIFY } from "./controller/verify.js";
 import { CLUSTER, type Known, listItems } from "./items.js";
 import { isOverdue, type Result } from "./schedule.js";
-import { isPaused, RESUME_HINT, settingsOf } from "./settings.js";
+import { HELD_BACK, isPaused, RESUME_HINT, settingsOf } from "./settings.js";
 
 const RETRY_HINT = "fix the cause, then run flotilla backup run";
 
@@ -15,6 +16,15 @@ export function backupFindings(known: Known, now: number): Finding[] {
   const findings: Finding[] = [];
   const add = (severity: Finding["severity"], code: string, what: string, hint: string): void =>
     void findings.push({ severity, code, where: "cluster", what, hint });
+  if (isTrial(view)) {
+    add(
+      "warning",
+      "trial-restore",
+      `it is a trial restore: ${HELD_BACK} are held back`,
+      RESUME_HINT,
+    );
+    return findings;
+  }
   if (settings === undefined) {
     const hint =
       "run flotilla backup configure, or exclude each volume with x-flotilla: { backup: false }";

@@ -49,7 +49,7 @@ it("reports missing, overdue, failed and partial backups, each cause once", asyn
 });
 
 it("pauses after any restore of the store", () => {
-  const records = { backupSettings: new Map([["cluster", { modRevision: 50 }]]) };
+  const records = { backupSettings: new Map([["cluster", { modRevision: 50 }]]), trial: new Map() };
   expect(isPaused({ records, revision: 5_000_000 })).toBe(false);
   expect(isPaused({ records, revision: 1_000_000_060 })).toBe(true);
 });

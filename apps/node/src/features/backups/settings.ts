@@ -1,6 +1,7 @@
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+import { isTrial } from "../../state/trial.js";
 import { BUMP_REVISION } from "../../store/restore-store.js";
 import { SETTINGS } from "./records.js";
 
@@ -18,7 +19,9 @@ export function settingsOf(view: ClusterView): Settings | undefined {
  */
 export function isPaused(view: ClusterView): boolean {
   const record = view.records.backupSettings.get(SETTINGS);
-  return record !== undefined && view.revision - record.modRevision >= BUMP_REVISION;
+  return (
+    record !== undefined && (view.revision - record.modRevision >= BUMP_REVISION || isTrial(view))
+  );
 }
 
 /** Returns the settings, and throws if backups are off. */
@@ -30,9 +33,11 @@ export function requireSettings(view: ClusterView): Settings {
   });
 }
 
+/** The things that a trial restore does not do. */
+export const HELD_BACK = "floating addresses, alerts, pools, timers, ACME orders and backups";
+
 /** The advice for a cluster whose backups are paused. */
-export const RESUME_HINT =
-  "run flotilla backup resume, unless this is a trial and the original cluster still runs";
+export const RESUME_HINT = "if the original cluster no longer runs, run flotilla backup resume";
 
 /** Like {@link requireSettings}, for operations that write to the repository. */
 export function requireActive(view: ClusterView): Settings {

@@ -1,5 +1,6 @@
 import type { BackupItemStatus, BackupStatus } from "@flotilla/client";
 import { nameOfMachine } from "../../state/roster.js";
+import { isTrial } from "../../state/trial.js";
 import { VERIFY } from "./controller/verify.js";
 import { CLUSTER, type Known, listItems } from "./items.js";
 import { dueAt } from "./schedule.js";
@@ -39,6 +40,7 @@ export function backupStatus(known: Known): BackupStatus {
         paused,
       },
     }),
+    ...(isTrial(view) && { trial: true }),
     items: [{ ...own, units: [], ...progress(CLUSTER, true) }, ...items],
     running: [...view.records.backupOperation.values()].map(({ value }) => ({
       type: value.type,

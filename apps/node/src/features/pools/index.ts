@@ -1,6 +1,7 @@
 import { NodeError } from "../../errors.js";
 import { Enrollment } from "../../pki/enrollment.js";
 import { authorityFingerprint } from "../../pki/fingerprint.js";
+import { isTrial } from "../../state/trial.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { leftoverSweeper } from "./controller/leftovers.js";
@@ -87,6 +88,7 @@ async function openPools(context: FeatureContext, { secrets }: Needs): Promise<F
       );
       engine?.addController("pools", {
         async run(leadership) {
+          if (isTrial(view)) return undefined;
           if (view.records.pool.size > 0) controller ??= await loadController();
           return controller?.run(leadership);
         },

@@ -10,6 +10,7 @@ import { toJobError } from "../../../job-error.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, noneUnder, putOp, unchanged } from "../../../state/registry.js";
 import { nameOfMachine } from "../../../state/roster.js";
+import { isTrial, TRIAL } from "../../../state/trial.js";
 import { valueKey } from "../../secrets/index.js";
 import { deriveKey } from "../cluster-state.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
@@ -20,7 +21,7 @@ import { SETTINGS } from "../records.js";
 import { ResticError, redact } from "../restic/errors.js";
 import { type Access, Restic } from "../restic/restic.js";
 import { DEFAULT_KEEP } from "../retention.js";
-import { isPaused, requireSettings, type Settings, settingsOf } from "../settings.js";
+import { isPaused, RESUME_HINT, requireSettings, type Settings, settingsOf } from "../settings.js";
 import type { Director } from "./director.js";
 import type { Operation } from "./operations.js";
 
@@ -41,6 +42,11 @@ export async function configure(
     verifySchedule = "monthly",
     keep = DEFAULT_KEEP,
   } = request;
+  if (isTrial(view)) {
+    throw new NodeError("volume-conflict", "a trial restore writes to no repository", {
+      hint: RESUME_HINT,
+    });
+  }
   const holders = listItems(director).flatMap(({ machine, method }) =>
     method === "none" ? [] : machine,
   );
@@ -159,14 +165,17 @@ export async function disable({ view, keys, store }: BackupContext): Promise<voi
   await view.reaches((await store.txn({ compare: [], success: prefixes.map(deleteAll) })).revision);
 }
 
-/** Lets a restored cluster make backups, in a lineage of its own. */
+/** Ends a trial, and lets a restored cluster make backups, in a lineage of its own. */
 export async function resume({ view, keys, store }: BackupContext): Promise<void> {
-  const settings = { ...requireSettings(view), lineage: newId(), since: Date.now() };
-  if (!isPaused(view)) return;
+  const settings = isTrial(view) ? settingsOf(view) : requireSettings(view);
+  if (!isPaused(view) && !isTrial(view)) return;
   const key = keys.of("backupSettings", SETTINGS);
+  const renewed =
+    settings &&
+    encodeRecord("backupSettings", { ...settings, lineage: newId(), since: Date.now() });
   const { succeeded, revision } = await store.txn({
-    compare: [unchanged(key, view.records.backupSettings.get(SETTINGS)!.modRevision)],
-    success: [putOp(key, encodeRecord("backupSettings", settings))],
+    compare: [unchanged(key, view.records.backupSettings.get(SETTINGS)?.modRevision ?? 0)],
+    success: [deleteOp(keys.of("trial", TRIAL)), ...(renewed ? [putOp(key, renewed)] : [])],
   });
   await view.reaches(revision);
   if (!succeeded) throw new NodeError("volume-conflict", "the backup settings have just changed");

@@ -32,6 +32,8 @@ export interface RecoveryOptions {
   readonly backup: string | undefined;
   /** Leaves all volumes and paths in the repository. Their units wait. */
   readonly skipData: boolean;
+  /** The original cluster may still run, so the new one must not act in its name. */
+  readonly isTrial: boolean;
   readonly dataDirectory: string;
   readonly machine: NewMachine;
   readonly say: (text: string) => void;
@@ -53,7 +55,7 @@ const Progress = v.record(v.string(), v.string());
  * belong to it. No daemon runs yet, so no unit can start before its data is complete.
  */
 export async function recover(options: RecoveryOptions): Promise<Recovery> {
-  const { repository, dataDirectory, machine, say } = options;
+  const { repository, dataDirectory, machine, skipData, isTrial, say } = options;
   const { signal } = new AbortController();
   const work = workDirectory(dataDirectory);
   const restic = await Restic.open(repository, work);
@@ -72,7 +74,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     const newest = newestByItem(good, { ...state, time });
     const copies = await restoreItems(restic, manifest, newest, options, notes);
     const store = join(directory, "restored.db");
-    const restored = { machine, manifest, copies, images, keepsMachines: options.skipData };
+    const restored = { machine, manifest, copies, images, keepsMachines: skipData, isTrial };
     notes.push(...(await rehome(join(directory, STORE_FILE), store, dataDirectory, restored)));
     const clusterKey = join(directory, "cluster.key");
     await writeFile(clusterKey, manifest.clusterKey, { mode: 0o600 });

@@ -6,6 +6,7 @@ import type { UnitModel } from "@flotilla/units";
 import { type RegistryKeys, registryKeys } from "../../../state/keys.js";
 import { hostDataOf } from "../../../state/local-data.js";
 import { decodeAs, encodeRecord, type Records, textOf } from "../../../state/records.js";
+import { TRIAL } from "../../../state/trial.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { imagesFeature } from "../../images/index.js";
 import { poolsFeature } from "../../pools/index.js";
@@ -36,6 +37,7 @@ export interface Restored {
   readonly images: readonly string[];
   /** The old machines may return, so none is removed. */
   readonly keepsMachines: boolean;
+  readonly isTrial: boolean;
 }
 
 /** Writes a copy of a store's snapshot in which the restored data is on the new machine. Returns notes. */
@@ -78,6 +80,7 @@ export async function editRecords(store: KeyValue, restored: Restored): Promise<
   }
   // A pool would delete its old servers, which may have newer data or still run the original cluster.
   await records.delete("poolMachine", "", true);
+  if (restored.isTrial) await records.put("trial", TRIAL, { since: Date.now() });
   for (const digest of images) await records.put("imageCopy", `${digest}/${machine.id}`, {});
   const awaited = await editVolumes(records, restored);
   const notes = await editUnits(records, restored, awaited);

@@ -8,6 +8,7 @@ import { PassLoop } from "../../../pass-loop.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
+import { isTrial } from "../../../state/trial.js";
 import { AddressLease } from "./address-lease.js";
 import { placeAddress, shouldHold } from "./decisions.js";
 import { type Link, readLinks } from "./links.js";
@@ -112,8 +113,9 @@ export class MachineAddresses {
   }
 
   #assess(address: string, settings: Records["ingressAddress"], health: Fitness): Assessment {
-    const { config } = this.#options;
+    const { config, view } = this.#options;
     const unable = (reason: string): Assessment => ({ fitness: { state: "unable", reason } });
+    if (isTrial(view)) return unable("this cluster is a trial restore");
     const placement = placeAddress(address, settings, this.#host.links);
     if ("problem" in placement) return unable(placement.problem);
     const { link } = placement;

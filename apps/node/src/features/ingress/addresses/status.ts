@@ -1,6 +1,7 @@
 import type { Finding, IngressAddress } from "@flotilla/client";
 import type { EventSources } from "../../../api/events/cluster-event.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
+import { isTrial } from "../../../state/trial.js";
 import { candidatesOf, holderOf } from "./records.js";
 
 /** A finding names the reasons of this many machines. */
@@ -30,6 +31,7 @@ export function listAddresses(view: ClusterView): IngressAddress[] {
 
 /** The findings of `flotilla doctor` for floating addresses. */
 export function addressFindings(view: ClusterView): Finding[] {
+  if (isTrial(view)) return [];
   const nameOf = (machine: string): string => view.machines.get(machine)?.value.name ?? machine;
   return listAddresses(view).flatMap(({ address: where, holder, error, candidates }): Finding[] => {
     const reasons = candidates

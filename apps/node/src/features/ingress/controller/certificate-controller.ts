@@ -3,6 +3,7 @@ import type { IngressRule } from "@flotilla/units";
 import type { Logger } from "pino";
 import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
+import { isTrial } from "../../../state/trial.js";
 import { currentKeyId, retiredKeyIds } from "../../secrets/index.js";
 import { problemOf } from "../certificates/acme/task.js";
 import type { CertificateStore, HostState } from "../certificates/certificate-store.js";
@@ -81,6 +82,8 @@ export class CertificateController implements Controller {
         this.#start(state, undefined, () => certificates.delete(state));
       } else if (action.type === "fall-back") {
         this.#start(state, undefined, () => this.#fallBack(state, rule));
+      } else if (wanted.source === "acme" && isTrial(view)) {
+        // An order would count against the limits of the original cluster.
       } else if (action.type === "check-renewal") {
         this.#start(state, wanted, (signal) => this.#checkRenewal(state, action.issued, signal));
       } else {
