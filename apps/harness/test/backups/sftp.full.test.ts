@@ -7,7 +7,7 @@ import { FLOTILLA, RealProcess } from "../../src/index.js";
 import { shellProject } from "../compose/project.js";
 import { canSsh } from "../fleet/ssh-server.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
-import { canBackUp, passwordFile } from "./support.js";
+import { canBackUp, passwordFile, RESTICS } from "./support.js";
 
 /** Serves SFTP on the cluster's client host. */
 async function startSftp({ root, client }: NetworkCluster) {
@@ -36,11 +36,12 @@ PidFile none\nStrictModes no\nUsePAM no\nSubsystem sftp internal-sftp\n`,
   };
 }
 
-it.runIf(canBackUp && canSsh)(
-  "restores the last complete copy over SFTP, although a later incomplete one was not deleted",
+it.runIf(canBackUp && canSsh).each(RESTICS)(
+  "restores the last complete copy over SFTP, although a later incomplete one was not deleted, with $restic",
   { timeout: 400_000 },
-  async () => {
-    await using cluster = await startNetworkCluster({ machines: 1 });
+  async ({ PATH }) => {
+    const prepare = ({ env }) => Object.assign(env, { PATH });
+    await using cluster = await startNetworkCluster({ machines: 1, prepare });
     await using sftp = await startSftp(cluster);
     const [old] = cluster.machines;
     const password = ["--password-file", passwordFile(cluster)];
@@ -79,6 +80,7 @@ it.runIf(canBackUp && canSsh)(
     expect(stderr).toMatch(/cannot delete expired backups.*the copy is incomplete/s);
 
     const fresh = await cluster.addMachine("fresh");
+    prepare(fresh);
     const directory = "/etc/ssh/ssh_config.d";
     const configure = `mount -t tmpfs tmpfs ${directory}; echo "$0" >${directory}/test.conf`;
     await fresh.exec("sh", "-ec", configure, sftp.sshConfig);
@@ -95,5 +97,12 @@ it.runIf(canBackUp && canSsh)(
       return result.code === 0 && result;
     });
     expect(stdout).toBe("complete\n");
+
+    // The restored store is older than the record of the incomplete copy.
+    await fresh.ok("backup", "restore", "app_data");
+    const again = await waitFor("the restart", () =>
+      fresh.ok("exec", "app-web@1", "cat", "/data/a"),
+    );
+    expect(again).toBe("complete\n");
   },
 );

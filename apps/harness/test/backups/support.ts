@@ -13,6 +13,17 @@ export const canBackUp = canRunNetworkCluster && has("restic") && has("mkfs.btrf
 export const hasS3 = existsSync(RCLONE);
 if (!canBackUp || !hasS3) console.warn("skipped: needs restic, btrfs-progs and rclone");
 
+const RESTIC_18 = join(REPOSITORY, ".cache/restic-0.18.1/bin");
+if (!existsSync(RESTIC_18)) console.warn("skipped: needs restic 0.18 from conda-forge");
+
+/** The system's restic, which is 0.14 on Debian 12, and 0.18. Each has the PATH that selects it. */
+export const RESTICS = [
+  { restic: "the system's restic", PATH: process.env["PATH"] },
+  ...(existsSync(RESTIC_18)
+    ? [{ restic: "restic 0.18", PATH: `${RESTIC_18}:${process.env["PATH"]}` }]
+    : []),
+];
+
 /** Without credentials, restic would ask a cloud's metadata service. */
 export const S3_CREDENTIALS = {
   AWS_ACCESS_KEY_ID: "flotilla",

@@ -4,12 +4,14 @@ import {
   SETTINGS,
   startBackupState as startCluster,
 } from "../../../test/support/backup-state.js";
+import { queuesOf } from "./controller/back-up.js";
+import { configure, resume } from "./controller/configure.js";
 import { Operations } from "./controller/operations.js";
 import { backupFindings } from "./findings.js";
 import { listItems } from "./items.js";
 import { editRecords } from "./recovery/rehome.js";
 import { checkSettings } from "./routes.js";
-import { isPaused } from "./settings.js";
+import { isPaused, requireActive } from "./settings.js";
 
 it("gives every volume and bind mount a consistent method, unless its unit chooses another", async () => {
   const cluster = await startCluster();
@@ -27,6 +29,21 @@ it("gives every volume and bind mount a consistent method, unless its unit choos
     "/ none c.service,d.service",
     "/srv/x stop c.service,d.service",
   ]);
+});
+
+it("lets machines save at the same time unless both stop a replica of one service", () => {
+  const item = (machine, unit, method = "stop") => ({
+    machine,
+    method,
+    writers: [`${unit}.service`],
+  });
+  const items = [
+    item("m1", "a@1"),
+    item("m2", "a@2"),
+    item("m3", "a@3", "snapshot"),
+    item("m4", "ab@1"),
+  ];
+  expect(queuesOf(items)).toEqual([["m1", "m2"], ["m3"], ["m4"]]);
 });
 
 it("reports missing, overdue, failed and partial backups, each cause once", async () => {
@@ -108,6 +125,27 @@ it("starts nothing on a restored cluster whose data was not restored", async () 
   expect(notes.join("\n")).toContain(
     "flotilla volume move --unit --force --no-copy sticky.service new",
   );
+});
+
+it("marks a trial restore, which writes to no repository until it is resumed", async () => {
+  const cluster = await startCluster();
+  await cluster.put("backupSettings", "cluster", SETTINGS);
+  const machine = { id: "new", name: "new", directoryId: "d" };
+  const manifest = { keyPrefix: "/flotilla/", items: [] };
+  await editRecords(cluster.store, {
+    machine,
+    manifest,
+    copies: new Map(),
+    images: [],
+    isTrial: true,
+  });
+  await cluster.view.refresh();
+  expect(backupFindings(cluster, NOW).map(({ code }) => code)).toEqual(["trial-restore"]);
+  expect(() => requireActive(cluster.view)).toThrow("paused");
+  await expect(configure(cluster, {})).rejects.toThrow("writes to no repository");
+  await resume(cluster);
+  expect(backupFindings(cluster, Date.now())).toEqual([]);
+  expect(requireActive(cluster.view).lineage).not.toBe(SETTINGS.lineage);
 });
 
 it("keeps a restored cluster's pools from deleting the original's servers", async () => {
