@@ -1,7 +1,7 @@
 #!/bin/sh
 # Installs the Debian programs that tests compare with, where that can be done: as root, with apt-get.
 # Elsewhere the tests that need them say so and are skipped. --list only prints the missing packages.
-# --full adds the programs of `npm run test:full`: Docker, OpenStack, Patroni and kube-apiserver.
+# --full adds the programs of `npm run test:full`: Docker, a Debian server, OpenStack, Patroni and kube-apiserver.
 set -u
 missing=""
 need() { command -v "$1" >/dev/null 2>&1 || missing="$missing $2"; }
@@ -80,5 +80,6 @@ fi
 [ "${1:-}" = --full ] || exit 0
 command -v patroni >/dev/null 2>&1 || sh "$repository/scripts/apt-install.sh" patroni python3-etcd || skipped Patroni
 sh "$repository/scripts/unpack-docker.sh" || skipped Docker
+sh "$repository/scripts/unpack-debian-server.sh" || skipped "a Debian server"
 sh "$repository/apps/harness/test/openstack/install.sh" || skipped OpenStack
 ls /usr/lib/*/faketime >/dev/null 2>&1 || sh "$repository/scripts/apt-install.sh" libfaketime || skipped libfaketime

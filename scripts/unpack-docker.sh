@@ -14,6 +14,7 @@ keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 if ! command -v mmdebstrap >/dev/null 2>&1 || [ ! -e "$keyring" ]; then
   sh "$scripts/apt-install.sh" mmdebstrap debian-archive-keyring
 fi
+mirror=$(sh "$scripts/debian-mirror.sh")
 mkdir -p "$(dirname "$target")"
 work=$(mktemp -d "$target.XXXXXX")
 trap 'rm -rf --one-file-system "$work"' EXIT
@@ -24,5 +25,5 @@ timeout 900 unshare --mount mmdebstrap --quiet --variant=minbase --keyring="$key
   --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr --dpkgopt=force-unsafe-io \
   --aptopt='Acquire::Check-Valid-Until "false"' --aptopt='Acquire::Check-Date "false"' \
   --include=docker.io,docker-cli,docker-buildx,docker-compose,etcd-server,iptables,iproute2,procps,ca-certificates \
-  forky "$work/root" "deb http://deb.debian.org/debian forky main" >/dev/null
+  forky "$work/root" "deb $mirror forky main" >/dev/null
 mv "$work/root" "$target"

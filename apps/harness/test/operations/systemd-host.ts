@@ -20,6 +20,12 @@ function whyNot(): string | undefined {
   return status === 0 ? undefined : "needs permission to create namespaces";
 }
 
+function ownPaths(): string[] {
+  // Some builds of Node load libnode from the lib folder of their prefix.
+  const node = ["..", "../../lib"].map((path) => join(process.execPath, path));
+  return [REPOSITORY, ...node].filter((path) => !path.startsWith("/usr/") && existsSync(path));
+}
+
 /** The machine's systemd as PID 1 of private namespaces, with this repository mounted read-only. */
 export class SystemdHost implements AsyncDisposable {
   /** The host's /run, as seen from outside. It outlives a shutdown. */
@@ -37,13 +43,12 @@ export class SystemdHost implements AsyncDisposable {
     this.networkPrefix = ["nsenter", "-t", pid, "-n"];
   }
 
-  static async boot(directory: string, { containers = false } = {}): Promise<SystemdHost> {
-    // Some builds of Node load libnode from the lib folder of their prefix.
-    const node = ["..", "../../lib"].map((path) => join(process.execPath, path));
-    const binds = [REPOSITORY, ...node].filter(
-      (path) => !path.startsWith("/usr/") && existsSync(path),
-    );
-    const env = { BINDS: binds.join(":"), CONTAINERS: containers ? "1" : "" };
+  /** With `image`, it boots that root file system instead, and sees only `binds` of this machine. */
+  static async boot(
+    directory: string,
+    { containers = false, image = "", binds = ownPaths() } = {},
+  ): Promise<SystemdHost> {
+    const env = { BINDS: binds.join(":"), CONTAINERS: containers ? "1" : "", IMAGE: image };
     const script = 'umask 022; exec "$0" start "$1" >/dev/null 2>&1';
     const { code } = await run("sh", ["-c", script, TOOL, directory], { env, timeoutMs: 180_000 });
     expect(code, readFileSync(join(directory, "log"), "utf8")).toBe(0);

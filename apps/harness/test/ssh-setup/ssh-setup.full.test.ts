@@ -4,18 +4,14 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { TestNetwork, waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { canRunNetworkCluster } from "../network/cluster.js";
-import { NO_SYSTEMD, type SystemdHost } from "../operations/systemd-host.js";
+import type { SystemdHost } from "../operations/systemd-host.js";
 import type { RunResult } from "../run.js";
 import { Laptop, NODE_MIRROR } from "./laptop.js";
-import { rentServer } from "./rented-server.js";
+import { canRentServers, rentServer } from "./rented-server.js";
 
-const canRun =
-  !NO_SYSTEMD &&
-  canRunNetworkCluster &&
-  !process.config.variables["node_shared"] &&
-  ["/usr/sbin/sshd", "/usr/bin/sudo"].every((path) => existsSync(path));
-if (!canRun) console.warn("skipped: needs systemd, sshd, sudo and a Node without libnode");
+const canRun = canRentServers && !process.config.variables["node_shared"];
+if (!canRun)
+  console.warn("skipped: needs scripts/unpack-debian-server.sh and a Node without libnode");
 
 const OPTIONS = [NODE_MIRROR, "--set=machine-ttl=30", "--set=network-backend=vxlan"];
 const COMPOSE = `name: hello
@@ -54,8 +50,9 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
       resources.push(servers.at(-1).host);
     }
     [m1, m2, m3] = servers.map(({ host }) => host);
-    await m3.sh(`for name in catatonit tini-static docker-init; do
-      if path=$(command -v $name); then mount --bind /dev/null "$path"; fi; done`);
+    await m3.sh(
+      `printf 'Package: catatonit\\nPin: version *\\nPin-Priority: -1\\n' >/etc/apt/preferences`,
+    );
   }, 300_000);
 
   afterAll(async () => {
@@ -112,13 +109,17 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
     expect(stdout).toMatch(
       /^Plan for .*\n {2}install the packages nftables.*\n {2}install Flotilla .* with Node 24 .*\n {2}create a cluster\n$/,
     );
-    await m1.sh("test ! -e /run/apt-calls; test ! -e /usr/local/lib");
+    await m1.sh('test ! -e /usr/sbin/nft; test -z "$(ls -A /usr/local/lib)"');
   });
 
   it("creates a cluster, although the connection is lost twice", async () => {
-    await m1.sh("touch /run/apt-busy");
+    // apt waits in this hook with its lock, so the second attempt meets the first one's apt.
+    const hook = "touch /run/apt-began; while [ -e /run/apt-busy ]; do sleep 0.1; done";
+    await m1.sh(
+      `touch /run/apt-busy; echo 'DPkg::Pre-Invoke { "${hook}"; };' >/etc/apt/apt.conf.d/wait`,
+    );
     const first = init();
-    await waitFor("apt-get", () => existsSync(join(m1.runDirectory, "apt-calls")));
+    await waitFor("apt-get", () => existsSync(join(m1.runDirectory, "apt-began")));
     laptop.disconnect();
     await fails(first, /cannot install the packages .*connection was lost\n.*repeat the command/);
     await m1.sh("rm /run/apt-busy");
@@ -139,7 +140,7 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
 
   it("names closed ports in both directions, and adds the machines once they are open", async () => {
     const [ip1, ip2] = servers.map(({ ip }) => ip);
-    await m2.sh("umount /usr/sbin/nft");
+    await m2.sh("apt-get update -qq; apt-get install -qqy --no-install-recommends nftables");
     await block(m1, `ip saddr ${ip2} tcp dport 2379`);
     await block(m2, "tcp dport 2380", "udp dport 8473");
     const { code, stderr } = await add();
@@ -152,7 +153,9 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
     await Promise.all([unblock(m1), unblock(m2)]);
 
     const added = await succeeds(add());
-    expect(added.stderr).toContain("warning: cannot install catatonit: E: Unable to locate");
+    expect(added.stderr).toMatch(
+      /warning: cannot install catatonit: E: .* no installation candidate/,
+    );
     expect(added.stderr).not.toContain("trial container");
     await waitFor("three voters", async () => {
       const members = await json("machine", "ls");

@@ -2,7 +2,7 @@
 # Installs Debian 13 into a new directory, with the packages' default configuration.
 #   bootstrap.sh DIRECTORY PACKAGE,PACKAGE
 set -eu
-mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Label: Debian' | head -1)
+mirror=$(sh "$(dirname "$0")/../../../../scripts/debian-mirror.sh")
 # In a private namespace, mmdebstrap's mounts cannot outlive it.
 unshare --mount mmdebstrap --quiet --mode=root --variant=important --include="$2" \
   --hook-dir=/usr/share/mmdebstrap/hooks/merged-usr --dpkgopt=force-unsafe-io \
