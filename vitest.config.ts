@@ -17,7 +17,8 @@ function project(name: string, folder: string, { exclude = [], ...options }: Tes
   const config = tests({
     name,
     dir,
-    maxWorkers: WORKERS,
+    // The root's number applies, which --maxWorkers overrides.
+    maxWorkers: 0,
     setupFiles: ["scripts/test-setup.mjs"],
     provide: { workspace: dir },
     ...options,

@@ -5,10 +5,12 @@ import { run } from "./run.mjs";
 /** The names of the steps that have failed. */
 export const failedSteps = [];
 
-/** Runs a command, and prints the time that it took. Resolves to whether it succeeded. */
+/** Runs a command or a function, and prints the time that it took. Resolves to whether it succeeded. */
 export async function step(what, command) {
   const [startedAt, cpuBefore] = [performance.now(), cpuSeconds()];
-  const isOk = await run(what, command, { optional: true });
+  const isOk = await (Array.isArray(command)
+    ? run(what, command, { optional: true })
+    : call(what, command));
   const seconds = Math.round((performance.now() - startedAt) / 1_000);
   const cpu = Math.round(cpuSeconds() - cpuBefore);
   console.log(`… ${what}: ${isOk ? "done" : "FAILED"} after ${seconds} s, ${cpu} s of CPU time`);
@@ -24,3 +26,14 @@ export const turbo = (...tasks) => [
   "--concurrency=2",
   "--output-logs=errors-only",
 ];
+
+async function call(what, action) {
+  console.log(`… ${what}`);
+  try {
+    await action();
+    return true;
+  } catch (error) {
+    console.error(error);
+    return false;
+  }
+}

@@ -1,8 +1,12 @@
 // `npm test [-- AREA… --shard=K/N]`: builds, installs the programs that tests use, runs the tests and prints a
 // summary. `--full` adds the `*.full.test.ts` files. Areas and other options go to vitest.
 import { rmSync } from "node:fs";
+import { hasRelease, RELEASES, releasedBuild } from "./releases.mjs";
 import { failedSteps, step, turbo } from "./steps.mjs";
 import { printSummary, REPORT } from "./test-summary.mjs";
+
+/** The releases that the quick tests run. */
+const QUICK_RELEASES = RELEASES.slice(0, 1);
 
 const isFull = process.argv.includes("--full");
 const selection = process.argv.slice(2).filter((argument) => argument !== "--full");
@@ -15,6 +19,12 @@ if (await step("build", turbo("build:js", ...(isFull ? ["build:types"] : [])))) 
     "scripts/install-test-tools.sh",
     ...(isFull ? ["--full"] : []),
   ]);
+  // A test builds a missing release itself, but beside other tests that can use up its time limit.
+  if (hasRelease && selection.every((argument) => argument.startsWith("--shard"))) {
+    await step("earlier releases", () =>
+      Promise.all((isFull ? RELEASES : QUICK_RELEASES).map((release) => releasedBuild(release))),
+    );
+  }
   const reporters = ["--reporter=default", "--reporter=./scripts/test-reporter.mjs"];
   await step("tests", [
     "vitest",

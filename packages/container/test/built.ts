@@ -1,30 +1,27 @@
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import ts from "typescript";
-
-const SOURCES = fileURLToPath(new URL("../src/", import.meta.url));
+import { build } from "tsup";
 
 /** The sources as JavaScript that a plain `node` can import, so that tests need no build. */
 export async function buildSources(): Promise<{ module: string; remove(): Promise<void> }> {
   const directory = await mkdtemp(join(tmpdir(), "flotilla-container-built-"));
-  await writeFile(join(directory, "package.json"), '{ "type": "module" }');
-  const files = (await readdir(SOURCES, { recursive: true })).filter(
-    (file) => file.endsWith(".ts") && !file.endsWith(".test.ts"),
-  );
-  await Promise.all(
-    files.map(async (file) => {
-      const { outputText } = ts.transpileModule(await readFile(join(SOURCES, file), "utf8"), {
-        compilerOptions: { module: ts.ModuleKind.ESNext, target: ts.ScriptTarget.ES2022 },
-      });
-      const target = join(directory, file.replace(/\.ts$/, ".js"));
-      await mkdir(dirname(target), { recursive: true });
-      await writeFile(target, outputText);
-    }),
-  );
+  await build({
+    config: false,
+    silent: true,
+    entry: { index: fileURLToPath(new URL("../src/index.ts", import.meta.url)) },
+    format: "esm",
+    target: "node20",
+    outDir: directory,
+    outExtension: () => ({ js: ".mjs" }),
+    noExternal: [/.*/],
+    esbuildOptions: (options) => {
+      options.conditions = ["@flotilla/source"];
+    },
+  });
   return {
-    module: join(directory, "index.js"),
+    module: join(directory, "index.mjs"),
     remove: () => rm(directory, { recursive: true, force: true }),
   };
 }

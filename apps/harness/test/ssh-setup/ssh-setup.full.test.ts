@@ -107,7 +107,7 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
   it("shows the plan, and changes nothing in a dry run", async () => {
     const { stdout } = await succeeds(init("--dry-run"));
     expect(stdout).toMatch(
-      /^Plan for .*\n {2}install the packages nftables.*\n {2}install Flotilla .* with Node 24 .*\n {2}create a cluster\n$/,
+      /^Plan for .*\n {2}install the packages crun iproute2 nftables .*\n {2}install Flotilla .* with Node 24 .*\n {2}create a cluster\n$/,
     );
     await m1.sh('test ! -e /usr/sbin/nft; test -z "$(ls -A /usr/local/lib)"');
   });

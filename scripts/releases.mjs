@@ -1,0 +1,72 @@
+// Builds of earlier releases, for the compatibility tests.
+import { execFile } from "node:child_process";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+} from "node:fs";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { root as REPOSITORY } from "./run.mjs";
+
+/** The releases' commits, oldest first. Their programs and data must keep working. */
+export const RELEASES = ["5fda3de3", "0a7e35ad", "b23d775c"];
+
+const exec = promisify(execFile);
+/** Source maps and Rollup's pass take most of a build's time, and change no behaviour. */
+const QUICKLY = ["--no-sourcemap", "--no-treeshake"];
+const BUILDS = join(REPOSITORY, ".flotilla/releases");
+
+/** False in a shallow clone or an archive, where tests that need a release are skipped. */
+export const hasRelease = await exec("git", ["cat-file", "-e", `${RELEASES[0]}^{commit}`], {
+  cwd: REPOSITORY,
+}).then(
+  () => true,
+  () => false,
+);
+
+/**
+ * Builds a release from git history, once per checkout, and returns its root. It uses this checkout's
+ * third-party packages, so it needs no network. Its programs are `bin/flotillad` and `bin/flotilla`.
+ */
+export async function releasedBuild(release = RELEASES[0]) {
+  const root = join(BUILDS, release);
+  if (existsSync(root)) return root;
+  mkdirSync(BUILDS, { recursive: true });
+  const building = mkdtempSync(`${root}-`);
+  try {
+    await build(release, building);
+    renameSync(building, root);
+  } catch (error) {
+    rmSync(building, { recursive: true, force: true });
+    // Another test process was quicker.
+    if (!existsSync(root)) throw error;
+  }
+  return root;
+}
+
+async function build(release, root) {
+  const archive = join(root, "release.tar");
+  await exec("git", ["archive", "-o", archive, release], { cwd: REPOSITORY });
+  await exec("tar", ["-xf", archive, "-C", root]);
+  rmSync(archive);
+  const packages = readdirSync(join(root, "packages")).map((name) => `packages/${name}`);
+  const apps = ["apps/dashboard", "apps/node", "apps/cli"];
+  const workspaces = [...packages, ...apps.filter((app) => existsSync(join(root, app)))];
+  // Node finds every other package in the checkout's node_modules, further up.
+  const scope = join(root, "node_modules/@flotilla");
+  mkdirSync(scope, { recursive: true });
+  for (const workspace of workspaces) {
+    symlinkSync(`../../${workspace}`, join(scope, workspace.split("/")[1]));
+    const own = join(REPOSITORY, workspace, "node_modules");
+    if (existsSync(own)) symlinkSync(own, join(root, workspace, "node_modules"));
+  }
+  const tsup = join(REPOSITORY, "node_modules/tsup/dist/cli-default.js");
+  for (const workspace of workspaces) {
+    await exec(process.execPath, [tsup, "--silent", ...QUICKLY], { cwd: join(root, workspace) });
+  }
+}
