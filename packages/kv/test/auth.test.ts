@@ -31,7 +31,7 @@ describe.skipIf(!hasEtcdctl).each([1, 3])(`auth with %i member(s)${NO_ETCDCTL}`,
 
   // Eight runs of etcdctl, two of which derive a key from a password.
   beforeAll(async () => {
-    cluster = await startCluster(size, { snapshotCount: 20 });
+    cluster = await startCluster(size, { snapshotCount: 20, bcryptCost: 4 });
     await setUp(ctl);
   });
   afterAll(async () => await cluster[Symbol.asyncDispose]());

@@ -3,6 +3,10 @@
 // A key's version counts its puts, so each start takes a higher token than every start before it. What the
 // service does (a line every 20 ms) carries the token, as the requests of a real service to a database would.
 import { appendFileSync } from "node:fs";
+import { json } from "node:stream/consumers";
+
+// An import of node:http would load `fetch` too, through its WebSocket export.
+const { request } = process.getBuiltinModule("node:http");
 
 const [file, key, ...endpoints] = process.argv.slice(2);
 
@@ -12,12 +16,13 @@ async function takeToken(endpoint) {
     { requestPut: { key: name, value: Buffer.from(String(process.pid)).toString("base64") } },
     { requestRange: { key: name } },
   ];
-  const response = await fetch(`${endpoint}/v3/kv/txn`, {
-    method: "POST",
-    body: JSON.stringify({ success: operations }),
-    signal: AbortSignal.timeout(1_000),
+  // Loading `fetch` would take more CPU time than the rest of this program.
+  const options = { method: "POST", agent: false, signal: AbortSignal.timeout(1_000) };
+  const { responses } = await new Promise((resolve, reject) => {
+    request(`${endpoint}/v3/kv/txn`, options, (response) => json(response).then(resolve, reject))
+      .on("error", reject)
+      .end(JSON.stringify({ success: operations }));
   });
-  const { responses } = await response.json();
   const pair = responses[1].response_range ?? responses[1].responseRange;
   return pair.kvs[0].version;
 }

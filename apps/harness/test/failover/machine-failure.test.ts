@@ -16,11 +16,12 @@ describe("machine failure", () => {
     const { deaths, overlaps } = await failoverRun({
       directory,
       flags: FLAGS,
+      units: 6,
       deaths: ["follower", "leader"],
     });
     expect(overlaps).toEqual([]);
     for (const { lost, disturbed } of deaths) {
-      expect(lost).toBe(3);
+      expect(lost).toBe(2);
       expect(disturbed).toEqual([]);
     }
   });
