@@ -47,7 +47,6 @@ need chromium chromium
 need mkfs.btrfs btrfs-progs
 need zsh zsh
 need fish fish
-[ "${1:-}" != --full ] || need sudo sudo
 [ "${1:-}" != --full ] || need restic restic
 [ "${1:-}" != --full ] || need sqlite3 sqlite3
 [ -x /usr/sbin/sshd ] || missing="$missing openssh-server"
