@@ -79,6 +79,9 @@ describe.skipIf(!canRunStandby)("a standby", { timeout: 600_000 }, () => {
   }
 
   it("lets a full volume reuse the space of deleted files", async () => {
+    // With the 8 MiB of a new file system, it is chance whether a full pool recovers.
+    const metadata = /Metadata.*total=(\d+)/.exec(await sh("btrfs filesystem df --raw ."));
+    expect(Number(metadata[1])).toBeGreaterThan(16 << 20);
     await reusesSpace(async () => {});
     await shippedTo(cluster, n1, n3);
   });

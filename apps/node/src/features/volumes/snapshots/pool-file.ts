@@ -69,6 +69,7 @@ export class PoolFile {
     await this.#run("losetup", "--direct-io=on", await this.#device()).catch(() => undefined);
     // A crash may have interrupted the growth. A read-only pool must still be usable.
     await this.#useWholeFile().catch(() => undefined);
+    await this.#reserveMetadata().catch(() => undefined);
   }
 
   /** Running containers keep their own mounts of it. */
@@ -93,6 +94,16 @@ export class PoolFile {
   async #useWholeFile(): Promise<void> {
     await this.#run("losetup", "--set-capacity", await this.#device());
     await this.#run("btrfs", "filesystem", "resize", "max", this.#directory);
+  }
+
+  /**
+   * mkfs.btrfs leaves 8 MiB for metadata. If data takes all the rest, no file can be created even after
+   * others were deleted. A balance replaces that block group with one of the usual size.
+   */
+  async #reserveMetadata(): Promise<void> {
+    const usage = await this.#run("btrfs", "filesystem", "df", "--raw", this.#directory);
+    if (Number(/^Metadata.*total=(\d+)/m.exec(usage)?.[1]) > 8 << 20) return;
+    await this.#run("btrfs", "balance", "start", "-m", this.#directory);
   }
 
   async #isMounted(): Promise<boolean> {
