@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { dataHint } from "../src/features/volumes/way-out.js";
 import { modelOf, tieOf } from "../src/state/ties.js";
 import { commandsOf, startLostDataWorld } from "./support/lost-data-world.js";
 import { randomOf } from "./support/random.js";
@@ -180,6 +181,17 @@ describe("a command changes only what it names", () => {
       "its standby on m2",
     );
   });
+});
+
+it("prints a move that takes a unit's data off a draining machine", async () => {
+  const world = await startLostDataWorld();
+  await world.reset("m1", "m2", "m3");
+  await world.unit("db.service", ["data"], ["Machine=m1 m3"]);
+  await world.volume("data", "m1");
+  expect(dataHint(world, "db.service")).toBeUndefined();
+  await world.put("machine", "m1", { ...world.value("machine", "m1"), availability: "draining" });
+  for (const command of commandsOf(dataHint(world, "db.service"))) await world.run(command);
+  expect([world.value("volume", "data").machine, world.dataOf("data")]).toEqual(["m3", "current"]);
 });
 
 it("puts a volume that was removed by force on a machine that is up", async () => {

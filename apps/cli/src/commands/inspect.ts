@@ -165,6 +165,7 @@ async function explain(context: Context, arg: string): Promise<void> {
       return `  ${names[i]?.padEnd(width)}  ${verdict}`;
     });
     for (const { pool, reason } of explanation.pools ?? []) lines.push(`Pool ${pool}: ${reason}`);
+    if (explanation.dataHint) lines.push(`hint: ${explanation.dataHint}`);
     lines.push(...(explanation.standbys ?? []).flatMap(standbyLines));
     const departures = (explanation.departures ?? []).map(
       ({ name, at, reason }) => `It left ${name} on ${longTime(at)} because ${reason}`,

@@ -186,7 +186,7 @@ async function drainOne(
     throw new CliError(`cannot drain ${machine.name} completely`, {
       code: "units-stay",
       details,
-      hint: "flotilla volume move --unit UNIT MACHINE moves a unit with its volumes; flotilla unload UNIT stops it",
+      hint: `to stop them instead, run flotilla unload ${before.filter((unit) => staying.has(unit)).join(" ")}`,
     });
   }
   return { availability, text: `Machine ${legend(context, machine)} is drained\n` };
@@ -197,8 +197,9 @@ async function stayingOf({ api }: Context, units: readonly string[]): Promise<Ma
   const lines = new Map<string, string>();
   for (const unit of units) {
     // It may have been destroyed meanwhile.
-    const { stays } = (await api.explain(unit).catch(() => undefined)) ?? {};
-    if (stays !== undefined) lines.set(unit, `${unit} stays: ${stays}`);
+    const { stays, dataHint } = (await api.explain(unit).catch(() => undefined)) ?? {};
+    const move = dataHint === undefined ? "" : `; to move it, ${dataHint}`;
+    if (stays !== undefined) lines.set(unit, `${unit} stays: ${stays}${move}`);
   }
   return lines;
 }

@@ -79,7 +79,11 @@ ${flotilla}
     );
     expect([await isAlive(db), await isAlive(named)]).toEqual([true, true]);
     expect((await n1.api.explain("db.service")).reason).toContain("keeps it on n3, which is down");
-    await doctorNames(n1.api, "data-machine-down", "db.service");
+    const { hint } = await doctorNames(n1.api, "data-machine-down", "db.service");
+    expect(hint).toMatch(
+      /^start n3 .* run flotilla volume move --unit --no-copy db.service n[12] /,
+    );
+    expect((await n1.api.explain("db.service")).dataHint).toBe(hint);
 
     n3.start();
     await waitFor("the fenced unit to start again", () => starts("fenced").length >= 2);
@@ -94,6 +98,9 @@ ${flotilla}
     const { code, stderr } = await cluster.flotilla("drain", "n3");
     expect(code).toBe(1);
     expect(stderr).toContain("db.service stays: Sticky=yes keeps it on n3");
+    expect(stderr).toMatch(
+      /to move it, run flotilla volume move (--force )?--unit db.service n[12]/,
+    );
     expect(stderr).toContain("named.service stays: it has Machine=n3");
     expect(await cluster.ok("move", "db", "n2")).toContain("db.service now belongs on n2");
     await waitFor("db to start", () => starts("db").length === 2);

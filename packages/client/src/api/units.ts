@@ -170,6 +170,8 @@ export interface Explanation {
     /** The number of units on the machine, including global units. */
     readonly load: number;
   }[];
+  /** The commands that bring its data to a machine where it can run, if that is on none. */
+  readonly dataHint?: string;
   /** The standbys of its volumes. */
   readonly standbys?: readonly UnitStandby[];
   /** For a waiting unit: what each machine pool does about it. */

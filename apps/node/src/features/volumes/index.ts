@@ -33,7 +33,7 @@ import { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapsho
 import { UserSnapshots } from "./snapshots/user-snapshots.js";
 import { storedVolumes } from "./stored-data.js";
 import { VolumeDisk } from "./volume-disk.js";
-import { wayOut } from "./way-out.js";
+import { dataHint, wayOut } from "./way-out.js";
 
 export { allModels, findVolume, listVolumes, unknownVolume } from "./catalog.js";
 export { attempt, conflict, waitUntil } from "./context.js";
@@ -115,6 +115,12 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
     beforePlan: (leadership) => binder.run(leadership),
     capabilities: ["volumes", LINK_CAPABILITY, ...(pool.isAvailable ? [SNAPSHOT_CAPABILITY] : [])],
     hooks: [hook],
+    unitRoutes: {
+      explain({ name }) {
+        const hint = dataHint(context, name);
+        return hint === undefined ? {} : { dataHint: hint };
+      },
+    },
     resolver: async (request) => {
       refuseSplitUpdate(request, view);
       checkPolicies(request.model, view);

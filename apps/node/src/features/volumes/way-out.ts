@@ -2,12 +2,18 @@ import { NodeError } from "../../errors.js";
 import { shellWord } from "../../shell-word.js";
 import type { DataAdvice, Rescue } from "../../state/data-advice.js";
 import { nameOfMachine } from "../../state/roster.js";
-import { isSticky, modelOf } from "../../state/ties.js";
+import { isSticky, modelOf, volumesOf } from "../../state/ties.js";
 import { allModels } from "./catalog.js";
 import { attempt } from "./context.js";
 import { type MoveKnown, obstaclesOn, planMove } from "./controller/plan-move.js";
 import { keptCopies, timeOfId, type VolumeCopy } from "./copies.js";
-import { connectedGroup, type DataGroup, refuseLosingStandby, usersByVolume } from "./placement.js";
+import {
+  activeMove,
+  connectedGroup,
+  type DataGroup,
+  refuseLosingStandby,
+  usersByVolume,
+} from "./placement.js";
 
 /** The parts that advice about data depends on. */
 export interface AdviceContext extends MoveKnown {
@@ -33,6 +39,18 @@ export function wayOut(known: AdviceContext, start: DataGroup): string {
   const second = standbys.length > 0 ? `, or ${names(standbys)} to use the standby` : "";
   const isOne = new Set([...down, ...standbys]).size === 1;
   return `start ${names(down)} to lose nothing${second}; if ${isOne ? "it is" : "they are"} lost, ${advice}`;
+}
+
+/** Returns {@link wayOut} for a unit whose data is not together on a machine that keeps running it. */
+export function dataHint(known: AdviceContext, unit: string): string | undefined {
+  const { view, models } = known;
+  const model = modelOf(unit, view, models);
+  const group = { units: [unit], volumes: model ? volumesOf(model) : [] };
+  const [home, other] = new Set(homesOf(known, group));
+  if (home === undefined || activeMove(view, group)) return undefined;
+  const machine = view.machines.get(home)?.value;
+  const isSettled = machine && machine.availability !== "draining" && other === undefined;
+  return isSettled ? undefined : wayOut(known, group);
 }
 
 /** Each volume gets the best that is left: its standby, a later copy, a backup, an earlier copy, nothing. */
@@ -82,7 +100,7 @@ function stepsFor(known: AdviceContext, group: DataGroup): string {
     const isForced = group.units.some((one) => obstaclesOn(known, one, group, to).left.length > 0);
     const what = unit === undefined ? group.volumes[0] : `--unit ${shellWord(unit)}`;
     commands.push(`flotilla volume move ${isForced ? "--force " : ""}${what} ${target}`);
-    if (isForced) remarks.push("a move copies no files outside volumes");
+    if (isForced) remarks.push("first copy the files outside volumes, which a move leaves behind");
   }
   return `run ${commands.join(", then ")}${remarks.length > 0 ? ` (${remarks.join("; ")})` : ""}`;
 }
@@ -98,7 +116,9 @@ function targetsOf(known: AdviceContext, group: DataGroup, preferred: readonly s
   const active = able.filter(({ availability = "active" }) => availability === "active");
   const targets = active.map(({ id }) => id).filter((id) => refusalsOn(id).length === 0);
   if (targets.length > 0) return targets;
-  const closed = able.find((one) => !active.includes(one));
+  const closed =
+    able.find(({ availability }) => availability === "cordoned") ??
+    able.find((one) => !active.includes(one));
   const [first] = active;
   const hint = closed
     ? `run flotilla machine uncordon ${closed.name} (no active machine can take the units)`

@@ -48,10 +48,11 @@ export function deployment(info: DeploymentInfo, scope: Scope): DeploymentInfo {
 }
 
 export function explanation({ pools: _, ...all }: Explanation, scope: Scope): Explanation {
-  const { stays, machines, departures } = all;
+  const { stays, dataHint, machines, departures } = all;
   return {
     ...reason(all, scope),
     ...(stays && { stays: scope.conceal(stays) }),
+    ...(dataHint && { dataHint: scope.conceal(dataHint) }),
     machines: machines.map((machine) => ({
       ...machine,
       reasons: machine.reasons.map((text) => scope.conceal(text)),

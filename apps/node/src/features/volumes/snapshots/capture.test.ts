@@ -1,0 +1,28 @@
+import { expect, it, vi } from "vitest";
+import { Capturer } from "./capture.js";
+
+const calls = vi.hoisted(() => [] as string[]);
+vi.mock("./freezer.js", () => ({
+  cgroupOf: async () => "cgroup",
+  snapshotFrozen: async (cgroups) => calls.push(cgroups.length > 0 ? "freeze" : "snapshot"),
+}));
+
+it.each([
+  [
+    ["a", "b"],
+    ["sync", "freeze"],
+  ],
+  [["a"], ["snapshot"]],
+])("flushes the pool first if it freezes units: %j", async (names, expected) => {
+  calls.length = 0;
+  const pool = {
+    ...{ reserve() {}, holds: () => true, directoryOf() {}, subvolumeOf() {}, pathOf() {} },
+    btrfs: async (_, verb) => calls.push(verb),
+  };
+  const capturer = new Capturer(pool, { usersOf: () => ["db.service"] }, () => 1);
+  await capturer.capture(
+    names.map((name) => ({ name, id: "" })),
+    "user",
+  );
+  expect(calls).toEqual(expected);
+});
