@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { dataHint } from "../src/features/volumes/way-out.js";
 import { modelOf, tieOf } from "../src/state/ties.js";
+import { NOW } from "./support/backup-state.js";
 import { commandsOf, startLostDataWorld } from "./support/lost-data-world.js";
 import { randomOf } from "./support/random.js";
 
@@ -192,6 +193,23 @@ it("prints a move that takes a unit's data off a draining machine", async () => 
   await world.put("machine", "m1", { ...world.value("machine", "m1"), availability: "draining" });
   for (const command of commandsOf(dataHint(world, "db.service"))) await world.run(command);
   expect([world.value("volume", "data").machine, world.dataOf("data")]).toEqual(["m3", "current"]);
+});
+
+it.each([
+  [1, "snapshot"],
+  [-1, "backup"],
+])("prefers a kept snapshot only if it is newer than the backup: %i ms", async (ms, expected) => {
+  const world = await startLostDataWorld();
+  await world.reset("m1", "m2");
+  await world.unit("db.service", ["data"]);
+  await world.volume("data", "m1");
+  await world.copy("data", "m2", "snapshot", {
+    base: `${(NOW + ms).toString(36).padStart(10, "0")}000000`,
+  });
+  await world.backUp();
+  await world.remove("machine", "m1");
+  await followDoctor(world, 1);
+  expect(world.dataOf("data")).toBe(expected);
 });
 
 it("puts a volume that was removed by force on a machine that is up", async () => {

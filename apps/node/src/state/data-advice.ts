@@ -11,6 +11,8 @@ export interface Rescue {
 export interface DataAdvice {
   /** Uses a copy that another machine keeps current. */
   promotion?(volume: string): Rescue | undefined;
+  /** Returns the time of a volume's last backup, in milliseconds since the epoch. */
+  backedUpAt?(volume: string): number | undefined;
   /** Restores these volumes, and the other lost data of these units, on a machine. */
   restore?(
     lost: { readonly units: readonly string[]; readonly volumes: readonly string[] },

@@ -1,6 +1,6 @@
 import { pino } from "pino";
 import { planRestore, unitsOf } from "../../src/features/backups/controller/plan-restore.js";
-import { adviseRestore } from "../../src/features/backups/controller/restore-advice.js";
+import { backupAdvice } from "../../src/features/backups/controller/restore-advice.js";
 import { listItems } from "../../src/features/backups/items.js";
 import { clusterFindings as standbyFindings } from "../../src/features/standby/findings.js";
 import { StandbyGroups } from "../../src/features/standby/groups.js";
@@ -40,11 +40,9 @@ export async function startLostDataWorld() {
     member: { describe: () => ({ members: [] }) },
     groups: new StandbyGroups(state),
     volumes: { wayOut: (group) => wayOut(known, group) },
-    advice: {
-      promotion: (name) => advisePromotion(known, name),
-      restore: (lost, machine) => adviseRestore(known, lost, machine),
-    },
+    advice: {},
   };
+  known.advice = { ...backupAdvice(known), promotion: (name) => advisePromotion(known, name) };
   const labels = new Map<string, string>();
   let snapshots = [];
   let copies = 0;

@@ -7,7 +7,7 @@ import { secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import type { BackupNeeds } from "./context.js";
 import { Operations } from "./controller/operations.js";
-import { adviseRestore } from "./controller/restore-advice.js";
+import { backupAdvice } from "./controller/restore-advice.js";
 import { startWhatIsDue } from "./controller/scheduler.js";
 import { credentialsId } from "./credentials.js";
 import { backupFindings } from "./findings.js";
@@ -54,7 +54,7 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
       () => [],
     ),
     hooks: [holds],
-    advice: { restore: (lost, machine) => adviseRestore(context, lost, machine) },
+    advice: backupAdvice(context),
     checks: { cluster: () => backupFindings(context, Date.now()) },
     start({ router, units, engine }) {
       holds.start(units);

@@ -128,14 +128,16 @@ function targetsOf(known: AdviceContext, group: DataGroup, preferred: readonly s
   throw new NodeError("volume-conflict", "no machine suits the units", { hint });
 }
 
-/** Switches to the newest orphaned copy. A later one continues the data of the copy in effect. */
+/** Switches to the newest orphaned copy. A later one continues the copy in effect beyond its backup. */
 function toOrphan(known: AdviceContext, name: string, isLater: boolean): Rescue | undefined {
   const { view } = known;
   const home = view.records.volume.get(name)!.value;
-  const usedUntil = (copy: VolumeCopy): number => copy.replacedAt ?? timeOfId(copy.id);
+  const usedUntil = (copy: VolumeCopy): number => copy.replacedAt ?? timeOfId(copy.base ?? copy.id);
   // The ID of a standby's last snapshot sorts just before that of its copy.
-  const continues = ({ id, replacedAt }: VolumeCopy): boolean =>
-    replacedAt === undefined && timeOfId(id) >= timeOfId(home.id) - 1;
+  const continues = (copy: VolumeCopy): boolean =>
+    copy.replacedAt === undefined &&
+    timeOfId(copy.id) >= timeOfId(home.id) - 1 &&
+    usedUntil(copy) > (known.advice.backedUpAt?.(name) ?? 0);
   const [orphan] = keptCopies(view)
     .filter(
       (one) => one.name === name && view.machines.has(one.machine) && (!isLater || continues(one)),

@@ -1,12 +1,20 @@
 import { NodeError } from "../../../errors.js";
 import { shellWord } from "../../../shell-word.js";
-import type { Rescue } from "../../../state/data-advice.js";
+import type { DataAdvice, Rescue } from "../../../state/data-advice.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import { attempt } from "../../volumes/index.js";
 import type { BackupContext } from "../context.js";
-import { type Item, listItems } from "../items.js";
+import { type Item, listItems, volumeKey } from "../items.js";
 import { settingsOf } from "../settings.js";
 import { planRestore, type Source } from "./plan-restore.js";
+
+/** Returns this feature's part in the hints for lost data. */
+export function backupAdvice(known: BackupContext): DataAdvice {
+  return {
+    backedUpAt: (name) => known.view.records.backupResult.get(volumeKey(name))?.value.last?.at,
+    restore: (lost, machine) => adviseRestore(known, lost, machine),
+  };
+}
 
 /** Returns restores on a machine that {@link planRestore} accepts, for some volumes and the other lost data of some units. */
 export function adviseRestore(
