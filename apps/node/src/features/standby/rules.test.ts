@@ -41,6 +41,6 @@ it.each([
     home: { machine: "a", id: "old", epoch: 2, ...home },
     progress: { writesUntil: 0, shipped: { machine: "b", snapshot: "s", at: 0 } },
   };
-  const all = { machine: "b", isPrimaryUp: true, ...facts };
+  const all = { machine: "b", isPrimaryUp: true, isRestored: false, ...facts };
   expect(mayBeLastCopy(state, { copy: "old", epoch: 2 }, all)).toBe(expected);
 });
