@@ -56,6 +56,11 @@ export function ownRecord(record: string): Check {
   };
 }
 
+/** Like {@link ownUnit}, but also allows a name that the project could take. */
+export function ownOrNewUnit(call: LimitedCall): void {
+  if (!call.scope.isFree("unit", unitName(call.parameters).name)) ownUnit(call);
+}
+
 /** Requires that the project owns the resource in the path. */
 export function own(kind: Stored): Check {
   return (call) => {

@@ -117,7 +117,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
     show: show.reason,
   },
   "PUT /flotilla/v1/restarts/:name": { ...OWN_UNIT, show: show.reason },
-  "GET /flotilla/v1/units/:name/scale": OWN_UNIT,
+  "GET /flotilla/v1/units/:name/scale": { check: check.ownOrNewUnit },
   "PUT /flotilla/v1/units/:name/scale": { check: check.instances("count") },
   "GET /flotilla/v1/autoscalers": {
     show: (all, scope) => all.filter(({ template }) => scope.hasUnit(template)),
