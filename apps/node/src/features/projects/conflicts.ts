@@ -18,15 +18,22 @@ export function checkDefinitions(
   const { ownership } = source;
   const foreign = listedResources(defines).flatMap(({ kind, name }) => {
     const owner = ownership.ownerOf(kind, name);
-    if (owner === undefined || ownership.mayUse(project, kind, name)) return [];
+    if ((owner === undefined && kind !== "volume") || ownership.mayUse(project, kind, name))
+      return [];
     return ownership.exists(kind, name) ? { kind, name, owner } : [];
   });
   const usage = foreign.length > 0 ? usageByResource(source) : undefined;
   return foreign.flatMap(({ kind, name, owner }) => {
+    const isUsed = usage?.get(resourceId({ kind, name }))?.users.has(project);
+    // It may have the data of a project that was removed.
+    if (owner === undefined) {
+      const fix = 'set "external: true" unless its data is this project\'s';
+      return isUsed ? [] : `the volume ${name} exists already and belongs to no project; ${fix}`;
+    }
     const fact = `the ${kind} ${ownedName(kind, name)} belongs to project ${owner}`;
     const isShareable = kind === "volume" || kind === "network";
     const isDerived = inNamespace(project, kind, name) && inNamespace(owner, kind, name);
-    if (isDerived && !usage?.get(resourceId({ kind, name }))?.users.has(project)) {
+    if (isDerived && !isUsed) {
       throw new NodeError("project-conflict", `cannot deploy project ${project}: ${fact}`, {
         hint: isShareable
           ? `give the ${kind} another name, or set "external: true" and "name: ${name}" to share it`

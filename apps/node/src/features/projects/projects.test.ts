@@ -130,6 +130,21 @@ it("refuses a name that another project has derived, and shares one that is spel
   refuseForeignVolumes(parts, "shop", volume);
 });
 
+it("warns before a project takes a volume that no project owns", async () => {
+  const parts = await setUp();
+  const defines = { volume: ["shop_db_data", "shop_db_new"] };
+  await parts.put("volume", "shop_db_data", {
+    machine: "m1",
+    machineName: "m1",
+    id: "0".repeat(16),
+  });
+  expect(checkDefinitions(parts, "shop_db", defines)).toEqual([
+    expect.stringContaining("shop_db_data exists already"),
+  ]);
+  await parts.writer.declare("shop_db", { defines });
+  expect(checkDefinitions(parts, "shop_db", defines)).toEqual([]);
+});
+
 it("normalises grants, and refuses invalid ones", async () => {
   const { writer, ownership } = await setUp();
   await writer.create(["shop"]);
