@@ -73,16 +73,6 @@ export class ProjectClient {
     await call(this.connection, "POST /flotilla/v1/projects/:name/resources", input);
   }
 
-  /** Deletes volumes with their data. Rejects, and deletes none, if the project does not own one. */
-  async removeVolumes(
-    name: string,
-    volumes: readonly string[],
-    options: CallOptions = {},
-  ): Promise<void> {
-    const input = { ...options, parameters: { name }, body: { volumes } };
-    await call(this.connection, "POST /flotilla/v1/projects/:name/volumes/remove", input);
-  }
-
   /** Announces a deployment, and creates the project if necessary. */
   async beginDeployment(
     name: string,

@@ -224,10 +224,6 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   }),
   "POST /projects/:name/resources/check": project({ body: {} }),
   "POST /projects/:name/resources": project({ body: {} }),
-  "POST /projects/:name/volumes/remove": project({
-    body: { volumes: ["shared"] },
-    fails: "project-conflict",
-  }),
   "POST /projects/:name/deployments": (p) => ({
     name: p,
     body: { defines: { unit: [`${p}-web.service`] } },

@@ -257,7 +257,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
         },
       },
     );
-    expect(stderr).toContain("Interrupted. The cluster finishes the updates in progress");
+    expect(stderr).toContain("Interrupted. The cluster continues the deployment.");
   });
 
   it("leaves a start-first update to the cluster, and names the replica that fails", async () => {

@@ -55,9 +55,8 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     }
     const down = await other.run("flotilla compose down -v");
     expect([down.code, down.stderr]).toEqual([0, expect.stringContaining("shop_db_data is kept")]);
-    await expect(cluster.api.projects.removeVolumes("shop_db", ["shop_db_data"])).rejects.toThrow(
-      "does not own it",
-    );
+    const request = { action: "down", volumes: ["shop_db_data"] } as const;
+    expect((await cluster.api.deployments.plan("shop_db", request)).volumes).toEqual([]);
     // The hint's way to share it.
     other.write(model("data", { external: true, name: "shop_db_data" }));
     await other.ok("flotilla compose run --rm db ls /data/file; flotilla compose down -v");

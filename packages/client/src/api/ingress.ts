@@ -58,6 +58,8 @@ export interface IngressProxy {
   readonly https: string;
   /** The reason why Caddy does not have the current configuration. */
   readonly error?: string;
+  /** The code of `error`, such as `ingress-port-taken`. Absent on older nodes. */
+  readonly errorCode?: string;
 }
 
 /** The state of the cluster's ingress. */

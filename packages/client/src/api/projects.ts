@@ -179,12 +179,6 @@ export interface ProjectRoutes {
     takes: PostDeployment;
     gives: null;
   };
-  /** Deletes volumes with their data; 409, and none is deleted, if the project does not own one. */
-  "POST /flotilla/v1/projects/:name/volumes/remove": {
-    role: "deploy";
-    takes: { volumes: readonly string[] };
-    gives: null;
-  };
   /** Announces a deployment, and creates the project if necessary. */
   "POST /flotilla/v1/projects/:name/deployments": {
     role: "deploy";

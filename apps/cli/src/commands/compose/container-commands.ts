@@ -75,6 +75,7 @@ function addStateChanges(compose: Command, action: VerbAction): void {
     .option("--no-build", "never build images")
     .addOption(pullOption())
     .option("--force-recreate", "replace containers even if they are unchanged")
+    .option("--no-recreate", "keep containers that exist, even if they have changed")
     .option("--remove-orphans", "remove services that the Compose file no longer defines")
     .option("--scale <service=count>", "number of replicas; repeatable", collect)
     .action(
@@ -97,7 +98,7 @@ function addStateChanges(compose: Command, action: VerbAction): void {
     .command("kill [services...]")
     .description("kill containers, or send them another signal")
     .option("-s, --signal <signal>", "name or number of the signal", "SIGKILL")
-    .action(action(async () => (await import("./stop.js")).kill));
+    .action(action(async () => (await import("./kill.js")).kill));
   compose
     .command("rm [services...]")
     .description("remove stopped containers; named volumes are kept")

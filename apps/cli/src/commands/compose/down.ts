@@ -1,18 +1,17 @@
-import type { Client, UnitInfo } from "@flotilla/client";
+import type { DownRequest, UnitInfo } from "@flotilla/client";
 import type { Service } from "@flotilla/compose";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { removeAnonymousVolumes } from "../images/one-off.js";
-import { containersOf, oneOffsOf } from "./containers.js";
-import { inStopOrder, readDependencies } from "./dependencies.js";
-import { type DeployedService, destroyUnits, isInOthersPod, selectDeployed } from "./deployed.js";
+import { type Container, oneOffsOf } from "./containers.js";
+import { type DeployedService, isInOthersPod, selectDeployed } from "./deployed.js";
+import { deploy, deploymentsOn, olderManagers } from "./deployment/submit.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
+import { ifAbsent } from "./ownership.js";
 import { loadComposeProject } from "./project.js";
-import { STOP_MS, setStopTimeouts, timeoutOption } from "./stop.js";
-import { removeUnusedFiles } from "./stored-files.js";
-import { ClusterPoller, readSnapshot } from "./up/cluster-poller.js";
-import { keptText, projectVolumes, removeProjectVolume } from "./volumes.js";
+import { selection, timeoutOption } from "./stop.js";
+import { readSnapshot, type Snapshot } from "./up/cluster-poller.js";
+import { keptText, projectVolumes } from "./volumes.js";
 
 /** Options of `flotilla compose down`. */
 export interface DownOptions {
@@ -63,22 +62,15 @@ export async function down(
     ];
     return output.show(result, () => `${lines.join("")}Dry run: nothing was changed.\n`);
   }
-  using poller = new ClusterPoller(api);
-  await setStopTimeouts(context, [...oneOffs, ...containersOf(services, snapshot)], timeoutMs);
-  const oneOffUnits = oneOffs.map(({ unit }) => unit.name);
-  await destroyAndWait(api, oneOffUnits, poller);
-  for (const { name } of oneOffs) await output.say(`  ${printable(name)}: removed\n`);
-  await removeServices(context, services, poller, timeoutMs);
-  if (deletesData) await removeAnonymousVolumes(api, oneOffUnits);
-  await removeUnusedFiles(api, project);
-  for (const volume of volumes) {
-    await removeProjectVolume(api, project, volume);
-    await output.say(`  volume ${volume}: deleted\n`);
-  }
-  if (hasKeys) {
-    await api.stores.remove(project);
-    await output.say("  keys in the store: deleted\n");
-  }
+  const request: DownRequest = {
+    action: "down",
+    keys: hasKeys,
+    ...selection(names, timeoutMs),
+    ...(deletesData && { volumes }),
+  };
+  const deleted = await remove(context, project, request, { services, oneOffs, snapshot });
+  for (const volume of deleted) await output.say(`  volume ${volume}: deleted\n`);
+  if (hasKeys) await output.say("  keys in the store: deleted\n");
   await output.show(result, () => {
     if (services.length + oneOffs.length + volumes.length === 0) {
       return `Project ${project} is not deployed.\n${keptText(kept)}`;
@@ -89,44 +81,36 @@ export async function down(
   });
 }
 
-/** Destroys services and waits until they have stopped. Dependants stop first. */
-export async function removeServices(
-  { api, output }: Context,
-  services: readonly DeployedService[],
-  poller: ClusterPoller,
-  timeoutMs = 0,
-): Promise<void> {
-  const whole = services.filter((one) => !isInOthersPod(one));
-  const batches = inStopOrder(await readDependencies(api, whole));
-  for (const batch of [...batches, services.filter(isInOthersPod)]) {
-    const units = batch.flatMap((service) => service.units);
-    // Containers go with their pod.
-    const names = units.filter(({ pod }) => pod === undefined).map(({ name }) => name);
-    const others = units.map(({ name }) => name);
-    await destroyAndWait(api, names, poller, { others, timeoutMs });
-    for (const { service } of batch) await output.say(`  ${printable(service)}: removed\n`);
-  }
+/** The containers that `down` removes, as the client has read them. */
+export interface Removed {
+  readonly services: readonly DeployedService[];
+  readonly oneOffs: readonly Container[];
+  readonly snapshot: Snapshot;
 }
 
-/** Destroys units, and waits until no machine has them or the `others`. */
-export async function destroyAndWait(
-  api: Client,
-  names: readonly string[],
-  poller: ClusterPoller,
-  { others = [], timeoutMs = 0 }: { others?: readonly string[]; timeoutMs?: number } = {},
-): Promise<void> {
-  const awaited = new Set([...names, ...others]);
-  await destroyUnits(api, names);
-  const deadline = performance.now() + STOP_MS + timeoutMs;
-  while (awaited.size > 0) {
-    const left = (await poller.next()).states.find(({ name }) => awaited.has(name));
-    if (left === undefined) return;
-    if (performance.now() < deadline) continue;
-    throw new CliError(`timed out waiting for ${left.name} to stop`, {
-      code: "timeout",
-      hint: "run the command again to remove the remaining services",
-    });
+/** Resolves to the volumes that were deleted. */
+async function remove(
+  context: Context,
+  project: string,
+  request: DownRequest,
+  removed: Removed,
+): Promise<readonly string[]> {
+  const { api } = context;
+  if ((await deploymentsOn(api, project)) === undefined) {
+    await (await olderManagers()).removeProject(context, project, request, removed);
+    return request.volumes ?? [];
   }
+  // A deployment would create the project.
+  const isEmpty = removed.services.length + removed.oneOffs.length === 0 && !request.keys;
+  if (isEmpty && !(await api.projects.get(project).catch(ifAbsent))) return [];
+  return (await deploy(context, project, request)).plan.volumes;
+}
+
+/** Deletes the secrets and config files that no unit or rollback of the project needs. */
+export async function removeUnusedFiles(context: Context, project: string): Promise<void> {
+  const isOlder = (await deploymentsOn(context.api, project)) === undefined;
+  if (isOlder) await (await olderManagers()).removeUnusedFiles(context.api, project);
+  else await deploy(context, project, { action: "down", services: [] });
 }
 
 function usesStore(service: Service): boolean {

@@ -17,6 +17,14 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
       new Option("--pull <policy>", "when to pull images").choices(["always", "missing", "never"]),
     )
     .option("--force-recreate", "replace containers and run jobs even if they are unchanged")
+    .option("--no-recreate", "keep containers that exist, even if they have changed")
+    .option("-t, --timeout <seconds>", "time before SIGKILL (default: stop_grace_period)")
+    .option("--abort-on-container-exit", "wait until a container exits, then stop the others")
+    .option("--abort-on-container-failure", "wait until a container fails, then stop the others")
+    .option(
+      "--exit-code-from <service>",
+      "as --abort-on-container-exit, with this service's exit code",
+    )
     .option("--no-start", "create containers without starting them")
     .option("--no-deps", "leave the dependencies of the named services alone")
     .option("--remove-orphans", "remove services that the Compose file no longer defines")
@@ -29,6 +37,12 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--dry-run", "print what would be removed and change nothing")
     .addOption(new Option("--remove-orphans").hideHelp())
     .action(action(async () => (await import("./down.js")).down));
+  withFormat(compose.command("follow"))
+    .description("print the progress of the project's newest deployment, and exit with its result")
+    .action(action(async () => (await import("./deployment/commands.js")).followDeployment));
+  withFormat(compose.command("cancel"))
+    .description("stop the project's deployment in progress; nothing is undone")
+    .action(action(async () => (await import("./deployment/commands.js")).cancelDeployment));
   withFormat(compose.command("history"))
     .description("list the project's revisions with their authors, times and images")
     .action(action(async () => (await import("./history.js")).history));

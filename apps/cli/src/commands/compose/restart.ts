@@ -1,16 +1,10 @@
-import { ClientError } from "@flotilla/client";
-import type { Context } from "../../context.js";
-import { beginRestart } from "../../units/rolling-restart.js";
-import { containersOf, isStopped, readTargets } from "./containers.js";
-import { inStopOrder, readDependencies } from "./dependencies.js";
-import { type DeployedService, selectDeployed, timerOf } from "./deployed.js";
-import { finishRestart } from "./finish-restart.js";
+import { readTargets } from "./containers.js";
+import { selectDeployed, timerOf } from "./deployed.js";
+import { deploy, deploymentsOn, olderManagers } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
 import { warnOfLocalEdits } from "./local-edits.js";
 import { loadComposeProject } from "./project.js";
-import { startContainers } from "./start.js";
-import { setStopTimeouts, timeoutOption } from "./stop.js";
-import { readSnapshot } from "./up/cluster-poller.js";
+import { selection, timeoutOption } from "./stop.js";
 
 /** Options of `flotilla compose restart`. */
 export interface RestartOptions {
@@ -35,16 +29,12 @@ export async function restart(
     (one) => wanted.has(one.service) && (timerOf(one) === undefined || names.includes(one.service)),
   );
   await warnOfLocalEdits(invocation, { project, snapshot, services: chosen });
-  const dependencies = await readDependencies(context.api, chosen);
-  const needed = new Set([...dependencies.values()].flat());
-  for (const batch of inStopOrder(dependencies).toReversed()) {
-    const results = await Promise.allSettled(
-      batch.map((service) =>
-        restartService(context, service, { timeoutMs, awaitLast: needed.has(service) }),
-      ),
-    );
-    for (const result of results) if (result.status === "rejected") throw result.reason;
+  if ((await deploymentsOn(context.api, project)) === undefined) {
+    return (await olderManagers()).restartServices(context, chosen, timeoutMs);
   }
+  if (chosen.length === 0) return;
+  const all = chosen.map(({ service }) => service);
+  await deploy(context, project, { action: "restart", ...selection(all, timeoutMs) });
 }
 
 /** Adds the services that depend on these with `restart: true`, which only the Compose file says. */
@@ -62,28 +52,4 @@ async function withFollowers(
       if (depends_on?.[name]?.restart) wanted.add(other);
   }
   return wanted;
-}
-
-async function restartService(
-  context: Context,
-  service: DeployedService,
-  { timeoutMs, awaitLast }: { readonly timeoutMs: number | undefined; readonly awaitLast: boolean },
-): Promise<void> {
-  const containers = containersOf([service], await readSnapshot(context.api));
-  const live = containers.filter((one) => !isStopped(one));
-  const units = [...new Set(live.map(({ unit }) => unit.name))];
-  // A global unit that runs anywhere is restarted on all of its machines.
-  const stopped = containers.filter(({ unit }) => !units.includes(unit.name));
-  if (stopped.length > 0) await startContainers(context, [service], stopped);
-  const [first] = units;
-  if (first === undefined) return;
-  await setStopTimeouts(context, live, timeoutMs);
-  const name = first.replace(/@\d+\.service$/, "@.service");
-  const begun = await beginRestart(context.api, name, { units, awaitLast }).catch(
-    (error: unknown) => {
-      // Containers that have no machine yet start afresh anyway.
-      if (!ClientError.is(error) || error.code !== "not-launched") throw error;
-    },
-  );
-  if (begun) await finishRestart(context, service.service, begun);
 }

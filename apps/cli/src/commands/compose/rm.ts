@@ -11,10 +11,10 @@ import {
 } from "./containers.js";
 import { readDependencies } from "./dependencies.js";
 import { isTimer, selectDeployed, timerOf } from "./deployed.js";
-import { destroyAndWait } from "./down.js";
+import { destroyAndWait } from "./destroy.js";
+import { removeUnusedFiles } from "./down.js";
 import type { Invocation } from "./invocation.js";
 import { stop } from "./stop.js";
-import { removeUnusedFiles } from "./stored-files.js";
 import { ClusterPoller } from "./up/cluster-poller.js";
 
 /** Options of `flotilla compose rm`. */
@@ -54,7 +54,7 @@ export async function rm(
       containers.map(({ unit }) => unit.name),
     );
   }
-  await removeUnusedFiles(api, targets.project);
+  await removeUnusedFiles(invocation.context, targets.project);
   for (const name of shown) await output.say(`  ${name}: removed\n`);
 }
 

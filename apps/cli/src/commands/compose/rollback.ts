@@ -1,20 +1,11 @@
-import type { ProjectRollback } from "@flotilla/client";
-import type { Context } from "../../context.js";
-import { CliError } from "../../errors.js";
+import type { ProjectRollback, SubmittedDeployment } from "@flotilla/client";
 import { numberOption } from "../../number-option.js";
-import { printable } from "../../output/printable.js";
-import { refuseOlderDaemon } from "../project/older-daemon.js";
-import { containerName, isTimer } from "./deployed.js";
+import { follow } from "./deployment/follow.js";
+import { deploymentsOn, olderManagers, submitInTurn } from "./deployment/submit.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
-import { statesOf } from "./status.js";
-import { ClusterPoller, type Snapshot, withRetries } from "./up/cluster-poller.js";
-import { explainInterruption } from "./up/interruption.js";
-import { Readiness } from "./up/readiness.js";
+import { servicesText } from "./up/plan-text.js";
 
-/** The time for created and removed containers, after the last rollout. Rollouts have their own. */
-const SETTLE_MS = 300_000;
-
-/** `flotilla compose rollback`. The cluster carries it out; the command only follows it. */
+/** `flotilla compose rollback`. */
 export async function rollback(
   invocation: Invocation,
   [given]: readonly (string | undefined)[],
@@ -24,88 +15,32 @@ export async function rollback(
   const { api, output } = context;
   const body = given === undefined ? {} : { revision: numberOption("REVISION", given) };
   const project = await projectNameOf(invocation);
-  const result = await api.projects.rollback(project, body).catch(refuseOlderDaemon);
+  if ((await deploymentsOn(api, project)) === undefined) {
+    return (await olderManagers()).rollback(context, project, body, detach);
+  }
+  const submitted = await submitInTurn(context, project, { action: "rollback", ...body });
+  const result = resultOf(submitted);
   const { restores, revision } = result;
   if (revision === undefined) {
+    await follow(context, submitted);
     return output.show(result, () => `Project ${project} already runs revision ${restores}.\n`);
   }
-  await output.say(
-    `Restoring revision ${restores} of project ${project} as revision ${revision}\n`,
-  );
+  const heading = `Restoring revision ${restores} of project ${project} as revision ${revision}\n`;
+  await output.say(heading + servicesText(submitted.plan.services));
   if (detach) return output.show(result, () => "");
-  using _interruption = explainInterruption(context, "flotilla compose ps shows the result");
-  const failures = await follow(context, project, result);
-  if (failures.length > 0) {
-    throw new CliError(`revision ${restores} is not fully restored`, {
-      code: "rollout-failed",
-      details: failures,
-      hint: "flotilla compose ps and flotilla compose logs show more",
-    });
-  }
-  await output.show(result, () => `Project ${project} runs revision ${restores} again.\n`);
+  await follow(context, submitted);
+  const text = `Project ${project} runs revision ${restores} again. The data in volumes was not rolled back.\n`;
+  await output.show(result, () => text);
 }
 
-/** Waits for the rollouts and the containers, and returns a line for each that failed. */
-async function follow(
-  { api, output }: Context,
-  project: string,
-  { rollouts, created, destroyed }: ProjectRollback,
-): Promise<string[]> {
-  using poller = new ClusterPoller(api);
-  const shown = (unit: string): string =>
-    printable(containerName(unit.slice(project.length + 1).replace(/(@\d*)?\.\w+$/, ""), unit));
-  const isContainer = (unit: string): boolean => !unit.includes("@.") && !isTimer(unit);
-  const waiting = new Map<string, (snapshot: Snapshot) => Promise<Outcome> | Outcome>();
-  for (const name of destroyed.filter(isContainer)) {
-    waiting.set(name, ({ states }) =>
-      states.some((state) => state.name === name) ? undefined : { text: "removed" },
-    );
-  }
-  for (const name of created.filter(isContainer)) waiting.set(name, startOf(name));
-  for (const name of rollouts) {
-    waiting.set(name, async () => {
-      const { phase, reason } = await withRetries(() => api.rollout(name));
-      if (phase === "running" || phase === "reverting") return undefined;
-      // An update that was in progress is undone instead of followed by another.
-      const isUndone = phase === "reverted" && reason.startsWith("rollback requested");
-      return phase === "done" || isUndone ? { text: "restored" } : { text: reason, isFailed: true };
-    });
-  }
-  const failures: string[] = [];
-  let deadline = performance.now() + SETTLE_MS;
-  while (waiting.size > 0) {
-    const snapshot = await poller.next();
-    for (const [name, check] of waiting) {
-      const outcome = await check(snapshot);
-      if (outcome === undefined) continue;
-      waiting.delete(name);
-      const line = `${shown(name)}: ${printable(outcome.text)}`;
-      if (outcome.isFailed) failures.push(line);
-      else await output.say(`  ${line}\n`);
-    }
-    if (rollouts.some((name) => waiting.has(name))) deadline = performance.now() + SETTLE_MS;
-    else if (performance.now() > deadline) break;
-  }
-  return [...failures, ...[...waiting.keys()].map((name) => `${shown(name)}: timed out`)];
-}
-
-/** Undefined while the work is in progress. */
-type Outcome = { readonly text: string; readonly isFailed?: boolean } | undefined;
-
-function startOf(name: string): (snapshot: Snapshot) => Outcome {
-  const judges = new Map<string | undefined, Readiness>();
-  return ({ units, states }) => {
-    const unit = units.find((one) => one.name === name);
-    if (unit === undefined) return { text: "removed" };
-    if (unit.desired !== "launched") return { text: "created" };
-    const verdicts = statesOf(unit, states).map((state) => {
-      const key = unit.global ? state?.machine : name;
-      const judge = judges.get(key) ?? new Readiness({ isKnown: false });
-      judges.set(key, judge);
-      return judge.judge(unit, state, performance.now());
-    });
-    const failed = verdicts.find((verdict) => verdict.type === "failed");
-    if (failed !== undefined) return { text: failed.reason, isFailed: true };
-    return verdicts.every(({ type }) => type === "ready") ? { text: "started" } : undefined;
+function resultOf({ deployment: { revision }, plan }: SubmittedDeployment): ProjectRollback {
+  const { services, restores = 0 } = plan;
+  const updated = services.flatMap(({ action, replace }) => (action === "update" ? replace : []));
+  return {
+    restores,
+    ...(revision && { revision }),
+    rollouts: [...new Set(updated.map((unit) => unit.replace(/@\d+\./, "@.")))],
+    created: services.flatMap(({ add }) => add),
+    destroyed: services.flatMap(({ remove }) => remove),
   };
 }

@@ -1,24 +1,8 @@
-import { ClientError } from "@flotilla/client";
-import { parseSignal } from "@flotilla/units";
-import type { Context } from "../../context.js";
-import { CliError } from "../../errors.js";
+import type { LifecycleRequest } from "@flotilla/client";
 import { numberOption } from "../../number-option.js";
-import { printable } from "../../output/printable.js";
-import {
-  type Container,
-  containersOf,
-  hasProcess,
-  machineOf,
-  oneOffsOf,
-  readTargets,
-} from "./containers.js";
-import { inStopOrder, readDependencies } from "./dependencies.js";
+import { oneOffsOf, readTargets } from "./containers.js";
+import { deploy, deploymentsOn, olderManagers } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
-import { setTimers } from "./timers.js";
-import { ClusterPoller } from "./up/cluster-poller.js";
-
-/** How long a stop may take beyond `--timeout`. */
-export const STOP_MS = 600_000;
 
 /** Parses `--timeout` to milliseconds. */
 export function timeoutOption(text: string | undefined): number | undefined {
@@ -35,85 +19,22 @@ export async function stop(
   const { context } = invocation;
   const timeoutMs = timeoutOption(timeout);
   const targets = await readTargets(invocation, names);
-  await setTimers(context, targets.services, "loaded");
-  const oneOffs = oneOffsOf(targets, names);
-  await stopContainers(context, oneOffs, timeoutMs);
-  for (const batch of inStopOrder(await readDependencies(context.api, targets.services))) {
-    await stopContainers(context, containersOf(batch, targets.snapshot), timeoutMs);
+  const { project } = targets;
+  const deployments = await deploymentsOn(context.api, project);
+  if (deployments === undefined) {
+    return (await olderManagers()).stopServices(context, targets, names, timeoutMs);
   }
+  if (targets.services.length + oneOffsOf(targets, names).length === 0) return;
+  await deploy(context, project, { action: "stop", ...selection(names, timeoutMs) });
 }
 
-/** `flotilla compose kill`. As in Docker, a container that gets SIGKILL is not restarted. */
-export async function kill(
-  invocation: Invocation,
+/** Returns the fields of a request for these services, or for all if none is named. */
+export function selection(
   names: readonly string[],
-  options: { readonly signal: string },
-): Promise<void> {
-  const { context } = invocation;
-  const signal = parseSignal(options.signal.toUpperCase());
-  if (signal === undefined) {
-    throw new CliError(`--signal: "${options.signal}" is not a signal`, { exitCode: 2 });
-  }
-  const targets = await readTargets(invocation, names);
-  const containers = [
-    ...containersOf(targets.services, targets.snapshot),
-    ...oneOffsOf(targets, names),
-  ];
-  const running = containers.filter(hasProcess);
-  if (running.length === 0) context.warn("no container to kill");
-  for (const container of running) {
-    const sent = context.api.containers.kill(container.unit.name, signal, machineOf(container));
-    await sent.catch(ignoreExited);
-    if (signal !== "SIGKILL")
-      await context.output.say(`  ${printable(container.name)}: sent ${signal}\n`);
-  }
-  if (signal === "SIGKILL") await stopContainers(context, containers, undefined);
-}
-
-/** Makes the next stop of running containers wait this long before it kills them. */
-export async function setStopTimeouts(
-  { api }: Context,
-  containers: readonly Container[],
-  timeoutMs: number | undefined,
-): Promise<void> {
-  if (timeoutMs === undefined) return;
-  for (const container of containers.filter(hasProcess)) {
-    await api.containers.setStopTimeout(container.unit.name, timeoutMs, machineOf(container));
-  }
-}
-
-/** A completed job keeps its result, which its dependants need in order to start. */
-async function stopContainers(
-  context: Context,
-  given: readonly Container[],
-  timeoutMs: number | undefined,
-): Promise<void> {
-  const { api, output } = context;
-  const containers = given.filter(({ status }) => status !== "stopped" && status !== "completed");
-  if (containers.length === 0) return;
-  await setStopTimeouts(context, containers, timeoutMs);
-  const names = new Set(containers.map(({ unit }) => unit.name));
-  for (const name of names) await api.put(name, { desired: "loaded" }).catch(ignoreExited);
-  using poller = new ClusterPoller(api);
-  const deadline = performance.now() + STOP_MS + (timeoutMs ?? 0);
-  for (;;) {
-    const waiting = (await poller.next()).states.find(
-      ({ name, active, launched }) =>
-        names.has(name) && (launched || (active !== "inactive" && active !== "failed")),
-    );
-    if (waiting === undefined) break;
-    if (performance.now() < deadline) continue;
-    throw new CliError(`timed out waiting for ${waiting.name} to stop`, {
-      code: "timeout",
-      hint: "flotilla compose kill ends it at once",
-    });
-  }
-  for (const name of new Set(containers.map((one) => one.name))) {
-    await output.say(`  ${printable(name)}: stopped\n`);
-  }
-}
-
-/** A one-off with `--rm` is destroyed when it exits. */
-function ignoreExited(error: unknown): void {
-  if (!ClientError.is(error) || !/^(unknown-unit|not-launched)$/.test(error.code)) throw error;
+  stopTimeoutMs: number | undefined,
+): Omit<LifecycleRequest, "action"> {
+  return {
+    ...(names.length > 0 && { services: names }),
+    ...(stopTimeoutMs !== undefined && { stopTimeoutMs }),
+  };
 }

@@ -1,10 +1,9 @@
 import { createHmac, randomBytes } from "node:crypto";
-import { type Client, ClientError, type SecretInfo } from "@flotilla/client";
-import { isSharedUploadVolume, type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
+import type { Client } from "@flotilla/client";
+import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
+import { concurrently } from "../../units/concurrently.js";
 
 type Kind = StoredFile["kind"];
-
-const KINDS = ["secret", "config"] as const;
 
 /**
  * A project's secrets and config files in the cluster. Each name ends with a keyed hash of the value,
@@ -50,8 +49,9 @@ export class StoredFiles {
 
   /** Stores the files that the cluster lacks. */
   async store(files: readonly StoredFile[]): Promise<void> {
-    if (files.length > 0) await this.storeKey();
-    for (const file of files) await this.#set(file);
+    const missing = new Map(files.map((file) => [`${file.kind} ${file.name}`, file]));
+    if (missing.size > 0) await this.storeKey();
+    await concurrently([...missing.values()], (file) => this.#set(file));
   }
 
   /** Stores the key, so that the next fingerprints are the same. */
@@ -64,33 +64,4 @@ export class StoredFiles {
     await this.#api.secrets.set(kind, name, value);
     this.#known[kind].add(name);
   }
-}
-
-/** Removes a project's files that no unit or rollback needs, and its key with the last of them. */
-export async function removeUnusedFiles(api: Client, project: string): Promise<void> {
-  const prefix = storedFilePrefix(project);
-  const remove = (kind: Kind, { name }: Pick<SecretInfo, "name">): Promise<boolean> =>
-    api.secrets.remove(kind, name).then(
-      () => true,
-      (error: unknown) => {
-        if (!ClientError.is(error) || ![404, 409].includes(error.status ?? 0)) throw error;
-        return error.status === 404;
-      },
-    );
-  let hasKey = false;
-  let isEmpty = true;
-  for (const kind of KINDS) {
-    for (const file of await api.secrets.list(kind)) {
-      if (!file.name.startsWith(prefix)) continue;
-      if (file.name === `${prefix}key`) hasKey = true;
-      else if (file.units.length > 0 || file.retained) isEmpty = false;
-      else if (!(await remove(kind, file))) isEmpty = false;
-    }
-  }
-  if (!hasKey || !isEmpty) return;
-  // The name of a shared upload's volume has a fingerprint too.
-  const hasUpload = (await api.volumes.list()).some(
-    ({ name, state }) => state !== "deleting" && isSharedUploadVolume(project, name),
-  );
-  if (!hasUpload) await remove("config", { name: `${prefix}key` });
 }

@@ -23,7 +23,6 @@ const NO_ATTESTATIONS = "sign the image with flotilla image sign";
 const DIGESTS = "up pins each image; flotilla compose images shows the digests";
 const RESOLVED = "config always prints the project as up would use it";
 const WAITS = "flotilla compose up starts stopped containers too, and waits until they are healthy";
-const ONLY_NAMED = "name the services that may change, and add --no-deps";
 
 /**
  * The unsupported options and their replacements, by verb. An option that a verb defines itself
@@ -46,19 +45,13 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   ps: { "--no-orphans": "name the services to list" },
   start: { "--wait": WAITS, "--wait-timeout <seconds>": WAITS },
   up: {
-    "--abort-on-container-exit": FOREGROUND,
-    "--abort-on-container-failure": FOREGROUND,
     "--attach <service>": FOREGROUND,
     "--attach-dependencies": FOREGROUND,
     "--no-attach <service>": FOREGROUND,
-    "--exit-code-from <service>": "flotilla compose run --rm SERVICE exits with its code",
     "--always-recreate-deps": "name the dependencies too, and add --force-recreate",
-    "--no-recreate": ONLY_NAMED,
     "-V, --renew-anon-volumes": "run flotilla compose rm -sfv SERVICE first",
-    "-t, --timeout <seconds>": "set stop_grace_period in the Compose file",
     "-w, --watch": VERBS["watch"] ?? "",
   },
-  create: { "--no-recreate": "name only the services that do not exist yet" },
   down: { "--rmi <type>": "afterwards, flotilla image prune -a removes unused images" },
   build: {
     "--builder <name>": "the cluster builds with its own builder",

@@ -9,7 +9,7 @@ it.each([
   ["watch web --no-up", "up --build"],
   ["scale web=3", "up --scale"],
   ["exec -d web ls", "run -d"],
-  ["up --exit-code-from test", "run --rm"],
+  ["up --attach web", "logs -f"],
   ["stop --dry-run", "up, create and down"],
 ])("names the alternative to compose %s", async (words, hint) => {
   const parsed = createProgram({}).parseAsync(["compose", ...words.split(" ")], { from: "user" });

@@ -9,7 +9,7 @@ import { printable } from "../../output/printable.js";
 import { TransferProgress } from "../images/progress.js";
 import type { DeployedService } from "./deployed.js";
 import { copyOptions } from "./local-files.js";
-import { ifAbsent, ownedBy } from "./ownership.js";
+import { ownedBy } from "./ownership.js";
 
 /**
  * Creates the volume of a local path as a copy of it, with its owners, modes and times. Returns the ID
@@ -81,17 +81,6 @@ export async function projectVolumes(
     }
   }
   return { volumes: [...volumes], kept: [...kept], foreign: [...foreign] };
-}
-
-/** Deletes a volume. The cluster refuses if the project does not own it, unless it is too old. */
-export async function removeProjectVolume(
-  api: Client,
-  project: string,
-  volume: string,
-): Promise<void> {
-  await api.projects
-    .removeVolumes(project, [volume])
-    .catch((error: unknown) => ifAbsent(error) ?? api.volumes.remove(volume));
 }
 
 /** Returns the lines that name the kept volumes of bind mounts and the command that deletes them. */

@@ -20,7 +20,12 @@ export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: numbe
     }),
     proxies: [...view.records.ingressProxy].map(([machine, { value }]) => {
       const { http, https, problem } = value;
-      return { machine, http, https, ...(problem && { error: problem.message }) };
+      return {
+        machine,
+        http,
+        https,
+        ...(problem && { error: problem.message, errorCode: problem.code }),
+      };
     }),
     acme: view.records.ingressSettings.get(ACME_SETTINGS)?.value ?? {},
     ...(internalCa && { internalCa }),

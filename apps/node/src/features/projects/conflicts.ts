@@ -1,6 +1,5 @@
 import type { ProjectResources } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
-import { listVolumes } from "../volumes/index.js";
 import { type AdoptionSource, usageByResource } from "./adoption.js";
 import { inNamespace, listedResources, ownedName, resourceId } from "./resources.js";
 
@@ -42,23 +41,4 @@ export function checkDefinitions(
     }
     return isShareable ? `${fact}; set "external: true" if both are meant to use it` : [];
   });
-}
-
-/** Throws NodeError `project-conflict` unless the project owns each volume, or an anonymous one's unit. */
-export function refuseForeignVolumes(
-  source: AdoptionSource,
-  project: string,
-  names: readonly string[],
-): void {
-  const { ownership } = source;
-  const all = listVolumes(source);
-  for (const name of names) {
-    const [unit] = all.find((one) => one.name === name && one.anonymous)?.units ?? [];
-    const owner = unit ? ownership.ownerOf("unit", unit) : ownership.ownerOf("volume", name);
-    if (owner === project) continue;
-    const message = `cannot remove volume ${name}: project ${project} does not own it`;
-    throw new NodeError("project-conflict", message, {
-      hint: `flotilla project show ${project} lists its volumes`,
-    });
-  }
 }

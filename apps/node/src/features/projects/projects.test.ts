@@ -4,7 +4,7 @@ import { digestOf, startImageState } from "../../../test/support/image-state.js"
 import { CONFINED_PIN } from "../../state/confined.js";
 import { Registry } from "../../state/registry.js";
 import { retainedReferences } from "../../state/retained.js";
-import { checkDefinitions, refuseForeignVolumes } from "./conflicts.js";
+import { checkDefinitions } from "./conflicts.js";
 import { ProjectController } from "./controller.js";
 import { Ownership } from "./ownership.js";
 import { ProjectWriter } from "./project-writer.js";
@@ -126,8 +126,6 @@ it("refuses a name that another project has derived, and shares one that is spel
   // Projects that share the volume already can still be updated.
   await submit("shop_db", "db", "Volume=shop_db_data:/a");
   await writer.declare("shop_db", { defines: { volume } });
-  expect(() => refuseForeignVolumes(parts, "shop_db", volume)).toThrow("does not own it");
-  refuseForeignVolumes(parts, "shop", volume);
 });
 
 it("warns before a project takes a volume that no project owns", async () => {

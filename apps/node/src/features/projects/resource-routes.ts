@@ -1,18 +1,14 @@
 import type { PostDeployment } from "@flotilla/client";
-import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Call, type Router, readJson } from "../../api/router.js";
 import type { FeatureContext } from "../feature.js";
-import { removeVolume } from "../volumes/index.js";
 import type { AdoptionSource } from "./adoption.js";
-import { checkDefinitions, refuseForeignVolumes } from "./conflicts.js";
+import { checkDefinitions } from "./conflicts.js";
 import type { ProjectWriter } from "./project-writer.js";
-import { DeploymentSchema, nameOf, names } from "./routes.js";
+import { DeploymentSchema, nameOf } from "./routes.js";
 
-const RemovalSchema = v.strictObject({ volumes: names });
-
-/** Adds the routes that check, take and delete a project's resources outside a deployment. */
+/** Adds the routes that check and take a project's resources outside a deployment. */
 export function resourceRoutes(
   router: Router,
   options: FeatureContext & AdoptionSource & { readonly writer: ProjectWriter },
@@ -27,13 +23,6 @@ export function resourceRoutes(
     })
     .on("POST /flotilla/v1/projects/:name/resources", async (call) => {
       await options.writer.declare(nameOf(call), await declared(call));
-      call.response.writeHead(204).end();
-    })
-    .on("POST /flotilla/v1/projects/:name/volumes/remove", async (call) => {
-      const { volumes } = checked(RemovalSchema, await readJson(call.request));
-      await options.view.refresh();
-      refuseForeignVolumes(options, nameOf(call), volumes);
-      for (const volume of volumes) await removeVolume(options, volume, {});
       call.response.writeHead(204).end();
     });
 }

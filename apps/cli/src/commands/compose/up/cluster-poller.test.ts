@@ -1,7 +1,6 @@
 import { EventEmitter, on } from "node:events";
 import { expect, it } from "vitest";
 import { destroyUnits } from "../deployed.js";
-import { submitNew } from "./apply.js";
 import { ClusterPoller } from "./cluster-poller.js";
 
 const NEVER_MS = 3_600_000;
@@ -58,15 +57,4 @@ it("destroys a template first, and then up to 8 instances at once", async () => 
     ["a@0.service", 1],
   ]);
   expect([seen.length, Math.max(...seen.map(([, count]) => count))]).toEqual([41, 8]);
-});
-
-it("submits in advance only the services that have a volume or must wait", async () => {
-  const service = (name, content, dependencies = []) => {
-    return { service: name, unit: `${name}@`, instances: [`${name}@1`], content, dependencies };
-  };
-  const services = [service("db", "\nVolume=a:/a"), service("web", "", ["db"]), service("job", "")];
-  const names = [];
-  const plans = services.map((one) => ({ service: one.service, action: "create" }));
-  await submitNew({ put: async (name) => names.push(name) }, services, plans);
-  expect(names).toEqual(["db@", "web@", "db@1", "web@1"]);
 });

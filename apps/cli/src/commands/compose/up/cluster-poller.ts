@@ -19,15 +19,19 @@ export async function readSnapshot(api: Client): Promise<Snapshot> {
   return { units, states: await api.states() };
 }
 
-/** Repeats a read while the cluster is unavailable, for at most a minute. */
-export async function withRetries<T>(read: () => Promise<T>): Promise<T> {
+/** Repeats a read while the cluster is unavailable, or fails with one of `codes`, for at most a minute. */
+export async function withRetries<T>(
+  read: () => Promise<T>,
+  codes: readonly string[] = [],
+): Promise<T> {
   const deadline = performance.now() + OUTAGE_MS;
   for (;;) {
     try {
       return await read();
     } catch (error) {
       const isOutage =
-        ClientError.is(error) && (error.code === "unreachable" || error.status === 503);
+        ClientError.is(error) &&
+        (["unreachable", ...codes].includes(error.code) || error.status === 503);
       if (!isOutage || performance.now() > deadline) throw error;
       await sleep(POLL_MS);
     }

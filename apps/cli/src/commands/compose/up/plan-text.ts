@@ -1,10 +1,9 @@
+import type { PlannedContainer, ServicePlan } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { printable } from "../../../output/printable.js";
 import { bindRow, type PlannedBind } from "../data/bind-rows.js";
 import { isTimer } from "../deployed.js";
-import type { ContainerChange } from "./container-changes.js";
 import type { ImageAction } from "./images.js";
-import type { ServicePlan } from "./plan.js";
 import { standbyVolumes } from "./standby.js";
 
 /** Everything that `up` will do. `-o json` prints it, so it has no values of secrets or variables. */
@@ -16,7 +15,7 @@ export interface ProjectPlan {
   readonly binds: readonly PlannedBind[];
   readonly services: readonly ServicePlan[];
   /** The effect of `services` and `orphans` on each container, with the images that the cluster has. */
-  readonly containers: readonly ContainerChange[];
+  readonly containers: readonly PlannedContainer[];
   readonly orphans: readonly { readonly service: string; readonly remove: boolean }[];
 }
 
@@ -50,17 +49,42 @@ export function planText(
       const converted = services.find(({ service }) => service === one.service);
       return serviceRow(one, converted, fetched.has(one.service));
     }),
-  ].map((row) => row.map(printable));
+  ];
+  return `Plan for project ${plan.project}:\n${aligned(rows)}`;
+}
+
+/** Formats the rows of services. */
+export function servicesText(
+  plans: readonly ServicePlan[],
+  services: readonly ConvertedService[] = [],
+): string {
+  const convertedOf = (name: string) => services.find(({ service }) => service === name);
+  return aligned(plans.map((one) => serviceRow(one, convertedOf(one.service), false)));
+}
+
+/** Formats the rows that differ from the printed plan, as they do after an image was built. */
+export function revisedText(
+  printed: ProjectPlan,
+  { services: plans }: ProjectPlan,
+  services: readonly ConvertedService[],
+): string {
+  const known = new Set(printed.services.map((one) => servicesText([one], services)));
+  const revised = plans.filter((one) => !known.has(servicesText([one], services)));
+  return revised.length === 0 ? "" : `The plan now has:\n${servicesText(revised, services)}`;
+}
+
+function aligned(given: readonly (readonly string[])[]): string {
+  const rows = given.map((row) => row.map(printable));
   const width = Math.max(0, ...rows.map(([, object = ""]) => object.length));
   const lines = rows.map(([verb = "", object = "", why]) =>
     `  ${verb.padEnd(8)} ${object.padEnd(width)}  ${why}`.trimEnd(),
   );
-  return `Plan for project ${plan.project}:\n${lines.map((line) => `${line}\n`).join("")}`;
+  return lines.map((line) => `${line}\n`).join("");
 }
 
 /** Formats the containers that a dry run would change, one line for each action. */
 export function containersText({ containers }: ProjectPlan): string {
-  const lines = ["create", "replace", "restart", "start", "remove"].flatMap((verb) => {
+  const lines = ["create", "replace", "restart", "start", "stop", "remove"].flatMap((verb) => {
     const names = containers.filter(({ action }) => action === verb).map(({ name }) => name);
     return names.length === 0 ? [] : `  ${verb.padEnd(8)} ${printable(names.join(", "))}\n`;
   });
@@ -68,12 +92,13 @@ export function containersText({ containers }: ProjectPlan): string {
 }
 
 function serviceRow(
-  { service, action, changed, add, start, remove }: ServicePlan,
+  { service, action, changed, instances, add, start, remove }: ServicePlan,
   converted: ConvertedService | undefined,
   mayChange: boolean,
 ): string[] {
-  const count = converted?.instances.length ?? 0;
+  const count = instances.length;
   const replicas = `${count} ${count === 1 ? "replica" : "replicas"}`;
+  if (action === "remove") return [action, service, ""];
   if (action === "schedule") return [action, service, "its timer is set"];
   if (action === "create") {
     if (converted?.timer) return ["create", service, "job, runs on its schedule"];

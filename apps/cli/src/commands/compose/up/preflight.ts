@@ -1,8 +1,7 @@
-import type { MachineInfo, UnitInfo } from "@flotilla/client";
+import type { MachineInfo, ServicePlan, UnitInfo } from "@flotilla/client";
 import { formatLocation, type Project } from "@flotilla/compose";
 import type { ConvertedService, External } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
-import type { ServicePlan } from "./plan.js";
 import { standbyVolumes } from "./standby.js";
 
 /** The facts about the cluster that decide whether a project can run. */

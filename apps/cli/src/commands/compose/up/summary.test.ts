@@ -10,14 +10,14 @@ const WEB = {
 };
 
 /** The summary for a caller that sees these proxies, and no state of their unit. */
-async function summary(proxies, isLimited) {
+async function summary(proxies, isLimited, services = []) {
   const { context, printed } = contextOf({
-    machines: async () => [{ id: "m1", capabilities: ["ingress"] }],
+    machines: async () => [{ id: "m1", name: "first", capabilities: ["ingress"] }],
     states: async () => [],
     network: async () => ({ attachments: [] }),
     ingress: { info: async () => ({ routes: [], proxies }) },
   });
-  await printSummary(context, { project: "shop", services: [] }, [WEB], undefined, isLimited);
+  await printSummary(context, { project: "shop", services }, [WEB], { isLimited });
   return printed.join("\n");
 }
 
@@ -25,4 +25,13 @@ it("does not expect a limited caller to see the states of Caddy's unit", async (
   expect(await summary([{ machine: "m1" }], true)).not.toContain("warning");
   expect(await summary([{ machine: "m1" }], false)).toContain("no machine runs Caddy");
   expect(await summary([], true)).toContain("no machine runs Caddy");
+});
+
+it("names the machine whose port is taken, without polling", async () => {
+  const error = "ingress cannot listen on :80: the port is in use";
+  const proxies = [{ machine: "m1", error, errorCode: "ingress-port-taken" }];
+  // The API has no `units`, which a poll would read.
+  const printed = await summary(proxies, false, [{ service: "web", action: "create" }]);
+  expect(printed).toContain(`warning: first: ${error}`);
+  expect(printed).not.toContain("no machine runs Caddy");
 });

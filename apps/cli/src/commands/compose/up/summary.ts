@@ -1,68 +1,107 @@
-import { INGRESS_UNIT } from "@flotilla/client";
+import {
+  type Client,
+  INGRESS_UNIT,
+  type IngressInfo,
+  type MachineInfo,
+  type UnitStateInfo,
+} from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../../context.js";
 import { printable } from "../../../output/printable.js";
 import { publishedPorts } from "../endpoints.js";
 import { ingressUrls } from "../unit-details.js";
-import type { ClusterPoller } from "./cluster-poller.js";
+import { ClusterPoller } from "./cluster-poller.js";
 import type { ProjectPlan } from "./plan-text.js";
+
+/** The cluster's state, as far as it decides where a project can be reached. */
+export interface Endpoints {
+  readonly portsOf: Awaited<ReturnType<typeof publishedPorts>>;
+  readonly states: readonly UnitStateInfo[];
+  /** Read only if a service has a route. */
+  readonly machines: readonly MachineInfo[];
+  readonly ingress: IngressInfo | undefined;
+}
 
 /** How long to wait for the proxies and first certificates, in milliseconds. */
 const INGRESS_MS = 60_000;
 
+/** Reads everything that the summary needs, in one round trip. */
+export async function readEndpoints(
+  api: Client,
+  services: readonly ConvertedService[],
+): Promise<Endpoints> {
+  const isServed = services.some(({ unit, content }) => ingressUrls(unit, content).length > 0);
+  const [portsOf, states, machines, ingress] = await Promise.all([
+    publishedPorts(api),
+    api.states(),
+    isServed ? api.machines() : [],
+    isServed ? api.ingress.info() : undefined,
+  ]);
+  return { portsOf, states, machines, ingress };
+}
+
 /** Prints the result of a successful `up`, with the addresses that the project serves. */
 export async function printSummary(
-  context: Context,
+  { api, output, warn }: Context,
   plan: ProjectPlan,
   services: readonly ConvertedService[],
-  poller: ClusterPoller,
-  isLimited: boolean,
+  known: { readonly isLimited: boolean; readonly endpoints?: Promise<Endpoints> },
 ): Promise<void> {
   const isChanged = plan.services.some(({ action }) => action !== "none");
-  const served = services.filter(({ unit, content }) => ingressUrls(unit, content).length > 0);
-  if (served.length > 0)
-    await untilServed(context, served, isChanged ? poller : undefined, isLimited);
-  const [portsOf, states] = await Promise.all([publishedPorts(context.api), context.api.states()]);
-  const lines = services.flatMap(({ service, unit, content, instances, pod }) => {
-    const attached = pod?.service === service ? pod.instances : instances;
+  const deadline = performance.now() + INGRESS_MS;
+  let endpoints = await (known.endpoints ?? readEndpoints(api, services));
+  using poller = new ClusterPoller(api);
+  let ingress = judgeIngress(endpoints, services, known.isLimited);
+  while (isChanged && ingress.isPending && performance.now() < deadline) {
+    const { states } = await poller.next();
+    endpoints = { ...endpoints, states, ingress: await api.ingress.info() };
+    ingress = judgeIngress(endpoints, services, known.isLimited);
+  }
+  // These are no errors: a certificate may need DNS records that are not set yet.
+  for (const problem of new Set(ingress.problems)) {
+    warn(`warning: ${printable(problem)}; see flotilla ingress ls`);
+  }
+  const { states, portsOf } = endpoints;
+  const lines = services.flatMap(({ service, unit, content }) => {
+    const attached = plan.services.find((one) => one.service === service)?.instances ?? [];
     const own = states.filter(({ name }) => attached.includes(name));
     const ports = own.flatMap(({ name, machine }) => portsOf(name, machine));
     const all = [...ingressUrls(unit, content), ...ports];
     return all.length === 0 ? [] : `  ${service}: ${all.join(", ")}\n`;
   });
   const result = `Project ${plan.project} is ${isChanged ? "up" : "up to date"}.\n`;
-  await context.output.show(plan, () => result + lines.join(""));
+  await output.show(plan, () => result + lines.join(""));
 }
 
-/** Warns instead of failing: a certificate may need DNS records that are not set yet. */
-async function untilServed(
-  { api, warn }: Context,
+function judgeIngress(
+  { ingress, machines, states }: Endpoints,
   services: readonly ConvertedService[],
-  poller: ClusterPoller | undefined,
   isLimited: boolean,
-): Promise<void> {
-  const deadline = performance.now() + INGRESS_MS;
-  const machines = await api.machines();
+): { readonly isPending: boolean; readonly problems: string[] } {
+  if (ingress === undefined) return { isPending: false, problems: [] };
+  const { routes, proxies } = ingress;
   const able = machines.filter(({ capabilities }) => capabilities?.includes("ingress")).length;
-  for (;;) {
-    const states = poller === undefined ? await api.states() : (await poller.next()).states;
-    const { routes, proxies } = await api.ingress.info();
-    const own = routes.filter(({ owners }) => services.some(({ unit }) => owners.includes(unit)));
-    const pending = own.filter(({ certificate }) => certificate?.state === "pending");
-    const running = proxies.filter(({ machine, error }) => {
-      const state = states.find((one) => one.name === INGRESS_UNIT && one.machine === machine);
-      // A caller that is limited to a project sees the proxies, but not the states of their unit.
-      return error === undefined && (isLimited || state?.active === "active");
-    });
-    const waits = able > 0 && (pending.length > 0 || running.length < able);
-    if (waits && poller !== undefined && performance.now() < deadline) continue;
-    const problems = own.flatMap(({ host, certificate: { state = "valid", error } = {} }) =>
+  const own = routes.filter(({ owners }) => services.some(({ unit }) => owners.includes(unit)));
+  const broken = proxies.filter(({ error, errorCode }) => (error ?? errorCode) !== undefined);
+  const running = proxies.filter((proxy) => {
+    const state = states.find((one) => one.name === INGRESS_UNIT && one.machine === proxy.machine);
+    // A caller that is limited to a project sees the proxies, but not the states of their unit.
+    return !broken.includes(proxy) && (isLimited || state?.active === "active");
+  });
+  const problems = [
+    ...broken.map(({ machine, error = "its proxy does not serve the current routes" }) => {
+      return `${machines.find(({ id }) => id === machine)?.name ?? machine}: ${error}`;
+    }),
+    ...own.flatMap(({ host, certificate: { state = "valid", error } = {} }) =>
       state === "valid" ? [] : `the certificate of ${host} is ${state}${error ? `: ${error}` : ""}`,
-    );
-    if (running.length === 0) problems.push("no machine runs Caddy, so nothing serves the ingress");
-    for (const problem of new Set(problems)) {
-      warn(`warning: ${printable(problem)}; see flotilla ingress ls`);
-    }
-    return;
+    ),
+  ];
+  if (running.length + broken.length === 0) {
+    problems.push("no machine runs Caddy, so nothing serves the ingress");
   }
+  // Waiting does not free a port that another program has.
+  const hopeful =
+    able - broken.filter(({ errorCode }) => errorCode === "ingress-port-taken").length;
+  const lacksCertificate = own.some(({ certificate }) => certificate?.state === "pending");
+  return { isPending: hopeful > 0 && (lacksCertificate || running.length < hopeful), problems };
 }

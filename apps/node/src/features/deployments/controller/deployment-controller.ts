@@ -184,7 +184,7 @@ export class DeploymentController implements Controller {
     const { project, id, record } = stored;
     const warnings = [...record.warnings];
     if (record.revision !== undefined) {
-      await revisions.end(project, record.author).catch((error: unknown) => {
+      await revisions.end(project, record.author, record.restores).catch((error: unknown) => {
         if (!NodeError.is(error) || error.code !== "bad-request") throw error;
         warnings.push(`warning: cannot record the revision: ${error.message}`);
       });

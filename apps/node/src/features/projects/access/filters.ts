@@ -172,8 +172,11 @@ export function ingress({ routes, proxies, internalCa }: IngressInfo, scope: Sco
         owners: route.owners.filter(scope.hasUnit),
         backends: route.backends.filter((backend) => scope.hasUnit(backend.unit)),
       })),
-    // Caddy's errors can quote any host name.
-    proxies: proxies.map(({ machine, http, https }) => ({ machine, http, https })),
+    // Caddy's other errors can quote any host name.
+    proxies: proxies.map((proxy) => {
+      const { machine, http, https, errorCode } = proxy;
+      return errorCode === "ingress-port-taken" ? proxy : { machine, http, https };
+    }),
     acme: {},
     ...(internalCa && { internalCa }),
   };

@@ -57,7 +57,6 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "POST /flotilla/v1/projects/:name/check": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/resources/check": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/resources": OWN_PROJECT,
-  "POST /flotilla/v1/projects/:name/volumes/remove": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/deployments": OWN_PROJECT,
   "GET /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/revisions": OWN_PROJECT,

@@ -101,11 +101,11 @@ export class RevisionLog {
   }
 
   /** Records the deployed state, unless the newest revision has it. */
-  async end(project: string, author: string): Promise<void> {
+  async end(project: string, author: string, restores?: number): Promise<void> {
     const { writer } = this.#options;
     let isTooLarge = false;
     await writer.update(project, async (known) => {
-      const deployment = { ...known.deployment, author, at: Date.now() };
+      const deployment = { author, at: Date.now(), ...(restores && { restores }) };
       const change = await this.#save(project, known, originOf({ deployment }));
       isTooLarge = change.also?.length === 0;
       return change;

@@ -1,9 +1,8 @@
-import type { Client } from "@flotilla/client";
+import type { Client, ServicePlan } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { errorText } from "../../../errors.js";
 import { concurrently } from "../../../units/concurrently.js";
-import type { ServicePlan } from "./plan.js";
-import type { Deployment } from "./pods.js";
+import type { Deployment } from "../up/pods.js";
 import { type RunnerOptions, ServiceRunner } from "./service-runner.js";
 
 /**

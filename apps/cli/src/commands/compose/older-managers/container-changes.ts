@@ -1,15 +1,6 @@
-import type { UnitInfo } from "@flotilla/client";
+import type { PlannedContainer, ServicePlan, UnitInfo } from "@flotilla/client";
 import { containerName, type DeployedService, replicaOf } from "../deployed.js";
-import type { ServicePlan } from "./plan.js";
-import type { Deployment } from "./pods.js";
-
-/** The effect of `up` on one container. A global service counts as one. */
-export interface ContainerChange {
-  readonly name: string;
-  readonly unit: string;
-  /** `restart` and `start` keep the container's files; `replace` does not. */
-  readonly action: "create" | "replace" | "restart" | "start" | "remove";
-}
+import type { Deployment } from "../up/pods.js";
 
 /** The containers in the cluster, and those that `up` removes apart from its services' plans. */
 export interface Deployed {
@@ -23,7 +14,7 @@ export function containerChanges(
   deployments: readonly Deployment[],
   plans: readonly ServicePlan[],
   { services, removed }: Deployed,
-): ContainerChange[] {
+): PlannedContainer[] {
   const before = new Map(
     services.flatMap(({ service, instances }) =>
       instances.map((unit): [string, UnitInfo & { service: string }] => [
@@ -32,9 +23,9 @@ export function containerChanges(
       ]),
     ),
   );
-  const changes = new Map<string, ContainerChange>();
-  const add = (service: string, unit: string, action: ContainerChange["action"]): void => {
-    changes.set(unit, { name: containerName(service, unit), unit, action });
+  const changes = new Map<string, PlannedContainer>();
+  const add = (service: string, unit: string, action: PlannedContainer["action"]): void => {
+    changes.set(unit, { name: containerName(service, unit), service, unit, action });
   };
   // An update of a pod removes the containers that its new file lacks.
   const going = new Set(plans.flatMap(({ remove, replace }) => [...remove, ...replace]));

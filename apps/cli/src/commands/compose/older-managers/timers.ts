@@ -1,6 +1,6 @@
-import type { Context } from "../../context.js";
-import { printable } from "../../output/printable.js";
-import { type DeployedService, timerOf } from "./deployed.js";
+import type { Context } from "../../../context.js";
+import { printable } from "../../../output/printable.js";
+import { type DeployedService, timerOf } from "../deployed.js";
 
 /** Starts or stops the timers of those services that are scheduled. */
 export async function setTimers(

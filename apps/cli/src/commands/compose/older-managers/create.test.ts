@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { contextOf } from "../../../test/context.js";
+import { contextOf } from "../../../../test/context.js";
 import { createStopped } from "./create.js";
 
 it("stops a container that is due for a restart, and keeps its unit and file", async () => {

@@ -1,9 +1,9 @@
-import type { Client, ImageInfo, UnitInfo } from "@flotilla/client";
+import type { Client, ImageInfo, ServicePlan, UnitInfo } from "@flotilla/client";
 import { deployedServices } from "../deployed.js";
-import type { Snapshot } from "./cluster-poller.js";
-import { digestOf } from "./images.js";
-import { planService, type ServicePlan } from "./plan.js";
-import type { Deployment } from "./pods.js";
+import type { Snapshot } from "../up/cluster-poller.js";
+import { digestOf } from "../up/images.js";
+import type { Deployment } from "../up/pods.js";
+import { planService } from "./plan.js";
 
 /** Reads the stored files of the services, and plans each after its dependencies. */
 export async function planServices(

@@ -1,3 +1,4 @@
+import type { ServicePlan } from "@flotilla/client";
 import { ClientError, type RolloutInfo } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
@@ -5,12 +6,11 @@ import { printable } from "../../../output/printable.js";
 import { concurrently } from "../../../units/concurrently.js";
 import { beginRestart } from "../../../units/rolling-restart.js";
 import { containerName, destroyUnits, isTimer } from "../deployed.js";
-import { finishRestart } from "../finish-restart.js";
 import { statesOf, statusOf } from "../status.js";
-import { type ClusterPoller, type Snapshot, withRetries } from "./cluster-poller.js";
-import { lastLines } from "./last-lines.js";
-import type { ServicePlan } from "./plan.js";
-import type { Deployment } from "./pods.js";
+import { type ClusterPoller, type Snapshot, withRetries } from "../up/cluster-poller.js";
+import { lastLines } from "../up/last-lines.js";
+import type { Deployment } from "../up/pods.js";
+import { finishRestart } from "./finish-restart.js";
 import { Readiness, STABLE_MS } from "./readiness.js";
 
 /** The parts that all services of one `up` share. */

@@ -1,11 +1,11 @@
-import type { Context } from "../../context.js";
-import { CliError } from "../../errors.js";
-import { printable } from "../../output/printable.js";
-import { containerName, destroyUnits } from "./deployed.js";
-import { statesOf } from "./status.js";
-import type { ClusterPoller } from "./up/cluster-poller.js";
-import type { ServicePlan } from "./up/plan.js";
-import type { Deployment } from "./up/pods.js";
+import type { ServicePlan } from "@flotilla/client";
+import type { Context } from "../../../context.js";
+import { CliError } from "../../../errors.js";
+import { printable } from "../../../output/printable.js";
+import { containerName, destroyUnits } from "../deployed.js";
+import { statesOf } from "../status.js";
+import type { ClusterPoller } from "../up/cluster-poller.js";
+import type { Deployment } from "../up/pods.js";
 
 /** Loading waits for the container that it replaces to stop. */
 const LOAD_MS = 600_000;

@@ -1,11 +1,11 @@
 import type { RollingRestartInfo } from "@flotilla/client";
-import type { Context } from "../../context.js";
-import { CliError } from "../../errors.js";
-import { hostNames } from "../../output/machine-names.js";
-import { printable } from "../../output/printable.js";
-import { followRestart } from "../../units/rolling-restart.js";
-import { containerName } from "./deployed.js";
-import { lastLines } from "./up/last-lines.js";
+import type { Context } from "../../../context.js";
+import { CliError } from "../../../errors.js";
+import { hostNames } from "../../../output/machine-names.js";
+import { printable } from "../../../output/printable.js";
+import { followRestart } from "../../../units/rolling-restart.js";
+import { containerName } from "../deployed.js";
+import { lastLines } from "../up/last-lines.js";
 
 /** Reports a service's rolling restart until it ends. Rejects with the failed container's last lines. */
 export async function finishRestart(

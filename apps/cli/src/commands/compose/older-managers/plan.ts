@@ -1,8 +1,8 @@
-import { splitPins, type UnitInfo, type UnitStateInfo } from "@flotilla/client";
+import { type ServicePlan, splitPins, type UnitInfo, type UnitStateInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { parseUnitFile } from "@flotilla/units";
 import { isServing, statesOf, statusOf } from "../status.js";
-import { withoutRecreateMark } from "./recreate.js";
+import { withoutRecreateMark } from "../up/recreate.js";
 
 /** The cluster's side of one service. */
 export interface Current {
@@ -17,32 +17,6 @@ export interface Current {
   readonly containers?: readonly UnitInfo[];
   /** The digests that the service's image references name now. A pod has several. */
   readonly digest: string | readonly string[] | undefined;
-}
-
-/** The changes that bring one service to its Compose definition. */
-export interface ServicePlan {
-  readonly service: string;
-  /**
-   * `update` is a rolling update. `replace` changes all units at once, because none works.
-   * `start` and `scale` keep the unit file. `schedule` changes only the timer.
-   */
-  readonly action:
-    | "create"
-    | "update"
-    | "replace"
-    | "restart"
-    | "scale"
-    | "schedule"
-    | "start"
-    | "none";
-  /** The unit keys that differ. Their values may be confidential. */
-  readonly changed: readonly string[];
-  /** Instances to create, to start again, and to destroy. */
-  readonly add: readonly string[];
-  readonly start: readonly string[];
-  readonly remove: readonly string[];
-  /** Instances that get another file. */
-  readonly replace: readonly string[];
 }
 
 /** The reasons to touch a service that is unchanged. */
@@ -101,7 +75,7 @@ function planUnits(
     changed.push("the version that replicas run");
   }
   if (changed.length === 0 && recreate) changed.push("--force-recreate");
-  const plan = { service, changed, add, start, remove, replace: [] };
+  const plan = { service, changed, instances, add, start, remove, replace: [] };
   if (own === undefined && kept.length === 0) return { ...plan, changed: [], action: "create" };
   // An update that stopped halfway has given some instances the file already.
   const needsFile = ({ hash }: UnitInfo): boolean => {

@@ -4,7 +4,7 @@ import type { ConvertedService } from "@flotilla/compose/convert";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../../context.js";
 import { resourcesOf } from "../ownership.js";
-import type { ProjectPlan } from "./plan-text.js";
+import type { ProjectPlan } from "../up/plan-text.js";
 
 /**
  * Announces a plan to the cluster. Disposing of the result records the revision, also after a failure.

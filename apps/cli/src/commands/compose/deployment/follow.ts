@@ -1,0 +1,77 @@
+import type { DeploymentFailure, DeploymentInfo, DeploymentPlan } from "@flotilla/client";
+import type { Context } from "../../../context.js";
+import { CliError, errorText } from "../../../errors.js";
+import { printable } from "../../../output/printable.js";
+import { lastLines } from "../up/last-lines.js";
+import { ProgressLines } from "./progress-lines.js";
+
+/** A deployment to follow. Without its plan, every container's status is printed. */
+export interface Followed {
+  readonly deployment: DeploymentInfo;
+  readonly plan?: DeploymentPlan;
+  /** The deployment leaves containers stopped. */
+  readonly onlyCreates?: boolean;
+}
+
+/** The exit code of timeout(1). */
+const TIMED_OUT = 124;
+
+/** Until it is disposed, SIGINT and SIGTERM first run `action`, and then end the process as usual. */
+export function onInterrupt(action: () => unknown): Disposable {
+  const signals = ["SIGINT", "SIGTERM"] as const;
+  const dispose = (): void => {
+    for (const signal of signals) process.off(signal, handle);
+  };
+  async function handle(signal: NodeJS.Signals): Promise<void> {
+    dispose();
+    await action();
+    process.kill(process.pid, signal);
+  }
+  for (const signal of signals) process.on(signal, handle);
+  return { [Symbol.dispose]: dispose };
+}
+
+/** Prints a deployment's progress until it has ended. Rejects with its first failure. */
+export async function follow(context: Context, followed: Followed): Promise<DeploymentInfo> {
+  const { api, output, warn } = context;
+  const { project, id } = followed.deployment;
+  using _interruption = onInterrupt(() => {
+    warn("Interrupted. The cluster continues the deployment.");
+    warn(`  hint: flotilla compose -p ${project} follow shows its progress`);
+    warn(`  hint: flotilla compose -p ${project} cancel stops it`);
+  });
+  const progress = new ProgressLines(followed);
+  let last = followed.deployment;
+  for await (last of api.deployments.follow(project, id)) {
+    for (const { text, journalOf } of progress.next(last)) {
+      const more = journalOf ? await lastLines(api, journalOf, { replaced: false }) : [];
+      await output.say(
+        [printable(text), ...more.map((one) => `  ${one}`)].map((one) => `  ${one}\n`).join(""),
+      );
+    }
+  }
+  if (last.phase === "done") {
+    for (const warning of last.warnings) warn(printable(warning));
+    return last;
+  }
+  const skipped = last.services.filter((one) => one.state === "skipped" && one.action !== "none");
+  if (skipped.length > 0) {
+    const verbs = /^(up|rollback)$/.test(last.action) ? "started or updated" : "finished";
+    warn(printable(`not ${verbs}: ${skipped.map(({ service }) => service).join(", ")}`));
+  }
+  const failures = last.services.flatMap(({ failure }) => failure ?? []);
+  const [first = last.failure, ...others] = failures;
+  for (const failure of others) warn(errorText(await errorOf(context, failure)));
+  if (first !== undefined) throw await errorOf(context, first);
+  throw new CliError(`the ${last.action} of project ${project} was cancelled`, {
+    code: "cancelled",
+    hint: "flotilla compose ps shows the result",
+  });
+}
+
+async function errorOf({ api }: Context, failure: DeploymentFailure): Promise<CliError> {
+  const { code, message, hint, details = [], unit, machine, replaced = false } = failure;
+  const lines = unit === undefined ? [] : await lastLines(api, unit, { replaced, machine });
+  const exitCode = code === "timeout" ? TIMED_OUT : 1;
+  return new CliError(message, { code, hint, details: [...details, ...lines], exitCode });
+}

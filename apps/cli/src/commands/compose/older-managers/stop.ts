@@ -1,0 +1,20 @@
+import type { Context } from "../../../context.js";
+import { containersOf, oneOffsOf, type Targets } from "../containers.js";
+import { readDependencies } from "../dependencies.js";
+import { stopContainers } from "../kill.js";
+import { inStopOrder } from "./stop-order.js";
+import { setTimers } from "./timers.js";
+
+/** Stops services and their one-off containers, dependants first. */
+export async function stopServices(
+  context: Context,
+  targets: Targets,
+  names: readonly string[],
+  timeoutMs: number | undefined,
+): Promise<void> {
+  await setTimers(context, targets.services, "loaded");
+  await stopContainers(context, oneOffsOf(targets, names), timeoutMs);
+  for (const batch of inStopOrder(await readDependencies(context.api, targets.services))) {
+    await stopContainers(context, containersOf(batch, targets.snapshot), timeoutMs);
+  }
+}

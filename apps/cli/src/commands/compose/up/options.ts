@@ -1,0 +1,53 @@
+import { CliError } from "../../../errors.js";
+import { spanOption } from "../../../span-option.js";
+import { timeoutOption } from "../stop.js";
+import type { ImageOptions } from "./images.js";
+
+/** Options of `flotilla compose up`. */
+export interface UpOptions extends ImageOptions {
+  readonly dryRun?: boolean;
+  readonly detach?: boolean;
+  readonly wait?: boolean;
+  readonly deps: boolean;
+  /** If false, new and changed containers are left stopped. */
+  readonly start?: boolean;
+  /** The services that must become healthy or complete. Others need only start. Default: all. */
+  readonly awaited?: ReadonlySet<string>;
+  readonly forceRecreate?: boolean;
+  /** If false, containers that exist are kept even if they differ. */
+  readonly recreate?: boolean;
+  readonly removeOrphans?: boolean;
+  readonly scale?: readonly string[];
+  readonly waitTimeout?: string;
+  readonly timeout?: string;
+  readonly abortOnContainerExit?: boolean;
+  readonly abortOnContainerFailure?: boolean;
+  readonly exitCodeFrom?: string;
+}
+
+/** Returns the option that keeps `up` in the foreground until a container exits, if there is one. */
+export function foregroundOption(options: UpOptions): string | undefined {
+  if (options.exitCodeFrom !== undefined) return "--exit-code-from";
+  if (options.abortOnContainerExit) return "--abort-on-container-exit";
+  return options.abortOnContainerFailure ? "--abort-on-container-failure" : undefined;
+}
+
+/** Returns the time limits that the options give. Throws for options that contradict each other. */
+export function checkOptions(options: UpOptions): { deadlineMs?: number; stopTimeoutMs?: number } {
+  const { waitTimeout, timeout, detach, wait, start, recreate, forceRecreate } = options;
+  const foreground = foregroundOption(options);
+  const pairs = [
+    [foreground, (detach && "--detach") || (wait && "--wait") || (start === false && "--no-start")],
+    [forceRecreate && "--force-recreate", recreate === false && "--no-recreate"],
+  ];
+  for (const [one, other] of pairs) {
+    if (one && other) throw new CliError(`${one} cannot be used with ${other}`, { exitCode: 2 });
+  }
+  const deadlineMs = waitTimeout === undefined ? 0 : spanOption("--wait-timeout", waitTimeout);
+  const stopTimeoutMs = timeoutOption(timeout);
+  return {
+    // A timer holds at most 24 days.
+    ...(deadlineMs > 0 && { deadlineMs: Math.min(Math.ceil(deadlineMs), 2e9) }),
+    ...(stopTimeoutMs !== undefined && { stopTimeoutMs }),
+  };
+}

@@ -1,0 +1,127 @@
+import type { DeploymentInfo, ImageInfo, MachineInfo, UnitInfo } from "@flotilla/client";
+import type { Project } from "@flotilla/compose";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { CliError } from "../../../errors.js";
+import { numberOption } from "../../../number-option.js";
+import type { PlannedBind } from "../data/bind-rows.js";
+import { ProjectData } from "../data/index.js";
+import { type DeployedService, deployedServices, isInOthersPod } from "../deployed.js";
+import { deploymentsOn } from "../deployment/submit.js";
+import type { Invocation } from "../invocation.js";
+import { loadComposeProject } from "../project.js";
+import { StoredFiles } from "../stored-files.js";
+import type { Snapshot } from "./cluster-poller.js";
+import type { UpOptions } from "./options.js";
+import { withPodMates } from "./pods.js";
+
+/** The Compose files, and the services that the command names. */
+export interface Selection {
+  readonly project: Project;
+  readonly names: readonly string[];
+  /** The named services and their dependencies. */
+  readonly selected: ReadonlySet<string>;
+  /** Services of inactive profiles that need not stay in their pod. */
+  readonly dropped?: readonly string[];
+}
+
+/** A project, converted for the cluster as it is now. */
+export interface ReadProject {
+  readonly project: Project;
+  readonly data: ProjectData;
+  readonly services: readonly ConvertedService[];
+  readonly binds: readonly PlannedBind[];
+  readonly orphans: readonly DeployedService[];
+  /** Services of inactive profiles that are converted only because their pod is deployed with them. */
+  readonly inactive: readonly string[];
+  readonly recreates: (service: string) => boolean;
+  readonly stored: StoredFiles;
+  readonly machines: readonly MachineInfo[];
+  readonly images: readonly ImageInfo[];
+  readonly snapshot: Snapshot;
+  /** Undefined if a manager is too old to run deployments. */
+  readonly deployments: readonly DeploymentInfo[] | undefined;
+}
+
+/** Reads the cluster and converts the selected services. It changes nothing. */
+export async function readProject(
+  invocation: Invocation,
+  { names, selected, dropped = [], ...loaded }: Selection,
+  options: UpOptions,
+): Promise<ReadProject> {
+  const { api } = invocation.context;
+  const { name } = loaded.project;
+  const [deployments, stored, machines, images, units, states] = await Promise.all([
+    deploymentsOn(api, name),
+    StoredFiles.open(api, name),
+    api.machines(),
+    api.images.list(),
+    api.units(),
+    api.states(),
+  ]);
+  const mates = deployments ? inactiveMates(loaded.project, units) : [];
+  const whole = await withServices(
+    invocation,
+    loaded.project,
+    mates.filter((one) => !dropped.includes(one)),
+  );
+  const project = scaled(whole, options.scale ?? []);
+  const inactive = mates.filter((one) => Object.hasOwn(project.services, one));
+  const isNamed = (service: string): boolean =>
+    names.length === 0 ? !inactive.includes(service) : names.includes(service);
+  const isForced = (service: string): boolean => options.forceRecreate === true && isNamed(service);
+  const state = { units, states, stored, machines, recreates: isForced };
+  const data = await ProjectData.open(invocation, project, state);
+  const services = withPodMates(data.conversion.services, (service) =>
+    options.deps ? selected.has(service) : isNamed(service),
+  );
+  const binds = await data.binds(services);
+  const relinked = data.usersOfRelinked(binds);
+  const defined = [...Object.keys(project.services), ...project.disabledServices];
+  const orphans = [...deployedServices(units, name).values()].filter(
+    // The update of a pod removes the containers that its file no longer has.
+    (one) => !defined.includes(one.service) && !isInOthersPod(one),
+  );
+  return {
+    ...{ project, data, services, binds, orphans, inactive, stored, machines, images, deployments },
+    recreates: (service) => isForced(service) || relinked.has(service),
+    snapshot: { units, states },
+  };
+}
+
+/** Without such a service, its pod would be converted to something else, and replaced. */
+function inactiveMates(
+  { name, services, disabledServices }: Project,
+  units: readonly UnitInfo[],
+): string[] {
+  const own = units.filter(({ compose }) => compose?.project === name);
+  const mates = own.flatMap(({ compose: { service = "" } = {}, pod }) => {
+    const owner = own.find((one) => one.name === pod)?.compose?.service ?? "";
+    return disabledServices.includes(service) && Object.hasOwn(services, owner) ? service : [];
+  });
+  return [...new Set(mates)];
+}
+
+/** Adds services of inactive profiles, unless they cannot be loaded, as for lack of an `env_file`. */
+async function withServices(
+  { command, environment }: Invocation,
+  project: Project,
+  added: readonly string[],
+): Promise<Project> {
+  if (added.length === 0) return project;
+  const services = [...Object.keys(project.services), ...added];
+  return loadComposeProject(command, environment, { services, quiet: true }).catch(() => project);
+}
+
+/** Applies `--scale`. */
+function scaled(project: Project, assignments: readonly string[]): Project {
+  const services = { ...project.services };
+  for (const assignment of assignments) {
+    const [name = "", count = ""] = assignment.split("=");
+    const service = Object.hasOwn(services, name) ? services[name] : undefined;
+    if (service === undefined || service.deploy?.mode === "global") {
+      throw new CliError(`--scale: ${name} is not a replicated service`, { exitCode: 2 });
+    }
+    services[name] = { ...service, scale: numberOption("--scale", count) };
+  }
+  return { ...project, services };
+}

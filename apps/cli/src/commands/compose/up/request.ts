@@ -1,0 +1,52 @@
+import type { UpRequest, WantedService } from "@flotilla/client";
+import { resourcesOf } from "../ownership.js";
+import { checkOptions, type UpOptions } from "./options.js";
+import { type Deployment, deploymentsOf } from "./pods.js";
+import type { ReadProject } from "./read-project.js";
+
+/** Returns the request that asks the cluster for these services. */
+export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
+  const { project, services, orphans, inactive } = read;
+  const { awaited, start, removeOrphans } = options;
+  return {
+    action: "up",
+    services: deploymentsOf(services).map((one) => wantedService(one, read, options)),
+    remove: removeOrphans ? orphans.map(({ service }) => service) : [],
+    inactive,
+    until: start === false ? "created" : awaited ? "started" : "ready",
+    awaited: [...(awaited ?? [])],
+    ...checkOptions(options),
+    ...resourcesOf(project, services),
+  };
+}
+
+function wantedService(
+  deployment: Deployment,
+  { project, recreates }: ReadProject,
+  options: UpOptions,
+): WantedService {
+  const { service, unit, content, instances, timer, update, onePerMachine } = deployment;
+  const names = (deployment.members ?? [deployment]).map((one) => one.service);
+  // A file that says how long a start may take, or what follows a failure, has decided.
+  const strict = names.some((name) => {
+    const { healthcheck, deploy } = project.services[name] ?? {};
+    return (healthcheck?.start_period ?? deploy?.update_config?.failure_action) !== undefined;
+  });
+  const recreate = options.recreate === false ? "never" : names.some(recreates) && "always";
+  const { atOnce, healthyMs, deadlineMs, revert, surge } = update;
+  return {
+    ...{ unit, content, instances, onePerMachine },
+    ...(timer && { timer }),
+    update: {
+      atOnce,
+      healthyMs: Math.ceil(healthyMs),
+      deadlineMs: Math.ceil(deadlineMs),
+      revert,
+      surge,
+      strict,
+    },
+    scaled: options.scale?.some((one) => one.startsWith(`${service}=`)) === true,
+    restartsAfter: deployment.dependencies.flatMap((one) => (one.restart ? one.service : [])),
+    ...(recreate && { recreate }),
+  };
+}

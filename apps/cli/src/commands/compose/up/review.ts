@@ -1,0 +1,62 @@
+import type { DeploymentPlan } from "@flotilla/client";
+import type { Context } from "../../../context.js";
+import { printNotices } from "../notices.js";
+import { digestOf, planImages } from "./images.js";
+import type { UpOptions } from "./options.js";
+import { containersText, type ProjectPlan, planText } from "./plan-text.js";
+import { deploymentsOf } from "./pods.js";
+import { checkCluster } from "./preflight.js";
+import type { ReadProject } from "./read-project.js";
+
+/** The cluster's part of a plan. */
+export type Changes = Pick<DeploymentPlan, "services" | "containers">;
+
+/** Adds the client's part to a plan: images, uploads and local paths. */
+export function projectPlan(read: ReadProject, changes: Changes, options: UpOptions): ProjectPlan {
+  const { project, services, images, stored, binds, orphans } = read;
+  const missing = services
+    .flatMap(({ files }) => files)
+    .filter(({ kind, name }) => !stored.has(kind, name));
+  const isOrphan = (service: string): boolean => orphans.some((one) => one.service === service);
+  return {
+    project: project.name,
+    images: planImages(services, images, options),
+    uploads: [...new Set(missing.map(({ origin }) => origin))],
+    binds,
+    services: changes.services.filter(({ service }) => !isOrphan(service)),
+    containers: changes.containers,
+    orphans: orphans.map(({ service }) => ({ service, remove: options.removeOrphans === true })),
+  };
+}
+
+/** Prints a plan and its warnings. Throws if the cluster cannot run it. */
+export async function review(
+  context: Context,
+  read: ReadProject,
+  plan: ProjectPlan,
+  options: UpOptions,
+): Promise<void> {
+  const { project, services, data, stored, machines, images, snapshot } = read;
+  const { output } = context;
+  printNotices(context, data.conversion.notices);
+  const deployments = deploymentsOf(services).map((one) => ({
+    ...one,
+    instances:
+      plan.services.find(({ service }) => service === one.service)?.instances ?? one.instances,
+  }));
+  checkCluster(project, deployments, plan.services, {
+    machines,
+    units: snapshot.units,
+    has: ({ kind, name }) => (kind === "volume" ? data.hasVolume(name) : stored.has(kind, name)),
+  });
+  data.check(plan.services.flatMap(({ service, action }) => (action === "none" ? [] : service)));
+  await data.warnOfAnonymousVolumes(services, (image) => digestOf(image, images) !== undefined);
+  data.warnOfSplitPaths(services);
+  if (plan.orphans.length > 0 && !options.removeOrphans) {
+    const list = plan.orphans.map(({ service }) => service).join(", ");
+    context.warn(`warning: not in the Compose file: ${list}; --remove-orphans removes them`);
+  }
+  await output.say(planText(plan, deployments, data.hostPathRows(services)));
+  if (!options.dryRun) return;
+  await output.show(plan, () => `${containersText(plan)}Dry run: nothing was changed.\n`);
+}

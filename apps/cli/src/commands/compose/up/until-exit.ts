@@ -1,0 +1,90 @@
+import { CliError, Exit } from "../../../errors.js";
+import { printable } from "../../../output/printable.js";
+import {
+  type Container,
+  containersOf,
+  exitCodeOf,
+  hasProcess,
+  isStopped,
+  readTargets,
+} from "../containers.js";
+import { timerOf } from "../deployed.js";
+import type { Invocation } from "../invocation.js";
+import { logs } from "../logs.js";
+import { stop } from "../stop.js";
+import { ClusterPoller } from "./cluster-poller.js";
+import type { UpOptions } from "./options.js";
+import type { Selection } from "./read-project.js";
+
+/**
+ * Runs `deploy`, waits until a container exits, stops the others and prints their output. Exits with the
+ * code of that container, or of the one that `--exit-code-from` names.
+ */
+export async function untilExit(
+  invocation: Invocation,
+  { project, selected, names }: Selection,
+  options: UpOptions,
+  deploy: () => Promise<void>,
+): Promise<void> {
+  const { api, output } = invocation.context;
+  const { exitCodeFrom: source, timeout } = options;
+  const started = options.deps || names.length === 0 ? [...selected] : names;
+  if (source !== undefined && !started.includes(source)) {
+    throw new CliError(`--exit-code-from: ${source} is not among the services that are started`, {
+      hint: `they are ${started.join(", ")}`,
+      exitCode: 2,
+    });
+  }
+  const since = new Date().toISOString();
+  await deploy();
+  if (options.dryRun) return;
+  // A job that other services wait for is meant to exit.
+  const awaited = Object.values(project.services).flatMap(({ depends_on = {} }) =>
+    Object.keys(depends_on).filter(
+      (name) => depends_on[name]?.condition === "service_completed_successfully",
+    ),
+  );
+  const watched = started.filter((name) => name === source || !awaited.includes(name));
+  const first = await firstExit(invocation, watched, options);
+  await output.say(
+    `${printable(first.container.name)} exited with code ${first.code}; stopping the others\n`,
+  );
+  await stop(invocation, started, timeout === undefined ? {} : { timeout });
+  if (!output.isData) await logs(invocation, started, { tail: "all", since, logPrefix: true });
+  let { code } = first;
+  if (source !== undefined && source !== first.container.service) {
+    const { services, snapshot } = await readTargets(invocation, [source]);
+    const [container] = containersOf(services, snapshot);
+    // A container that never ran has not passed its tests.
+    code = (container && (await exitCodeOf(api, container))) ?? 1;
+  }
+  if (code !== 0) throw new Exit(code);
+}
+
+async function firstExit(
+  invocation: Invocation,
+  names: readonly string[],
+  { exitCodeFrom, abortOnContainerExit }: UpOptions,
+): Promise<{ readonly container: Container; readonly code: number }> {
+  const { api } = invocation.context;
+  const { services, snapshot } = await readTargets(invocation, names);
+  const unscheduled = services.filter((service) => timerOf(service) === undefined);
+  const abortsOnSuccess = abortOnContainerExit || exitCodeFrom !== undefined;
+  using poller = new ClusterPoller(api);
+  for (let now = snapshot; ; now = await poller.next()) {
+    const containers = containersOf(unscheduled, now);
+    if (containers.length === 0) throw new CliError("no container is left to wait for");
+    const exits = [];
+    for (const container of containers) {
+      const { status } = container;
+      if (hasProcess(container) || !(isStopped(container) || status === "restarting")) continue;
+      // A unit that is about to start also looks like one that has exited, but has no code.
+      const code = (await exitCodeOf(api, container)) ?? (status === "exited" ? undefined : 1);
+      if (code !== undefined) exits.push({ container, code });
+    }
+    const found = exits.find(({ code }) => code !== 0);
+    const isOver = abortsOnSuccess || exits.length === containers.length;
+    const exit = found ?? (isOver ? exits[0] : undefined);
+    if (exit !== undefined) return exit;
+  }
+}
