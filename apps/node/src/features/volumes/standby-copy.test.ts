@@ -4,7 +4,7 @@ import { startImageState } from "../../../test/support/image-state.js";
 import { observeMachines } from "../pools/observe.js";
 import { missingHint } from "./catalog.js";
 import { MoveController } from "./controller/move-controller.js";
-import { replaceable, runMove } from "./routes/volume-changes.js";
+import { removeVolume, replaceable, runMove } from "./routes/volume-changes.js";
 
 const [OLD, NEW, SNAPSHOT] = ["a", "b", "c"].map((digit) => digit.repeat(16));
 const REPLACE = { machine: "m3", replace: true };
@@ -36,6 +36,19 @@ it("refuses to replace a volume while its standby is down, unless that was remov
   const addresses = { keyFingerprint: "", ip: "", api: "", peerUrl: "", clientUrl: "" };
   await cluster.put("member", "m2", { name: "m2", role: "worker", joinedAt: 0, ...addresses });
   expect(() => replaceable(cluster, "db", REPLACE)).toThrow("may have the last copy");
+});
+
+it("removes a volume that has an orphaned copy on a lost machine, once that was removed", async () => {
+  const cluster = await startCluster("m1", "m2");
+  await cluster.put("volumeCopy", `db@${NEW}/m3`, {});
+  await expect(removeVolume(cluster, "db", {})).rejects.toMatchObject({
+    hint: expect.stringMatching(/^flotilla volume rm --force db forgets/),
+  });
+  const addresses = { keyFingerprint: "", ip: "", api: "", peerUrl: "", clientUrl: "" };
+  const member = { name: "m3", role: "worker", joinedAt: 0, removed: true, ...addresses };
+  await cluster.put("member", "m3", member);
+  await removeVolume(cluster, "db", {});
+  await expect.poll(() => cluster.view.records.volume.has("db")).toBe(false);
 });
 
 it("replaces a volume whose machine is up", async () => {

@@ -210,7 +210,10 @@ export async function removeVolume(
     const guards: Compare[] = [];
     for (const volume of chosen) {
       if (volume.state === "deleting") continue;
-      if (!force && !volume.machineUp) {
+      // `machine remove --force` has given up this copy already, and its machine cannot return.
+      const isGivenUp =
+        volume.state === "orphaned" && view.records.member.get(volume.machine)?.value.removed;
+      if (!force && !volume.machineUp && !isGivenUp) {
         if (orphaned) {
           throw conflict(
             `cannot remove the orphaned copy of volume ${name}: ${volume.machineName} is down`,
@@ -221,7 +224,7 @@ export async function removeVolume(
         const hint =
           hasStandby && volume.state !== "orphaned"
             ? `flotilla volume rm --force ${name} deletes the standby's data now, and the machine's if it returns; flotilla doctor shows how to keep it`
-            : "--force forgets the volume now, and deletes its data if the machine returns";
+            : `flotilla volume rm --force ${name} forgets the volume now, and deletes its data if the machine returns`;
         throw conflict(`cannot remove volume ${name}: ${volume.machineName} is down`, hint);
       }
       if (volume.state !== "orphaned") {
