@@ -94,8 +94,10 @@ export interface FeatureDefinition<Opened extends Feature = Feature, Needs = unk
   /** Makes workers follow records of other kinds that this feature reads on them. */
   readonly followers?: FollowerRules;
   readonly constraint?: PlacementConstraint;
-  /** The features that `open` receives. They are opened earlier and closed later. */
-  readonly needs?: { readonly [K in keyof Needs]: FeatureDefinition<Needs[K] & Feature> };
+  /** All features that it imports. They are opened earlier and closed later, and `open` receives them. */
+  readonly needs?: {
+    readonly [K in keyof Needs]: FeatureDefinition<Needs[K] & Feature>;
+  } & Readonly<Record<string, FeatureDefinition>>;
   /** Must be quick, because the machine registers only afterwards. */
   open(context: FeatureContext, needs: Needs): Promise<Opened>;
 }

@@ -1,4 +1,5 @@
 import type { FeatureDefinition } from "../feature.js";
+import { secretsFeature } from "../secrets/index.js";
 import { PodController } from "./controller/pod-controller.js";
 import { bringPodUp, untilContainersFollow } from "./unit-writes.js";
 
@@ -7,6 +8,7 @@ export { containerChanges } from "./controller/container-records.js";
 /** Pods: the leader derives the units of their containers from the pod's file. */
 export const podsFeature: FeatureDefinition = {
   name: "pods",
+  needs: { secrets: secretsFeature },
   open: async (context) => ({
     unitRoutes: {
       beforeDesired: (name, desired) => bringPodUp(name, desired, context),

@@ -3,7 +3,9 @@ import { Enrollment } from "../../pki/enrollment.js";
 import { authorityFingerprint } from "../../pki/fingerprint.js";
 import { isTrial } from "../../state/trial.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { imagesFeature } from "../images/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
+import { volumesFeature } from "../volumes/index.js";
 import { leftoverSweeper } from "./controller/leftovers.js";
 import type { PoolController } from "./controller/pool-controller.js";
 import { poolEvents } from "./events.js";
@@ -21,7 +23,7 @@ interface Needs {
 export const poolsFeature: FeatureDefinition<Feature, Needs> = {
   name: "pools",
   kinds: POOL_KINDS,
-  needs: { secrets: secretsFeature },
+  needs: { secrets: secretsFeature, images: imagesFeature, volumes: volumesFeature },
   open: openPools,
 };
 

@@ -1,9 +1,11 @@
 import type { FeatureDefinition } from "../feature.js";
+import { restartsFeature } from "../restarts/index.js";
 import { SpreadController } from "./controller.js";
 
 /** Spreads the replicas of a service over the machines again, once a machine has returned. */
 export const spreadingFeature: FeatureDefinition = {
   name: "spreading",
+  needs: { restarts: restartsFeature },
   open: async (context) => ({
     start({ engine }) {
       const stableMs = context.config["rebalance-after"] * 1_000;
