@@ -39,6 +39,7 @@ import { ClientError } from "./errors.js";
 import { readEvents } from "./event-stream.js";
 import { ImageClient } from "./images.js";
 import { IngressClient } from "./ingress.js";
+import { withJournalEvent } from "./journal-events.js";
 import { readJournal } from "./journal-stream.js";
 import { readLines } from "./lines.js";
 import { MembershipClient } from "./membership.js";
@@ -243,8 +244,12 @@ export class Client {
   }
 
   /** Returns the unit's status from each machine that has it. */
-  status(name: string, options?: CallOptions): Promise<UnitStatusReport[]> {
-    return this.#call("GET /flotilla/v1/units/:name/status", { ...options, parameters: { name } });
+  async status(name: string, options?: CallOptions): Promise<UnitStatusReport[]> {
+    const reports = await this.#call("GET /flotilla/v1/units/:name/status", {
+      ...options,
+      parameters: { name },
+    });
+    return reports.map((report) => ({ ...report, journal: report.journal.map(withJournalEvent) }));
   }
 
   /** Explains a unit's placement, or why it has no machine. */

@@ -46,6 +46,7 @@ export type * from "./api/trust.js";
 export type {
   DesiredState,
   Explanation,
+  JournalEvent,
   JournalLine,
   PutUnit,
   PutUnitResult,
@@ -78,6 +79,7 @@ export { ClientError } from "./errors.js";
 export * from "./images.js";
 export { inOrder } from "./in-order.js";
 export * from "./ingress.js";
+export { withJournalEvent } from "./journal-events.js";
 export { readLines } from "./lines.js";
 export * from "./membership.js";
 export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "./pins.js";

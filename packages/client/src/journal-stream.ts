@@ -2,6 +2,7 @@ import type { JournalQuery } from "./api/routes.js";
 import type { JournalLine } from "./api/units.js";
 import type { Connection } from "./connection.js";
 import { ClientError } from "./errors.js";
+import { withJournalEvent } from "./journal-events.js";
 import { readLines } from "./lines.js";
 import { pathOf } from "./path.js";
 import { resumed, SILENCE_MS } from "./resumed.js";
@@ -55,7 +56,7 @@ export async function* readJournal(
     for await (const text of readLines(response, { silenceMs: SILENCE_MS })) {
       // An empty line is a heartbeat.
       if (text === "") continue;
-      const line = JSON.parse(text) as JournalLine;
+      const line = withJournalEvent(JSON.parse(text) as JournalLine);
       if (!isAfter(line, last.get(line.machine))) continue;
       last.set(line.machine, line);
       yield line;

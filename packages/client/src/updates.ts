@@ -11,10 +11,12 @@ import { readOutcome } from "./images.js";
 
 /** Returns the advice for a failed update. A machine never retries a release that it has rolled back. */
 export function failedUpdateHint({ machines }: Pick<UpdateStatus, "machines">): string {
-  const isRolledBack = machines.some(
-    ({ state, reason }) => state === "failed" && reason?.startsWith("rolled back"),
+  const isFinal = machines.some(
+    // Earlier releases say it only in the reason.
+    ({ state, reason, isRolledBack = reason?.startsWith("rolled back") }) =>
+      state === "failed" && isRolledBack,
   );
-  return isRolledBack
+  return isFinal
     ? "run flotilla update rollback, or publish a fixed release under a new version and start that"
     : "run flotilla update rollback, or fix the cause and run flotilla update resume";
 }

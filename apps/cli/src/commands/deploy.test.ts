@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
-import type { JournalLine, RolloutInfo } from "@flotilla/client";
+import { type JournalLine, type RolloutInfo, withJournalEvent } from "@flotilla/client";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { main } from "../main.js";
 import { wordsOfFailed } from "./deploy.js";
@@ -30,7 +30,8 @@ it("counts instances that are added while a rollout goes on", async () => {
 });
 
 it("reports only the failed run's output and exit status", () => {
-  const line = (source: string, message: string) => ({ source, message }) as unknown as JournalLine;
+  const line = (source: string, message: string) =>
+    withJournalEvent({ source, message } as JournalLine);
   const end = (how: string) => line("supervisor", `Main process exited, code=${how}`);
   const old = [line("stdout", "the old file works"), end("killed, status=15/TERM")];
   const started = line("supervisor", "Started Web 1.");

@@ -239,11 +239,11 @@ async function lastWords(
 
 /** Returns the last lines of the most recent failed main process, followed by its exit message. */
 export function wordsOfFailed(lines: readonly JournalLine[]): string[] {
-  const ends = lines.flatMap(({ source, message }, at) =>
-    source === "supervisor" && message.startsWith("Main process exited") ? [at] : [],
+  const ends = lines.flatMap(({ event }, at) =>
+    event === "completed" || event === "terminated" || event === "crashed" ? [at] : [],
   );
   // An exit by SIGTERM is a requested stop, not a failure.
-  const last = ends.findLastIndex((at) => !lines[at]?.message.endsWith("TERM"));
+  const last = ends.findLastIndex((at) => lines[at]?.event !== "terminated");
   const end = ends[last];
   if (end === undefined) return [];
   const own = lines

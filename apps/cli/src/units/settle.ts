@@ -59,9 +59,7 @@ export function howItFailed({ result, exitCode, exitSignal }: UnitStatusReport):
 /** Returns a unit's last output lines and start errors, or else the supervisor's last message. */
 export function lastLines({ active, journal }: UnitStatusReport): string[] {
   const own = journal.filter(({ source }) => source !== "supervisor");
-  const relevant = journal.filter(({ message }) =>
-    /^Failed (at|to)|^No start job|^Dependency failed/.test(message),
-  );
+  const relevant = journal.filter(({ event }) => event === "start-failed");
   // A unit in a restart loop repeats its messages.
   const messages = new Set([...relevant, ...own].map(({ message }) => message));
   // The supervisor's last message says why it refused to start the unit.

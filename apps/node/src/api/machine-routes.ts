@@ -9,6 +9,7 @@ import {
   readLines,
   readText,
   type UnitStatusReport,
+  withJournalEvent,
 } from "@flotilla/client";
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
 import { NodeError } from "../errors.js";
@@ -118,7 +119,7 @@ async function localStatus(call: CallOf<PeerRoute>, options: MachineRoutesOption
   if (status === undefined) throw notHereYet(name);
   const lines: JournalLine[] = [];
   for await (const entry of supervisor.journal(name, { lines: STATUS_LINES })) {
-    lines.push({ machine: machineId, ...entry });
+    lines.push(withJournalEvent({ machine: machineId, ...entry }));
   }
   const { stateChangedAt, diagnostics: _, healthCheck: _check, address, ...rest } = status;
   const isUp = status.active === "active" || status.active === "reloading";
@@ -167,7 +168,7 @@ async function localJournal(call: Call, options: MachineRoutesOptions): Promise<
   const sign = setInterval(() => response.write("\n"), KEEPALIVE_MS);
   try {
     for await (const entry of entries) {
-      await write(response, { machine: options.machineId, ...entry }, signal);
+      await write(response, withJournalEvent({ machine: options.machineId, ...entry }), signal);
       if (signal.aborted) break;
     }
     response.end();

@@ -2,6 +2,7 @@ import { readFile, statfs } from "node:fs/promises";
 import { availableParallelism, freemem, loadavg, totalmem } from "node:os";
 import { join } from "node:path";
 import {
+  ClientError,
   type ClusterInfo,
   type Health,
   type MachineReport,
@@ -85,7 +86,9 @@ export async function collectReports(
       const clockAheadMs = clockSkew({ asked, began, ended, answered: Date.now() });
       reports.push({ ...rest, clockAheadMs });
     } catch (error) {
-      silent.push({ machine, name, reason: messageOf(error) });
+      const cause = error instanceof Error ? error.cause : undefined;
+      const isStarting = ClientError.is(cause) && cause.code === "store-unavailable";
+      silent.push({ machine, name, reason: messageOf(error), ...(isStarting && { isStarting }) });
     }
   };
   await Promise.all([...view.machines].map(([id, { value }]) => ask(id, value.name)));

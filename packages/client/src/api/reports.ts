@@ -66,5 +66,7 @@ export interface Reports {
     readonly machine: string;
     readonly name: string;
     readonly reason: string;
+    /** Whether it answered that it cannot serve requests yet. */
+    readonly isStarting?: boolean;
   }[];
 }

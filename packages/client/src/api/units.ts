@@ -136,6 +136,25 @@ export interface UnitStatusReport {
   readonly journal: readonly JournalLine[];
 }
 
+/**
+ * The meaning of a supervisor's journal line. The main process has `completed` with status 0, was
+ * `terminated` by SIGTERM, or has `crashed` in any other way. `start-failed` gives a cause of a failure,
+ * and `failed` the unit's result.
+ */
+export type JournalEvent =
+  | "starting"
+  | "started"
+  | "stopping"
+  | "stopped"
+  | "completed"
+  | "terminated"
+  | "crashed"
+  | "restarting"
+  | "start-failed"
+  | "failed"
+  | "unhealthy"
+  | "progress";
+
 /** A journal line from a unit, or from its supervisor. */
 export interface JournalLine {
   readonly machine: string;
@@ -146,6 +165,8 @@ export interface JournalLine {
   readonly identifier: string;
   readonly pid: number;
   readonly message: string;
+  /** Set on the supervisor's lines that report a step in the unit's life. */
+  readonly event?: JournalEvent;
   /** The syslog priority, from 0 (emergency) to 7 (debug). */
   readonly priority: number;
   /** The unit's LogExtraFields=. */

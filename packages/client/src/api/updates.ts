@@ -65,6 +65,8 @@ export interface MachineUpdate {
     | "skipped"
     | "down";
   readonly reason?: string;
+  /** For the state `failed`: whether the machine has rolled the release back, and so will not retry it. */
+  readonly isRolledBack?: boolean;
 }
 
 /** The latest update. */

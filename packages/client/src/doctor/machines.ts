@@ -58,8 +58,9 @@ export function isDiskFull({ disk }: Pick<MachineReport, "disk">): boolean {
 }
 
 /** Describes a machine that holds its lease but sent no report. */
-export function silentMachine({ name, reason }: Reports["silent"][number]): Finding {
-  if (reason.includes("has not loaded the cluster state")) {
+export function silentMachine({ name, reason, isStarting }: Reports["silent"][number]): Finding {
+  // Earlier releases say it only in the reason.
+  if (isStarting ?? reason.includes("has not loaded the cluster state")) {
     const what = "is starting, and has not loaded the cluster state yet";
     const hint = "wait; if this lasts, read its log and check that it can reach the managers";
     return { severity: "error", code: "machine-unreachable", where: name, what, hint };

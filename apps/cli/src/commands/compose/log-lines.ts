@@ -1,14 +1,20 @@
 import type { JournalLine } from "@flotilla/client";
 
-const ROUTINE =
-  /^(Starting|Started|Stopping|Stopped|Finished) Compose |^Main process exited, code=exited, status=0\/|^pulling \S+: \d+%$/;
+const ROUTINE: readonly JournalLine["event"][] = [
+  "starting",
+  "started",
+  "stopping",
+  "stopped",
+  "completed",
+  "progress",
+];
 
 /** The number of additional lines to read for `--tail`, because some are left out. */
 export const TAIL_MARGIN = 100;
 
 /** Tells whether the supervisor only reports a normal start or stop. Docker's logs have no such line. */
-export function isRoutine({ source, message }: JournalLine): boolean {
-  return source === "supervisor" && ROUTINE.test(message);
+export function isRoutine({ event }: JournalLine): boolean {
+  return ROUTINE.includes(event);
 }
 
 /** Yields the lines of one container that are not routine: all of them, or the last `count`. */

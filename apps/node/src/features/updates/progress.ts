@@ -172,12 +172,13 @@ function stateOf(
   machine: KnownMachine,
   update: Update | undefined,
   view: ClusterView,
-): Pick<MachineUpdate, "state" | "reason"> {
+): Pick<MachineUpdate, "state" | "reason" | "isRolledBack"> {
   const { record, report } = machine;
   if (record === undefined) return { state: "down" };
   if (report !== undefined && report.step !== "idle") return { state: report.step };
   if (update === undefined || !isSelected(update.policy, record.metadata)) return { state: "idle" };
-  const { progress, reason } = progressOf(machine, update, view);
+  const { progress, reason, target } = progressOf(machine, update, view);
   const state = progress === "pending" ? "waiting" : progress === "excluded" ? "skipped" : progress;
-  return { state, ...(reason && { reason }) };
+  const isRolledBack = target !== undefined && report?.failed[target.id] !== undefined;
+  return { state, ...(reason && { reason }), ...(state === "failed" && { isRolledBack }) };
 }
