@@ -17,6 +17,8 @@ export interface Action {
 
 export interface Change {
   readonly plan?: PlanRequest;
+  /** The steps of a change that the cluster has planned already. */
+  readonly steps?: readonly string[];
   readonly diff?: { readonly from: string; readonly to: string };
   apply(): Promise<unknown>;
 }

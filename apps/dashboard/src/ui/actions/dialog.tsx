@@ -105,6 +105,7 @@ function Confirmation({ action }: { readonly action: Action }): VNode {
           {({ change, result }) => (
             <>
               {result && <Plan result={result} />}
+              {change.steps && <Steps steps={change.steps} />}
               {change.diff && <Diff {...change.diff} />}
             </>
           )}
@@ -142,16 +143,7 @@ function stepOf({ name, change, before, after, restarts }: PlannedUnit): string[
   return [`${after?.desired === "launched" ? "Start" : "Stop"} ${unit}`];
 }
 
-function Plan({ result }: { readonly result: PlanResult }): VNode {
-  const moves = result.moves.flatMap(({ unit, from, to }) => {
-    if (to === undefined) {
-      const isListed = result.units.some(({ name }) => name === unit);
-      return isListed || !from ? [] : `Stop ${shown(unit)} on ${machineName(from)}`;
-    }
-    const origin = from === undefined ? "" : ` from ${machineName(from)}`;
-    return `${from ? "Move" : "Place"} ${shown(unit)}${origin} ${from ? "to" : "on"} ${machineName(to)}`;
-  });
-  const steps = [...result.units.flatMap(stepOf), ...moves];
+function Steps({ steps }: { readonly steps: readonly string[] }): VNode {
   return (
     <>
       <h3>Plan</h3>
@@ -162,6 +154,22 @@ function Plan({ result }: { readonly result: PlanResult }): VNode {
         ))}
         {steps.length > STEPS_MAX && <li>and {steps.length - STEPS_MAX} more steps</li>}
       </ul>
+    </>
+  );
+}
+
+function Plan({ result }: { readonly result: PlanResult }): VNode {
+  const moves = result.moves.flatMap(({ unit, from, to }) => {
+    if (to === undefined) {
+      const isListed = result.units.some(({ name }) => name === unit);
+      return isListed || !from ? [] : `Stop ${shown(unit)} on ${machineName(from)}`;
+    }
+    const origin = from === undefined ? "" : ` from ${machineName(from)}`;
+    return `${from ? "Move" : "Place"} ${shown(unit)}${origin} ${from ? "to" : "on"} ${machineName(to)}`;
+  });
+  return (
+    <>
+      <Steps steps={[...result.units.flatMap(stepOf), ...moves]} />
       {result.sideEffects && (
         <div class="note busy">
           {result.sideEffects.map(({ text }) => (

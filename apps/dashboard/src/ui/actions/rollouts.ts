@@ -1,6 +1,5 @@
-import type { ProjectRevision, RolloutInfo, RolloutRevision } from "@flotilla/client";
+import type { RolloutInfo, RolloutRevision } from "@flotilla/client";
 import { call } from "../api/http.js";
-import { count } from "../format.js";
 import { nameOf } from "../state/cluster.js";
 import type { Action } from "./action.js";
 
@@ -39,22 +38,4 @@ export function rolloutActions(
     });
   }
   return actions;
-}
-
-/** As `flotilla compose rollback`. */
-export function projectRollback(project: string, { revision, services }: ProjectRevision): Action {
-  const input = { parameters: { name: project }, body: { revision } };
-  const names = services.map(({ service }) => service).join(", ");
-  return {
-    verb: "Restore",
-    subject: `revision ${revision} of ${project}`,
-    role: "deploy",
-    isDisruptive: true,
-    explanation:
-      `The project returns to this revision's ${count(services.length, "service")} (${names}) in ` +
-      "rolling updates, and other services are removed. The data in volumes is not rolled back.",
-    prepare: async () => ({
-      apply: () => call("POST /flotilla/v1/projects/:name/rollback", input),
-    }),
-  };
 }

@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
+import { projectActions } from "../../actions/deployments.js";
 import { ActionButtons } from "../../actions/dialog.js";
-import { lifecycleActions } from "../../actions/units.js";
 import { AuditTable } from "../../components/audit-table.js";
 import { PageHead, Section } from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
@@ -33,7 +33,7 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
         condition={summarize(containers)}
         subtitle={`Compose project${record?.revision ? ` · revision ${record.revision}` : ""}`}
       >
-        <ActionButtons actions={lifecycleActions(name, containers)} />
+        <ActionButtons actions={projectActions(name, containers)} />
       </PageHead>
       <AutoscaleNote templates={members.map((unit) => unit.name).filter(isTemplate)} />
       <Tabs

@@ -1,7 +1,7 @@
 import type { ProjectRevision } from "@flotilla/client";
 import type { VNode } from "preact";
+import { projectRollback } from "../../actions/deployments.js";
 import { ActionButtons } from "../../actions/dialog.js";
-import { projectRollback } from "../../actions/rollouts.js";
 import { call, ifNotFound } from "../../api/http.js";
 import { Ago, Badge, ImageName, Loaded } from "../../components/basics.js";
 import { Table } from "../../components/table.js";

@@ -1,4 +1,6 @@
 import type { VNode } from "preact";
+import type { Action } from "../../actions/action.js";
+import { isScheduled, projectActions } from "../../actions/deployments.js";
 import { ActionButtons } from "../../actions/dialog.js";
 import { rolloutActions } from "../../actions/rollouts.js";
 import { contentOf, lifecycleActions, scaleAction } from "../../actions/units.js";
@@ -41,7 +43,7 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
   const actions = [
     ...(isGroup ? [scaleAction(name, instances)] : []),
     ...(rollout.data?.info ? rolloutActions(rollout.data.info, rollout.data.history) : []),
-    ...lifecycleActions(nameOf(name).text, instances),
+    ...startAndStop(name, example, instances),
   ];
   return (
     <>
@@ -78,6 +80,19 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
       />
     </>
   );
+}
+
+/** A Compose service starts and stops as a whole, and so does each part of a scheduled job. */
+function startAndStop(name: string, unit: Unit, instances: readonly Unit[]): Action[] {
+  const { text } = nameOf(name);
+  if (unit.compose === undefined) return lifecycleActions(text, instances);
+  const { project, service } = unit.compose;
+  const members = (units.value ?? []).filter(
+    ({ compose, name }) =>
+      compose?.project === project && compose.service === service && !isTemplate(name),
+  );
+  const isWhole = text === service || isScheduled(unit, members);
+  return isWhole ? projectActions(project, members, service) : lifecycleActions(text, instances);
 }
 
 function Subtitle({ name, unit }: { readonly name: string; readonly unit: Unit }): VNode {

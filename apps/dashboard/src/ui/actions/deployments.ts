@@ -1,0 +1,104 @@
+import type { DeploymentPlan, DeploymentRequest, ProjectRevision } from "@flotilla/client";
+import { ApiError, call, callForLines } from "../api/http.js";
+import { count } from "../format.js";
+import type { Unit } from "../state/model.js";
+import type { Action } from "./action.js";
+
+/** How long the dialog follows a deployment. The deployment does not depend on it. */
+const FOLLOW_MS = 3_600_000;
+
+/** Start, restart and stop of a project's `members`, or of one service, as `flotilla compose` does them. */
+export function projectActions(
+  project: string,
+  members: readonly Unit[],
+  service?: string,
+): Action[] {
+  // A scheduled job is stopped between its runs, so its timer stands for it.
+  const units = members.filter((unit) => isTimer(unit) || !isScheduled(unit, members));
+  const launched = units.filter(({ desired, finished }) => desired === "launched" && !finished);
+  const action = (
+    verb: string,
+    action: "start" | "restart" | "stop",
+    explanation: string,
+  ): Action => ({
+    verb,
+    subject: service ?? project,
+    role: "deploy",
+    explanation,
+    isDisruptive: action !== "start",
+    prepare: deployment(project, { action, ...(service && { services: [service] }) }),
+  });
+  const start = action("Start", "start", "Services start in dependency order. Schedules resume.");
+  const restart = action("Restart", "restart", "Replicas restart one after the other.");
+  const stop = action(
+    "Stop",
+    "stop",
+    "Services stop, and keep their machines and their data. Schedules are suspended.",
+  );
+  return [
+    ...(units.some(({ desired }) => desired !== "launched") ? [start] : []),
+    ...(launched.some((unit) => !isTimer(unit) && unit.states.length > 0) ? [restart] : []),
+    ...(launched.length > 0 ? [stop] : []),
+  ];
+}
+
+/** Whether a unit belongs to a service that has a timer among `members`. */
+export function isScheduled({ compose }: Unit, members: readonly Unit[]): boolean {
+  return members.some((other) => isTimer(other) && other.compose?.service === compose?.service);
+}
+
+/** As `flotilla compose rollback`. */
+export function projectRollback(project: string, { revision, services }: ProjectRevision): Action {
+  const names = services.map(({ service }) => service).join(", ");
+  return {
+    verb: "Restore",
+    subject: `revision ${revision} of ${project}`,
+    role: "deploy",
+    isDisruptive: true,
+    explanation:
+      `The project returns to this revision's ${count(services.length, "service")} (${names}) in ` +
+      "rolling updates, and other services are removed. The data in volumes is not rolled back.",
+    prepare: deployment(project, { action: "rollback", revision }),
+  };
+}
+
+function isTimer({ name }: Unit): boolean {
+  return name.endsWith(".timer");
+}
+
+/** Plans a deployment. The cluster refuses to apply it if the plan has changed meanwhile. */
+function deployment(name: string, request: DeploymentRequest): Action["prepare"] {
+  return async () => {
+    const plan = await call("POST /flotilla/v1/deployments/:name/plan", {
+      parameters: { name },
+      body: request,
+    });
+    return {
+      steps: stepsOf(plan, request),
+      async apply() {
+        const parameters = { name, id: randomId() };
+        const body = { request, expected: plan.digest };
+        await call("PUT /flotilla/v1/deployments/:name/:id", { parameters, body });
+        const lines = await callForLines("GET /flotilla/v1/deployments/:name/:id/progress", {
+          parameters,
+          timeoutMs: FOLLOW_MS,
+        });
+        const { phase, failure } = lines.at(-1)?.result ?? {};
+        if (failure !== undefined) throw new ApiError(0, failure.message, failure.hint);
+        if (phase !== "done") throw new Error(`The deployment is ${phase ?? "running"}.`);
+      },
+    };
+  };
+}
+
+function stepsOf({ containers }: DeploymentPlan, _request: DeploymentRequest): string[] {
+  return containers.map(
+    ({ action, name }) => `${action.charAt(0).toUpperCase()}${action.slice(1)} ${name}`,
+  );
+}
+
+/** Browsers offer `randomUUID` only over HTTPS and on localhost. */
+function randomId(): string {
+  const bytes = [...crypto.getRandomValues(new Uint8Array(16))];
+  return bytes.map((byte) => byte.toString(16).padStart(2, "0")).join("");
+}
