@@ -62,6 +62,14 @@ it("uses a feature only through its index.ts", () => {
   expect(intoFeatures.filter(({ to }) => to !== `features/${featureOf(to)}/index.js`)).toEqual([]);
 });
 
+it.each(FEATURES)(
+  "declares the features that $name imports, and no others",
+  ({ name, needs = {} }) => {
+    const declared = Object.values(needs).map((one) => one.name);
+    expect(declared.sort()).toEqual([...new Set(usedBy(name))].sort());
+  },
+);
+
 it("has no cycle between features", () => {
   const cyclic = FEATURES.filter(({ name }) => {
     const reached = new Set(usedBy(name));

@@ -2,6 +2,7 @@ import { NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { imagesFeature } from "../images/index.js";
+import { poolsFeature } from "../pools/index.js";
 import { projectsFeature } from "../projects/index.js";
 import { secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
@@ -31,6 +32,7 @@ export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
     secrets: secretsFeature,
     volumes: volumesFeature,
     images: imagesFeature,
+    pools: poolsFeature,
     projects: projectsFeature,
   },
   open: openBackups,

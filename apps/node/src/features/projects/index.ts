@@ -1,4 +1,6 @@
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { scalingFeature } from "../scaling/index.js";
+import { volumesFeature } from "../volumes/index.js";
 import { projectGate } from "./access/index.js";
 import { Confinement, checkRoute, confinementHook } from "./confinement/index.js";
 import { ProjectController } from "./controller.js";
@@ -33,6 +35,7 @@ export interface Projects extends Feature {
 export const projectsFeature: FeatureDefinition<Projects> = {
   name: "projects",
   kinds: PROJECT_KINDS,
+  needs: { scaling: scalingFeature, volumes: volumesFeature },
   open: openProjects,
 };
 
