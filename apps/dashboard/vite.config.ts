@@ -1,8 +1,9 @@
-import { defineConfig } from "vite";
+import { defaultClientConditions, defineConfig } from "vite";
 
 export default defineConfig({
   root: "src/ui",
   base: "./",
+  resolve: { conditions: ["@flotilla/source", ...defaultClientConditions] },
   build: {
     outDir: "../../dist/ui",
     emptyOutDir: true,

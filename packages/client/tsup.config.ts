@@ -1,4 +1,6 @@
 import { defineConfig } from "tsup";
 import { esm } from "../../tsup.base.js";
 
-export default defineConfig(esm({ index: "src/index.ts" }));
+export default defineConfig(
+  esm({ index: "src/index.ts", "container-status": "src/container-status.ts" }),
+);

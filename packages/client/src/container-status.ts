@@ -7,11 +7,15 @@ export function containerStatus(unit: UnitInfo, state: UnitStateInfo | undefined
   if (unit.finished) return "completed";
   if (unit.exited && state === undefined) return "exited";
   if (state === undefined) return unit.unplaced === undefined ? "pending" : "unplaced";
-  const { active, sub, health, launched, notStarted } = state;
-  if (active === "deactivating") return "stopping";
   // The state may still be that of an earlier file or run.
-  if (!launched || (!unit.global && unit.current !== "launched")) return "pending";
-  if (sub === "auto-restart") return "restarting";
+  const isCurrent = state.launched && (unit.global || unit.current === "launched");
+  return isCurrent || state.active === "deactivating" ? runStatus(state) : "pending";
+}
+
+/** Reduces the state of one run to one word, whatever the unit's desired state is. */
+export function runStatus({ active, sub, health, notStarted }: UnitStateInfo): ContainerStatus {
+  if (active === "deactivating") return "stopping";
+  if (sub.startsWith("auto-restart")) return "restarting";
   if (active === "failed") return "failed";
   if (active === "inactive") return notStarted === undefined ? "exited" : "failed";
   if (active === "activating" || health === "starting" || health === "unready") return "starting";

@@ -69,7 +69,7 @@ export {
   STALE_HEADER,
   type TlsOptions,
 } from "./connection.js";
-export * from "./container-status.js";
+export { containerStatus, statesOfUnit } from "./container-status.js";
 export * from "./containers.js";
 export * from "./deployments.js";
 export { machineDown, noQuorum, unitDown } from "./doctor/causes.js";

@@ -269,6 +269,51 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
     expect((await api.audit({ caller: "ci" })).map(({ target }) => target)).toEqual([MARKUP]);
   });
 
+  it("stops, starts and restores a project as the CLI does, and runs no scheduled job", async () => {
+    const up = async (version) => {
+      const wanted = (name, more) => ({
+        unit: `wiki-${name}@.service`,
+        content: service("wiki", name, more),
+        instances: [`wiki-${name}@1.service`],
+        update: { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, revert: true, surge: false },
+      });
+      const schedule = "[Timer]\nOnCalendar=2199-01-01\nUnit=wiki-cleanup@1.service\n";
+      const content = `${schedule}[X-Compose]\nProject=wiki\nService=cleanup\n`;
+      const services = [
+        wanted("app", `[Unit]\nDescription=${version}\n`),
+        {
+          ...wanted("cleanup", "[Service]\nType=oneshot\n"),
+          timer: { unit: "wiki-cleanup.timer", content },
+        },
+      ];
+      await api.deployments.submit("wiki", version, { request: { action: "up", services } });
+      let last: unknown;
+      for await (const info of api.deployments.follow("wiki", version)) last = info;
+      expect(last).toMatchObject({ phase: "done" });
+    };
+    const desired = () =>
+      Promise.all(
+        ["app@1.service", "cleanup.timer", "cleanup@1.service"].map(
+          async (name) => (await api.unit(`wiki-${name}`)).desired === "launched",
+        ),
+      );
+    await up("version-1");
+    await up("version-2");
+    const page = await openPage(browser, dashboard.url);
+    await visit(page, "projects/wiki");
+    await act(page, "Stop", "wiki", { step: "Suspend the schedule of cleanup" });
+    expect(await desired()).toEqual([false, false, false]);
+    await act(page, "Start", "wiki", { step: "Start app-1" });
+    expect(await desired()).toEqual([true, true, false]);
+    await visit(page, "units/wiki-cleanup@1.service");
+    await act(page, "Stop", "cleanup", { step: "Suspend the schedule of cleanup" });
+    await act(page, "Start", "cleanup", { step: "Resume the schedule of cleanup" });
+    expect(await desired()).toEqual([true, true, false]);
+    await visit(page, "projects/wiki/revisions");
+    await act(page, "Restore", "revision 1 of wiki", { step: "Replace app-1" });
+    expect((await api.unit("wiki-app@1.service")).content).toContain("version-1");
+  });
+
   it("refuses other sites and callers without the link", async () => {
     const { origin, hash } = new URL(dashboard.url);
     const units = `${origin}/flotilla/v1/units`;

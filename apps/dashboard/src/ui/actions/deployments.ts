@@ -91,10 +91,17 @@ function deployment(name: string, request: DeploymentRequest): Action["prepare"]
   };
 }
 
-function stepsOf({ containers }: DeploymentPlan, _request: DeploymentRequest): string[] {
-  return containers.map(
-    ({ action, name }) => `${action.charAt(0).toUpperCase()}${action.slice(1)} ${name}`,
-  );
+function stepsOf({ containers, services }: DeploymentPlan, request: DeploymentRequest): string[] {
+  const verb =
+    request.action === "stop" ? "Suspend" : request.action === "start" ? "Resume" : "Set";
+  return [
+    ...containers.map(
+      ({ action, name }) => `${action[0]?.toUpperCase()}${action.slice(1)} ${name}`,
+    ),
+    ...services.flatMap(({ service, timer }) =>
+      timer ? `${verb} the schedule of ${service}` : [],
+    ),
+  ];
 }
 
 /** Browsers offer `randomUUID` only over HTTPS and on localhost. */

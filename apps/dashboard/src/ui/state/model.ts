@@ -1,4 +1,5 @@
-import type { UnitInfo, UnitStateInfo } from "@flotilla/client";
+import type { ContainerStatus, UnitInfo, UnitStateInfo } from "@flotilla/client";
+import { containerStatus, runStatus } from "@flotilla/client/status";
 
 export type Tone = "good" | "busy" | "bad" | "idle";
 
@@ -36,6 +37,13 @@ export interface Service {
 
 const SEVERITY: Readonly<Record<Tone, number>> = { bad: 0, busy: 1, good: 2, idle: 3 };
 
+const TONES: Readonly<Record<ContainerStatus, Tone>> = {
+  ...{ running: "good", healthy: "good" },
+  ...{ pending: "busy", starting: "busy", stopping: "busy" },
+  ...{ unplaced: "bad", unhealthy: "bad", restarting: "bad", failed: "bad" },
+  ...{ stopped: "idle", exited: "idle", completed: "idle" },
+} as const;
+
 /** Compares with numbers in order: web@2 comes before web@10. */
 export const compareNames: (a: string, b: string) => number = new Intl.Collator("en", {
   numeric: true,
@@ -64,37 +72,31 @@ export function byCondition(
 }
 
 export function stateCondition(state: UnitStateInfo, unit: UnitInfo): Condition {
-  const { active, sub, health, progress, notStarted } = state;
-  if (active === "failed") return { tone: "bad", label: "failed" };
-  if (sub.startsWith("auto-restart")) return { tone: "bad", label: "restarting" };
-  if (active === "activating") {
-    return { tone: "busy", label: "starting", ...(progress && { detail: progress }) };
-  }
-  if (active === "deactivating") return { tone: "busy", label: "stopping" };
-  if (active === "inactive") {
-    if (unit.desired !== "launched") return { tone: "idle", label: "stopped" };
-    if (notStarted)
-      return { tone: "bad", label: "not started", detail: `Start job: ${notStarted}` };
-    return state.launched ? { tone: "idle", label: "exited" } : { tone: "busy", label: "waiting" };
-  }
-  if (health === "unhealthy") return { tone: "bad", label: health };
-  if (health === "starting") {
-    return { tone: "busy", label: health, detail: "Its health check has not passed yet" };
-  }
-  if (health === "unready") return { tone: "busy", label: health };
-  return { tone: "good", label: health ?? (sub === "running" ? sub : "active") };
+  // A socket or a timer may have started a unit that is not launched.
+  const label = state.active === "inactive" ? containerStatus(unit, state) : runStatus(state);
+  const detail = detailOf(state, label);
+  return { tone: TONES[label], label, ...(detail && { detail }) };
 }
 
-export function conditionOf(unit: UnitInfo, states: readonly UnitStateInfo[]): Condition {
-  if (unit.finished) return { tone: "idle", label: "completed" };
-  if (unit.exited && states.length === 0) return { tone: "idle", label: "exited" };
-  if (unit.unplaced !== undefined) return { tone: "bad", label: "unplaced", detail: unit.unplaced };
-  const [worst] = states
+function detailOf(
+  { health, progress, notStarted }: UnitStateInfo,
+  status: ContainerStatus,
+): string | undefined {
+  if (status === "failed") return notStarted && `Start job: ${notStarted}`;
+  if (status !== "starting") return undefined;
+  return progress ?? (health && "Its health check has not passed yet");
+}
+
+function conditionOf(unit: UnitInfo, states: readonly UnitStateInfo[]): Condition {
+  if (isTemplate(unit.name) && unit.desired !== "launched")
+    return { tone: "idle", label: "template" };
+  if (unit.unplaced !== undefined && !unit.finished)
+    return { tone: "bad", label: "unplaced", detail: unit.unplaced };
+  const [worst] = (unit.finished ? [] : states)
     .map((state) => stateCondition(state, unit))
     .sort((a, b) => SEVERITY[a.tone] - SEVERITY[b.tone]);
-  if (worst !== undefined) return worst;
-  if (unit.desired === "launched") return { tone: "busy", label: "pending" };
-  return { tone: "idle", label: isTemplate(unit.name) ? "template" : "stopped" };
+  const label = containerStatus(unit, undefined);
+  return worst ?? { tone: TONES[label], label };
 }
 
 /** `awaits` has the reasons why units wait, by name. */
