@@ -57,6 +57,11 @@ describe.runIf(canBackUp).each(RESTICS)(
       return join(n2.data, "volumes", volume, id);
     }
 
+    function configure() {
+      const settings = ["--password-file", passwordFile(cluster), "--schedule=2099-01-01"];
+      return cluster.ok("backup", "configure", repository, ...settings);
+    }
+
     beforeAll(async () => {
       cluster = await startNetworkCluster({
         machines: 2,
@@ -68,8 +73,7 @@ describe.runIf(canBackUp).each(RESTICS)(
       // Paths below /tmp do not count as data.
       await onHost("mount -t tmpfs -o size=290m tmpfs /mnt");
       await cluster.buildBusybox();
-      const settings = ["--password-file", passwordFile(cluster), "--schedule=2099-01-01"];
-      await cluster.ok("backup", "configure", repository, ...settings);
+      await configure();
     }, 600_000);
 
     afterEach(async () => {
@@ -136,12 +140,12 @@ describe.runIf(canBackUp).each(RESTICS)(
           },
         },
       });
-      await waitFor(
-        "the replicas' data",
-        async () => (await cluster.api.backups.status()).items.length === 4,
-      );
-      const { items } = await cluster.api.backups.status();
-      expect(new Set(items.slice(1).map(({ machineName }) => machineName)).size).toBe(2);
+      const homes = await waitFor("the replicas' data", async () => {
+        const { items } = await cluster.api.backups.status();
+        const own = items.filter(({ units }) => units[0]?.startsWith("replicas-"));
+        return own.length === 3 && own.map(({ machineName }) => machineName);
+      });
+      expect(new Set(homes).size).toBe(2);
       const { code, stderr } = await cluster.flotilla("backup", "run");
       expect(code, stderr).toBe(0);
       const events = await waitFor("the replicas", async () => {
@@ -232,8 +236,18 @@ describe.runIf(canBackUp).each(RESTICS)(
       await inside("shop-web@1", "echo one | tee /own/file /theirs/file");
       await cluster.ok("backup", "run");
       await inside("shop-web@1", "echo two | tee /own/file /theirs/file");
-      await cluster.ok("backup", "restore", "--project", "shop");
+      const output = await cluster.ok("backup", "restore", "--project", "shop");
+      await cluster.ok(.../; flotilla (.*) deletes it/.exec(output)[1].split(" "));
       expect(await inside("shop-web@1", "cat /own/file /theirs/file")).toBe("one\ntwo\n");
+    });
+
+    it("knows its earlier backups after it was turned off and on", async () => {
+      await cluster.ok("backup", "run");
+      const last = async () => (await cluster.api.backups.status()).items[0].lastBackupAt;
+      const before = await last();
+      await cluster.ok("backup", "disable");
+      await configure();
+      expect(await last()).toBe(before);
     });
 
     it("removes the lock of a killed restic, and spares the process that has its PID now", async () => {

@@ -120,6 +120,8 @@ export interface RestoredData {
   readonly time: number;
   /** Where the data that it replaced is kept. */
   readonly replaced?: string;
+  /** The command that deletes the replaced copy of a volume, and no other. */
+  readonly removal?: string;
 }
 
 /** Selects a dump. */

@@ -76,14 +76,11 @@ export function statusText(status: BackupStatus, now: number): string {
 
 /** Describes a restore, and how to keep or undo it. */
 export function restoredText(restored: readonly RestoredData[]): string {
-  const lines = restored.flatMap(({ type, name, machineName, backup, time, replaced }) => {
+  const lines = restored.flatMap(({ name, machineName, backup, time, replaced, removal }) => {
     const done = `Restored ${name} on ${machineName} from backup ${backup} of ${longTime(time)}`;
     if (replaced === undefined) return [done];
     const kept = `  The earlier data is kept as ${replaced}`;
-    return [
-      done,
-      type === "path" ? kept : `${kept}; flotilla volume rm --orphaned ${name} deletes it`,
-    ];
+    return [done, removal === undefined ? kept : `${kept}; ${removal} deletes it`];
   });
   return lines.map((line) => `${printable(line)}\n`).join("");
 }

@@ -79,11 +79,19 @@ export function listItems(known: Known): Item[] {
   return [...items, ...pathItems(known, [...all.values()])];
 }
 
+/** Lists the paths of the units that have no machine, as they would be on the given one. */
+export function unplacedPaths(known: Known, machine: string): Item[] {
+  const unplaced = allModels(known).filter(
+    (model) => !model.fleet.global && !machineOf(model, known.view),
+  );
+  return pathItems(known, unplaced, machine);
+}
+
 /** A path inside another that is backed up is part of that one. */
-function pathItems(known: Known, models: readonly UnitModel[]): Item[] {
+function pathItems(known: Known, models: readonly UnitModel[], assumed?: string): Item[] {
   const byMachine = new Map<string, Map<string, UnitModel[]>>();
   for (const model of models) {
-    const machine = model.fleet.global ? "" : machineOf(model, known.view);
+    const machine = model.fleet.global ? "" : (machineOf(model, known.view) ?? assumed);
     if (machine === undefined) continue;
     for (const { source, readOnly } of (model.pod ?? model.container)?.binds ?? []) {
       if (readOnly || !isDataPath(source)) continue;

@@ -1,5 +1,6 @@
 import { nextDate, parseCalendar } from "@flotilla/units";
 import type { Records } from "../../state/records.js";
+import type { Snapshot } from "./restic/snapshots.js";
 
 /** The outcome of the last attempts at an item, or at a verification. */
 export type Result = Records["backupResult"];
@@ -12,6 +13,11 @@ const GRACE_MS = 6 * 3_600_000;
 function nextAfter(schedule: string, after: number): number | undefined {
   if (schedule === "never") return undefined;
   return nextDate(parseCalendar(schedule), new Date(after))?.getTime();
+}
+
+/** Returns the result of the backup that made a snapshot. Hints name a restore only if there is one. */
+export function resultOf({ id, time, method = "" }: Snapshot): Result {
+  return { attemptedAt: time, failures: 0, last: { at: time, snapshot: id, method } };
 }
 
 /** Returns when the next attempt is due. A time that was missed is due until it is made up for. */

@@ -14,16 +14,18 @@ import { isTrial, TRIAL } from "../../../state/trial.js";
 import { valueKey } from "../../secrets/index.js";
 import { deriveKey } from "../cluster-state.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
-import { CREDENTIALS, credentialsId, workDirectory } from "../credentials.js";
-import { listItems } from "../items.js";
+import { CREDENTIALS, credentialsId, openRestic, workDirectory } from "../credentials.js";
+import { CLUSTER, listItems } from "../items.js";
 import { repositoryId, requireCapable } from "../machine/tasks.js";
 import { SETTINGS } from "../records.js";
 import { ResticError, redact } from "../restic/errors.js";
 import { type Access, Restic } from "../restic/restic.js";
 import { DEFAULT_KEEP } from "../retention.js";
+import { resultOf } from "../schedule.js";
 import { isPaused, RESUME_HINT, requireSettings, type Settings, settingsOf } from "../settings.js";
 import type { Director } from "./director.js";
 import type { Operation } from "./operations.js";
+import { restorable } from "./restore.js";
 
 const Keys = v.array(v.object({ id: v.string(), current: v.boolean() }));
 
@@ -76,6 +78,7 @@ export async function configure(
         putOp(keys.of("backupSettings", SETTINGS), encodeRecord("backupSettings", settings)),
         ...(isSame ? [] : [deleteAll(keys.of("backupResult", ""))]),
       ]);
+      if (!isSame) await recordEarlier(director, operation).catch(() => undefined);
     } finally {
       await deleteUnusedCredentials(director, operation).catch(() => undefined);
     }
@@ -120,6 +123,24 @@ async function prepare(
     owner: { ...repository, keyHint: await keyOf(owner) },
     machine: { ...repository, password, keyHint },
   };
+}
+
+/** The repository may have backups of this cluster from before `backup disable`. */
+async function recordEarlier(
+  director: Director,
+  { credentials, signal, commit }: Operation,
+): Promise<void> {
+  await using restic = await openRestic(director, credentials, "owner", signal);
+  const wanted = [CLUSTER, ...listItems(director).map(({ key }) => key)];
+  for (const one of await restorable(director, restic, undefined, signal)) {
+    if (!wanted.includes(one.item)) continue;
+    await commit([
+      putOp(
+        director.keys.of("backupResult", one.item),
+        encodeRecord("backupResult", resultOf(one)),
+      ),
+    ]);
+  }
 }
 
 /** A machine that cannot be asked now is only a warning: its backups fail visibly until it can. */

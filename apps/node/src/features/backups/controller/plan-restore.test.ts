@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { NOW, SETTINGS, startBackupState } from "../../../../test/support/backup-state.js";
 import { listItems } from "../items.js";
+import { editRecords } from "../recovery/rehome.js";
 import { planRestore, unitsOf } from "./plan-restore.js";
 import { adviseRestore } from "./restore-advice.js";
 
@@ -92,6 +93,34 @@ describe("the data of a lost machine", () => {
       places: ["/srv/a m3", "/srv/b m3"],
       units: ["a.service"],
     });
+  });
+
+  it("can be restored for a unit that a restored cluster has unloaded", async () => {
+    const cluster = await startBackupState();
+    await cluster.unit("a", "Volume=/srv/a:/a");
+    const snapshots = await backUp(cluster);
+    await cluster.remove("schedule", "a.service");
+    expect(() => plan(cluster, snapshots, { volume: "/srv/a" })).toThrow("no unit mounts");
+    expect(plan(cluster, snapshots, { volume: "/srv/a", machine: "m3" }).places).toEqual([
+      "/srv/a m3",
+    ]);
+  });
+
+  it("is advised in a cluster that was restored from its first backup, without its data", async () => {
+    const cluster = await startBackupState();
+    await cluster.unit("a", "Volume=data:/a");
+    await cluster.put("backupSettings", "cluster", SETTINGS);
+    const up = cluster.value("machine", "m1");
+    await editRecords(cluster.store, {
+      machine: { id: "m1", name: "m1", directoryId: "m1" },
+      manifest: { keyPrefix: "/flotilla/", items: listItems(cluster) },
+      newest: new Map([["volume:data", { id: "1", time: NOW, method: "stop" }]]),
+      ...{ copies: new Map(), images: [] },
+    });
+    await cluster.put("machine", "m1", up);
+    expect(adviseRestore(cluster, { units: [], volumes: ["data"] }, "m1").commands).toEqual([
+      "flotilla backup restore data --machine m1",
+    ]);
   });
 
   it("never replaces the data of another replica at the same path", async () => {

@@ -1,6 +1,7 @@
 import type { PostBackupRestore } from "@flotilla/client";
 import { isVolumeName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import { shellWord } from "../../../shell-word.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import {
   conflict,
@@ -10,7 +11,7 @@ import {
   targetMachine,
 } from "../../volumes/index.js";
 import type { BackupContext } from "../context.js";
-import type { Item } from "../items.js";
+import { type Item, unplacedPaths } from "../items.js";
 import type { RestoreTask } from "../machine/restore-data.js";
 import { requireCapable } from "../machine/tasks.js";
 import type { Snapshot } from "../restic/snapshots.js";
@@ -47,7 +48,11 @@ export function planRestore<S extends Source>(
   const isLost = ({ home }: Place<S>): boolean => home !== undefined && !isUp(home);
   const chosen = request.machine === undefined ? undefined : targetMachine(known, request.machine);
   const warnings: string[] = [];
-  let places = select(known, items, snapshots, request, warnings);
+  // A restored cluster unloads a unit whose path was not restored.
+  const unplaced = (chosen === undefined ? [] : unplacedPaths(known, chosen)).filter(
+    ({ name }) => !items.some((one) => one.name === name),
+  );
+  let places = select(known, [...items, ...unplaced], snapshots, request, warnings);
   // Several machines may have the path, and --machine stands for those that are down.
   if (chosen !== undefined && request.project === undefined && places.some(isLost)) {
     places = places.filter(isLost);
@@ -136,7 +141,7 @@ function select<S extends Source>(
     const name = as === undefined ? original : as + suffix;
     const item = as === undefined ? present : undefined;
     if (snapshot.method === "dump") {
-      const hint = `flotilla backup dump ${original} prints it`;
+      const hint = `flotilla backup dump ${shellWord(original)} prints it`;
       refusals.push(new NodeError("bad-request", `the backup of ${original} is a dump`, { hint }));
     } else if (as !== undefined && (type === "path" || suffix === undefined)) {
       refusals.push(new NodeError("bad-request", `${original} cannot get another name`));
@@ -146,7 +151,7 @@ function select<S extends Source>(
       throw conflict(`volume ${name} exists already`, "choose another name");
     } else if (as === undefined && !item && (type === "path" || name.startsWith("anon-"))) {
       // The repository is no authority for paths, because workers write to it.
-      const hint = "deploy its unit first";
+      const hint = "deploy its unit first; if that unit has no machine, give one with --machine";
       refusals.push(new NodeError("not-found", `no unit mounts ${name}`, { hint }));
     } else {
       const home = item?.machine ?? known.view.records.volume.get(name)?.value.machine;

@@ -3,7 +3,7 @@ import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import { nameOfMachine } from "../../../state/roster.js";
-import { runMove } from "../../volumes/index.js";
+import { listVolumes, runMove } from "../../volumes/index.js";
 import type { BackupContext } from "../context.js";
 import { openRestic } from "../credentials.js";
 import { listItems } from "../items.js";
@@ -87,6 +87,13 @@ export async function restore(
         operation.signal,
       );
     }
-    return restored;
+    const copies = listVolumes(director).filter(({ state }) => state === "orphaned");
+    return restored.map((one, i) => {
+      const orphan = copies.find(({ name, id }) => name === one.name && id === steps[i]?.item?.id);
+      const force = orphan?.machineUp ? "" : "--force ";
+      return orphan
+        ? { ...one, removal: `flotilla volume rm ${force}${orphan.name}@${orphan.id}` }
+        : one;
+    });
   });
 }

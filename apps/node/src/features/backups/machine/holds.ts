@@ -7,6 +7,7 @@ import type { MachineUnits } from "../../../agent/machine-units.js";
 import { NodeError } from "../../../errors.js";
 import { isBatch, ONE_OFF_LABEL } from "../../../state/launch.js";
 import { parseUnit } from "../../../state/unit-models.js";
+import { errorText } from "../context.js";
 import { requireWhole } from "./in-place.js";
 
 /** Selects units. */
@@ -47,11 +48,22 @@ export class Holds implements PreparationHook {
   }
 
   async prepare({ model, signal, progress }: PreparationRequest): Promise<undefined> {
-    const isHeld = (): boolean => [...this.#held].some((matches) => matches(model));
-    if (isHeld()) progress("waiting: its data is being backed up or restored");
-    while (isHeld()) await delay(POLL_MS, undefined, { signal });
-    for (const { source } of (model.pod ?? model.container)?.binds ?? [])
-      await requireWhole(source);
+    const { binds = [] } = model.pod ?? model.container ?? {};
+    // A unit that failed here would stay down after the restore, or start elsewhere without its data.
+    const obstacle = async (): Promise<string | undefined> => {
+      const broken = await Promise.all(binds.map(({ source }) => requireWhole(source))).then(
+        () => undefined,
+        errorText,
+      );
+      const isHeld = [...this.#held].some((matches) => matches(model));
+      return isHeld ? "its data is being backed up or restored" : broken;
+    };
+    let shown: string | undefined;
+    for (let reason = await obstacle(); reason !== undefined; reason = await obstacle()) {
+      if (reason !== shown) progress(`waiting: ${reason}`);
+      shown = reason;
+      await delay(POLL_MS, undefined, { signal });
+    }
   }
 
   async adopt(): Promise<undefined> {}

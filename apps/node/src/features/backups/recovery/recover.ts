@@ -6,9 +6,11 @@ import * as v from "valibot";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import { readJsonFile, writeJsonFile } from "../../../pki/files.js";
+import { shellWord } from "../../../shell-word.js";
 import { loadImageArchive } from "../../images/index.js";
 import { newCopyId, VolumeDisk } from "../../volumes/index.js";
 import { type Manifest, STORE_FILE, unsealState } from "../cluster-state.js";
+import { restoreCommand } from "../controller/restore-advice.js";
 import { IMAGE_FILE } from "../controller/save-cluster.js";
 import { workDirectory } from "../credentials.js";
 import { CLUSTER, type Item } from "../items.js";
@@ -74,7 +76,15 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     const newest = newestByItem(good, { ...state, time });
     const copies = await restoreItems(restic, manifest, newest, options, notes);
     const store = join(directory, "restored.db");
-    const restored = { machine, manifest, copies, images, keepsMachines: skipData, isTrial };
+    const restored = {
+      machine,
+      manifest,
+      copies,
+      images,
+      newest,
+      keepsMachines: skipData,
+      isTrial,
+    };
     notes.push(...(await rehome(join(directory, STORE_FILE), store, dataDirectory, restored)));
     const clusterKey = join(directory, "cluster.key");
     await writeFile(clusterKey, manifest.clusterKey, { mode: 0o600 });
@@ -203,9 +213,9 @@ function obstacleTo(
     return `${method === "none" ? "it is excluded from backups" : "it has no backup"}.${startEmpty}`;
   }
   if (snapshot.method === "dump") {
-    return `its backup is a dump, which flotilla backup dump ${name} prints.${startEmpty}`;
+    return `its backup is a dump, which flotilla backup dump ${shellWord(name)} prints.${startEmpty}`;
   }
-  const later = `To restore it: flotilla backup restore ${name} --machine ${machine}`;
+  const later = `To restore it: ${restoreCommand(name, machine)}`;
   if (skipData) return `--no-data was given. ${later}`;
   return isTaken ? `this machine has files there. ${later}` : undefined;
 }

@@ -14,6 +14,8 @@ import { volumesFeature } from "../../volumes/index.js";
 import type { Manifest } from "../cluster-state.js";
 import { volumeKey } from "../items.js";
 import { BACKUP_KINDS } from "../records.js";
+import type { Snapshot } from "../restic/snapshots.js";
+import { resultOf } from "../schedule.js";
 
 /** The machine that a cluster is restored on. */
 export interface NewMachine {
@@ -35,6 +37,8 @@ export interface Restored {
   /** By the keys of their items. */
   readonly copies: ReadonlyMap<string, NewCopy>;
   readonly images: readonly string[];
+  /** The newest good snapshots, by the keys of their items. The store is older than some of them. */
+  readonly newest?: ReadonlyMap<string, Snapshot>;
   /** The old machines may return, so none is removed. */
   readonly keepsMachines: boolean;
   readonly isTrial: boolean;
@@ -81,6 +85,16 @@ export async function editRecords(store: KeyValue, restored: Restored): Promise<
   // A pool would delete its old servers, which may have newer data or still run the original cluster.
   await records.delete("poolMachine", "", true);
   if (restored.isTrial) await records.put("trial", TRIAL, { since: Date.now() });
+  const results = await records.list("backupResult");
+  for (const { key } of manifest.items) {
+    const snapshot = restored.newest?.get(key);
+    if (snapshot === undefined || results.get(key)?.last?.snapshot === snapshot.id) continue;
+    const { incomplete } = results.get(key) ?? {};
+    await records.put("backupResult", key, {
+      ...resultOf(snapshot),
+      ...(incomplete && { incomplete }),
+    });
+  }
   for (const digest of images) await records.put("imageCopy", `${digest}/${machine.id}`, {});
   const awaited = await editVolumes(records, restored);
   const notes = await editUnits(records, restored, awaited);
