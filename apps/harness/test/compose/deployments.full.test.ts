@@ -184,7 +184,6 @@ describe.runIf(canRunNetworkCluster)("deployments", { timeout: 900_000 }, () => 
       });
       expect(code, stderr).toBe(0);
       expect(requests.filter((one) => /\/(units|states)$/.test(one)).length).toBeLessThanOrEqual(4);
-      console.log(`${depth} round trips, ${requests.length} requests`);
       return depth;
     };
     try {
@@ -209,7 +208,7 @@ describe.runIf(canRunNetworkCluster)("deployments", { timeout: 900_000 }, () => 
     });
     const app = shellProject(cluster, "migrating", model("echo 1 >>/data/log"));
     await app.ok("flotilla compose up");
-    app.write(model("until test -e /go; do sleep 0.1; done; echo 2 >>/data/log"));
+    app.write(model("until test -e /data/go; do sleep 0.1; done; echo 2 >>/data/log"));
     const up = spawn(process.execPath, [FLOTILLA, "compose", "up"], {
       cwd: app.directory,
       env: app.env,
@@ -218,7 +217,7 @@ describe.runIf(canRunNetworkCluster)("deployments", { timeout: 900_000 }, () => 
     let output = "";
     up.stdout.on("data", (chunk) => (output += chunk));
     await waitFor("the reason for the wait", () => output.includes("may be migrating data"));
-    await app.ok("flotilla compose exec -T app touch /go");
+    await app.ok("flotilla compose exec -T app touch /data/go");
     expect((await closed)[0]).toBe(0);
     expect(await app.ok("flotilla compose exec -T app cat /data/log")).toBe("1\n2\n");
     app.write(model("exit 1"));

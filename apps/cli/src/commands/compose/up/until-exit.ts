@@ -35,7 +35,7 @@ export async function untilExit(
       exitCode: 2,
     });
   }
-  const since = new Date().toISOString();
+  const began = performance.now();
   await deploy();
   if (options.dryRun) return;
   // A job that other services wait for is meant to exit.
@@ -50,6 +50,7 @@ export async function untilExit(
     `${printable(first.container.name)} exited with code ${first.code}; stopping the others\n`,
   );
   await stop(invocation, started, timeout === undefined ? {} : { timeout });
+  const since = `${Math.ceil((performance.now() - began) / 1_000)}s`;
   if (!output.isData) await logs(invocation, started, { tail: "all", since, logPrefix: true });
   let { code } = first;
   if (source !== undefined && source !== first.container.service) {
