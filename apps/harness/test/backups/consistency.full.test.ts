@@ -195,8 +195,13 @@ describe.runIf(canBackUp).each(RESTICS)(
       expect(await onHost("find /mnt/disk | sort")).toBe(before);
 
       // After a crash in the middle, nothing starts or is saved until the printed command has run.
+      await cluster.ok("stop", "mounted-app@1");
       await onHost(
         "rm -r /mnt/disk/large /mnt/disk/.before-restore-*; touch /mnt/disk/.flotilla-restoring",
+      );
+      await cluster.ok("start", "--no-block", "mounted-app@1");
+      await waitFor("the unit to wait", async () =>
+        (await cluster.api.states()).some(({ progress }) => progress?.includes("was interrupted")),
       );
       const { stderr } = await cluster.flotilla("backup", "run");
       await cluster.ok(.../was interrupted \(run flotilla ([^)]*)/.exec(stderr)[1].split(" "));
