@@ -126,6 +126,6 @@ function checkLine(
     return ruleOf(section, key)({ value, project, model, refer });
   } catch (error) {
     if (!(error instanceof InvalidLine)) throw error;
-    return ["its value is not valid", "flotilla units check shows why"];
+    return ["its value is not valid", "flotilla units lint shows why"];
   }
 }
