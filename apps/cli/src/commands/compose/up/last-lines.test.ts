@@ -1,3 +1,4 @@
+import { withJournalEvent } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { failedRun } from "./last-lines.js";
 
@@ -15,7 +16,7 @@ function output(replaced: boolean, ...messages: string[]): string[] {
     message,
     source: message.startsWith(">") ? ("stdout" as const) : ("supervisor" as const),
   }));
-  return failedRun(lines, { replaced })
+  return failedRun(lines.map(withJournalEvent), { replaced })
     .filter(({ source }) => source === "stdout")
     .map(({ message }) => message.slice(2));
 }

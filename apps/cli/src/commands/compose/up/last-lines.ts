@@ -4,10 +4,14 @@ import { printable, printableOutput } from "../../../output/printable.js";
 const LINES = 15;
 /** A restored version may have written this much since the failure. */
 const LINES_BACK = 500;
-const END = /^(Main process exited|Failed|Stopping|Stopped|Unhealthy)/;
-const START = /^Starting /;
-const RESTART = /^(Scheduled|Queued) restart/;
-const FAILURE = /^(Failed|Unhealthy)/;
+
+type Events = readonly JournalLine["event"][];
+const START: Events = ["starting"];
+const RESTART: Events = ["restarting"];
+const STOP: Events = ["stopping", "stopped"];
+const FAILURE: Events = ["start-failed", "failed", "unhealthy"];
+const END: Events = ["completed", "terminated", "crashed", ...STOP, ...FAILURE];
+const HIDDEN: Events = [...START, "started", ...STOP, ...RESTART];
 
 /** Returns the last lines of a unit's journal. If it was `replaced`, they end where its run ended. */
 export async function lastLines(
@@ -24,18 +28,18 @@ export async function lastLines(
     return [];
   }
   return failedRun(lines, { replaced })
-    .filter((line) => !isOwn(line) || !/^(Start|Stopp|Scheduled restart|Queued)/.test(line.message))
+    .filter(({ event }) => !HIDDEN.includes(event))
     .slice(-LINES)
     .map(({ message }) => printable(printableOutput(message).trimEnd().replaceAll("\t", " ")));
 }
 
 /** Selects the run that failed. Earlier runs may be of another version, and would mislead. */
-export function failedRun<Line extends Pick<JournalLine, "source" | "message">>(
+export function failedRun<Line extends Pick<JournalLine, "event">>(
   lines: readonly Line[],
   { replaced }: { readonly replaced: boolean },
 ): readonly Line[] {
-  const last = (pattern: RegExp, before = lines.length): number =>
-    lines.findLastIndex((line, at) => at < before && isOwn(line) && pattern.test(line.message));
+  const last = (events: Events, before = lines.length): number =>
+    lines.findLastIndex(({ event }, at) => at < before && events.includes(event));
   const end = replaced ? last(END) + 1 || lines.length : lines.length;
   const start = last(START, end);
   if (start === -1) return lines.slice(0, end);
@@ -43,8 +47,4 @@ export function failedRun<Line extends Pick<JournalLine, "source" | "message">>(
   const isRestart = last(RESTART, start) > last(START, start);
   const hasFailed = last(FAILURE, end) > start;
   return lines.slice(isRestart && !hasFailed ? Math.max(0, last(START, start)) : start, end);
-}
-
-function isOwn({ source }: Pick<JournalLine, "source">): boolean {
-  return source === "supervisor";
 }
