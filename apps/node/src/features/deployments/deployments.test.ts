@@ -185,6 +185,27 @@ describe("a second deployment", () => {
     expect(world.events).toEqual(inOrder(1).slice(0, 2));
     expect((await world.up(chain(1))).phase).toBe("done");
   });
+
+  it("says that it waits for the update of a cancelled one, and only until its time limit", async () => {
+    const world = await startWorld();
+    const web = (version, act) => [service("web", { version, lines: DATA, act })];
+    await world.up(web(1, "serve"));
+    const first = await world.submit({ action: "up", services: web(2, "migrate") });
+    for (let ticks = 0; ticks < 2; ticks++) await world.tick();
+    expect(world.info(first.id).containers[0].detail).toBeUndefined();
+    await world.deployer.cancel("shop", first.id);
+    const { id } = await world.submit({
+      action: "up",
+      services: web(3, "serve"),
+      deadlineMs: 5_000,
+    });
+    await world.tick();
+    expect(world.info(id).containers[0].detail).toBe("waiting for an earlier update to end");
+    expect((await world.finish(id)).failure).toMatchObject({
+      code: "timeout",
+      hint: expect.stringContaining("flotilla compose kill web"),
+    });
+  });
 });
 
 describe("a limited caller", () => {

@@ -5,6 +5,7 @@ import {
   type ServiceProgress,
 } from "@flotilla/client";
 import type { FeatureContext } from "../feature.js";
+import { isMoving } from "./controller/write-steps.js";
 import type { StoredDeployment } from "./deployment-log.js";
 import { templateOf } from "./names.js";
 import type { ProjectReader } from "./project-reader.js";
@@ -55,7 +56,7 @@ function describeService(
 }
 
 function containersOf(
-  { project, createRevision }: StoredDeployment,
+  { project, createRevision, record }: StoredDeployment,
   services: ReadonlySet<string>,
   reader: ProjectReader,
   { view }: Source,
@@ -72,8 +73,17 @@ function containersOf(
       const isOwn = restart !== undefined && restart.modRevision > createRevision;
       return isOwn ? restart.value.parts.filter((part) => part.unit === one && part.restarted) : [];
     });
+    // A task that has taken no step has begun no rollout of its own.
+    const task = record.tasks?.find((one) => one.service === service);
+    const isHeld =
+      isActiveDeployment(record) &&
+      /^(update|replace)$/.test(task?.action ?? "") &&
+      task?.state === "applying" &&
+      task.step === 0 &&
+      isMoving(view.rollouts.get(templateOf(pod ?? unit))?.value);
+    const held = isHeld ? "waiting for an earlier update to end" : undefined;
     return containers.map(({ status, machine, state }) => {
-      const detail = status === "unplaced" ? unplaced : state?.progress;
+      const detail = status === "unplaced" ? unplaced : (state?.progress ?? held);
       const machineName = view.machines.get(machine ?? "")?.value.name ?? machine;
       return {
         ...{ name, service, unit, status, restarts: state?.restarts ?? 0 },

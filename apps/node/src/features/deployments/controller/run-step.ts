@@ -5,7 +5,7 @@ import { containerName, templateOf } from "../names.js";
 import { isWrite, type Step } from "../program.js";
 import { awaitContainers, inTime } from "./await-containers.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
-import { isMoving, writeStep } from "./write-steps.js";
+import { awaitEarlierUpdate, isMoving, writeStep } from "./write-steps.js";
 
 /** Looks at a step once. A refusal fails the task; any other error is thrown, to be retried. */
 export function runStep(step: Step, run: StepRun): Outcome {
@@ -33,7 +33,9 @@ function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: Ste
     case "await":
       return awaitContainers(step, run);
     case "await-idle":
-      return { type: isMoving(view.rollouts.get(step.unit)?.value) ? "wait" : "next" };
+      return isMoving(view.rollouts.get(step.unit)?.value)
+        ? awaitEarlierUpdate(run)
+        : { type: "next" };
     case "await-rollout":
       return awaitRollout(step, run);
     case "await-restart":

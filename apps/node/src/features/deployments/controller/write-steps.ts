@@ -12,6 +12,7 @@ import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js
 import { versionOf } from "../../projects/index.js";
 import { isRestarting, newRestart } from "../../restarts/index.js";
 import type { WriteStep } from "../program.js";
+import { inTime } from "./await-containers.js";
 import { STABLE_MS } from "./readiness.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
@@ -34,6 +35,14 @@ export function writeStep(step: WriteStep, run: StepRun): Outcome {
 /** Tells whether a rollout changes units without a further command. */
 export function isMoving(rollout: RolloutRecord | undefined): boolean {
   return rollout?.phase === "running" || rollout?.phase === "reverting";
+}
+
+/** Waits for the rollout of a cancelled deployment or of another client, which may be migrating data. */
+export function awaitEarlierUpdate(run: StepRun): Outcome {
+  const { service } = run.task;
+  return inTime(run, `an earlier update of ${service}`, {
+    hint: `if it hangs, run flotilla compose kill ${service}, and then this command again`,
+  });
 }
 
 /** Returns the writes that give a unit a file and a desired state. */
@@ -75,8 +84,7 @@ function beginRollout({ unit, strategy, undo }: StepOf<"rollout">, run: StepRun)
   const last = view.rollouts.get(unit);
   refuseUnreadable(unreadableOfUnit(view, unit));
   const back = undo && last ? undoing(unit, last.value, content, run) : undefined;
-  // The cluster enforces the deadlines of the earlier rollout.
-  if (back === undefined && isMoving(last?.value)) return { type: "wait" };
+  if (back === undefined && isMoving(last?.value)) return awaitEarlierUpdate(run);
   checkPodChange(unit, content, view);
   const record = back ?? newRollout(parseUnitName(unit), content, strategy, view);
   return {
