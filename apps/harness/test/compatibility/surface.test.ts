@@ -1,12 +1,10 @@
-import { beforeAll, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 import { RELEASES } from "./release.js";
 import { recordedSurface, surfaceOf } from "./surface.js";
 
-let current: Set<string>;
-beforeAll(async () => {
-  current = new Set(await surfaceOf(REPOSITORY));
-});
+// It imports the sources of both programs, which on a busy machine takes longer than a hook may.
+const current = new Set(await surfaceOf(REPOSITORY));
 
 it.each(RELEASES)("still has every export, command, flag and route of release %s", (release) => {
   const released = recordedSurface(release);
