@@ -76,7 +76,9 @@ describe.runIf(canRunNetworkCluster)("the revisions of a project", { timeout: 24
   it("owns what its file defines", async () => {
     await waitFor("the secret's owner", async () => {
       const { owns } = await cluster.api.projects.get("shop");
-      expect(owns).toEqual({
+      // A one-off that ran long enough to be adopted keeps its name for some minutes.
+      const unit = owns.unit.filter((name) => !name.startsWith("shop-web-run-"));
+      expect({ ...owns, unit }).toEqual({
         unit: ["shop-db", "shop-old", "shop-web"],
         volume: ["shop_data"],
         network: ["shop_default"],
