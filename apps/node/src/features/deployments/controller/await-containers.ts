@@ -126,9 +126,17 @@ function exitCodeOf(
   return memory.answer(`${name} ${machine}`, () => effects.exitCode(name, machine));
 }
 
-function failed(unit: ProjectUnit, { machine }: Container, why: string, step: AwaitStep): Outcome {
+function failed(
+  unit: ProjectUnit,
+  { machine, status }: Container,
+  why: string,
+  step: AwaitStep,
+): Outcome {
   const { name, service, shown, unplaced = "no machine fits" } = unit;
-  const isUnplaced = machine === undefined && unit.desired !== "inactive" && why !== "was stopped";
+  // A unit with a volume stays assigned to its machine while that is down.
+  const isUnplaced =
+    status === "unplaced" ||
+    (machine === undefined && unit.desired !== "inactive" && why !== "was stopped");
   const verb = step.until === "created" ? "create" : "start";
   return {
     type: "fail",
@@ -138,7 +146,7 @@ function failed(unit: ProjectUnit, { machine }: Container, why: string, step: Aw
       hint: isUnplaced
         ? `it starts as soon as a machine can run it; flotilla explain ${name} shows more`
         : `flotilla compose logs ${service} shows more; fix it and run up again`,
-      ...(machine !== undefined && { unit: name, machine }),
+      ...(machine !== undefined && !isUnplaced && { unit: name, machine }),
     },
   };
 }

@@ -54,9 +54,10 @@ export class Readiness {
       if (isLooping && status === "restarting") return { type: "looping" };
     }
     if (isJob) return { type: "waiting" };
-    if (status === "healthy" || status === "exited") return { type: "ready" };
-    if (status !== "running") return { type: "waiting" };
-    const leftMs = isKnown && state?.restarts === 0 ? 0 : STABLE_MS - lastedMs;
+    if (status === "healthy") return { type: "ready" };
+    if (status !== "running" && status !== "exited") return { type: "waiting" };
+    // A container also looks exited for a moment between two restarts.
+    const leftMs = isKnown && !state?.restarts ? 0 : STABLE_MS - lastedMs;
     return leftMs > 0 ? { type: "waiting", leftMs } : { type: "ready" };
   }
 }
