@@ -21,7 +21,7 @@ async function run(
         active: state.active,
         result: "exit-code",
         exitCode: 200,
-        journal: [{ source: "supervisor", message }],
+        journal: [{ source: "supervisor", event: "start-failed", message }],
       },
     ],
   });

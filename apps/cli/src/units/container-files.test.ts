@@ -63,7 +63,9 @@ it("start waits for a preparation, and reports its failure", async () => {
   const unit = { name: "web.service", hash: "1", target: "113f16a7cafe" } as UnitInfo;
   const base = { name: unit.name, hash: unit.hash, machine: unit.target, restarts: 0 };
   let state = { ...base, active: "activating", sub: "preparing" };
-  const journal = [{ source: "supervisor", message: "Failed to prepare: no such tag" }];
+  const journal = [
+    { source: "supervisor", event: "start-failed", message: "Failed to prepare: no such tag" },
+  ];
   const { context } = contextOf({
     states: async () => [state],
     unit: async () => ({ states: [state] }),

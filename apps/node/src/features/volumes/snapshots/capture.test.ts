@@ -1,11 +1,15 @@
-import { expect, it, vi } from "vitest";
-import { Capturer } from "./capture.js";
+import { afterAll, expect, it, vi } from "vitest";
 
 const calls = vi.hoisted(() => [] as string[]);
 vi.mock("./freezer.js", () => ({
   cgroupOf: async () => "cgroup",
   snapshotFrozen: async (cgroups) => calls.push(cgroups.length > 0 ? "freeze" : "snapshot"),
 }));
+
+// Test files share modules, so another may have loaded this one with the real freezer.
+vi.resetModules();
+const { Capturer } = await import("./capture.js");
+afterAll(() => vi.resetModules());
 
 it.each([
   [
