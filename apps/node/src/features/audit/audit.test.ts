@@ -43,7 +43,7 @@ async function openTrail(kept?: Record<Lane, number>) {
 async function node() {
   const trail = await openTrail();
   const queue = new AuditQueue("n1");
-  const state = { hasQuorum: true, exec: Promise.resolve() };
+  const state = { createdAt: 0, hasQuorum: true, exec: Promise.resolve() };
   const writer = new AuditWriter(
     queue,
     async (records, signal) => {
@@ -56,7 +56,9 @@ async function node() {
   const projectOf = (_: string, target: string) => /^(shop|blog)[-_]/.exec(target)?.[1];
   const router = new Router()
     .limit(async () => undefined)
-    .observe(recorder({ queue, machine: "n1", isWorker: false, projectOf }));
+    .observe(
+      recorder({ queue, machine: "n1", isWorker: false, projectOf, nameOf: () => undefined }),
+    );
   const accept = async ({ request, response }) => {
     if (request.method !== "GET") await readJson(request);
     await state.exec;
@@ -72,7 +74,13 @@ async function node() {
       await streamJob(response, () => Promise.reject(new NodeError("not-found", "hunter2")));
     })
     .mount("/fleet/v1", ({ response }) => void response.end());
-  auditRoutes(router, { trail, projectOf, flush: () => writer.flush(), nameOf: (id) => id });
+  auditRoutes(router, {
+    trail,
+    projectOf,
+    createdAt: () => state.createdAt,
+    flush: () => writer.flush(),
+    nameOf: (id) => id,
+  });
   const check = ({ headers }): Caller => {
     const caller = CALLERS[headers.authorization?.slice("Bearer ".length)];
     if (caller === undefined) throw new NodeError("unauthenticated", "unknown token");
@@ -125,7 +133,7 @@ describe("requests", () => {
   });
 
   it("shows each caller only what it may see, and filters", async () => {
-    const { send, as } = await node();
+    const { state, send, as } = await node();
     for (const name of ["shop_a", "blog_a", "other"])
       await send("admin", `PUT /secrets/${name}`, {});
     await send("ci", "PUT /secrets/shop_b", {});
@@ -138,6 +146,10 @@ describe("requests", () => {
     expect(await targets("admin", { caller: "ci" })).toEqual(["shop_b"]);
     expect(await targets("admin", { limit: 2 })).toEqual(["other", "shop_b"]);
     await expect(targets("ci", { project: "blog" })).rejects.toMatchObject({ status: 403 });
+    // Another project has taken the name.
+    state.createdAt = Date.now() + 1;
+    expect(await targets("ci")).toEqual([]);
+    expect(await targets("admin", { project: "shop" })).toContain("shop_a");
   });
 
   it("records a long command when it starts, and keeps entries while there is no quorum", async () => {

@@ -2,6 +2,7 @@ import { createRequire } from "node:module";
 import { API_PREFIX, type Route } from "@flotilla/client";
 import type { Access } from "../../api/auth/authenticator.js";
 import { JOIN_ROUTE } from "../../pki/protocol.js";
+import { member } from "./describe.js";
 import type { Lane } from "./records.js";
 
 /** Routes that the rules of {@link laneOf} would record, although they change and export nothing. */
@@ -83,10 +84,11 @@ export function laneOf(route: string, access: Access): Lane | undefined {
 /** Returns a short name for a route, such as `secrets set` or `volumes move`. */
 export function actionOf(route: string, body?: unknown): string {
   if (route === "PUT /flotilla/v1/deployments/:name/:id") {
-    const { action } = (body as { request?: { action?: unknown } } | undefined)?.request ?? {};
+    const action = member(member(body, "request"), "action");
     const known = DEPLOYMENT_ACTIONS.find((one) => one === action);
     if (known !== undefined) return known;
   }
+  if (route === "POST /flotilla/v1/projects/:name/grants") return grantAction(body);
   const named = ACTIONS[route];
   if (named !== undefined) return named;
   const [method = "", path = ""] = route.split(" ");
@@ -96,4 +98,12 @@ export function actionOf(route: string, body?: unknown): string {
   // A POST either adds to a collection, whose name is a plural, or ends in its own verb.
   const verb = VERBS[method] ?? (words.at(-1)?.endsWith("s") ? "create" : undefined);
   return [...words, ...(verb === undefined ? [] : [verb])].join(" ");
+}
+
+/** One request can grant and revoke. `flotilla project revoke --cpu` sends a limit of null. */
+function grantAction(body: unknown): string {
+  const values = (name: string): unknown[] => Object.values(member(body, name) ?? {});
+  const revokes = values("revoke").length > 0 || values("limits").includes(null);
+  const grants = values("grant").length > 0 || values("limits").some((one) => one !== null);
+  return `projects ${revokes ? (grants ? "grant and revoke" : "revoke") : "grant"}`;
 }

@@ -2,7 +2,7 @@ import { liveManagers } from "../../api/auth/managers.js";
 import { NodeError } from "../../errors.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
-import { targetOwner } from "./owner.js";
+import { targetName, targetOwner } from "./owner.js";
 import { AuditQueue } from "./queue.js";
 import { recorder, snapshotRecorder } from "./recorder.js";
 import { auditRoutes, RELAY_ROUTE } from "./routes.js";
@@ -31,10 +31,12 @@ async function openAudit(context: FeatureContext, { projects }: Needs): Promise<
   context.snapshots.observe(snapshotRecorder(queue, config.name));
   return {
     start({ router }) {
-      router.observe(recorder({ queue, machine: config.name, isWorker, projectOf }));
+      const nameOf = (route: string, id: string) => targetName(view, route, id);
+      router.observe(recorder({ queue, machine: config.name, isWorker, projectOf, nameOf }));
       auditRoutes(router, {
         trail,
         projectOf,
+        createdAt: (project) => projects.ownership.project(project)?.createdAt,
         flush: () => writer.flush(),
         nameOf: (id) => view.records.member.get(id)?.value.name ?? id,
       });

@@ -1,4 +1,5 @@
 import type { ProjectResourceKind } from "@flotilla/client";
+import type { ClusterView } from "../../state/cluster-view.js";
 import type { Projects } from "../projects/index.js";
 
 /** Returns the project that owns the target of a route. */
@@ -12,6 +13,8 @@ const KINDS: ReadonlyMap<string, ProjectResourceKind> = new Map([
   ["restarts", "unit"],
   ["autoscalers", "unit"],
   ["volumes", "volume"],
+  ["backups", "volume"],
+  ["backup-dumps", "volume"],
   ["secrets", "secret"],
   ["configs", "config"],
   ["images", "image"],
@@ -28,9 +31,22 @@ export function targetOwner(
       return unit && ownership.ownerOf("unit", unit);
     }
     const collection = route.split("/")[3] ?? "";
-    const [name = ""] = target.split(/[ ,]/);
-    if (/^(projects|deployments)$/.test(collection)) return ownership.project(name) && name;
+    const [name = "", ...others] = target.split(" ", 1).join().split(",");
+    if (/^(projects|deployments|stores)$/.test(collection)) return ownership.project(name) && name;
     const kind = KINDS.get(collection);
-    return kind && name ? ownership.ownerOf(kind, name) : undefined;
+    const owner = kind && name ? ownership.ownerOf(kind, name) : undefined;
+    // The project's credentials can read the entry, and with it the names of all targets.
+    return kind && others.every((one) => ownership.ownerOf(kind, one) === owner)
+      ? owner
+      : undefined;
   };
+}
+
+/** Returns the name of the credential or machine that a route's target identifies by its ID. */
+export function targetName(view: ClusterView, route: string, id: string): string | undefined {
+  const collection = route.split("/")[3];
+  if (collection === "tokens") return view.tokens.get(id)?.value.name;
+  if (collection === "certificates") return view.records.client.get(id)?.value.name;
+  if (collection !== "machines" && collection !== "members") return undefined;
+  return view.records.member.get(id)?.value.name;
 }

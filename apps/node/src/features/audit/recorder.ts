@@ -18,11 +18,13 @@ export interface RecorderOptions {
   readonly machine: string;
   readonly isWorker: boolean;
   readonly projectOf: ProjectOf;
+  /** Returns the name of a target that is given by its ID. */
+  readonly nameOf: (route: string, id: string) => string | undefined;
 }
 
 /** Returns an observer of the router that turns requests into entries. */
 export function recorder(options: RecorderOptions): Observer {
-  const { queue, machine, isWorker, projectOf } = options;
+  const { queue, machine, isWorker, projectOf, nameOf } = options;
   return (observed) => {
     const { request, route, caller } = observed;
     const isKnown = caller !== undefined && caller.kind !== "anonymous";
@@ -34,12 +36,15 @@ export function recorder(options: RecorderOptions): Observer {
       isWorker &&
       (caller?.project !== undefined || /^Bearer /i.test(request.headers.authorization ?? ""));
     const lane = isForManager ? undefined : laneOf(route, observed.access);
-    // A deletion also removes the record of its target's owner.
-    const ownerBefore = lane && projectOf(route, subjectOf(observed, undefined).target);
+    // A deletion also removes the records of its target's name and owner.
+    const target = lane && subjectOf(observed, undefined).target;
+    const ownerBefore = target ? projectOf(route, target) : undefined;
+    // A limited caller reads its own refusals, and must not learn names from them.
+    const targetName = target && !caller?.project ? nameOf(route, target) : undefined;
     let started: { readonly id: string; readonly share: string } | undefined;
 
     function add(to: Lane, end: Pick<AuditEntry, "outcome" | "error">): typeof started {
-      const subject = subjectOf(observed, notedBody(request));
+      const subject = subjectOf(observed, notedBody(request), targetName);
       const owner = isKnown ? (ownerBefore ?? projectOf(route, subject.target)) : undefined;
       const project = caller?.project ?? owner;
       const name = isKnown ? clipped(caller.name) : ANONYMOUS;

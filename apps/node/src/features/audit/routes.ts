@@ -29,6 +29,8 @@ const RelaySchema = v.pipe(
 export interface AuditRoutesOptions {
   readonly trail: Trail;
   readonly projectOf: ProjectOf;
+  /** Returns when a project was created. Earlier entries are those of another project of its name. */
+  readonly createdAt: (project: string) => number | undefined;
   /** Writes this machine's waiting entries. It never rejects. */
   readonly flush: () => Promise<void>;
   /** Returns the name of the machine with this ID. */
@@ -37,7 +39,7 @@ export interface AuditRoutesOptions {
 
 /** Adds the routes that read the trail and take the entries of workers. */
 export function auditRoutes(router: Router, options: AuditRoutesOptions): void {
-  const { trail, projectOf, flush, nameOf } = options;
+  const { trail, projectOf, createdAt, flush, nameOf } = options;
   router
     .on(
       "GET /flotilla/v1/audit",
@@ -63,7 +65,12 @@ export function auditRoutes(router: Router, options: AuditRoutesOptions): void {
           await Promise.race([flush(), sleep(FLUSH_MS, limit)]);
           return trail.read(selection, limit);
         });
-        sendJson(response, 200, entries);
+        const start = caller.project === undefined ? 0 : (createdAt(caller.project) ?? Infinity);
+        sendJson(
+          response,
+          200,
+          entries.filter(({ time }) => time >= start),
+        );
       },
       { manager: true },
     )
