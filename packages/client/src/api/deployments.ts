@@ -1,3 +1,4 @@
+import type { CheckpointPlan, CheckpointPolicy, DataRollbackPlan } from "./checkpoints.js";
 import type { ProjectResources } from "./projects.js";
 
 /** The rolling update of one service. Times are milliseconds. */
@@ -60,13 +61,22 @@ export interface UpRequest {
   readonly defines?: ProjectResources;
   /** The resources that the project only uses. */
   readonly external?: ProjectResources;
+  /** Whether to keep the project's data in a checkpoint first. Default: as its policy says. */
+  readonly checkpoint?: boolean;
+  /** Replaces the project's policy. Default: the stored one. */
+  readonly checkpointPolicy?: CheckpointPolicy;
 }
 
 /** Restores all services of a revision. It cancels a running `up` or `rollback` instead of waiting. */
 export interface RollbackRequest {
   readonly action: "rollback";
-  /** Default: the newest revision that differs from the deployed state. */
+  /**
+   * Default: the newest revision that differs from the deployed state, and has not failed or been
+   * cancelled. With `data`, the previous revision.
+   */
   readonly revision?: number;
+  /** Also restores the revision's checkpoint. The replaced data becomes a checkpoint too. */
+  readonly data?: boolean;
 }
 
 /** Changes whether deployed services run. For a scheduled job, `start` and `stop` apply to the schedule. */
@@ -151,6 +161,11 @@ export interface DeploymentPlan {
   readonly warnings: readonly string[];
   /** The revision that a rollback restores. */
   readonly restores?: number;
+  /** Present if a checkpoint is wanted. That of a rollback has the data that it replaces. */
+  readonly checkpoint?: CheckpointPlan;
+  readonly restoresData?: DataRollbackPlan;
+  /** The revisions whose checkpoints are deleted once everything else has succeeded. */
+  readonly dropsCheckpoints?: readonly number[];
 }
 
 /** The state of one container, in the words of `flotilla compose ps`. */
@@ -190,7 +205,8 @@ export interface ContainerProgress {
 export interface DeploymentFailure {
   /**
    * `service-failed`, `rollout-failed`, `timeout`, `superseded` (another client changed the units),
-   * `abandoned` (its client never started it), or the code of an API error.
+   * `abandoned` (its client never started it), `checkpoint-failed` (the data could not be kept, copied
+   * or restored, so nothing was changed), or the code of an API error.
    */
   readonly code: string;
   readonly message: string;
@@ -214,6 +230,11 @@ export interface ServiceProgress {
   readonly deadlineMs?: number;
   /** An unhealthy container gets until the time limit: see {@link ServiceUpdate.strict}. */
   readonly patient?: boolean;
+  /**
+   * A container with the new file has been healthy, or running if it has no health check, and so may
+   * have taken writes. It is also set if the leader changed meanwhile, and never for a job.
+   */
+  readonly wasHealthy?: boolean;
   readonly failure?: DeploymentFailure;
 }
 
@@ -238,6 +259,10 @@ export interface DeploymentInfo {
   readonly restores?: number;
   /** The number of the revision that it records, if it changes any service. */
   readonly revision?: number;
+  /** The progress of its checkpoint, data rollback or copy of data, which precedes all other changes. */
+  readonly data?: "applying" | "done" | "failed";
+  /** The revision whose checkpoint it takes. A rollback to that one with `data` undoes the deployment. */
+  readonly checkpointOf?: number;
 }
 
 /** Reserves a project. */

@@ -1,3 +1,5 @@
+import type { CheckpointInfo } from "./checkpoints.js";
+
 /** The kinds of resources that a project can own. */
 export const PROJECT_RESOURCE_KINDS = [
   "unit",
@@ -97,6 +99,10 @@ export interface ProjectRevision {
   readonly services: readonly RevisionService[];
   /** The services that differ from the previous revision, including removed ones. */
   readonly changed: readonly string[];
+  /** Present if the deployment that left this state did not succeed. */
+  readonly outcome?: "failed" | "cancelled";
+  /** Present if the data that it ended with is kept. */
+  readonly checkpoint?: CheckpointInfo;
 }
 
 /** Selects the revision to restore. */

@@ -1,0 +1,61 @@
+/** The checkpoint settings of a project. */
+export interface CheckpointPolicy {
+  /**
+   * Takes a checkpoint in each deployment that changes an image, and keeps this many, from 1 to 10.
+   * Without it, checkpoints are taken only on request, and three are kept.
+   */
+  readonly keep?: number;
+  /** The volumes and host paths to leave out. */
+  readonly exclude?: readonly string[];
+}
+
+/** One volume or host path in a checkpoint. */
+export interface CheckpointData {
+  /** The name of a volume, or an absolute path. */
+  readonly name: string;
+  readonly machineName: string;
+  /** The path of the machine that a volume stands for. */
+  readonly path?: string;
+  readonly method: "snapshot" | "copy";
+  /** Whether the containers that write to it are frozen or stopped meanwhile. */
+  readonly pause: "freeze" | "stop";
+  /** The services that write to it. */
+  readonly writers: readonly string[];
+}
+
+/** Data of a project that a checkpoint or a rollback leaves out. */
+export interface OmittedData {
+  readonly name: string;
+  /** Such as "it is external". */
+  readonly reason: string;
+}
+
+/** The checkpoint that a deployment takes before it changes anything. */
+export interface CheckpointPlan {
+  /** The revision whose data it holds. Absent if none is taken; `reason` then says why. */
+  readonly revision?: number;
+  readonly reason?: string;
+  readonly data: readonly CheckpointData[];
+  readonly omitted: readonly OmittedData[];
+}
+
+/** The data that a rollback replaces. */
+export interface DataRollbackPlan {
+  /** Writes after this time are discarded, in milliseconds since the epoch. */
+  readonly at: number;
+  readonly data: readonly CheckpointData[];
+  /** The data that stays as it is. */
+  readonly omitted: readonly OmittedData[];
+}
+
+/** The data of a project as it was at the end of a revision. */
+export interface CheckpointInfo {
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+  /** The size of its files. Snapshots and reflinks share that space with the live data. */
+  readonly sizeBytes: number;
+  /** The longest time for which writers were frozen or stopped, in milliseconds. */
+  readonly pausedMs: number;
+  /** Its volumes and host paths. */
+  readonly data: readonly string[];
+}
