@@ -1,5 +1,12 @@
 import type { IncomingMessage } from "node:http";
-import type { CopyFromQuery, CopyToQuery, MachineQuery, ProcessInfo } from "./api/containers.js";
+import type { Socket } from "node:net";
+import type {
+  CopyFromQuery,
+  CopyToQuery,
+  MachineQuery,
+  PortQuery,
+  ProcessInfo,
+} from "./api/containers.js";
 import type { ExecInput } from "./api/exec.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
@@ -44,6 +51,21 @@ export class ContainerClient {
     await readOutcome(await this.#connection.open({ method: "PUT", path, signal, upload }));
   }
 
+  /**
+   * Connects to a TCP port of a running container, and returns the bytes that it sends. `upload` is
+   * read only once the connection exists, and its end closes that direction.
+   */
+  async connect(
+    name: string,
+    upload: AsyncIterable<Uint8Array>,
+    { signal, ...query }: PortQuery & CallOptions,
+  ): Promise<IncomingMessage> {
+    const path = pathOf("POST /flotilla/v1/units/:name/port", { name }, query);
+    const response = await this.#connection.open({ method: "POST", path, signal, upload });
+    watchPeer(response.socket);
+    return response;
+  }
+
   /** Lists the processes of a container. */
   processes(name: string, options?: MachineQuery & CallOptions): Promise<ProcessInfo[]> {
     return call(this.#connection, "GET /flotilla/v1/units/:name/processes", inputOf(name, options));
@@ -75,6 +97,19 @@ export class ContainerClient {
     const request = { method: "POST", path, body: {}, following, signal };
     await readOutcome(await this.#connection.open(request));
   }
+}
+
+/**
+ * Prepares a socket to carry another connection, which may be idle for hours: small writes are sent
+ * at once, and a dead peer is noticed within about 15 s.
+ *
+ * @example
+ * ```ts
+ * watchPeer(response.socket);
+ * ```
+ */
+export function watchPeer(socket: Socket): void {
+  socket.setNoDelay().setKeepAlive(true, 5_000);
 }
 
 function inputOf(name: string, { machine, ...options }: MachineQuery & CallOptions = {}) {

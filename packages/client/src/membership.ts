@@ -5,6 +5,7 @@ import type {
   RenewedContext,
 } from "./api/ca-rotation.js";
 import type {
+  CallerInfo,
   ClientCertificateInfo,
   JoinTokenInfo,
   MachineRole,
@@ -31,6 +32,11 @@ export class MembershipClient {
 
   constructor(connection: Connection) {
     this.#connection = connection;
+  }
+
+  /** Returns the name, role and project of this client's credential. */
+  whoami(options?: CallOptions): Promise<CallerInfo> {
+    return call(this.#connection, "GET /flotilla/v1/whoami", { ...options });
   }
 
   /** Lists the machines that have joined, including those that are down or removed. */

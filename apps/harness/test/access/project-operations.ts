@@ -173,6 +173,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   }),
   "GET /units/:name/archive": web({ query: "path=/data/note", shows: "note" }),
   "POST /units/:name/input": web({ body: {} }),
+  "POST /units/:name/port": web({ query: "port=80", fails: "bad-request" }),
   "POST /units/:name/signal": web({ body: { signal: "SIGCONT" } }),
   "PUT /units/:name/stop-timeout": web({ body: { timeoutMs: 1_000 } }),
   "POST /units/:name/restart": web(),

@@ -91,6 +91,16 @@ const capacity = v.pipe(
 );
 
 /** `embedded`, or `etcd://host:2379,host:2379`; `etcds` for TLS. */
+/** Bytes, or `auto`. */
+const sizeOrAuto = v.pipe(
+  v.string(),
+  v.transform((text) => (text === "auto" ? text : parseSize(text))),
+  v.union(
+    [v.literal("auto"), v.pipe(v.number(), v.minValue(1))],
+    "must be auto, or a size such as 4G",
+  ),
+);
+
 const store = v.pipe(
   v.string(),
   v.regex(
@@ -347,6 +357,11 @@ export const OPTIONS = {
     schema: capacity,
     default: "",
     help: "resources available to units, such as cpu=4,memory=8G,tasks=5000; empty to detect them",
+  },
+  "build-memory": {
+    schema: sizeOrAuto,
+    default: "auto",
+    help: "memory limit of each build step, such as 4G; auto leaves a tenth of the machine's memory free",
   },
   "machine-ttl": {
     schema: v.pipe(number(2, 3_600), v.integer("must be a whole number")),

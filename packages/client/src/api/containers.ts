@@ -23,6 +23,11 @@ export interface CopyToQuery extends MachineQuery {
   readonly rename?: boolean;
 }
 
+/** A TCP port of a container. */
+export interface PortQuery extends MachineQuery {
+  readonly port: number;
+}
+
 /** A signal for a container's main process. */
 export interface PostSignal {
   /** Such as `SIGHUP`. */
@@ -70,6 +75,17 @@ export interface ContainerRoutes {
     upload: "application/octet-stream";
     gives: ContainerOutcome;
     stream: "application/x-ndjson";
+  };
+  /**
+   * Connects to a TCP port at a container's address. The body is sent there while the response streams
+   * what comes back. The response is 409 if the container does not run or does not accept the connection.
+   */
+  "POST /flotilla/v1/units/:name/port": {
+    role: "deploy";
+    query: PortQuery;
+    upload: "application/octet-stream";
+    gives: string;
+    stream: "application/octet-stream";
   };
   /** Lists a container's processes. Their arguments may be confidential. */
   "GET /flotilla/v1/units/:name/processes": {

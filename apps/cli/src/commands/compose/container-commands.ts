@@ -53,6 +53,12 @@ function addOneOffs(compose: Command, action: VerbAction): void {
     .option("-a, --archive", "keep the owners of files that are copied out; needs root")
     .option("-L, --follow-link", "if the source is a symbolic link, copy its target")
     .action(action(async () => (await import("./cp.js")).cp));
+  compose
+    .command("port-forward <service> <ports...>")
+    .description("connect local ports to a service's, as LOCAL:CONTAINER, until Ctrl-C")
+    .option("--index <number>", "the replica (default: the first that is healthy)")
+    .option(...MACHINE)
+    .action(action(async () => (await import("./port-forward.js")).portForward));
 }
 
 function withProcessOptions(command: Command): Command {

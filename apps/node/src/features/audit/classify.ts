@@ -33,6 +33,7 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "GET /flotilla/v1/units/:name/journal": "logs",
   "POST /flotilla/v1/units/:name/exec": "exec",
   "POST /flotilla/v1/units/:name/input": "attach",
+  "POST /flotilla/v1/units/:name/port": "port-forward",
   "POST /flotilla/v1/images/build": "build",
   "POST /flotilla/v1/projects/:name/deployments": "up",
   "POST /flotilla/v1/projects/:name/rollback": "rollback",

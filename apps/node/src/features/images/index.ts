@@ -276,6 +276,7 @@ function serviceSettings(
       cgroupParent: `flotilla/${machineId}-build`,
       oci: config["oci-runtime"],
     },
+    buildMemory: config["build-memory"],
     // No longer than api.sock, whose path is known to fit into a socket address.
     socket: join(root, "img.sock"),
     daemonSocket: resolve(directory.socket),

@@ -26,6 +26,8 @@ export interface ServiceSettings {
     readonly cgroupParent: string;
     readonly oci: string;
   };
+  /** The memory limit of each build step, in bytes. */
+  readonly buildMemory: number | "auto";
   readonly socket: string;
   /** The daemon's API socket, which relays blobs from other machines. */
   readonly daemonSocket: string;

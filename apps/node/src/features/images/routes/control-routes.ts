@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { pipeline } from "node:stream/promises";
-import type { ContainerRoutes } from "@flotilla/client";
+import { type ContainerRoutes, watchPeer } from "@flotilla/client";
 import { ContainerError, packContainerPath, unpackToContainer } from "@flotilla/container";
 import { messageOf, sleep } from "@flotilla/internal";
 import { type LocalSupervisor, type ServiceControl, SupervisorError } from "@flotilla/supervisor";
@@ -24,6 +24,7 @@ import { NodeError } from "../../../errors.js";
 import { describeProcesses } from "../processes.js";
 import type { Attachments } from "./attach.js";
 import { type ContainerRoutesOptions, machineOf } from "./container-routes.js";
+import { connectToPort } from "./port-connection.js";
 
 /** The parts that the routes for a container's processes and files depend on. */
 export interface ControlRoutesOptions extends Pick<ContainerRoutesOptions, "view" | "models"> {
@@ -88,6 +89,7 @@ export function controlRoutes(router: Router, options: ControlRoutesOptions): vo
       return null;
     }),
   );
+  on("POST /flotilla/v1/units/:name/port", (call) => connectToPort(call, supervisor));
   on("GET /flotilla/v1/units/:name/processes", async (call) => {
     refuseEngine("top", options);
     const pids = await controlOf(call, options).pids();
@@ -142,6 +144,7 @@ async function relay(
     ...(isJson && { body: await readJson(request) }),
     ...(!isJson && request.method !== "GET" && { upload: bodyOf(request) }),
   });
+  for (const { socket } of [request, answer]) watchPeer(socket);
   response.writeHead(200, { "content-type": answer.headers["content-type"] }).flushHeaders();
   await pipeline(answer, response);
 }

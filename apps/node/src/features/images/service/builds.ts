@@ -1,18 +1,22 @@
+import { freemem, totalmem } from "node:os";
 import type { ImageProgress } from "@flotilla/client";
 import type { LocalRuntime } from "@flotilla/container";
 import { ImageError, type ImageStore } from "@flotilla/image";
-import type { BuildEvent, RuntimeExecutorOptions } from "@flotilla/image/build";
+import type { BuildEvent } from "@flotilla/image/build";
 import { messageOf } from "@flotilla/internal";
-import { workloadOomScore } from "../../../oom-score.js";
-import type { BuildConfinement, BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
+
+import type { BuildResult, Jobs, NamedImage, ServiceSettings } from "../jobs.js";
 import { callerOnly, mayBeInRegistry, parseReference } from "../references.js";
 import { checkBaseImage } from "../trust/base-images.js";
 import type { JobContext } from "./handler.js";
 import { hold, summarize } from "./held.js";
 import { signatureHandlers } from "./signatures.js";
+import { outOfMemory, stepLimits } from "./step-limits.js";
 import type { Transfers } from "./transfers.js";
 
 const BUILDS_MAX = 16;
+/** If the machine runs out of memory, the kernel kills build steps before any unit. */
+const OOM_SCORE = 1_000;
 
 /** Builds images. RUN steps get a runtime of their own, which starts with the first of them. */
 export class Builds {
@@ -48,6 +52,7 @@ export class Builds {
     const secrets = Object.entries(body.secrets ?? {});
     const { buildImage, createRuntimeExecutor } = await import("@flotilla/image/build");
     const bases: NamedImage[] = [];
+    let limits: ReturnType<typeof stepLimits> | undefined;
     const { image, key } = await buildImage({
       ...{ dockerfile, target, buildArgs, labels, noCache, network, platform, lease, signal },
       store: this.#store,
@@ -59,14 +64,22 @@ export class Builds {
       transport: this.#transfers.transport,
       ...(confined && { cacheScope: confined.project, downloads: false }),
       executor: createRuntimeExecutor(
-        { create: async (spec) => (await this.#open()).create(spec) },
-        confined && { requiresUserNamespace: true, limits: limitsOf(confined) },
+        {
+          create: async (spec) => {
+            const memory = { available: freemem(), total: totalmem() };
+            limits = stepLimits(this.#settings.buildMemory, memory, confined);
+            return (await this.#open()).create({ ...spec, ...limits });
+          },
+        },
+        confined && { requiresUserNamespace: true },
       ),
       resolveImage: (reference) => this.#fetchBase(reference, body, context, bases),
       onProgress(event) {
         const progress = progressOf(event);
         if (progress !== undefined) void report(progress);
       },
+    }).catch((error: unknown) => {
+      throw outOfMemory(error, limits?.memoryMaxBytes, confined);
     });
     await hold(this.#store, image.digest);
     return { image: { ...summarize(image), ...(key && { buildKey: key }) }, bases };
@@ -138,7 +151,7 @@ export class Builds {
     }
     this.#runtime ??= import("@flotilla/container")
       .then(({ createRuntime }) =>
-        createRuntime({ ...buildRuntime, oomScoreAdjust: workloadOomScore }),
+        createRuntime({ ...buildRuntime, oomScoreAdjust: () => OOM_SCORE }),
       )
       .catch((error: unknown) => {
         this.#runtime = undefined;
@@ -146,14 +159,6 @@ export class Builds {
       });
     return this.#runtime;
   }
-}
-
-/** Each step gets the limits of the whole project. */
-function limitsOf({ cpu, memory }: BuildConfinement): RuntimeExecutorOptions["limits"] {
-  return {
-    ...(cpu !== undefined && { cpuQuotaPercent: cpu / 10 }),
-    ...(memory !== undefined && { memoryMaxBytes: memory }),
-  };
 }
 
 function progressOf(event: BuildEvent): ImageProgress | undefined {

@@ -100,6 +100,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/units/:name/diff": OWN_UNIT,
   "POST /flotilla/v1/units/:name/exec": ENTRY,
   "POST /flotilla/v1/units/:name/input": ENTRY,
+  "POST /flotilla/v1/units/:name/port": ENTRY,
   "GET /flotilla/v1/units/:name/archive": ENTRY,
   "PUT /flotilla/v1/units/:name/archive": ENTRY,
   "POST /flotilla/v1/units/:name/move": "refused",
