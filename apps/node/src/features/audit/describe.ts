@@ -11,7 +11,7 @@ const TARGET_FIELDS =
  * recorded with all its fields. routes.test.ts fails for a field that is neither here nor exempt there.
  */
 const DETAIL_FIELDS = [
-  "grant revoke limits role project user path signal revision backup as target",
+  "grant revoke limits role project user path port signal revision backup as target",
   "request.services request.remove request.volumes request.keys request.revision",
   "availability count desired desiredState min max cpu memory units machine",
   "force replace copy orphaned all keep keepServers keepTemplate resume skipFailed",
