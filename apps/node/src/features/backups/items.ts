@@ -45,6 +45,11 @@ export function volumeKey(name: string): string {
   return `volume:${name}`;
 }
 
+/** Returns the key of a path's item. A path that is restored on another machine gets a new one. */
+export function pathKey(machine: string, path: string): string {
+  return `path:${machine}:${encodeURIComponent(path)}`;
+}
+
 /** Tells whether `path` is `outer` or lies in it. */
 export function isWithin(path: string, outer: string): boolean {
   return `${path}/`.startsWith(outer.endsWith("/") ? outer : `${outer}/`);
@@ -105,7 +110,7 @@ function pathItems(known: Known, models: readonly UnitModel[], assumed?: string)
     for (const name of [...paths.keys()].sort()) {
       if (saved.some((outer) => isWithin(name, outer))) continue;
       const users = [...paths].flatMap(([path, some]) => (isWithin(path, name) ? some : []));
-      const key = `path:${machine}:${encodeURIComponent(name)}`;
+      const key = pathKey(machine, name);
       const item = {
         ...describe(known, { type: "path", name }, machine, [...new Set(users)]),
         key,

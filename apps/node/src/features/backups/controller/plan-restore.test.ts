@@ -123,6 +123,25 @@ describe("the data of a lost machine", () => {
     ]);
   });
 
+  it("is advised for a path whose new machine is lost before the next backup", async () => {
+    const cluster = await startBackupState();
+    await cluster.unit("a", "Volume=/srv/a:/a", "Sticky=yes");
+    await sticky(cluster, "a");
+    const [snapshot] = await backUp(cluster);
+    const up = cluster.value("machine", "m1");
+    await editRecords(cluster.store, {
+      machine: { id: "m3", name: "m3", directoryId: "m3" },
+      manifest: { keyPrefix: "/flotilla/", items: listItems(cluster) },
+      newest: new Map([[snapshot.item, snapshot]]),
+      copies: new Map([[snapshot.item, { id: "", isPooled: false }]]),
+      images: [],
+    });
+    await cluster.put("machine", "m1", up);
+    expect(adviseRestore(cluster, { units: ["a.service"], volumes: [] }, "m1")?.commands).toEqual([
+      "flotilla backup restore /srv/a --machine m1",
+    ]);
+  });
+
   it("never replaces the data of another replica at the same path", async () => {
     const cluster = await startBackupState();
     for (const [unit, machine] of [

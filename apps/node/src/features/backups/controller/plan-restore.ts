@@ -126,7 +126,7 @@ function select<S extends Source>(
   for (const snapshot of snapshots) {
     const original = snapshot.volume ?? snapshot.path;
     if (original === undefined || (project === undefined && original !== volume)) continue;
-    const present = itemOf(items, snapshot);
+    const present = itemOf(known, items, snapshot);
     if (project !== undefined) {
       const owners = ownersOf(known, snapshot, present);
       if (!owners.includes(project)) continue;
@@ -170,13 +170,18 @@ function select<S extends Source>(
 }
 
 /** Returns the data that a snapshot is a copy of. A path may have been on another machine then. */
-function itemOf(items: readonly Item[], { item, volume, path, project }: Source): Item | undefined {
+function itemOf(
+  { view }: BackupContext,
+  items: readonly Item[],
+  { id, item, volume, path, project }: Source,
+): Item | undefined {
   const type = volume === undefined ? "path" : "volume";
   const named = items.filter(
     (one) => one.type === type && one.name === (volume ?? path) && one.machine !== "",
   );
   return (
     named.find(({ key }) => key === item) ??
+    named.find(({ key }) => view.records.backupResult.get(key)?.value.last?.snapshot === id) ??
     named.find((one) => one.project === project) ??
     named[0]
   );

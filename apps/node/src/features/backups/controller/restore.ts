@@ -2,11 +2,13 @@ import type { PostBackupRestore, RestoredData } from "@flotilla/client";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
+import { encodeRecord } from "../../../state/records.js";
+import { putOp } from "../../../state/registry.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import { listVolumes, runMove } from "../../volumes/index.js";
 import type { BackupContext } from "../context.js";
 import { openRestic } from "../credentials.js";
-import { listItems } from "../items.js";
+import { listItems, pathKey } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 import {
   findBackup,
@@ -15,6 +17,7 @@ import {
   type Snapshot,
   withoutIncomplete,
 } from "../restic/snapshots.js";
+import { resultOf } from "../schedule.js";
 import { requireSettings } from "../settings.js";
 import { type Director, incompleteSnapshots } from "./director.js";
 import { planRestore, unitsOf } from "./plan-restore.js";
@@ -64,6 +67,11 @@ export async function restore(
           ...(hint && { hint }),
         });
       });
+      if (type === "path" && step.item?.machine !== machine) {
+        // Until its next backup, this snapshot is all that the path has if that machine is lost too.
+        const key = director.keys.of("backupResult", pathKey(machine, name));
+        await operation.commit([putOp(key, encodeRecord("backupResult", resultOf(snapshot)))]);
+      }
       const replaced =
         aside ?? (step.item && type === "volume" ? `an orphaned copy of ${name}` : undefined);
       const { backup, time } = snapshot;
