@@ -62,6 +62,9 @@ it("leads to the best data for each backup method, standby and set of lost machi
     expect(world.dataOf("data"), where).toBe(best);
     expect(world.kept("data"), where).toContain("current");
     expect(commandsOf(refusal.hint), where).toEqual(commands);
+    if (best !== "empty") continue;
+    expect(refusal.hint.includes("flotilla backup dump data"), where).toBe(method === "dump");
+    expect(refusal.hint.includes("start m1"), where).toBe(!isRemoved);
   }
 });
 

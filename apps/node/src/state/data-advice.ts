@@ -13,6 +13,8 @@ export interface DataAdvice {
   promotion?(volume: string): Rescue | undefined;
   /** Returns the time of a volume's last backup, in milliseconds since the epoch. */
   backedUpAt?(volume: string): number | undefined;
+  /** Returns the command that prints a volume's last backup, if that is a dump. */
+  dump?(volume: string): string | undefined;
   /** Restores these volumes, and the other lost data of these units, on a machine. */
   restore?(
     lost: { readonly units: readonly string[]; readonly volumes: readonly string[] },

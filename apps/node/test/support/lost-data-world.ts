@@ -207,5 +207,7 @@ export async function startLostDataWorld() {
 
 /** Returns the commands of a hint, without `flotilla`. */
 export function commandsOf(hint: string): string[] {
-  return [...hint.matchAll(/flotilla ([^,;(]+)/g)].map(([, command]) => command.trim());
+  return [...hint.split(" (")[0].matchAll(/flotilla ([^,;]+)/g)].map(([, command]) =>
+    command.trim(),
+  );
 }

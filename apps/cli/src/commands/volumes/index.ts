@@ -149,7 +149,9 @@ function moveText(
   const lineOf = (volume: string): string =>
     (copied?.includes(volume) ?? copy)
       ? `Moved volume ${volume} to ${machineName}\n`
-      : `Switched volume ${volume} to ${machineName} without copying: it has the data that ${machineName} already had, if any\n`;
+      : name.includes("@")
+        ? `Switched volume ${volume} to the copy on ${machineName}\n`
+        : `Switched volume ${volume} to ${machineName} without copying: it has the data that ${machineName} already had, if any\n`;
   return [
     ...volumes.map(lineOf),
     ...units.map((unit) => `Unit ${unit} now belongs on ${machineName}\n`),

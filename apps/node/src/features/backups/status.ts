@@ -16,7 +16,8 @@ export function backupStatus(known: Known): BackupStatus {
     const isScheduled = settings !== undefined && isWanted && !paused;
     const next = isScheduled ? dueAt(own ?? settings.schedule, settings.since, result) : undefined;
     return {
-      ...(result?.last && { lastBackupAt: result.last.at, bytes: result.last.bytes ?? 0 }),
+      ...(result?.last && { lastBackupAt: result.last.at }),
+      ...(result?.last?.bytes !== undefined && { bytes: result.last.bytes }),
       ...(next !== undefined && { nextBackupAt: next }),
       ...(isWanted && result?.error !== undefined && { error: result.error }),
     };

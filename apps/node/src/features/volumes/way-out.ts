@@ -31,13 +31,15 @@ export function wayOut(known: AdviceContext, start: DataGroup): string {
   const steps = attempt(() => stepsFor(known, group));
   const advice = NodeError.is(steps) ? `${steps.hint}` : steps;
   if (down.length === 0) return advice;
+  const isRemoved = (id: string): boolean => view.records.member.get(id)?.value.removed === true;
   const standbys = group.volumes
     .flatMap((name) => view.records.volume.get(name)?.value.standby?.machine ?? [])
-    .filter((id) => !view.machines.has(id) && !view.records.member.get(id)?.value.removed);
+    .filter((id) => !view.machines.has(id) && !isRemoved(id));
   const names = (ids: string[]) =>
     [...new Set(ids)].map((id) => nameOfMachine(view, id)).join(" and ");
   const second = standbys.length > 0 ? `, or ${names(standbys)} to use the standby` : "";
   const isOne = new Set([...down, ...standbys]).size === 1;
+  if (standbys.length === 0 && down.some(isRemoved)) return advice;
   return `start ${names(down)} to lose nothing${second}; if ${isOne ? "it is" : "they are"} lost, ${advice}`;
 }
 
@@ -84,7 +86,12 @@ function stepsFor(known: AdviceContext, group: DataGroup): string {
     ...earlier.map(({ volumes }) => `${volumes.join(", ")} gets an older copy`),
     ...empty.map(({ volumes }) => `${volumes.join(", ")} starts empty`),
   ];
-  if (empty.length > 0) remarks.push("load a dump or an archive afterwards if you have one");
+  const dumps = empty.flatMap(({ volumes }) =>
+    volumes.flatMap((name) => advice.dump?.(name) ?? []),
+  );
+  remarks.push(...dumps.map((dump) => `load the output of ${dump} before the next backup`));
+  if (empty.length > dumps.length)
+    remarks.push("load a dump or an archive afterwards if you have one");
   const isApart = [...survivors, ...rescues.map(({ machine }) => machine)].some(
     (one) => one !== to,
   );

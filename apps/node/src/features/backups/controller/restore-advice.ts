@@ -10,8 +10,11 @@ import { planRestore, type Source } from "./plan-restore.js";
 
 /** Returns this feature's part in the hints for lost data. */
 export function backupAdvice(known: BackupContext): DataAdvice {
+  const lastOf = (name: string) => known.view.records.backupResult.get(volumeKey(name))?.value.last;
   return {
-    backedUpAt: (name) => known.view.records.backupResult.get(volumeKey(name))?.value.last?.at,
+    backedUpAt: (name) => lastOf(name)?.at,
+    dump: (name) =>
+      lastOf(name)?.method === "dump" ? `flotilla backup dump ${shellWord(name)}` : undefined,
     restore: (lost, machine) => adviseRestore(known, lost, machine),
   };
 }

@@ -12,7 +12,7 @@ import { imagesFeature } from "../../images/index.js";
 import { poolsFeature } from "../../pools/index.js";
 import { volumesFeature } from "../../volumes/index.js";
 import type { Manifest } from "../cluster-state.js";
-import { pathKey, volumeKey } from "../items.js";
+import { CLUSTER, pathKey, volumeKey } from "../items.js";
 import { BACKUP_KINDS } from "../records.js";
 import type { Snapshot } from "../restic/snapshots.js";
 import { resultOf } from "../schedule.js";
@@ -86,7 +86,8 @@ export async function editRecords(store: KeyValue, restored: Restored): Promise<
   await records.delete("poolMachine", "", true);
   if (restored.isTrial) await records.put("trial", TRIAL, { since: Date.now() });
   const results = await records.list("backupResult");
-  for (const { key, type, name } of manifest.items) {
+  const state = { key: CLUSTER, type: CLUSTER, name: CLUSTER };
+  for (const { key, type, name } of [state, ...manifest.items]) {
     const snapshot = restored.newest?.get(key);
     if (snapshot !== undefined && type === "path" && restored.copies.has(key)) {
       await records.put("backupResult", pathKey(machine.id, name), resultOf(snapshot));
