@@ -6,6 +6,7 @@ export * from "./api/ca-rotation.js";
 export type * from "./api/checkpoints.js";
 export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 export * from "./api/containers.js";
+export type * from "./api/copies.js";
 export type * from "./api/deployments.js";
 export type { Diagnosis, Finding, FindingMatch } from "./api/doctor.js";
 export type { ErrorBody } from "./api/errors.js";

@@ -37,7 +37,9 @@ export interface Container {
   readonly internal?: boolean | undefined;
   /** The container can reach DNS, but no machine, published port or link-local address. */
   readonly outsideOnly?: boolean | undefined;
-  /** Ignored unless the container is local and not internal. */
+  /** Its ports are published although it is internal. */
+  readonly keepsPorts?: boolean | undefined;
+  /** Ignored unless the container is local, and not internal or `keepsPorts`. */
   readonly ports?: readonly PublishedPorts[] | undefined;
   /** Its machine does not answer. A service that drops it also drops its established connections. */
   readonly unreachable?: boolean | undefined;

@@ -95,6 +95,7 @@ export type {
   UnitFile,
 } from "./syntax/tree.js";
 export * from "./types.js";
+export { type AutoUpdate, readAutoUpdate } from "./values/auto-update.js";
 export { closest } from "./values/closest.js";
 export {
   expandEnvironment,

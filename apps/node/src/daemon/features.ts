@@ -1,6 +1,7 @@
 import type { FollowerRules } from "../api/feed/feed-records.js";
 import { alertsFeature } from "../features/alerts/index.js";
 import { auditFeature } from "../features/audit/index.js";
+import { autoUpdatesFeature } from "../features/auto-updates/index.js";
 import { backupsFeature } from "../features/backups/index.js";
 import { containerStoreFeature } from "../features/container-store/index.js";
 import { deploymentsFeature } from "../features/deployments/index.js";
@@ -47,6 +48,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   projectsFeature,
   deploymentsFeature,
   backupsFeature,
+  autoUpdatesFeature,
 ];
 
 /** The kinds of records that the features add. */

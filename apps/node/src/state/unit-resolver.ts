@@ -34,16 +34,20 @@ export interface UnitResolver {
   (request: ResolveRequest): Promise<Pins>;
   /** One resolver has it. No resolver sees a limited caller's file before it has passed. */
   readonly admit?: UnitAdmission;
+  /** Changes a file before it is checked. A deployment has done so already, to plan with the result. */
+  readonly rewrite?: (name: string, content: string, submitter: Submitter) => string;
 }
 
 /** Returns the unit file with the pins of all resolvers. A file that does not parse is returned unchanged. */
 export async function resolveUnit(
   resolvers: readonly UnitResolver[],
   name: string,
-  content: string,
+  given: string,
   warn?: ResolveRequest["warn"],
   submitter: Submitter = {},
 ): Promise<string> {
+  const rewrite = submitter.alongside ? undefined : resolvers.find((one) => one.rewrite)?.rewrite;
+  const content = rewrite?.(name, given, submitter) ?? given;
   const { project } = submitter;
   const resolve = (): Promise<string> => pinUnit(resolvers, name, content, { ...submitter, warn });
   if (project === undefined) return resolve();

@@ -1,4 +1,5 @@
 import type { CheckpointPlan, CheckpointPolicy, DataRollbackPlan } from "./checkpoints.js";
+import type { CopyPlan, CopyRequest } from "./copies.js";
 import type { ProjectResources } from "./projects.js";
 
 /** The rolling update of one service. Times are milliseconds. */
@@ -65,6 +66,8 @@ export interface UpRequest {
   readonly checkpoint?: boolean;
   /** Replaces the project's policy. Default: the stored one. */
   readonly checkpointPolicy?: CheckpointPolicy;
+  /** Makes the project a copy. A project that is one stays one without it. */
+  readonly copy?: CopyRequest;
 }
 
 /** Restores all services of a revision. It cancels a running `up` or `rollback` instead of waiting. */
@@ -166,6 +169,8 @@ export interface DeploymentPlan {
   readonly restoresData?: DataRollbackPlan;
   /** The revisions whose checkpoints are deleted once everything else has succeeded. */
   readonly dropsCheckpoints?: readonly number[];
+  /** Present for an `up` or a rollback of a copy. */
+  readonly copy?: CopyPlan;
 }
 
 /** The state of one container, in the words of `flotilla compose ps`. */

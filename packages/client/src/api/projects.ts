@@ -1,4 +1,5 @@
 import type { CheckpointInfo } from "./checkpoints.js";
+import type { CopyInfo } from "./copies.js";
 
 /** The kinds of resources that a project can own. */
 export const PROJECT_RESOURCE_KINDS = [
@@ -31,6 +32,8 @@ export interface ProjectGrants {
   readonly networks: readonly string[];
   /** Image names without a tag. */
   readonly images: readonly string[];
+  /** The projects whose data it may copy. */
+  readonly copies?: readonly string[];
 }
 
 /** Limits on the sum of a project's containers. An absent one is unlimited. */
@@ -52,6 +55,8 @@ export interface ProjectInfo {
   readonly revision?: number;
   readonly grants: ProjectGrants;
   readonly limits: ProjectLimits;
+  /** Present if it is a copy of another project. */
+  readonly copy?: CopyInfo;
 }
 
 /** A project and the resources that it owns. */

@@ -1,6 +1,7 @@
 import { dependencyOrder } from "../dependency-order.js";
 import type { Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
+import { writeAutoUpdate } from "./auto-update.js";
 import { writeAutoscale } from "./autoscale.js";
 import { planBinds } from "./binds.js";
 import { type ProjectContext, replicasOf, type ServiceContext } from "./context.js";
@@ -137,6 +138,7 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
   const count = replicas === 0 ? 0 : Math.min(Math.max(replicas, min), max, REPLICAS_MAX);
   unit.plain("X-Compose.Project", project.name, []);
   unit.plain("X-Compose.Service", name, []);
+  writeAutoUpdate(context);
   const timer = convertSchedule(context, `${stem}1.service`);
   const numbers = Array.from({ length: count }, (_, i) => i + 1);
   return {

@@ -9,6 +9,7 @@ import type { UnitWriter } from "./unit-writer.js";
 export interface Extension {
   readonly ingress?: unknown;
   readonly autoscale?: unknown;
+  readonly autoUpdate?: unknown;
   readonly machine?: string | undefined;
   readonly metadata: Mapping<readonly string[]>;
   readonly spread: readonly string[];
@@ -31,6 +32,7 @@ const KEYS = [
   "sticky",
   "rebalance",
   "autoscale",
+  "auto-update",
   "schedule",
   "store",
 ];
@@ -82,6 +84,7 @@ export function readExtension(service: Service, unit: UnitWriter): Extension {
   return {
     ingress: given["ingress"],
     autoscale: given["autoscale"],
+    autoUpdate: given["auto-update"],
     machine,
     metadata: Object.fromEntries(
       Object.entries(metadata).map(([key, value]) => [key, texts(value, "metadata", key)]),

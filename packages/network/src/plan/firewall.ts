@@ -135,8 +135,8 @@ function publishObjects({ local }: Facts): Entry[] {
   const onOne: [string, string][] = [];
   const ranges: string[] = [];
   const chains: Entry[] = [];
-  for (const { address, ports = [], internal } of local) {
-    if (internal || ports.length === 0) continue;
+  for (const { address, ports = [], internal, keepsPorts } of local) {
+    if ((internal && !keepsPorts) || ports.length === 0) continue;
     const jump = `jump ports_${address}`;
     const rules = ports.map((each) => publishRule(address, each));
     chains.push(chain(`ports_${address}`, rules));

@@ -29,6 +29,11 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--no-deps", "leave the dependencies of the named services alone")
     .option("--remove-orphans", "remove services that the Compose file no longer defines")
     .option("--scale <service=count>", "number of replicas; may be repeated", collect)
+    .option("--from <project>", "create this project as a harmless copy of another, with its data")
+    .option("--checkpoint-of <revision>", "copy the data of that checkpoint, not the current data")
+    .option("--host <[old=]name>", "host name of the copy's ingress; may be repeated", collect)
+    .option("--allow-egress", "let the copy connect to addresses outside its own networks")
+    .option("--expire <span>", "remove the copy and its data after this time, such as 2d")
     .action(action(async () => (await import("./up/index.js")).up));
   withFormat(compose.command("down [services...]"))
     .description("stop and remove services; volumes are kept")

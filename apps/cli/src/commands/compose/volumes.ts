@@ -9,7 +9,7 @@ import { printable } from "../../output/printable.js";
 import { TransferProgress } from "../images/progress.js";
 import type { DeployedService } from "./deployed.js";
 import { copyOptions } from "./local-files.js";
-import { ownedBy } from "./ownership.js";
+import { ifAbsent, ownedBy } from "./ownership.js";
 
 /**
  * Creates the volume of a local path as a copy of it, with its owners, modes and times. Returns the ID
@@ -54,7 +54,11 @@ export async function projectVolumes(
   project: Project,
   deployed: readonly DeployedService[],
 ): Promise<ProjectVolumes> {
-  const [owns, all] = await Promise.all([ownedBy(api, project.name), api.volumes.list()]);
+  const [owns, all, known] = await Promise.all([
+    ownedBy(api, project.name),
+    api.volumes.list(),
+    api.projects.get(project.name).catch(ifAbsent),
+  ]);
   const declared = Object.values(project.volumes).flatMap((one) => (one.external ? [] : one.name));
   const stems = [...Object.keys(project.services), ...deployed.map(({ service }) => service)]
     .filter((service) => !project.disabledServices.includes(service))
@@ -73,6 +77,9 @@ export async function projectVolumes(
     const isOwned = owns === undefined || owns.volume?.includes(name);
     if (anonymous) {
       if (units.length > 0 && units.every(isOwnUnit)) volumes.add(name);
+    } else if (known?.copy) {
+      // Its volumes may have other names than in the file, and none has data that Docker would keep.
+      if (isOwned && state !== "deleting") volumes.add(name);
     } else if (name.startsWith(bindVolumePrefix(project.name))) {
       if (isOwned && state !== "deleting") kept.add(name);
     } else if (declared.includes(name)) {

@@ -11,6 +11,7 @@ const KINDS = ["host", "port", "volume", "secret", "config", "network", "image"]
 
 /** Options of `flotilla project grant` and `revoke`. A limit is `true` in the latter. */
 export type GrantOptions = { readonly [K in (typeof KINDS)[number]]?: readonly string[] } & {
+  readonly copyOf?: readonly string[];
   readonly cpu?: string | true;
   readonly memory?: string | true;
 };
@@ -59,9 +60,10 @@ export async function changeGrants(
   name: string,
   options: GrantOptions,
 ): Promise<void> {
-  const grants: Partial<ProjectGrants> = Object.fromEntries(
-    KINDS.flatMap((kind) => (options[kind] ? [[`${kind}s`, options[kind]]] : [])),
-  );
+  const grants: Partial<ProjectGrants> = Object.fromEntries([
+    ...KINDS.flatMap((kind) => (options[kind] ? [[`${kind}s`, options[kind]]] : [])),
+    ...(options.copyOf ? [["copies", options.copyOf]] : []),
+  ]);
   const { cpu, memory } = options;
   const limits = {
     ...(cpu !== undefined && { cpu: cpu === true ? null : cpuOption(cpu) }),
@@ -97,15 +99,18 @@ function memoryOption(text: string): number {
 }
 
 function detailText(project: ProjectDetail): string {
-  const { name, createdAt, revision, services, limits, grants, owns } = project;
+  const { name, createdAt, revision, services, limits, grants, owns, copy } = project;
   const rows = [
     ["Project", name],
     ["Created", longTime(createdAt)],
+    ["Copy of", copy && `${copy.from}, ${copy.allowEgress ? "with" : "without"} egress`],
+    ["Expires", copy?.expiresAt ? longTime(copy.expiresAt) : ""],
     ["Revision", `${revision ?? ""}`],
     ["Services", services.join(", ")],
     ["CPU limit", cpuText(limits)],
     ["Memory limit", memoryText(limits)],
     ...KINDS.map((kind) => [`Granted ${kind}s`, grants[`${kind}s`].join(", ")]),
+    ["May copy", grants.copies?.join(", ")],
     ...Object.entries(owns).map(([kind, names]) => [`Own ${kind}s`, names.join(", ")]),
   ];
   return rows

@@ -49,5 +49,6 @@ function withResources(command: Command): Command {
     .option("--secret <name>", "shared secret; repeatable", collect)
     .option("--config <name>", "shared config file; repeatable", collect)
     .option("--network <name>", "shared network; repeatable", collect)
-    .option("--image <name>", "image of the cluster, with all its tags; repeatable", collect);
+    .option("--image <name>", "image of the cluster, with all its tags; repeatable", collect)
+    .option("--copy-of <project>", "project whose data it may copy; repeatable", collect);
 }

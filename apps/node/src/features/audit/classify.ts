@@ -86,6 +86,8 @@ export function laneOf(route: string, access: Access): Lane | undefined {
 export function actionOf(route: string, body?: unknown): string {
   if (route === "PUT /flotilla/v1/deployments/:name/:id") {
     const action = member(member(body, "request"), "action");
+    // A copy gives its project all of the source's data.
+    if (member(member(body, "request"), "copy") !== undefined) return "export";
     const known = DEPLOYMENT_ACTIONS.find((one) => one === action);
     if (known !== undefined) return known;
   }

@@ -19,7 +19,7 @@ import { resticVersion } from "./restic/program.js";
 import { backupRoutes } from "./routes.js";
 
 export { type Recovery, recover } from "./recovery/recover.js";
-export { HELD_BACK } from "./settings.js";
+export { HELD_BACK, isPaused } from "./settings.js";
 
 /** How often the leader looks for work that is due. */
 const SCHEDULE_MS = 5_000;

@@ -148,18 +148,21 @@ function describe(
   const chosen =
     policies.find(({ backup }) => backup !== undefined && backup !== "none") ??
     policies.find(({ backup }) => backup !== undefined);
-  const method =
-    chosen?.backup ?? (policies.some(({ snapshots }) => snapshots) ? "snapshot" : "stop");
+  const project = projectOf(known, place, users);
+  const source = known.projects.ownership.copy(project ?? "")?.from;
+  const usual = policies.some(({ snapshots }) => snapshots) ? "snapshot" : "stop";
+  const method = source === undefined ? (chosen?.backup ?? usual) : "none";
+  const reason =
+    source === undefined ? "its unit excludes it" : `it is a copy of project ${source}`;
   const schedule = policies.find(({ backupSchedule }) => backupSchedule)?.backupSchedule;
   const command = method === "dump" ? chosen?.backupCommand : undefined;
-  const project = projectOf(known, place, users);
   const namesOf = (some: readonly UnitModel[]): string[] => some.map(({ name }) => name.name);
   return {
     ...place,
     machine,
     machineName: machine && nameOfMachine(known.view, machine),
     method,
-    ...(method === "none" && { reason: "its unit excludes it" }),
+    ...(method === "none" && { reason }),
     ...(command !== undefined && { dump: { unit: chosen!.unit, command } }),
     ...(schedule !== undefined && { schedule }),
     users: namesOf(users),

@@ -7,6 +7,7 @@ import { resolveUnit, type UnitResolver } from "../../state/unit-resolver.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../state/unreadable.js";
 import type { FeatureContext } from "../feature.js";
 import type { Projects } from "../projects/index.js";
+import type { CopyChange } from "./copies/plan-copy.js";
 import { withRecreateMark } from "./plan/compare-service.js";
 import type { PlanRequest } from "./plan/index.js";
 import type { ProjectState } from "./plan/project-state.js";
@@ -26,6 +27,7 @@ export interface Candidate {
   readonly state: ProjectState;
   readonly program: Program;
   readonly caller: Caller;
+  readonly copy?: CopyChange;
 }
 
 /**

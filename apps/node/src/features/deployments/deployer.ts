@@ -13,6 +13,7 @@ import type { Images } from "../images/index.js";
 import { checkDefinitions, type Projects } from "../projects/index.js";
 import { type AdmissionOptions, admit, type Candidate } from "./admission.js";
 import { putOps } from "./controller/write-steps.js";
+import { planCopy, saveCopy, withCopy } from "./copies/plan-copy.js";
 import type { DeploymentLog, Reservation, StoredDeployment } from "./deployment-log.js";
 import { ownedVolumes } from "./owned-volumes.js";
 import { type PlanRequest, planDeployment } from "./plan/index.js";
@@ -48,7 +49,8 @@ export class Deployer {
 
   /** Plans a deployment, and changes nothing. */
   async plan(project: string, request: DeploymentRequest, caller: Caller): Promise<DeploymentPlan> {
-    return (await this.#plan(project, request, caller)).program.plan;
+    const { program, copy } = await this.#plan(project, request, caller);
+    return { ...program.plan, ...(copy?.plan && { copy: copy.plan }) };
   }
 
   /** Reserves a project for an `up`, or renews the reservation. */
@@ -154,10 +156,12 @@ export class Deployer {
   ): Promise<Omit<Candidate, "id">> {
     const { view, reader, digestOf } = this.#options;
     await view.refresh();
-    const request: PlanRequest =
+    const asked: PlanRequest =
       given.action === "rollback"
         ? { ...(await rollbackTarget(project, given.revision, this.#options)), action: "rollback" }
         : given;
+    const copy = await planCopy(project, asked, caller, this.#options);
+    const { request } = copy;
     const state: ProjectState = {
       project,
       units: reader.units(project, { isLimited: caller.project !== undefined }),
@@ -174,8 +178,14 @@ export class Deployer {
     const warnings = checkDefinitions(this.#options, project, defines).map(
       (one) => `warning: ${one}`,
     );
-    const program = planDeployment(request, state);
-    return { request, state, caller, program: { ...program, plan: { ...program.plan, warnings } } };
+    const program = withCopy(planDeployment(request, state), copy);
+    return {
+      request,
+      state,
+      caller,
+      copy,
+      program: { ...program, plan: { ...program.plan, warnings } },
+    };
   }
 
   async #accept(stored: StoredDeployment, candidate: Candidate, hold: boolean): Promise<Submitted> {
@@ -187,6 +197,7 @@ export class Deployer {
     const isRevision =
       /^(up|rollback)$/.test(request.action) &&
       services.some(({ action }) => action !== "none" && action !== "start");
+    if (candidate.copy) await saveCopy(project, candidate.copy, this.#options);
     if (isRevision && request.action === "up" && caller.project === undefined) {
       await writer.declare(project, request);
     }

@@ -1,3 +1,5 @@
+import type { DeploymentInfo } from "@flotilla/client";
+import type { UnitResolver } from "../../state/unit-resolver.js";
 import { containerStoreFeature } from "../container-store/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
@@ -9,10 +11,23 @@ import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects } from "./controller/effects.js";
+import { CopyController } from "./copies/controller.js";
+import { COPIES_CAPABILITY, copyResolver } from "./copies/rules.js";
+import { Deployer } from "./deployer.js";
 import { DeploymentLog } from "./deployment-log.js";
+import { describeDeployment } from "./progress.js";
 import { ProjectReader } from "./project-reader.js";
 import { DEPLOYMENT_KINDS, DEPLOYMENTS_CAPABILITY } from "./records.js";
 import { deploymentRoutes } from "./routes.js";
+
+export type { Deployer };
+
+/** The services that deployments offer to other features. */
+export interface Deployments extends Feature {
+  /** Lists a project's last deployments, oldest first, without their containers. */
+  readonly list: (project: string) => DeploymentInfo[];
+  deployer(resolvers: readonly UnitResolver[]): Deployer;
+}
 
 interface Needs extends Readonly<Record<string, Feature>> {
   readonly images: Images;
@@ -21,7 +36,7 @@ interface Needs extends Readonly<Record<string, Feature>> {
 }
 
 /** Deployments: one planner and one controller for every change of a Compose project. */
-export const deploymentsFeature: FeatureDefinition<Feature, Needs> = {
+export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
   name: "deployments",
   kinds: DEPLOYMENT_KINDS,
   needs: {
@@ -37,7 +52,7 @@ export const deploymentsFeature: FeatureDefinition<Feature, Needs> = {
   open: openDeployments,
 };
 
-async function openDeployments(context: FeatureContext, needs: Needs): Promise<Feature> {
+async function openDeployments(context: FeatureContext, needs: Needs): Promise<Deployments> {
   const { ownership, confinement, writer, revisions } = needs.projects;
   const parts = {
     ...{ ...context, ownership, confinement, writer, revisions },
@@ -45,10 +60,18 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<F
     deployments: new DeploymentLog(context),
     reader: new ProjectReader({ ...context, ownership }),
   };
+  const deployer: Deployments["deployer"] = (resolvers) =>
+    new Deployer({ ...parts, resolvers, digestOf: needs.images.digestOf });
   return {
-    capabilities: context.member.isWorker ? [] : [DEPLOYMENTS_CAPABILITY],
+    capabilities: context.member.isWorker ? [] : [DEPLOYMENTS_CAPABILITY, COPIES_CAPABILITY],
+    resolver: copyResolver(parts),
+    list: (project) =>
+      parts.deployments.list(project).map((one) => describeDeployment(one, context)),
+    deployer,
     start({ router, engine, resolvers }) {
       deploymentRoutes(router, { ...parts, resolvers, digestOf: needs.images.digestOf });
+      const copies = { ...parts, deployer: deployer(resolvers), now: Date.now };
+      engine?.addController("copies", new CopyController(copies));
       const effects = clusterEffects({ ...parts, vault: needs.secrets.vault });
       const now = (): number => performance.now();
       engine?.addController("deployments", new DeploymentController({ ...parts, effects, now }));

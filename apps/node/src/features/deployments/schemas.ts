@@ -58,6 +58,15 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     stopTimeoutMs,
     defines: resources,
     external: resources,
+    copy: optional(
+      v.strictObject({
+        from: v.pipe(v.string(), v.maxLength(128)),
+        checkpointOf: optional(count(1)),
+        hosts: optional(v.pipe(names, v.maxLength(100))),
+        allowEgress: flag,
+        expireMs: optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
+      }),
+    ),
   }),
   v.strictObject({ action: v.literal("rollback"), revision: optional(count(1)) }),
   v.strictObject({

@@ -37,7 +37,7 @@ import { onlyCopies } from "./only-copies.js";
 import { type ImagesOf, ProjectImages } from "./project-images.js";
 import { IMAGE_KINDS } from "./records.js";
 import { Replicator } from "./replicator.js";
-import { ImageResolver } from "./resolver.js";
+import { ImageResolver, type ResolverOptions } from "./resolver.js";
 import { ImageGate } from "./rollout-gate.js";
 import { Attachments } from "./routes/attach.js";
 import { containerRoutes } from "./routes/container-routes.js";
@@ -46,6 +46,7 @@ import { imageReadRoutes, imageWriteRoutes } from "./routes/image-routes.js";
 import { askLeaderToPull, imagePeerRoutes, machineRunner } from "./routes/peer-routes.js";
 import { runRoute } from "./routes/run-route.js";
 import { trustRoutes } from "./routes/trust-routes.js";
+import { type ImageTags, imageTags } from "./tags.js";
 import { createTrust } from "./trust/create-trust.js";
 import { trustFindings } from "./trust/findings.js";
 import { signatureConstraint } from "./trust/policy.js";
@@ -54,6 +55,7 @@ import { startUpkeep } from "./upkeep.js";
 
 export { loadImageArchive } from "./archives.js";
 export { imageUsers } from "./pins.js";
+export type { ImageTags };
 
 /** A deployment has only seconds, so it reports a rate limit instead of waiting for its end. */
 const DEPLOYMENT_RETRY_MS = 2_000;
@@ -66,6 +68,7 @@ export interface Images extends Feature {
   clientOptionsFor(reference: string): Promise<RegistryClientOptions>;
   /** Returns the digest that a reference names for a caller, if the cluster has the image. */
   readonly digestOf: (reference: string, caller: Parameters<ImagesOf>[0]) => string | undefined;
+  readonly tags: ImageTags;
   /** Returns the digests of the images that only the cluster has. */
   withoutRegistry(): string[];
   /** Fetches an image to this machine, and passes its archive to `read`. */
@@ -148,6 +151,13 @@ async function openImages(
     started,
   });
   let cluster: ClusterImages;
+  const askRegistry: ResolverOptions["askRegistry"] = async (reference, signal, own) => {
+    const all = await logins.for(reference);
+    const credentials = own?.access(reference, all) ?? all;
+    const known = catalog.summaryOf(reference);
+    const request = { reference, credentials, known, retryDelayMsMax: DEPLOYMENT_RETRY_MS };
+    return { resolvedBy: machineId, ...(await service.run("resolve", request, { signal })) };
+  };
   const resolver = new ImageResolver({
     view,
     writer,
@@ -158,13 +168,7 @@ async function openImages(
       await started;
       return (await cluster.pull({ reference }, { signal }))[0]!;
     },
-    async askRegistry(reference, signal, own) {
-      const all = await logins.for(reference);
-      const credentials = own?.access(reference, all) ?? all;
-      const known = catalog.summaryOf(reference);
-      const request = { reference, credentials, known, retryDelayMsMax: DEPLOYMENT_RETRY_MS };
-      return { resolvedBy: machineId, ...(await service.run("resolve", request, { signal })) };
-    },
+    askRegistry,
   });
   const disk = new DiskMonitor(resolve(context.directory.path), service);
   const closing = new AbortController();
@@ -185,6 +189,7 @@ async function openImages(
       if (own !== undefined) return own.get(reference.digest ?? tag);
       return reference.digest ?? view.records.imageTag.get(tag)?.value.digest;
     },
+    tags: imageTags({ view, writer, imagesOf, askRegistry, cluster: () => cluster }),
     withoutRegistry: () => imagesWithoutRegistry(view),
     async save(digest, cancel, read) {
       await local.hold(digest, { signal: cancel });

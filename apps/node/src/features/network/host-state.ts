@@ -55,6 +55,8 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
       networks: attachment.networks.map(({ name }) => name),
       internal: isInternal(attachment),
       outsideOnly: attachment.outsideOnly,
+      // An internal container was given ports only if it is to keep them.
+      ...(isInternal(attachment) && attachment.ports.length > 0 && { keepsPorts: true }),
       ports: attachment.machine === machineId ? attachment.ports : undefined,
       unreachable: unreachable.has(attachment.machine),
     }),

@@ -4,6 +4,7 @@ import type { PreparationHook } from "@flotilla/supervisor";
 import { attachmentOf } from "@flotilla/units";
 import { unitStatus } from "../../agent/unit-status.js";
 import { isConfined } from "../../state/confined.js";
+import { isInCopy } from "../../state/copy-pin.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { acquireHost } from "./availability.js";
 import { NetworkController } from "./controller/network-controller.js";
@@ -88,7 +89,8 @@ function networkHook(network: MachineNetwork): PreparationHook {
       const members = model.pod?.containers.map((each) => each.model) ?? [model];
       const sysctlNames = members.flatMap(({ container }) => Object.keys(container?.sysctls ?? {}));
       const request = { ...attachmentOf(model)!, name, sysctlNames, signal, progress };
-      return { network: await network.attach({ ...request, outsideOnly: isConfined(content) }) };
+      const reach = { outsideOnly: isConfined(content), keepsPorts: isInCopy(content) };
+      return { network: await network.attach({ ...request, ...reach }) };
     },
     adopt: async ({ name }) => ({ network: await network.adopt(name) }),
     release: (name) => network.detach(name),

@@ -49,6 +49,8 @@ export interface AttachRequest
   readonly networks: ContainerSection["networks"];
   /** It reaches only its networks, DNS and hosts outside the cluster. A build has no networks. */
   readonly outsideOnly?: boolean;
+  /** Its ports are published even if all of its networks are internal. */
+  readonly keepsPorts?: boolean;
   readonly userNamespace?: ContainerSection["userNamespace"];
   /** The names of the kernel parameters that its containers set. */
   readonly sysctlNames?: readonly string[];
@@ -388,7 +390,8 @@ export class MachineNetwork {
   /** Calls must not overlap, or two containers could choose the same port. */
   async #reserve(request: AttachRequest, { subnet }: HostState): Promise<Records["attachment"]> {
     const networks = request.networks.map((each) => ({ ...each, aliases: [...each.aliases] }));
-    const mappings = isInternal({ networks }) ? [] : (request.publishedPorts ?? []);
+    const isHidden = isInternal({ networks }) && !request.keepsPorts;
+    const mappings = isHidden ? [] : (request.publishedPorts ?? []);
     const ports = await choosePorts(mappings, this.#portUsers());
     const taken = new Set([...this.local().map(({ address }) => address), ...this.#releasing]);
     const { view } = this.#options;

@@ -1,7 +1,7 @@
 import type { PostProjectGrants, ProjectGrants } from "@flotilla/client";
 import { tryParseReference } from "@flotilla/image/reference";
 import { NodeError } from "../../errors.js";
-import type { ProjectRecord } from "./records.js";
+import { isProjectName, type ProjectRecord } from "./records.js";
 import { ownedName } from "./resources.js";
 
 type GrantKind = keyof ProjectGrants;
@@ -23,6 +23,7 @@ const FORMS: Record<GrantKind, [read: (text: string) => string | undefined, exam
   configs: [named, "nginx.conf"],
   networks: [named, "proxy"],
   images: [readImage, "localhost/base, without a tag"],
+  copies: [(text) => (isProjectName(text) ? text : undefined), "shop"],
 };
 
 /** The fields of a project's grants. */
@@ -35,19 +36,15 @@ export function withGrants(record: ProjectRecord, change: PostProjectGrants): Pr
     const all = new Set(grants[kind]);
     for (const text of change.revoke?.[kind] ?? []) {
       if (all.delete(read(kind, text))) continue;
-      throw new NodeError(
-        "not-found",
-        `cannot revoke ${kind.slice(0, -1)} ${text}: no such grant`,
-        {
-          hint: "flotilla project show lists the grants; a range or wildcard is revoked as a whole",
-        },
-      );
+      throw new NodeError("not-found", `cannot revoke ${singular(kind)} ${text}: no such grant`, {
+        hint: "flotilla project show lists the grants; a range or wildcard is revoked as a whole",
+      });
     }
     for (const text of change.grant?.[kind] ?? []) all.add(read(kind, text));
     if (all.size > GRANTS_MAX) {
       throw new NodeError("bad-request", `a project can have grants for ${GRANTS_MAX} ${kind}`);
     }
-    grants[kind] = [...all].sort();
+    if (all.size > 0 || kind in grants) grants[kind] = [...all].sort();
   }
   const limits = Object.entries({ ...record.limits, ...change.limits });
   return {
@@ -72,9 +69,13 @@ function read(kind: GrantKind, text: string): string {
   const [form, example] = FORMS[kind];
   const grant = form(text);
   if (grant !== undefined) return grant;
-  throw new NodeError("bad-request", `invalid ${kind.slice(0, -1)} ${JSON.stringify(text)}`, {
+  throw new NodeError("bad-request", `invalid ${singular(kind)} ${JSON.stringify(text)}`, {
     hint: `write it like ${example}`,
   });
+}
+
+function singular(kind: GrantKind): string {
+  return kind === "copies" ? "source project" : kind.slice(0, -1);
 }
 
 function readPorts(text: string): string | undefined {

@@ -12,6 +12,8 @@ import { RevisionLog } from "./revisions/revision-log.js";
 import { projectRoutes } from "./routes.js";
 
 export { checkDefinitions } from "./conflicts.js";
+export { readHost } from "./grants.js";
+export type { CopyRecord } from "./records.js";
 export { inNamespace, resourcesOf } from "./resources.js";
 export {
   changedServices,
@@ -20,7 +22,7 @@ export {
   versionOf,
 } from "./revisions/deployed-state.js";
 export type { StoredRevision } from "./revisions/revision-log.js";
-export { nameOf } from "./routes.js";
+export { nameOf, removeProject } from "./routes.js";
 export type { Ownership };
 
 /** The services that projects offer to other features. */

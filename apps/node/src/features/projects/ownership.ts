@@ -8,7 +8,7 @@ import { isThere, putOp, unchanged } from "../../state/registry.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { listVolumes } from "../volumes/index.js";
 import { coversHost } from "./grants.js";
-import type { ProjectRecord } from "./records.js";
+import type { CopyRecord, ProjectRecord } from "./records.js";
 import { inNamespace, ownedName, resourceId, resourcesOf } from "./resources.js";
 
 /** The parts of the daemon that {@link Ownership} uses. */
@@ -31,6 +31,12 @@ export class Ownership {
   /** Returns a project's record. */
   project(name: string): ProjectRecord | undefined {
     return this.#options.view.records.project.get(name)?.value;
+  }
+
+  /** Returns a project's settings if it is a copy of another. */
+  copy(name: string): CopyRecord | undefined {
+    const copy = this.project(name)?.copy;
+    return copy?.state === "removed" ? undefined : copy;
   }
 
   /** Returns the project that owns a resource. A unit may have any instance, and an image any tag. */

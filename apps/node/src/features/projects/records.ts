@@ -3,6 +3,22 @@ import { fields } from "../../state/kinds/kind.js";
 
 const names = v.array(v.string());
 
+const copy = fields({
+  from: v.string(),
+  checkpointOf: v.exactOptional(v.number()),
+  /** `filling` lacks its data. `removing` follows `down -v`, and `removed` is no copy any more. */
+  state: v.picklist(["filling", "ready", "removing", "removed"]),
+  allowEgress: v.boolean(),
+  /** Its host names, by the one in the Compose file. */
+  hosts: v.record(v.string(), v.string()),
+  /** The source's host names, and its ports as `FIRST-LAST/PROTOCOL`. */
+  withheld: fields({ hosts: names, ports: names }),
+  expiresAt: v.exactOptional(v.number()),
+});
+
+/** The settings of a project that is a copy of another. */
+export type CopyRecord = v.InferOutput<typeof copy>;
+
 const project = fields({
   createdAt: v.number(),
   grants: fields({
@@ -14,11 +30,14 @@ const project = fields({
     configs: names,
     networks: names,
     images: names,
+    /** The projects whose data it may copy. */
+    copies: v.exactOptional(names),
   }),
   /** Thousandths of a CPU, and bytes. */
   limits: fields({ cpu: v.exactOptional(v.number()), memory: v.exactOptional(v.number()) }),
   /** The external resources and revoked host names, as `KIND/NAME`. They are not adopted. */
   external: v.exactOptional(names),
+  copy: v.exactOptional(copy),
   /** The number of the newest revision. */
   revision: v.exactOptional(v.number()),
   /** A deployment that was announced and has no revision yet. */

@@ -60,7 +60,7 @@ export function projectRoutes(router: Router, options: RoutesOptions): void {
       sendJson(call.response, 200, detail(nameOf(call), options));
     })
     .on("DELETE /flotilla/v1/projects/:name", async (call) => {
-      await remove(nameOf(call), options);
+      await removeProject(nameOf(call), options);
       call.response.writeHead(204).end();
     })
     .on("POST /flotilla/v1/projects/:name/grants", async (call) => {
@@ -112,7 +112,9 @@ function info(
   if (record === undefined) throw unknownProject(name);
   const { createdAt, revision, grants, limits } = record;
   const own = [...(services.get(name) ?? [])].sort();
-  return { name, createdAt, services: own, ...(revision && { revision }), grants, limits };
+  const { from, allowEgress = false, expiresAt } = ownership.copy(name) ?? {};
+  const copy = from && { copy: { from, allowEgress, ...(expiresAt && { expiresAt }) } };
+  return { name, createdAt, services: own, ...(revision && { revision }), grants, limits, ...copy };
 }
 
 function detail(name: string, options: RoutesOptions): ProjectDetail {
@@ -124,8 +126,8 @@ function detail(name: string, options: RoutesOptions): ProjectDetail {
   return { ...info(name, servicesByProject(options), options), owns };
 }
 
-/** The project's volumes, secrets and images stay, without an owner. */
-async function remove(name: string, options: RoutesOptions): Promise<void> {
+/** Removes a project. Its volumes, secrets and images stay, without an owner. */
+export async function removeProject(name: string, options: RoutesOptions): Promise<void> {
   const { view, ownership, writer, revisions } = options;
   await view.refresh();
   await writer.update(name, () => {

@@ -1,5 +1,5 @@
 import { stat } from "node:fs/promises";
-import type { MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
+import type { CopyRequest, MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import {
   type BindPlan,
@@ -14,6 +14,7 @@ import type { Invocation } from "../invocation.js";
 import { localFiles, OPEN_TO_ALL } from "../local-files.js";
 import { loadComposeProject } from "../project.js";
 import type { StoredFiles } from "../stored-files.js";
+import { comingVolumes } from "../up/copy.js";
 import { seedVolume } from "../volumes.js";
 import { anonymousWarning, mayLeaveData } from "./anonymous.js";
 import { hostPathRow, type PlannedBind } from "./bind-rows.js";
@@ -40,6 +41,7 @@ export interface ClusterState {
   readonly recreates?: (service: string) => boolean;
   /** The treatment of local paths that the project must keep. */
   readonly binds?: readonly BindPlan[];
+  readonly copy?: CopyRequest | undefined;
 }
 
 /** A project converted for one cluster, with the places of its data. */
@@ -50,6 +52,8 @@ export class ProjectData {
   readonly #facts: DataFacts;
   readonly #local: MachineInfo | undefined;
   readonly #groups: readonly DataGroup[];
+  /** The volumes that the cluster fills with the data of the project that this one copies. */
+  readonly #coming: readonly string[];
   readonly #warned = new Set<string | undefined>();
 
   private constructor(
@@ -58,7 +62,9 @@ export class ProjectData {
     facts: DataFacts,
     local: MachineInfo | undefined,
     conversion: Conversion,
+    coming: readonly string[] = [],
   ) {
+    this.#coming = coming;
     this.conversion = conversion;
     this.#invocation = invocation;
     this.#stored = stored;
@@ -76,12 +82,15 @@ export class ProjectData {
     const { context } = invocation;
     const { stored, machines, units, states, recreates, binds } = state;
     const hasBinds = mountsPaths(project);
-    const [volumes, deployed, local, wholeProject] = await Promise.all([
+    const [volumes, deployed, own, wholeProject, coming] = await Promise.all([
       context.api.volumes.list(),
       deployedFiles(context.api, project.name, units),
       hasBinds ? localMachine(context, machines, project.directory) : undefined,
       hasBinds && project.disabledServices.length > 0 ? withAllProfiles(invocation) : undefined,
+      hasBinds ? comingVolumes(context.api, project.name, state.copy) : undefined,
     ]);
+    // A copy uses no path in place, because that may hold the data of its source.
+    const local = coming ? undefined : own;
     const facts = { project: project.name, machines, volumes, units, states, deployed };
     const existing = volumes.filter(({ state }) => state !== "pending" && state !== "deleting");
     const linked = existing.filter((one) => isInEffect(one) && one.path !== undefined);
@@ -96,7 +105,7 @@ export class ProjectData {
           binds,
         },
         privateVariables: machines.every(holdsVariables) ? "secret" : "unsupported",
-        existingVolumes: new Set(existing.map(({ name }) => name)),
+        existingVolumes: new Set([...existing.map(({ name }) => name), ...(coming ?? [])]),
         linkedVolumes: new Set(linked.map(({ name }) => name)),
         localMachine: local && { id: local.id, canRun: (service) => !elsewhere.has(service) },
       });
@@ -106,7 +115,7 @@ export class ProjectData {
       .filter((group) => local !== undefined && !canRunOn(local, group))
       .flatMap(({ services }) => services.map(({ service }) => service));
     const conversion = elsewhere.length === 0 ? first : await convert(new Set(elsewhere));
-    return new ProjectData(invocation, stored, facts, local, conversion);
+    return new ProjectData(invocation, stored, facts, local, conversion, coming);
   }
 
   /** Tells whether a volume exists, even if no machine has created its directory yet. */
@@ -233,6 +242,7 @@ export class ProjectData {
 
   async #plan(bind: BindPlan): Promise<PlannedBind> {
     if (!hasVolume(bind)) return { ...bind, isNew: false };
+    if (this.#coming.includes(bind.volume)) return { ...bind, isNew: false };
     const copies = this.#facts.volumes.filter(
       ({ name, state }) => name === bind.volume && state !== "pending" && state !== "deleting",
     );

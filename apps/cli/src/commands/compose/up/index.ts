@@ -16,6 +16,7 @@ import { isOvertaken, olderManagers, submit, waitFor } from "../deployment/submi
 import { type Invocation, loadWithSelection } from "../invocation.js";
 import { readSnapshot } from "./cluster-poller.js";
 import { checkConfinement } from "./confinement.js";
+import { asDeployed } from "./copy.js";
 import { fetchImages } from "./images.js";
 import { checkOptions, foregroundOption, type UpOptions } from "./options.js";
 import { type ProjectPlan, revisedText } from "./plan-text.js";
@@ -47,8 +48,8 @@ async function deploy(
 ): Promise<void> {
   const { context } = invocation;
   const { api, output } = context;
-  const read = await readProject(invocation, selection, options);
-  const { project, services, data, deployments } = read;
+  let read = await readProject(invocation, selection, options);
+  const { project, data, deployments } = read;
   if (deployments === undefined) return (await olderManagers()).up(invocation, read, options);
   const other = deployments.find(isActiveDeployment);
   if (other !== undefined && !options.dryRun) {
@@ -57,10 +58,17 @@ async function deploy(
   }
   const request = upRequest(read, options);
   const planning = api.deployments.plan(project.name, request).catch(asScaleError(options));
-  const endpoints = readEndpoints(api, services);
-  for (const early of [planning, endpoints]) early.catch(() => undefined);
-  // These refusals name the lines of the Compose file, so they come before any error of the plan.
-  const isLimited = await checkConfinement(api, project, data.conversion, deploymentsOf(services));
+  const endpoints = readEndpoints(api, read.services);
+  const confine = ({ services }: ReadProject): Promise<boolean> =>
+    checkConfinement(api, project, data.conversion, deploymentsOf(services));
+  const confining = confine(read);
+  for (const early of [planning, endpoints, confining]) early.catch(() => undefined);
+  // Its refusals name the lines of the Compose file, so they come before any error of the plan.
+  // A copy is judged by the files that the plan gives it.
+  const copy = (await (options.from ? planning : planning.catch(() => undefined)))?.copy;
+  if (copy) read = { ...read, services: asDeployed(read.services, copy) };
+  const isLimited = await (copy ? confine(read) : confining);
+  const { services } = read;
   const changes = await planning;
   const dropped = unneededMates(read, changes);
   if (dropped.length > 0) {

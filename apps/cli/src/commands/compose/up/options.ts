@@ -1,10 +1,11 @@
 import { CliError } from "../../../errors.js";
 import { spanOption } from "../../../span-option.js";
 import { timeoutOption } from "../stop.js";
+import type { CopyOptions } from "./copy.js";
 import type { ImageOptions } from "./images.js";
 
 /** Options of `flotilla compose up`. */
-export interface UpOptions extends ImageOptions {
+export interface UpOptions extends ImageOptions, CopyOptions {
   readonly dryRun?: boolean;
   readonly detach?: boolean;
   readonly wait?: boolean;

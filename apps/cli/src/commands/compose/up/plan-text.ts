@@ -1,8 +1,9 @@
-import type { PlannedContainer, ServicePlan } from "@flotilla/client";
+import type { CopyPlan, PlannedContainer, ServicePlan } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { printable } from "../../../output/printable.js";
 import { bindRow, type PlannedBind } from "../data/bind-rows.js";
 import { isTimer } from "../deployed.js";
+import { copyRows } from "./copy.js";
 import type { ImageAction } from "./images.js";
 import { standbyVolumes } from "./standby.js";
 
@@ -17,6 +18,7 @@ export interface ProjectPlan {
   /** The effect of `services` and `orphans` on each container, with the images that the cluster has. */
   readonly containers: readonly PlannedContainer[];
   readonly orphans: readonly { readonly service: string; readonly remove: boolean }[];
+  readonly copy?: CopyPlan;
 }
 
 /** Formats a plan as aligned lines: verb, object, explanation. */
@@ -38,6 +40,7 @@ export function planText(
     ...plan.uploads.filter((origin) => !mounted.has(origin)).map((origin) => ["store", origin, ""]),
     ...plan.binds.map((bind) => bindRow(bind, plan.uploads.includes(bind.shown))),
     ...hostPaths,
+    ...(plan.copy ? copyRows(plan.copy) : []),
     ...[...standbyVolumes(services)].map(([volume, maxLoss]) => [
       ...["standby", volume],
       `copied to a second machine; a failover can lose up to ${maxLoss} of writes`,

@@ -11,6 +11,7 @@ import type { Invocation } from "../invocation.js";
 import { loadComposeProject } from "../project.js";
 import { StoredFiles } from "../stored-files.js";
 import type { Snapshot } from "./cluster-poller.js";
+import { copyRequest } from "./copy.js";
 import type { UpOptions } from "./options.js";
 import { withPodMates } from "./pods.js";
 
@@ -69,7 +70,12 @@ export async function readProject(
   const isNamed = (service: string): boolean =>
     names.length === 0 ? !inactive.includes(service) : names.includes(service);
   const isForced = (service: string): boolean => options.forceRecreate === true && isNamed(service);
-  const state = { units, states, stored, machines, recreates: isForced };
+  const { copy } = copyRequest(options);
+  if (copy && deployments === undefined) {
+    const message = `cannot make project ${name} a copy of ${copy.from}: a manager is too old`;
+    throw new CliError(message, { hint: "update all managers first" });
+  }
+  const state = { units, states, stored, machines, recreates: isForced, copy };
   const data = await ProjectData.open(invocation, project, state);
   const services = withPodMates(data.conversion.services, (service) =>
     options.deps ? selected.has(service) : isNamed(service),

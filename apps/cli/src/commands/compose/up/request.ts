@@ -1,5 +1,6 @@
 import type { UpRequest, WantedService } from "@flotilla/client";
 import { resourcesOf } from "../ownership.js";
+import { copyRequest } from "./copy.js";
 import { checkOptions, type UpOptions } from "./options.js";
 import { type Deployment, deploymentsOf } from "./pods.js";
 import type { ReadProject } from "./read-project.js";
@@ -16,6 +17,7 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
     until: start === false ? "created" : awaited ? "started" : "ready",
     awaited: [...(awaited ?? [])],
     ...checkOptions(options),
+    ...copyRequest(options),
     ...resourcesOf(project, services),
   };
 }

@@ -1,4 +1,4 @@
-import type { DeploymentPlan } from "@flotilla/client";
+import type { CopyPlan, DeploymentPlan } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { printNotices } from "../notices.js";
 import { digestOf, planImages } from "./images.js";
@@ -9,7 +9,7 @@ import { checkCluster } from "./preflight.js";
 import type { ReadProject } from "./read-project.js";
 
 /** The cluster's part of a plan. */
-export type Changes = Pick<DeploymentPlan, "services" | "containers">;
+export type Changes = Pick<DeploymentPlan, "services" | "containers" | "copy">;
 
 /** Adds the client's part to a plan: images, uploads and local paths. */
 export function projectPlan(read: ReadProject, changes: Changes, options: UpOptions): ProjectPlan {
@@ -18,8 +18,10 @@ export function projectPlan(read: ReadProject, changes: Changes, options: UpOpti
     .flatMap(({ files }) => files)
     .filter(({ kind, name }) => !stored.has(kind, name));
   const isOrphan = (service: string): boolean => orphans.some((one) => one.service === service);
+  const { files: _, ...copy } = changes.copy ?? {};
   return {
     project: project.name,
+    ...("from" in copy && { copy: copy as CopyPlan }),
     images: planImages(services, images, options),
     uploads: [...new Set(missing.map(({ origin }) => origin))],
     binds,

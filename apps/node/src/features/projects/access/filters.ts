@@ -121,7 +121,9 @@ export function reports({ reports: all, silent }: Reports, scope: Scope): Report
 export function diagnosis({ findings, machinesChecked }: Diagnosis, scope: Scope): Diagnosis {
   // A machine's name can equal the stem of a unit's name.
   const isOwn = (where: string): boolean =>
-    (where.includes(".") && scope.hasUnit(where)) || scope.owns("volume", where);
+    where === `project ${scope.project}` ||
+    (where.includes(".") && scope.hasUnit(where)) ||
+    scope.owns("volume", where);
   return {
     findings: findings
       .filter(({ where }) => isOwn(where))

@@ -265,7 +265,7 @@ export const ALLOWED_KEYS: Readonly<Record<string, Readonly<Record<string, Rule>
     any,
     "Failures HTTP Interval ReadyHTTP ReadyTCP Start StartHTTP StartTCP TCP Timeout",
   ),
-  "X-Compose": { ...all(any, "Format Home Service StdinOpen Tty"), Project: ownName },
+  "X-Compose": { ...all(any, "AutoUpdate Format Home Service StdinOpen Tty"), Project: ownName },
 };
 
 const REASONS: readonly (readonly [keys: RegExp, ...Problem])[] = [

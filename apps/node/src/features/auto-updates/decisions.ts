@@ -1,0 +1,56 @@
+import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
+import { nextDate, parseCalendar } from "@flotilla/units";
+import type { Attempt, ImageRecord } from "./records.js";
+
+/** An update is for the chosen hour, so a time that was missed is made up for only this long. */
+const GRACE_MS = 3_600_000;
+/** The pause before a failed check is repeated within that time. */
+const RETRY_MS = 600_000;
+
+/** Tells whether a tag is to be checked. `now` is in milliseconds since the epoch. */
+export function isDue(schedules: readonly string[], record: ImageRecord, now: number): boolean {
+  const { checkedAt, failedAt } = record;
+  const hasElapsed = (since: number): boolean =>
+    schedules.some((one) => {
+      const next = nextDate(parseCalendar(one), new Date(Math.max(since, now - GRACE_MS)));
+      return next !== undefined && next.getTime() <= now;
+    });
+  if (failedAt === undefined) return hasElapsed(checkedAt);
+  return hasElapsed(failedAt) || (now >= failedAt + RETRY_MS && hasElapsed(checkedAt));
+}
+
+/** The next step of an update, or its result. */
+export type Verdict =
+  | { readonly type: "wait" | "updated" | "cancelled" }
+  /** `unchanged` never ran the new version. `kept` leaves it deployed, for the reason in `why`. */
+  | { readonly type: "unchanged" | "restored"; readonly cause: string }
+  | { readonly type: "restore"; readonly cause: string; readonly data: boolean }
+  | { readonly type: "kept"; readonly cause: string; readonly why: string };
+
+/** Judges an update by its project's deployments, which are ordered oldest first. */
+export function judge(
+  { id }: Pick<Attempt, "id">,
+  deployments: readonly DeploymentInfo[],
+): Verdict {
+  const update = deployments.find((one) => one.id === id);
+  const undo = deployments.find((one) => one.id === `${id}-undo`);
+  if (update === undefined) return { type: "unchanged", cause: "it was interrupted" };
+  if (isActiveDeployment(undo ?? update)) return { type: "wait" };
+  if (update.phase === "done") return { type: "updated" };
+  if (update.phase === "cancelled") return { type: "cancelled" };
+  const { code, message: cause = "it failed" } = update.failure ?? {};
+  if (code === "checkpoint-failed" || update.services.length === 0) {
+    return { type: "unchanged", cause };
+  }
+  if (undo?.phase === "done") return { type: "restored", cause };
+  const kept = (why: string): Verdict => ({ type: "kept", cause, why });
+  if (undo !== undefined)
+    return kept(`its rollback failed: ${undo.failure?.message ?? undo.phase}`);
+  if (update.services.some(({ wasHealthy }) => wasHealthy)) {
+    return kept("it was not rolled back, because it may have taken writes");
+  }
+  if (deployments.at(-1) !== update || code === "superseded") {
+    return kept("it was not rolled back, because another client has changed the project");
+  }
+  return { type: "restore", cause, data: update.checkpointOf !== undefined };
+}

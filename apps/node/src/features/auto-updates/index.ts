@@ -1,0 +1,94 @@
+import { messageOf } from "@flotilla/internal";
+import type { Controller } from "../../engine/engine.js";
+import { backupsFeature, isPaused } from "../backups/index.js";
+import { type Deployments, deploymentsFeature } from "../deployments/index.js";
+import type { Feature, FeatureDefinition } from "../feature.js";
+import { type Images, imagesFeature } from "../images/index.js";
+import { type Projects, projectsFeature } from "../projects/index.js";
+import { autoUpdateFindings } from "./findings.js";
+import { AUTO_UPDATE_KINDS } from "./records.js";
+import { Updater, type UpdaterOptions } from "./updater.js";
+import { autoUpdateResolver } from "./watches.js";
+
+interface Needs extends Readonly<Record<string, Feature>> {
+  readonly deployments: Deployments;
+  readonly images: Images;
+  readonly projects: Projects;
+}
+
+/** The pause between two steps of a project, and after a step that has failed. */
+const STEP_MS = 1_000;
+const RETRY_MS = 30_000;
+/** The number of projects that ask registries and pull at the same time. */
+const CONCURRENT_MAX = 8;
+
+/** Automatic image updates of Compose services. */
+export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
+  name: "auto-updates",
+  kinds: AUTO_UPDATE_KINDS,
+  needs: {
+    backups: backupsFeature,
+    deployments: deploymentsFeature,
+    images: imagesFeature,
+    projects: projectsFeature,
+  },
+  async open(context, { deployments, images: { tags }, projects: { ownership } }) {
+    const closing = new AbortController();
+    return {
+      resolver: autoUpdateResolver,
+      checks: { cluster: () => autoUpdateFindings(context.view) },
+      start({ engine, resolvers }) {
+        const parts = {
+          ...{ ...context, ownership, tags, signal: closing.signal, now: Date.now },
+          log: context.log.child({ part: "auto-updates" }),
+          deployer: deployments.deployer(resolvers),
+          deploymentsOf: deployments.list,
+        };
+        engine?.addController("auto-updates", autoUpdateController(parts));
+      },
+      close: async () => closing.abort(),
+    };
+  },
+};
+
+/** A step may wait for a registry, so it runs in the background. */
+function autoUpdateController(options: UpdaterOptions): Controller {
+  const { view, models, log, signal } = options;
+  /** The earliest time of each project's next step. Infinity stands for one in progress. */
+  const next = new Map<string, number>();
+  let asking = { version: -1, projects: [] as string[] };
+  return {
+    async run(leadership) {
+      const version = view.versionOf("unit");
+      if (version !== asking.version) {
+        const projects = [...view.units].flatMap(
+          ([name, { value }]) =>
+            (value.content.includes("AutoUpdate=") && models.get(name, value).compose?.project) ||
+            [],
+        );
+        asking = { version, projects };
+      }
+      const all = new Set([...asking.projects, ...view.records.autoUpdate.keys()]);
+      for (const [name, at] of next) if (!all.has(name) && at < Infinity) next.delete(name);
+      // A restored cluster may be a trial, whose original is still running.
+      if (all.size === 0 || isPaused(view)) return undefined;
+      const running = [...next.values()].filter((at) => at === Infinity).length;
+      const due = [...all]
+        .filter((name) => (next.get(name) ?? 0) <= performance.now())
+        .sort((a, b) => (next.get(a) ?? 0) - (next.get(b) ?? 0));
+      for (const project of due.slice(0, CONCURRENT_MAX - running)) {
+        next.set(project, Infinity);
+        const failed = (error: unknown): number => {
+          if (!signal.aborted)
+            log.warn({ project, reason: messageOf(error) }, "cannot update images");
+          return RETRY_MS;
+        };
+        void new Updater(options, project, leadership)
+          .step()
+          .then(() => STEP_MS, failed)
+          .then((pauseMs) => next.set(project, performance.now() + pauseMs));
+      }
+      return STEP_MS;
+    },
+  };
+}

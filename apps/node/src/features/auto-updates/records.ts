@@ -1,0 +1,63 @@
+import * as v from "valibot";
+import { fields } from "../../state/kinds/kind.js";
+
+const ImageSchema = fields({
+  /** The last successful check, in milliseconds since the epoch. */
+  checkedAt: v.number(),
+  /** The last check that has failed since then. */
+  failedAt: v.exactOptional(v.number()),
+  /** The digests that were deployed already, oldest first. None is deployed twice. */
+  tried: v.array(v.string()),
+  /** It is reported while the services have the digest `pinned`. */
+  notice: v.exactOptional(
+    fields({
+      code: v.string(),
+      digest: v.string(),
+      pinned: v.string(),
+      what: v.string(),
+      hint: v.string(),
+    }),
+  ),
+});
+
+const AttemptSchema = fields({
+  reference: v.string(),
+  /** The new digest, and the one that it replaces. */
+  digest: v.string(),
+  previous: v.string(),
+  /** The ID of the deployment. That of its rollback ends in `-undo`. */
+  id: v.string(),
+  /** The revision before it. */
+  revision: v.number(),
+  isConfined: v.boolean(),
+});
+
+const AutoUpdateSchema = fields({
+  /** The project's `createdAt`. A later project of the same name starts afresh. */
+  project: v.number(),
+  /** By canonical image reference. */
+  images: v.record(v.string(), ImageSchema),
+  attempt: v.exactOptional(AttemptSchema),
+});
+
+/** The checks of one image tag. */
+export type ImageRecord = v.InferOutput<typeof ImageSchema>;
+/** An update that has not ended yet. A project has at most one. */
+export type Attempt = v.InferOutput<typeof AttemptSchema>;
+/** The automatic updates of one project. */
+export type AutoUpdateRecord = v.InferOutput<typeof AutoUpdateSchema>;
+
+/** Record kinds for automatic image updates. */
+export const AUTO_UPDATE_KINDS = {
+  /** By project. Workers follow it, because any machine may be asked for findings. */
+  autoUpdate: {
+    folder: "auto-updates",
+    schema: AutoUpdateSchema,
+    writer: "manager",
+    followers: "all",
+  },
+} as const;
+
+declare module "../../state/records.js" {
+  interface Kinds extends KindsOf<typeof AUTO_UPDATE_KINDS> {}
+}

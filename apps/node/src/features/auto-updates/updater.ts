@@ -1,0 +1,237 @@
+import { randomUUID } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
+import type { DeploymentInfo } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
+import type { Caller } from "../../api/auth/caller.js";
+import { commit } from "../../engine/commit.js";
+import { NodeError } from "../../errors.js";
+import { encodeRecord } from "../../state/records.js";
+import { deleteOp, putOp } from "../../state/registry.js";
+import type { Deployer } from "../deployments/index.js";
+import type { FeatureContext } from "../feature.js";
+import { type ImageTags, imageUsers } from "../images/index.js";
+import { deployedGroups, type Ownership, type UnitGroup } from "../projects/index.js";
+import { isDue, judge, type Verdict } from "./decisions.js";
+import { availableNotice, blockedNotice, failedNotice } from "./findings.js";
+import type { Attempt, AutoUpdateRecord, ImageRecord } from "./records.js";
+import { servicesToUpdate, type Watch, watchesOf } from "./watches.js";
+
+/** The parts of the daemon that {@link Updater} uses. */
+export interface UpdaterOptions
+  extends Pick<FeatureContext, "store" | "keys" | "view" | "models" | "log"> {
+  readonly ownership: Ownership;
+  readonly tags: ImageTags;
+  readonly deployer: Pick<Deployer, "submit">;
+  /** Lists a project's last deployments, oldest first. */
+  readonly deploymentsOf: (project: string) => readonly DeploymentInfo[];
+  /** Milliseconds since the epoch. */
+  readonly now: () => number;
+  readonly signal: AbortSignal;
+}
+
+const TRIED_MAX = 20;
+
+/**
+ * Takes the next step of one project's automatic updates. An attempt is stored before anything
+ * changes, so a new leader finishes it.
+ */
+export class Updater {
+  readonly #options: UpdaterOptions;
+  readonly #project: string;
+  readonly #leadership: number;
+
+  constructor(options: UpdaterOptions, project: string, leadership: number) {
+    this.#options = options;
+    this.#project = project;
+    this.#leadership = leadership;
+  }
+
+  async step(): Promise<void> {
+    const { view, ownership, deploymentsOf, now } = this.#options;
+    const createdAt = ownership.project(this.#project)?.createdAt;
+    const stored = view.records.autoUpdate.get(this.#project)?.value;
+    if (stored && stored.project !== createdAt) return this.#write(undefined);
+    if (createdAt === undefined) return;
+    if (stored?.attempt) return this.#follow(stored, stored.attempt);
+    if (deploymentsOf(this.#project).some(({ phase }) => /^(preparing|running)$/.test(phase)))
+      return;
+    const groups = deployedGroups(this.#project, this.#options);
+    const watches = watchesOf(groups);
+    const images = Object.fromEntries(
+      watches.map(({ reference, pinned }) => {
+        const { notice, ...rest } = stored?.images[reference] ?? { checkedAt: now(), tried: [] };
+        return [reference, { ...rest, ...(notice?.pinned === pinned && { notice }) }];
+      }),
+    );
+    const record = { ...stored, project: createdAt, images };
+    const due = watches.find((one) => isDue(one.schedules, images[one.reference]!, now()));
+    if (due === undefined) return this.#write(watches.length > 0 ? record : undefined);
+    return this.#check(record, due, groups);
+  }
+
+  async #check(
+    record: AutoUpdateRecord,
+    watch: Watch,
+    groups: readonly UnitGroup[],
+  ): Promise<void> {
+    const { tags, signal, now } = this.#options;
+    const { reference, pinned } = watch;
+    const { failedAt: _, notice, ...known } = record.images[reference]!;
+    const save = (image: ImageRecord): Promise<void> =>
+      this.#write(withImage(record, reference, image));
+    const checked = { ...known, checkedAt: now() };
+    const isFailure = notice?.code === "auto-update-failed";
+    let digest: string;
+    try {
+      digest = await tags.latest(reference, this.#caller(watch), signal);
+    } catch (error) {
+      signal.throwIfAborted();
+      const blocked = blockedNotice(watch, `cannot check the tag: ${messageOf(error)}`);
+      return save({ ...known, failedAt: now(), notice: isFailure ? notice : blocked });
+    }
+    // A failed version that is still deployed remains a problem, whatever the registry has.
+    const lasting = isFailure && [digest, pinned].includes(notice.digest) ? { notice } : {};
+    if (digest === pinned || known.tried.includes(digest)) return save({ ...checked, ...lasting });
+    if (watch.notify)
+      return save({ ...checked, notice: availableNotice(this.#project, watch, digest) });
+    const units = watch.groups.flatMap((group) => Object.entries(group.units));
+    if (!units.some(([, desired]) => desired === "launched"))
+      return save({ ...checked, ...lasting });
+    // Otherwise the new version would be blamed for it, and the data rolled back.
+    const [unhealthy] = units.find(([unit]) => !this.#isHealthy(unit)) ?? [];
+    if (unhealthy === undefined)
+      return this.#update(withImage(record, reference, checked), watch, digest, groups);
+    const blocked = blockedNotice(watch, `${unhealthy} is not healthy`);
+    return save({ ...known, failedAt: now(), notice: blocked, ...lasting });
+  }
+
+  async #update(
+    record: AutoUpdateRecord,
+    watch: Watch,
+    digest: string,
+    groups: readonly UnitGroup[],
+  ): Promise<void> {
+    const { view, ownership, tags, deployer, deploymentsOf, signal } = this.#options;
+    const { reference, pinned: previous, isConfined } = watch;
+    const project = this.#project;
+    const after = deploymentsOf(project).at(-1)?.id ?? "";
+    const revision = ownership.project(project)?.revision ?? 0;
+    const attempt = { reference, digest, previous, id: randomUUID(), revision, isConfined };
+    const services = servicesToUpdate(groups, reference, (unit) => {
+      const { atOnce, surge = false } = view.rollouts.get(unit)?.value.strategy ?? {};
+      return atOnce === undefined ? undefined : { atOnce, surge };
+    });
+    await this.#write({ ...record, attempt });
+    try {
+      const caller = this.#caller(attempt);
+      if ((await tags.pull(reference, caller, signal)) !== digest)
+        throw new Error("the tag has moved again");
+      const request = { action: "up", services, checkpoint: true } as const;
+      await deployer.submit(project, attempt.id, { request, after }, caller);
+    } catch (error) {
+      signal.throwIfAborted();
+      await view.refresh();
+      if (deploymentsOf(project).some(({ id }) => id === attempt.id)) return;
+      await this.#finish(record, attempt, { type: "unchanged", cause: messageOf(error) });
+    }
+  }
+
+  async #follow(record: AutoUpdateRecord, attempt: Attempt): Promise<void> {
+    const { view, deployer, deploymentsOf } = this.#options;
+    const deployments = deploymentsOf(this.#project);
+    const verdict = judge(attempt, deployments);
+    if (verdict.type === "wait") return;
+    if (verdict.type !== "restore") return this.#finish(record, attempt, verdict);
+    const { id } = attempt;
+    const update = deployments.find((one) => one.id === id);
+    const revision = update?.checkpointOf ?? (update?.revision ?? attempt.revision + 1) - 1;
+    const request = { action: "rollback", revision, data: verdict.data } as const;
+    try {
+      await deployer.submit(
+        this.#project,
+        `${id}-undo`,
+        { request, after: id },
+        this.#caller(attempt),
+      );
+    } catch (error) {
+      if (!NodeError.is(error) || error.code === "store-unavailable") throw error;
+      await view.refresh();
+      if (judge(attempt, deploymentsOf(this.#project)).type !== "restore") return;
+      const why = `its rollback was refused: ${error.message}`;
+      return this.#finish(record, attempt, { type: "kept", cause: verdict.cause, why });
+    }
+    // An `up` may be waiting for the rollback.
+    await this.#pointTag(attempt, attempt.previous);
+  }
+
+  async #finish(record: AutoUpdateRecord, attempt: Attempt, verdict: Verdict): Promise<void> {
+    const { deploymentsOf, log, now } = this.#options;
+    const { reference, digest, previous, id } = attempt;
+    const project = this.#project;
+    const watches = watchesOf(deployedGroups(project, this.#options));
+    const { pinned = previous } = watches.find((one) => one.reference === reference) ?? {};
+    // A service that waited for a failed job still has the old digest, but its data may be migrated.
+    await this.#pointTag(attempt, verdict.type === "kept" ? digest : pinned);
+    const { notice: _notice, ...known } = record.images[reference]!;
+    const [update, undo] = [id, `${id}-undo`].map((one) =>
+      deploymentsOf(project).find((d) => d.id === one),
+    );
+    const tried = { ...known, tried: [...known.tried, digest].slice(-TRIED_MAX) };
+    const facts = { project, reference, digest, pinned, update, undo };
+    const image =
+      verdict.type === "unchanged"
+        ? { ...known, failedAt: now(), notice: blockedNotice(facts, verdict.cause) }
+        : { ...tried, ...("cause" in verdict && { notice: failedNotice(facts, verdict) }) };
+    const { attempt: _attempt, ...rest } = record;
+    await this.#write(withImage(rest, reference, image));
+    log.info({ project, reference, digest, result: verdict.type }, "automatic update ended");
+  }
+
+  /** `up` deploys what the cluster's tag names, so that must be the version which fits the data. */
+  async #pointTag(attempt: Attempt, to: string): Promise<void> {
+    const { view, ownership, tags } = this.#options;
+    const { reference, digest, previous, isConfined } = attempt;
+    const isWanted = [...(imageUsers(view).get(digest) ?? [])].some(
+      (unit) => ownership.ownerOf("unit", unit) !== this.#project,
+    );
+    if (to !== digest && (to !== previous || (isWanted && !isConfined))) return;
+    await tags.move(reference, to === digest ? previous : digest, to, this.#caller(attempt));
+  }
+
+  #isHealthy(unit: string): boolean {
+    const states = [...(this.#options.view.states.get(unit)?.values() ?? [])];
+    return (
+      states.length > 0 &&
+      states.every(
+        ({ value }) => value.active === "active" && (value.health ?? "healthy") === "healthy",
+      )
+    );
+  }
+
+  #caller({ isConfined }: Pick<Watch, "isConfined">): Caller {
+    return {
+      kind: "local",
+      role: "deploy",
+      name: "auto-update",
+      ...(isConfined && { project: this.#project }),
+    };
+  }
+
+  async #write(record: AutoUpdateRecord | undefined): Promise<void> {
+    const { view, keys } = this.#options;
+    const known = view.records.autoUpdate.get(this.#project)?.value;
+    if (isDeepStrictEqual(known, record)) return;
+    const key = keys.of("autoUpdate", this.#project);
+    const success = [record ? putOp(key, encodeRecord("autoUpdate", record)) : deleteOp(key)];
+    if ((await commit(this.#options, this.#leadership, { success })).succeeded) return;
+    throw new Error("this machine no longer leads");
+  }
+}
+
+function withImage(
+  record: AutoUpdateRecord,
+  reference: string,
+  image: ImageRecord,
+): AutoUpdateRecord {
+  return { ...record, images: { ...record.images, [reference]: image } };
+}

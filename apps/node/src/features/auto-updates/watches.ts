@@ -1,0 +1,130 @@
+import { splitPins, type WantedService } from "@flotilla/client";
+import { formatReference, tryParseReference } from "@flotilla/image/reference";
+import { type AutoUpdate, parseUnitFile, readAutoUpdate, type UnitModel } from "@flotilla/units";
+import { NodeError } from "../../errors.js";
+import { isConfined } from "../../state/confined.js";
+import { parseUnit } from "../../state/unit-models.js";
+import type { UnitResolver } from "../../state/unit-resolver.js";
+import type { UnitGroup } from "../projects/index.js";
+
+/** An image tag that services of a project ask to have checked. */
+export interface Watch {
+  /** Canonical. */
+  readonly reference: string;
+  /** The digest that those services have. */
+  readonly pinned: string;
+  /** The templates and global units of those services. */
+  readonly groups: readonly UnitGroup[];
+  readonly schedules: readonly string[];
+  /** One of them wants only a finding, so none is updated. */
+  readonly notify: boolean;
+  /** A limited caller deployed one of the image's users, so it has only the project's access. */
+  readonly isConfined: boolean;
+}
+
+const DEADLINE_MS = 300_000;
+const JOB_DEADLINE_MS = 3_600_000;
+const MONITOR_MS = 2_000;
+
+/** Refuses `AutoUpdate=` in a unit whose updates could not be found or judged. */
+export const autoUpdateResolver: UnitResolver = async ({ name, model, content }) => {
+  const setting = model.container && settingOf(content);
+  if (setting === undefined) return {};
+  const problem = "message" in setting ? setting : whyNot(model, setting);
+  if (problem === undefined) return {};
+  throw new NodeError("bad-unit", `${name}: AutoUpdate=: ${problem.message}`, {
+    hint: problem.hint,
+  });
+};
+
+/** Returns the tags that a project's services ask to have checked. */
+export function watchesOf(groups: readonly UnitGroup[]): Watch[] {
+  const watches = new Map<string, Watch>();
+  for (const group of groups.filter(({ content }) => content.includes("AutoUpdate="))) {
+    for (const { model, content, reference } of containersOf(group)) {
+      const setting = settingOf(content);
+      const pinned = splitPins(group.content).pins[`image:${reference}`];
+      if (!setting || "message" in setting || whyNot(model, setting) || !pinned) continue;
+      const known = watches.get(reference);
+      watches.set(reference, {
+        ...{ reference, pinned, groups: [...(known?.groups ?? []), group] },
+        schedules: [...(known?.schedules ?? []), setting.calendar],
+        notify: setting.notify || known?.notify === true,
+        isConfined: usersOf(groups, reference).some(({ content }) => isConfined(content)),
+      });
+    }
+  }
+  return [...watches.values()];
+}
+
+/**
+ * Returns the services that an update deploys: all that use the tag and are not stopped, so that a
+ * job migrates the data for the version that follows it.
+ */
+export function servicesToUpdate(
+  groups: readonly UnitGroup[],
+  reference: string,
+  lastPace: (
+    unit: string,
+  ) => Pick<NonNullable<WantedService["update"]>, "atOnce" | "surge"> | undefined,
+): WantedService[] {
+  return usersOf(groups, reference).flatMap((group): WantedService | [] => {
+    const { name, service, content, units } = group;
+    const timer = groups.find((one) => one.service === service && one.name.endsWith(".timer"));
+    if (!Object.values((timer ?? group).units).includes("launched")) return [];
+    const models = containersOf(group).map(({ model }) => model);
+    const isJob = models.every((model) => model.service?.type === "oneshot");
+    const checks = models.map(({ container }) => container?.health);
+    const checksMs = checks.map(
+      (one) => (one?.startPeriodMs ?? 0) + (one?.intervalMs ?? 0) * (one?.retries ?? 3),
+    );
+    return {
+      unit: name,
+      content: splitPins(content).source,
+      instances: Object.keys(units),
+      ...(timer && { timer: { unit: timer.name, content: splitPins(timer.content).source } }),
+      update: {
+        ...{ atOnce: 1, surge: false, ...lastPace(name) },
+        healthyMs: isJob ? JOB_DEADLINE_MS : MONITOR_MS,
+        deadlineMs: isJob ? JOB_DEADLINE_MS : Math.max(DEADLINE_MS, ...checksMs),
+        // The old version must not start on data that the new one has migrated.
+        revert: false,
+        strict: checks.some((one) => one?.startPeriodMs !== undefined),
+      },
+    };
+  });
+}
+
+function usersOf(groups: readonly UnitGroup[], reference: string): UnitGroup[] {
+  return groups.filter((group) => containersOf(group).some((one) => one.reference === reference));
+}
+
+function containersOf({
+  name,
+  content,
+}: UnitGroup): { model: UnitModel; content: string; reference: string }[] {
+  const { model } = parseUnit(name, content);
+  return (model?.pod?.containers ?? (model ? [{ model, content }] : [])).flatMap((one) => {
+    const reference = tryParseReference(one.model.container?.image ?? "");
+    return reference ? { ...one, reference: formatReference(reference) } : [];
+  });
+}
+
+function settingOf(content: string): ReturnType<typeof readAutoUpdate> | undefined {
+  if (!content.includes("AutoUpdate")) return undefined;
+  const value = parseUnitFile(content).values("X-Compose", "AutoUpdate").at(-1);
+  return value ? readAutoUpdate(value) : undefined;
+}
+
+function whyNot(
+  { container }: UnitModel,
+  { notify }: AutoUpdate,
+): { message: string; hint: string } | undefined {
+  const { registry, digest, scheme } = tryParseReference(container?.image ?? "") ?? {};
+  if (registry === "localhost" || digest !== undefined || scheme !== undefined) {
+    const message = `${container?.image} is not a tag in a registry`;
+    return { message, hint: "name the image as REGISTRY/NAME:TAG, or remove auto-update" };
+  }
+  if (notify || container?.health.command?.length) return undefined;
+  return { message: "the service has no health check", hint: "add one, or use notify" };
+}

@@ -1,0 +1,149 @@
+import { randomUUID } from "node:crypto";
+import { isActiveDeployment } from "@flotilla/client";
+import { describe, expect, it } from "vitest";
+import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
+import { resolveUnit } from "../../../state/unit-resolver.js";
+import { CopyController } from "./controller.js";
+import { COPIES_CAPABILITY, copyResolver } from "./rules.js";
+
+const LINES = "PublishPort=8080:80\n[X-Flotilla]\nIngress=shop.example.com 80";
+const LIMITED = { kind: "user", role: "deploy", name: "ci", project: "try" };
+const DAY_MS = 86_400_000;
+
+/** The same service in the project `try`. Its host name stays. */
+const inCopy = (one) => JSON.parse(JSON.stringify(one).replaceAll(/shop(?!\.)/g, "try"));
+
+async function startWithShop(capabilities = [COPIES_CAPABILITY]) {
+  const world = await startWorld();
+  await world.put("machine", "m1", { ...world.view.machines.get("m1").value, capabilities });
+  await world.up([service("web", { lines: LINES })]);
+  const clock = { aheadMs: 0 };
+  const controller = new CopyController({ ...world, now: () => Date.now() + clock.aheadMs });
+  async function settle() {
+    for (let idle = 0; idle < 3; idle++) {
+      await controller.run(world.leadership());
+      await world.tick();
+      if (world.deployments.list("try").some(({ record }) => isActiveDeployment(record))) idle = 0;
+    }
+  }
+  async function deploy(request, caller = ADMIN) {
+    await world.deployer.submit("try", randomUUID(), { request }, caller);
+    await settle();
+  }
+  const up = (copy?, version = 1) => ({
+    ...{ action: "up", services: [inCopy(service("web", { lines: LINES, version }))] },
+    ...(copy && { copy: { from: "shop", ...copy } }),
+  });
+  const file = () => world.files()["try-web@1.service"];
+  return {
+    ...world,
+    clock,
+    settle,
+    deploy,
+    up,
+    file,
+    down: () => world.deploy({ action: "down" }),
+  };
+}
+
+describe("a copy", () => {
+  it("stays harmless in later deployments, also while its source is down", async () => {
+    const world = await startWithShop();
+    await world.down();
+    await world.deploy(world.up({ hosts: ["try.example.com"] }));
+    await world.deploy(world.up(undefined, 2));
+    expect(world.file()).toMatch(/try_default:internal=true\n.*V=2.*Ingress=try.example.com 80/s);
+    expect(world.file()).not.toMatch(/8080|shop\.example/);
+    expect((await world.deployer.plan("try", world.up(undefined, 2), ADMIN)).settled).toBe(true);
+  });
+
+  it("does not get its egress back from a rollback", async () => {
+    const world = await startWithShop();
+    await world.deploy(world.up({ allowEgress: true }));
+    expect(world.file()).not.toContain("internal");
+    await world.deploy(world.up({}, 2));
+    await world.deploy({ action: "rollback" });
+    expect(world.file()).toMatch(/internal=true\n.*V=1/s);
+  });
+
+  it("isolates the files that clients write without a deployment", async () => {
+    const world = await startWithShop();
+    await world.deploy(world.up({}));
+    const resolvers = [copyResolver(world)];
+    const [{ unit, content }] = world.up().services;
+    const oneOff = content.replace(
+      /\[X-Compose\].*/s,
+      "[Unit]\nDescription=One-off of Compose service web of project try\n",
+    );
+    for (const [name, text] of [
+      [unit, content],
+      ["mine.service", oneOff],
+    ]) {
+      const stored = await resolveUnit(resolvers, name, text);
+      expect(stored).toMatch(/internal=true.*Pin=copy:of shop/s);
+      expect(stored).not.toMatch(/8080|shop\.example/);
+    }
+    const original = service("web", { lines: LINES });
+    expect(await resolveUnit(resolvers, original.unit, original.content)).toContain("8080");
+  });
+
+  it("needs a grant for a limited caller, whether or not the source exists", async () => {
+    const world = await startWithShop();
+    await world.writer.create(["try"]);
+    const plan = (from: string) => world.deployer.plan("try", world.up({ from }), LIMITED);
+    for (const from of ["shop", "absent"]) {
+      await expect(plan(from)).rejects.toMatchObject({
+        code: "not-allowed",
+        hint: `an admin can run flotilla project grant try --copy-of ${from}`,
+      });
+    }
+    await world.writer.changeGrants("try", { grant: { copies: ["shop"] } });
+    expect((await plan("shop")).copy).toMatchObject({ from: "shop", allowEgress: false });
+  });
+
+  it.each([
+    ["shop", { from: "shop" }, "it is the same project"],
+    ["try", { from: "absent" }, "there is no such project"],
+    ["try", { hosts: ["shop.example.com"] }, "the source has it"],
+    ["try", { hosts: ["a.example.com=b.example.com"] }, "the services have shop.example.com"],
+    ["try", { hosts: ["https://a"] }, "it is not valid"],
+  ])("refuses %s with %j", async (project, copy, cause) => {
+    const world = await startWithShop();
+    await expect(world.deployer.plan(project, world.up(copy), ADMIN)).rejects.toThrow(cause);
+  });
+
+  it("never takes over a project that exists, and waits for older managers", async () => {
+    const world = await startWithShop([]);
+    await expect(world.deploy(world.up({}))).rejects.toThrow(/flotillad of .* is too old/);
+    await world.deploy({ action: "up", services: [inCopy(service("web"))] });
+    await expect(world.deploy(world.up({}))).rejects.toThrow("it exists already");
+  });
+
+  it("expires unless it is renewed, and its project goes with it", async () => {
+    const world = await startWithShop();
+    await world.deploy(world.up({ expireMs: DAY_MS }));
+    await world.deploy(world.up({ expireMs: 3 * DAY_MS }));
+    world.clock.aheadMs = 2 * DAY_MS;
+    await world.deploy(world.up(undefined, 2));
+    expect(world.file()).toBeDefined();
+    world.clock.aheadMs = 3 * DAY_MS;
+    await world.settle();
+    expect(Object.keys(world.files()).sort()).toEqual(["shop-web@.service", "shop-web@1.service"]);
+    world.clock.aheadMs += 60_000;
+    await world.settle();
+    expect([...world.view.records.project.keys()]).toEqual(["shop"]);
+  });
+
+  it("leaves a project with grants for the next copy after down -v", async () => {
+    const world = await startWithShop();
+    await world.deploy(world.up({ hosts: ["a.example.com"], expireMs: DAY_MS }));
+    await world.writer.changeGrants("try", { grant: { copies: ["shop"] } });
+    await world.deploy({ action: "down", volumes: [] });
+    world.clock.aheadMs = 60_000;
+    await world.settle();
+    expect(world.ownership.project("try")).not.toHaveProperty("copy");
+    await world.deploy(world.up({ hosts: ["b.example.com"] }));
+    expect(world.file()).toContain("Ingress=b.example.com");
+    expect(world.ownership.copy("try")).not.toHaveProperty("expiresAt");
+  });
+});

@@ -1,0 +1,268 @@
+import type { CopyPlan, CopyRequest, ProjectResources } from "@flotilla/client";
+import type { Caller } from "../../../api/auth/caller.js";
+import { NodeError } from "../../../errors.js";
+import { nameOfMachine } from "../../../state/roster.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import { type CopyRecord, type Projects, readHost } from "../../projects/index.js";
+import { instanceLike } from "../names.js";
+import { ownedVolumes } from "../owned-volumes.js";
+import type { PlanRequest } from "../plan/index.js";
+import type { Target } from "../plan/plan-up.js";
+import type { Program } from "../program.js";
+import { type CopyRules, isolate } from "./isolate.js";
+import { addressesOf, COPIES_CAPABILITY, type CopySource, nameInCopy, rulesOf } from "./rules.js";
+
+/** The parts of the daemon that copies use. */
+export interface CopyOptions extends CopySource, Pick<Projects, "writer" | "revisions"> {}
+
+/** The data that a new copy starts with. */
+export interface CopyFill {
+  readonly source: string;
+  readonly revision?: number;
+  /** The copy's volumes and instances, by those of the source. */
+  readonly volumes: Readonly<Record<string, string>>;
+  readonly units: Readonly<Record<string, string>>;
+}
+
+/** A request, as it applies to a project that may be a copy. */
+export interface CopyChange {
+  readonly request: PlanRequest;
+  /** The project's record as a copy, once the deployment is accepted. */
+  readonly record: CopyRecord | undefined;
+  readonly plan?: CopyPlan;
+  readonly fill?: CopyFill;
+}
+
+/** The volume of an upload that services share. Its name depends on the project, so it is uploaded again. */
+const SHARED_UPLOAD = /^[^.]+\.bind\..*\.v[0-9a-f]{16}$/;
+
+/** Applies the rules for copies to a request. It changes nothing, and throws NodeError to refuse. */
+export async function planCopy(
+  project: string,
+  request: PlanRequest,
+  caller: Caller,
+  options: CopyOptions,
+): Promise<CopyChange> {
+  const known = currentCopy(project, options);
+  if (!("services" in request && (request.action === "up" || request.action === "rollback"))) {
+    const isRemoval = request.action === "down" && request.volumes && !request.services;
+    return { request, record: known && isRemoval ? { ...known, state: "removing" } : known };
+  }
+  const asked = request.copy;
+  if (asked !== undefined && known?.state !== "ready")
+    refuseUngranted(project, asked.from, caller, options);
+  const record = asked ? await recordFor(project, request, asked, known, options) : known;
+  if (record === undefined) return { request, record };
+  const { from, allowEgress, expiresAt, state } = record;
+  if (state === "filling") refuseUngranted(project, from, caller, options);
+  const rules = rulesOf(project, record, options);
+  const changes = new Map<string, readonly string[]>();
+  const files: Record<string, string> = {};
+  const isolated = <T extends { unit: string; content: string }>(file: T): T => {
+    const content = isolate(file.unit, file.content, rules, (...note) =>
+      changes.set(note[1], note),
+    );
+    files[file.unit] = content;
+    return { ...file, content };
+  };
+  const services = request.services.map((one) => ({
+    ...isolated(one),
+    ...(one.timer && { timer: isolated(one.timer) }),
+  }));
+  const fill = state === "filling" ? fillOf(project, record, request, options) : undefined;
+  const { volumes = {} } = fill ?? {};
+  if (known === undefined) refuseUsed(project, Object.values(volumes), options);
+  return {
+    request: { ...request, services, defines: definedBy(request.defines, volumes, rules) },
+    record: state === "removing" ? { ...record, state: "ready" } : record,
+    plan: {
+      ...{ from, allowEgress, ...(expiresAt && { expiresAt }) },
+      ...{ volumes, changes: [...changes.values()], files },
+    },
+    ...(fill && { fill }),
+  };
+}
+
+/** Adds a copy's part to a program. */
+export function withCopy(program: Program, { plan, request }: CopyChange): Program {
+  if (plan === undefined) return program;
+  if (Object.keys(plan.volumes).length > 0) throw new NodeError("failed", "cannot copy volumes");
+  const { files: _, ...copy } = plan;
+  // Its settings may be all that changes.
+  const settled = program.plan.settled && !("copy" in request);
+  return { ...program, plan: { ...program.plan, copy, settled } };
+}
+
+/** Stores what {@link planCopy} has decided. */
+export async function saveCopy(
+  project: string,
+  { record: copy, fill }: CopyChange,
+  { writer, ownership }: CopyOptions,
+): Promise<void> {
+  await writer.update(project, (known) => {
+    const { copy: before, ...rest } = known;
+    const isSame = JSON.stringify(before) === JSON.stringify(copy);
+    return { record: isSame ? known : { ...rest, ...(copy && { copy }) } };
+  });
+  for (const name of Object.values(fill?.volumes ?? {})) {
+    await ownership.claim(project, "volume", name);
+  }
+}
+
+/** Tells whether a project has neither units nor volumes. */
+export function isEmpty(project: string, source: CopySource): boolean {
+  const { view, models, ownership } = source;
+  const hasUnit = [...view.units].some(
+    ([name, { value }]) =>
+      name.startsWith(`${project}-`) &&
+      (ownership.ownerOf("unit", name) ?? models.get(name, value).compose?.project) === project,
+  );
+  return !hasUnit && ownedVolumes(project, source).size === 0;
+}
+
+/** A project stops being a copy once `down -v` has emptied it. */
+function currentCopy(project: string, options: CopyOptions): CopyRecord | undefined {
+  const copy = options.ownership.copy(project);
+  return copy?.state === "removing" && isEmpty(project, options) ? undefined : copy;
+}
+
+async function recordFor(
+  project: string,
+  { services }: Target,
+  { from, checkpointOf, hosts = [], allowEgress = false, expireMs }: CopyRequest,
+  known: CopyRecord | undefined,
+  options: CopyOptions,
+): Promise<CopyRecord> {
+  const refuse = (cause: string, hint: string): never => {
+    const message = `cannot make project ${project} a copy of ${from}: ${cause}`;
+    throw new NodeError("project-conflict", message, { hint });
+  };
+  const another = `choose a new name, as in flotilla compose -p ${from}-try up --from ${from}`;
+  if (project === from) refuse("it is the same project", another);
+  if (known === undefined && !isEmpty(project, options)) refuse("it exists already", another);
+  const isKept = known !== undefined && known.state !== "filling";
+  if (
+    isKept &&
+    (known.from !== from || (checkpointOf ?? known.checkpointOf) !== known.checkpointOf)
+  ) {
+    const cause = `it has other data of ${known.from} already`;
+    refuse(cause, `remove it first with flotilla compose -p ${project} down -v`);
+  }
+  const older = olderManager(options);
+  if (older !== undefined)
+    refuse(`the flotillad of ${older} is too old`, "update all managers first");
+  const exists = options.ownership.project(from) !== undefined;
+  if (!exists && !isKept) refuse("there is no such project", "flotilla project ls lists them");
+  // The source may be down, or return to an earlier revision.
+  const revisions = exists ? await options.revisions.known(from) : [];
+  const stored = revisions.flatMap(({ groups }) => groups);
+  const withheld = addressesOf(
+    stored.flatMap(({ name, content }) => parseUnit(name, content).model ?? []),
+    known?.withheld ?? options.ownership.copy(from)?.withheld,
+  );
+  const wanted = services.flatMap(({ unit, content }) => parseUnit(unit, content).model ?? []);
+  const { expiresAt: _expiry, checkpointOf: _revision, ...kept } = known ?? {};
+  const revision = isKept ? known.checkpointOf : checkpointOf;
+  return {
+    ...{ ...kept, from, allowEgress, withheld, state: known?.state ?? "filling" },
+    // A client may plan without services, to learn which volumes the copy gets.
+    hosts: wanted.length === 0 ? {} : readHosts(hosts, addressesOf(wanted).hosts, withheld.hosts),
+    ...(revision && { checkpointOf: revision }),
+    ...(expireMs && { expiresAt: Date.now() + expireMs }),
+  };
+}
+
+/** Such a manager would accept the copy's units as they are. */
+function olderManager({ view }: CopySource): string | undefined {
+  const [id] =
+    [...view.machines].find(
+      ([id, { value }]) =>
+        view.records.member.get(id)?.value.role !== "worker" &&
+        !value.capabilities?.includes(COPIES_CAPABILITY),
+    ) ?? [];
+  return id && nameOfMachine(view, id);
+}
+
+function readHosts(
+  given: readonly string[],
+  inFiles: readonly string[],
+  withheld: readonly string[],
+): Record<string, string> {
+  const pairs = given.map((text) => {
+    const refuse = (cause: string, hint: string): never => {
+      throw new NodeError("bad-request", `cannot use the host name ${text}: ${cause}`, { hint });
+    };
+    const names = text.split("=").map(readHost);
+    const [old, next] = names.length === 1 ? [inFiles[0], names[0]] : names;
+    if (names.length > 2 || names.includes(undefined) || next === undefined) {
+      return refuse("it is not valid", "write it like try.example.com, or as OLD=NEW");
+    }
+    if (inFiles.length === 0) {
+      refuse("no service has x-flotilla.ingress", "add it to the service that the name is for");
+    }
+    if (!inFiles.includes(old ?? "") || (names.length === 1 && inFiles.length > 1)) {
+      const hint = `name the one that it replaces, as in --host ${inFiles[0]}=${next}`;
+      refuse(`the services have ${inFiles.join(", ")}`, hint);
+    }
+    if (withheld.includes(next)) refuse("the source has it", "choose another name");
+    return [old, next];
+  });
+  return Object.fromEntries(pairs);
+}
+
+/** The message does not depend on the source, so it does not reveal whether that exists. */
+function refuseUngranted(project: string, from: string, caller: Caller, options: CopySource): void {
+  const granted = options.ownership.project(project)?.grants.copies;
+  if (caller.project === undefined || granted?.includes(from)) return;
+  throw new NodeError("not-allowed", `project ${project} may not copy the data of ${from}`, {
+    hint: `an admin can run flotilla project grant ${project} --copy-of ${from}`,
+  });
+}
+
+/** The copy would start on that data, and delete it when it expires. */
+function refuseUsed(project: string, volumes: readonly string[], { ownership }: CopySource): void {
+  for (const name of volumes) {
+    const reason = ownership.whyNotClaim(project, "volume", name);
+    if (!ownership.exists("volume", name) || reason === undefined) continue;
+    throw new NodeError("project-conflict", `cannot create the volume ${name}: ${reason}`, {
+      hint: "choose another project name with -p",
+    });
+  }
+}
+
+function fillOf(
+  project: string,
+  { from, checkpointOf }: CopyRecord,
+  { services }: Target,
+  options: CopySource,
+): CopyFill {
+  const named = [...ownedVolumes(from, options)].flatMap(([name, units]) =>
+    units.length > 0 || SHARED_UPLOAD.test(name) ? [] : name,
+  );
+  const instances = services.flatMap(({ unit, content, instances: own }) => {
+    const inPod = parseUnit(unit, content).model?.pod?.containers ?? [];
+    const templates = inPod.map(({ model }) => model.name.name);
+    return own.flatMap((name) => [name, ...templates.map((one) => instanceLike(one, name))]);
+  });
+  return {
+    source: from,
+    ...(checkpointOf && { revision: checkpointOf }),
+    volumes: Object.fromEntries(
+      named.map((name) => [name, nameInCopy({ project, from }, "volume", name)]),
+    ),
+    units: Object.fromEntries(instances.map((name) => [from + name.slice(project.length), name])),
+  };
+}
+
+function definedBy(
+  defines: ProjectResources = {},
+  filled: Readonly<Record<string, string>>,
+  rules: CopyRules,
+): ProjectResources {
+  const volumes = (defines.volume ?? []).flatMap((name) => rules.volumeFor(name) ?? []);
+  return {
+    ...defines,
+    volume: [...new Set([...volumes, ...Object.values(filled)])],
+    network: (defines.network ?? []).map((name) => rules.networkFor(name)),
+  };
+}

@@ -1,0 +1,94 @@
+import { attachmentOf, type UnitModel } from "@flotilla/units";
+import { COPY_PIN } from "../../../state/copy-pin.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import type { UnitResolver } from "../../../state/unit-resolver.js";
+import type { FeatureContext } from "../../feature.js";
+import { type CopyRecord, inNamespace, type Ownership } from "../../projects/index.js";
+import { listVolumes } from "../../volumes/index.js";
+import { type CopyRules, isolate } from "./isolate.js";
+
+/** The cluster's state. */
+export interface CopySource extends Pick<FeatureContext, "view" | "models"> {
+  readonly ownership: Ownership;
+}
+
+/** A manager with this capability keeps the units of copies harmless. */
+export const COPIES_CAPABILITY = "project-copies";
+
+/** Returns the name that a volume or network of the source has in the copy. */
+export function nameInCopy(
+  { project, from }: Pick<CopyRules, "project" | "from">,
+  kind: "volume" | "network",
+  name: string,
+): string {
+  if (inNamespace(from, kind, name)) return project + name.slice(from.length);
+  return `${project}${kind === "volume" ? "." : "_"}${name}`;
+}
+
+/** Returns the host names and published ports of units, together with those that are `known`. */
+export function addressesOf(
+  units: readonly UnitModel[],
+  known?: CopyRules["withheld"],
+): CopyRecord["withheld"] {
+  const all = units.flatMap((one) => [one, ...(one.pod?.containers ?? []).map((c) => c.model)]);
+  const hosts = all.flatMap(({ flotilla }) => flotilla.ingress ?? []).map(({ host }) => host);
+  const ports = units
+    .flatMap((one) => attachmentOf(one)?.publishedPorts ?? [])
+    .flatMap(({ host, protocol }) => (host ? `${host.first}-${host.last}/${protocol}` : []));
+  return {
+    hosts: [...new Set([...(known?.hosts ?? []), ...hosts])],
+    ports: [...new Set([...(known?.ports ?? []), ...ports])],
+  };
+}
+
+/** Combines a copy's record with the present state of its source. */
+export function rulesOf(project: string, copy: CopyRecord, source: CopySource): CopyRules {
+  const { view, models, ownership } = source;
+  const { from, allowEgress, hosts } = copy;
+  const deployed = [...view.units].flatMap(([name, { value }]) => {
+    const { model, compose } = name.startsWith(`${from}-`) ? models.get(name, value) : {};
+    return (compose?.project === from && model) || [];
+  });
+  const isOwn = (kind: "volume" | "network", name: string): boolean =>
+    inNamespace(project, kind, name) && (ownership.ownerOf(kind, name) ?? project) === project;
+  // Such a volume is a directory of a machine, which may be the source's.
+  const linked = listVolumes(source).flatMap(({ name, path }) => (path === undefined ? [] : name));
+  return {
+    ...{ project, from, allowEgress, hosts },
+    withheld: addressesOf(deployed, copy.withheld),
+    volumeFor(name) {
+      if (isOwn("volume", name)) return linked.includes(name) ? undefined : name;
+      const own = nameInCopy({ project, from }, "volume", name);
+      const isCopied =
+        ownership.ownerOf("volume", name) === from || ownership.ownerOf("volume", own) === project;
+      const isNew = !ownership.exists("volume", name);
+      return (isCopied || isNew) && isOwn("volume", own) ? own : undefined;
+    },
+    networkFor(name) {
+      const isGranted = ownership.project(project)?.grants.networks.includes(name);
+      if (isGranted || isOwn("network", name)) return name;
+      const own = nameInCopy({ project, from }, "network", name);
+      return isOwn("network", own) ? own : `${project}_copy.${name}`;
+    },
+  };
+}
+
+/** Isolates the units that reach a copy without a deployment: one-offs, and those of older clients. */
+export function copyResolver(source: CopySource): UnitResolver {
+  const projectOf = (name: string, content: string, limitedTo?: string): string => {
+    const { model, compose } = parseUnit(name, content);
+    const oneOff = /^One-off of Compose service \S+ of project (\S+)$/;
+    const named = compose?.project ?? oneOff.exec(model?.unit.description ?? "")?.[1];
+    return limitedTo ?? named ?? source.ownership.ownerOf("unit", name) ?? "";
+  };
+  const resolve: UnitResolver = async ({ name, content, project, model }) => {
+    const copy = source.ownership.copy(projectOf(name, content, project));
+    return copy && attachmentOf(model) ? { [COPY_PIN]: copy.from } : {};
+  };
+  const rewrite: UnitResolver["rewrite"] = (name, content, submitter) => {
+    const project = projectOf(name, content, submitter.project);
+    const copy = source.ownership.copy(project);
+    return copy ? isolate(name, content, rulesOf(project, copy, source)) : content;
+  };
+  return Object.assign(resolve, { rewrite });
+}
