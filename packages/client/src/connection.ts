@@ -163,7 +163,7 @@ export class Connection {
     }
     throw new ClientError("unreachable", "cannot reach any node of the cluster", {
       details: failures,
-      hint: unreachableHint(failures.at(-1) ?? ""),
+      hint: unreachableHint(failures, this.#options.tls?.cert),
     });
   }
 

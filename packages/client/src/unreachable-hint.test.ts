@@ -5,16 +5,16 @@ it("tells of a key that is not the certificate's, in one line and with its mend"
   const text = "error:05800074:x509 certificate routines::key values mismatch";
   const reason = reasonOf(new Error(text));
   expect(reason).toBe("key values mismatch");
-  expect(unreachableHint(reason)).toContain("--key-file");
+  expect(unreachableHint([reason])).toContain("--key-file");
 });
 
 it("tells a user who may not open the socket how to get access", () => {
-  expect(unreachableHint("unix:///d/api.sock: connect EACCES /d/api.sock")).toContain("sudo");
-  expect(unreachableHint("https://a:1: connect EACCES 10.0.0.1:1")).not.toContain("sudo");
+  expect(unreachableHint(["unix:///d/api.sock: connect EACCES /d/api.sock"])).toContain("sudo");
+  expect(unreachableHint(["https://a:1: connect EACCES 10.0.0.1:1"])).not.toContain("sudo");
 });
 
 it("suggests a context only if the default endpoint refuses the connection", () => {
-  const hint = (url: string) => unreachableHint(`${url}: connect ECONNREFUSED`);
+  const hint = (url: string) => unreachableHint([`${url}: connect ECONNREFUSED`]);
   expect(hint("http://127.0.0.1:49153")).toContain("flotilla machine init");
   expect(hint("https://10.0.0.1:49153")).not.toContain("flotilla machine init");
 });

@@ -1,8 +1,12 @@
+import { X509Certificate } from "node:crypto";
+
+const UNKNOWN_CA = /self-signed certificate|unable to (get|verify)|certificate signature failure/;
+
 /** Hints, by the pattern of the connection error that they apply to. */
 const HINTS: readonly (readonly [what: RegExp, hint: string])[] = [
   [
-    /self-signed certificate|unable to (get|verify)/,
-    "give the CA certificate that signed the nodes' certificates (tls.ca, --ca-file); if the cluster has rotated its CA, import a new context",
+    UNKNOWN_CA,
+    "give the CA certificate that signed the nodes' certificates (tls.ca, --ca-file); if the cluster has rotated its CA, copy the new one from a machine",
   ],
   [
     /altnames/,
@@ -27,12 +31,28 @@ const HINTS: readonly (readonly [what: RegExp, hint: string])[] = [
   ],
 ];
 
-/** Returns the hint for unreachable endpoints, based on the last one's error. */
-export function unreachableHint(reason: string): string {
+/**
+ * Returns the hint for unreachable endpoints, based on the last one's error. `certificate` is the
+ * client's own.
+ */
+export function unreachableHint(reasons: readonly string[], certificate?: unknown): string {
+  const lockedOut = reasons.some((one) => UNKNOWN_CA.test(one)) && lockedOutHint(certificate);
+  if (lockedOut) return lockedOut;
+  const reason = reasons.at(-1) ?? "";
   const known = HINTS.find(([what]) => what.test(reason))?.[1];
   return (
     known ?? "check that flotillad is running; the default API endpoint is http://127.0.0.1:49153"
   );
+}
+
+/** A context has the CA that issued it. Another CA file would not help, because its certificate is old too. */
+function lockedOutHint(pem: unknown): string | undefined {
+  if (typeof pem !== "string" && !(pem instanceof Uint8Array)) return undefined;
+  const { subject, issuer } = new X509Certificate(pem);
+  const [, role, name] = /^OU=(read|deploy|admin)\nCN=([\w.@-]+)$/.exec(subject) ?? [];
+  if (role === undefined || !/^O=flotilla$/im.test(issuer)) return undefined;
+  const limit = role === "admin" ? "" : " (with --project, if it was limited to one)";
+  return `the cluster has rotated its CA, or was created anew. On a manager, run flotilla context create ${name} --role ${role}${limit}, and run the command that it prints here`;
 }
 
 /** Returns an error's reason in one line, without OpenSSL's source locations and error numbers. */

@@ -21,7 +21,7 @@ interface AddOptions {
 export function addAlerts(program: Command, context: ContextOf): void {
   const alert = program
     .command("alert")
-    .description("send the findings of doctor to webhooks, Slack or ntfy");
+    .description("send the findings of doctor to webhooks, Slack, Discord or ntfy");
   withFormat(alert.command("add <url>"))
     .description("add a receiver; - reads the URL from standard input")
     .option("--name <name>", "name of the receiver (default: its type)")
@@ -85,6 +85,7 @@ function typeOf(url: string): AlertType {
   if (!URL.canParse(url)) return "json";
   const { hostname, pathname } = new URL(url);
   if (hostname === "hooks.slack.com" || pathname.endsWith("/slack")) return "slack";
+  if (/(^|\.)discord(app)?\.com$/.test(hostname)) return "slack";
   return hostname.startsWith("ntfy.") ? "ntfy" : "json";
 }
 

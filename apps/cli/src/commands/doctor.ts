@@ -1,7 +1,11 @@
+import type { Finding } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context } from "../context.js";
 import { Exit } from "../errors.js";
 import { formatOption } from "../output/format-option.js";
+
+/** The text lists this many findings of each kind. */
+const LISTED_MAX = 10;
 
 /** `flotilla doctor`: prints the cluster's problems, each with a hint. */
 export function addDoctor(program: Command, context: (command: Command) => Context): void {
@@ -15,7 +19,7 @@ export function addDoctor(program: Command, context: (command: Command) => Conte
       // `mend` is the released name of `hint`.
       const data = findings.map((finding) => ({ ...finding, mend: finding.hint }));
       await output.show(data, () => {
-        const lines = findings.map(({ severity, where, what, hint, cause }) => {
+        const lines = shortened(findings).map(({ severity, where, what, hint, cause }) => {
           const label = paint(severity === "error" ? "red" : "yellow", severity);
           const indent = cause === undefined ? "" : "    ";
           return `${indent}${label}: ${where}: ${what}\n${indent}  hint: ${hint}\n`;
@@ -29,6 +33,23 @@ export function addDoctor(program: Command, context: (command: Command) => Conte
       });
       if (findings.some(({ severity }) => severity === "error")) throw new Exit(1);
     });
+}
+
+/** Replaces the later findings of each kind, and their consequences, with their number. */
+export function shortened(findings: readonly Finding[]): Finding[] {
+  const counts = new Map<string, number>();
+  const hidden = new Set<string | undefined>();
+  const shown = findings.filter(({ code, id = "", cause = "none" }) => {
+    const count = hidden.has(cause) ? Infinity : (counts.get(code) ?? 0) + 1;
+    if (count > LISTED_MAX) hidden.add(id);
+    else counts.set(code, count);
+    return count <= LISTED_MAX;
+  });
+  const more = findings.length - shown.length;
+  if (more === 0) return shown;
+  const what = `${counted(more, "more finding")} of the kinds above, or of their consequences`;
+  const hint = "flotilla doctor -o json lists all";
+  return [...shown, { severity: "warning", code: "more", where: "cluster", what, hint }];
 }
 
 function counted(count: number, noun: string): string {

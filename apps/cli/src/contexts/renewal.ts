@@ -47,6 +47,8 @@ export function followCa(
     const generationOf = (pem: string): number => caGeneration(new X509Certificate(pem).subject);
     const current = all.find((pem) => generationOf(pem) >= generation);
     if (current === undefined) {
+      // It is too late to renew a certificate, and the request's own error says what to do.
+      if (header.endsWith(" only")) return undefined;
       return "warning: the cluster is replacing its CA; to keep access, run: flotilla context renew";
     }
     const isOwn = dirname(dirname(caFile)) === certificatesDirectory(environment);

@@ -249,7 +249,11 @@ describe("rotation of the cluster key and the CA", { timeout: 600_000 }, () => {
     expect(text(ci.files.caFile)).toBe(text(a.tls.caFile));
     await expect(ci.api(b).membership.members()).rejects.toThrow("shop");
     expect(await admits(a.addresses.clientUrl, pemOf(ci.files))).toBe(false);
-    expect((await forgotten.flotilla("list-units")).stderr).toContain("rotated its CA");
+    const { stderr } = await forgotten.flotilla("list-units");
+    expect(stderr).toMatch(
+      /hint: the cluster has rotated its CA.* context create forgotten --role/,
+    );
+    expect(stderr).not.toMatch(/--ca-file|context renew/);
     await a.ok("context", "revoke", "forgotten");
     expect(await codesOf(a)).not.toContain("contexts-locked-out");
   });

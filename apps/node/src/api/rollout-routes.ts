@@ -82,13 +82,14 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
   turn("revert", (known, name) => newRollback(name, known, options.view));
 }
 
-/** A rollback to an image that machines would refuse must not stop the running version. */
+/** A rollback to an untrusted image or a revoked resource must not stop the running version. */
 async function refuseUntrusted(name: string, options: RolloutRoutesOptions): Promise<void> {
   const { view, resolvers = [] } = options;
   const { before, contents } = newRollback(name, find(name, options), view);
   for (const hash of new Set(Object.values(before))) {
     const content = contents[hash] ?? "";
     await resolveUnit(resolvers, name, content).catch((error: Error) => {
+      if (NodeError.is(error) && error.code === "not-allowed") throw error;
       if (error.cause instanceof JobError && error.cause.code === "untrusted") throw error;
     });
   }

@@ -11,5 +11,5 @@ export const CONFINED_PIN = "confined:tenant";
 
 /** Tells whether a stored unit file has {@link CONFINED_PIN}. */
 export function isConfined(content: string): boolean {
-  return Object.hasOwn(splitPins(content).pins, CONFINED_PIN);
+  return content.includes(CONFINED_PIN) && Object.hasOwn(splitPins(content).pins, CONFINED_PIN);
 }

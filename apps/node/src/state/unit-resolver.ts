@@ -1,4 +1,4 @@
-import { type Pins, splitPins, withPins } from "@flotilla/client";
+import { type Pins, type RevokedUse, splitPins, withPins } from "@flotilla/client";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../errors.js";
 import { parseUnit } from "./unit-models.js";
@@ -36,6 +36,17 @@ export interface UnitResolver {
   readonly admit?: UnitAdmission;
   /** Changes a file before it is checked. A deployment has done so already, to plan with the result. */
   readonly rewrite?: (name: string, content: string, submitter: Submitter) => string;
+  /** The same one has it. See {@link revokedIn}. */
+  readonly revokedIn?: (name: string, content: string) => Pick<RevokedUse, "kind" | "name">[];
+}
+
+/** Returns the resources that a limited caller's stored file names, and its project may no longer use. */
+export function revokedIn(
+  resolvers: readonly UnitResolver[],
+  name: string,
+  content: string,
+): Pick<RevokedUse, "kind" | "name">[] {
+  return resolvers.flatMap((resolver) => resolver.revokedIn?.(name, content) ?? []);
 }
 
 /** Returns the unit file with the pins of all resolvers. A file that does not parse is returned unchanged. */

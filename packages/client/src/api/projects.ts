@@ -62,6 +62,21 @@ export interface ProjectInfo {
 /** A project and the resources that it owns. */
 export interface ProjectDetail extends ProjectInfo {
   readonly owns: ProjectResources;
+  /** The names in `owns` that no resource has at present, as `KIND/NAME`. */
+  readonly reserved?: readonly string[];
+  /** The projects that own granted resources, by `KIND/NAME`. */
+  readonly grantOwners?: Readonly<Record<string, string>>;
+  /** Absent if no unit of a limited caller names anything that the project may no longer use. */
+  readonly revoked?: readonly RevokedUse[];
+}
+
+/** A resource that a project may no longer use, and the units that still name it. */
+export interface RevokedUse {
+  readonly kind: "host" | "port" | "volume" | "secret" | "config" | "network" | "image";
+  readonly name: string;
+  readonly units: readonly string[];
+  /** The cluster stops the units. Otherwise they keep the version that they have. */
+  readonly stops: boolean;
 }
 
 /** Changes a project's grants and limits. */
@@ -170,9 +185,9 @@ export interface ProjectRoutes {
   "GET /flotilla/v1/projects/:name": { role: "read"; gives: ProjectDetail };
   /** Creates a project, unless it exists. */
   "PUT /flotilla/v1/projects/:name": { role: "admin"; gives: ProjectDetail };
-  /** Removes a project with its grants and revisions; 409 if it has units. Volumes and secrets stay. */
+  /** Removes a project with its grants, revisions and `read` credentials; 409 if it has units. Volumes and secrets stay. */
   "DELETE /flotilla/v1/projects/:name": { role: "admin"; gives: null };
-  /** Changes a project's grants and limits. Running units are not affected. */
+  /** Changes a project's grants and limits. Units that use a revoked volume, network, port or host name are stopped. */
   "POST /flotilla/v1/projects/:name/grants": {
     role: "admin";
     takes: PostProjectGrants;

@@ -23,6 +23,9 @@ export function unitDown(name: string): FindingMatch {
     "unit-failed",
     "unit-restarting",
     "unit-unhealthy",
+    "data-machine-down",
+    "data-split",
+    "grant-revoked",
   ];
   return { codes, where: name };
 }
@@ -41,13 +44,14 @@ export function linkCauses(input: readonly Finding[]): Finding[] {
   const causes = new Map<Finding, Finding>();
   const followsFrom = (finding: Finding | undefined, ancestor: Finding): boolean =>
     finding !== undefined && (finding === ancestor || followsFrom(causes.get(finding), ancestor));
-  const byCode = new Map<string, Finding[]>();
-  for (const finding of findings) append(byCode, finding.code, finding);
+  const index = new Map<string, Finding[]>();
+  for (const finding of findings) {
+    append(index, finding.code, finding);
+    append(index, `${finding.code} ${finding.where}`, finding);
+  }
   const select = (matches: readonly FindingMatch[] = []): Finding[] =>
     matches.flatMap(({ codes, where }) =>
-      codes
-        .flatMap((code) => byCode.get(code) ?? [])
-        .filter((finding) => where === undefined || finding.where === where),
+      codes.flatMap((code) => index.get(where === undefined ? code : `${code} ${where}`) ?? []),
     );
   const link = (effect: Finding, cause: Finding): void => {
     if (!causes.has(effect) && !followsFrom(cause, effect)) causes.set(effect, cause);

@@ -1,5 +1,11 @@
 import { expect, it } from "vitest";
-import { type ClusterInfo, diagnose as diagnoseAll, type MachineReport } from "../index.js";
+import {
+  type ClusterInfo,
+  diagnose as diagnoseAll,
+  type MachineReport,
+  machineDown,
+  unitDown,
+} from "../index.js";
 
 const diagnose = (cluster, reports, units = {}) =>
   diagnoseAll({ cluster, ...reports, ...units, now: Date.now() });
@@ -243,5 +249,29 @@ it("does not blame the network for a machine that is starting", () => {
   const all = diagnose(cluster, { reports: [], silent: [{ machine: "m", name: "n3", reason }] });
   expect(all).toMatchObject([
     { what: expect.stringMatching(/^is starting/), hint: expect.stringMatching(/^wait/) },
+  ]);
+});
+
+it("names every unit that has failed, however many there are", () => {
+  const states = Array.from({ length: 25 }, (_, i) => ({
+    ...{ name: `u${i}.service`, machine: "n1", active: "failed", sub: "failed" },
+  }));
+  const findings = diagnose(cluster, { reports: [report("n1")], silent: [] }, { states });
+  expect(findings.map(({ where }) => where)).toEqual(states.map(({ name }) => name));
+});
+
+it("reports a database that waits for its machine once, above the units that wait for it", () => {
+  const finding = (code, where, more) => ({ severity: "error", code, where, ...more });
+  const findings = [
+    finding("machine-down", "n4", { explains: [{ codes: ["unit-unplaced"], where: "db" }] }),
+    finding("data-machine-down", "db", { causedBy: [machineDown("n4")] }),
+    finding("unit-waiting", "web", { causedBy: [unitDown("db")] }),
+  ];
+  const units = [{ name: "db", unplaced: "its volume is on n4" }];
+  const all = diagnose(cluster, { reports: [report("n1")], silent: [] }, { units, findings });
+  expect(all.map(({ id, cause }) => [id, cause])).toEqual([
+    ["machine-down:n4", undefined],
+    ["data-machine-down:db", "machine-down:n4"],
+    ["unit-waiting:web", "data-machine-down:db"],
   ]);
 });

@@ -28,6 +28,11 @@ export function diagnose(input: DiagnosisInput): Finding[] {
   const { cluster, reports, silent, units = [], states = [], findings = [], now } = input;
   const down = downMembers(cluster, input);
   const downUrls = down.flatMap(({ clientUrls }) => clientUrls);
+  // These say the same as `unit-unplaced`, and have the way out.
+  const waitsForData = new Set(
+    findings.flatMap(({ code, where }) => (/^data-(machine-down|split)$/.test(code) ? where : [])),
+  );
+  const placeable = units.filter(({ name }) => !waitsForData.has(name));
   return linkCauses([
     ...storeFindings(cluster, down, findings),
     ...silent.map(silentMachine),
@@ -42,6 +47,6 @@ export function diagnose(input: DiagnosisInput): Finding[] {
     ...[...reports, ...(input.disks ?? [])].flatMap(diskFindings),
     ...reports.flatMap((report) => machineFindings(report, { cluster, downUrls, now })),
     ...versionFindings(reports),
-    ...unitFindings(units, states, reports),
+    ...unitFindings(placeable, states, reports),
   ]);
 }

@@ -4,9 +4,6 @@ import type { UnitInfo, UnitStateInfo } from "../api/units.js";
 import { counted } from "./counted.js";
 import { isDiskFull } from "./machines.js";
 
-/** At most this many findings name a unit. The rest are counted. */
-const UNITS_MAX = 10;
-
 /** Finds units that have no machine, have failed or are unhealthy. */
 export function unitFindings(
   units: readonly UnitInfo[],
@@ -51,16 +48,7 @@ export function unitFindings(
       ],
     });
   }
-  const more = findings.length - UNITS_MAX;
-  if (more <= 0) return findings;
-  const rest: Finding = {
-    severity,
-    code: "more-units",
-    where: "cluster",
-    what: `${counted(more, "more unit")} failed, unhealthy or waiting for a machine`,
-    hint: "see flotilla list-units and flotilla list-unit-files",
-  };
-  return [...findings.slice(0, UNITS_MAX), rest];
+  return findings;
 }
 
 function problemOf(

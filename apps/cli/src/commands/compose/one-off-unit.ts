@@ -35,7 +35,12 @@ export function withOneOff(project: Project, oneOff: OneOff): Project {
     const service = outsidePod(project, given);
     return [name, name === oneOff.service ? overridden(service, oneOff) : service];
   });
-  return { ...project, services: Object.fromEntries(services) };
+  // A value on the command line is as private as one from a file or the shell.
+  const given = Object.keys(assignments(oneOff.options.env, oneOff.environment));
+  const isFromOutside: Project["isFromOutside"] = (path) =>
+    (path[1] === oneOff.service && path[2] === "environment" && given.includes(`${path[3]}`)) ||
+    project.isFromOutside?.(path) === true;
+  return { ...project, services: Object.fromEntries(services), isFromOutside };
 }
 
 /** Replaces `network_mode: service:NAME` with the networks of that service. */

@@ -99,7 +99,15 @@ function memoryOption(text: string): number {
 }
 
 function detailText(project: ProjectDetail): string {
-  const { name, createdAt, revision, services, limits, grants, owns, copy } = project;
+  const { name, createdAt, revision, services, limits, grants, owns, copy, revoked = [] } = project;
+  const listed = (kind: string, names: readonly string[]): string =>
+    names
+      .map((one) => {
+        const owner = project.grantOwners?.[`${kind}/${one}`];
+        if (owner !== undefined) return `${one} (of project ${owner})`;
+        return project.reserved?.includes(`${kind}/${one}`) ? `${one} (unused name)` : one;
+      })
+      .join(", ");
   const rows = [
     ["Project", name],
     ["Created", longTime(createdAt)],
@@ -109,9 +117,13 @@ function detailText(project: ProjectDetail): string {
     ["Services", services.join(", ")],
     ["CPU limit", cpuText(limits)],
     ["Memory limit", memoryText(limits)],
-    ...KINDS.map((kind) => [`Granted ${kind}s`, grants[`${kind}s`].join(", ")]),
+    ...KINDS.map((kind) => [`Granted ${kind}s`, listed(kind, grants[`${kind}s`])]),
     ["May copy", grants.copies?.join(", ")],
-    ...Object.entries(owns).map(([kind, names]) => [`Own ${kind}s`, names.join(", ")]),
+    ...Object.entries(owns).map(([kind, names]) => [`Own ${kind}s`, listed(kind, names)]),
+    ...revoked.map(({ kind, name, units, stops }) => [
+      `Revoked ${kind}`,
+      `${name}: ${stops ? "stops" : "the old version stays in"} ${units.join(", ")}`,
+    ]),
   ];
   return rows
     .flatMap(([label, value]) => (value ? `${`${label}:`.padEnd(18)}${printable(value)}\n` : []))

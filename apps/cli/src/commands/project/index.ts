@@ -32,7 +32,10 @@ export function addProjects(program: Command, context: ContextOf): void {
   changing("grant", "let a project's limited callers use more, or set its limits")
     .option("--cpu <cpus>", "limit on the sum of its containers' CPU limits, such as 2.5")
     .option("--memory <size>", "limit on the sum of its containers' memory limits, such as 4G");
-  changing("revoke", "remove grants or limits; running containers are not affected")
+  changing(
+    "revoke",
+    "remove grants or limits; stops containers that use such a volume, network, port or host",
+  )
     .option("--cpu", "remove the CPU limit")
     .option("--memory", "remove the memory limit");
   named("rm <project>", "remove a project that is down; its volumes stay", "remove").alias(

@@ -8,7 +8,7 @@ import { collectReports, reportOfDownMachine } from "../report-routes.js";
 import type { UnitReader } from "../unit-info.js";
 import { type Checks, runChecks } from "./checks.js";
 import { readClocks } from "./silent-clocks.js";
-import { stateFindings } from "./state-findings.js";
+import { stateFindings, wasStopped } from "./state-findings.js";
 import { waitingUnitFindings } from "./waiting-units.js";
 
 export interface DoctorOptions {
@@ -72,7 +72,7 @@ export class Doctor {
       clocks,
       disks: downReports.flatMap((report) => report ?? []),
       units: reader.names().flatMap((name) => reader.info(name) ?? []),
-      states: reader.allStates(),
+      states: reader.allStates().filter(({ name }) => !wasStopped(view, name)),
       findings: [
         ...stateFindings(view, cluster, models),
         ...waitingUnitFindings(view, models),

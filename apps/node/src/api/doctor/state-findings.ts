@@ -6,11 +6,6 @@ import { downMachines } from "../../state/roster.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { describeUnreadable } from "../../state/unreadable.js";
 
-/** At most this many unreadable records are named. */
-const UNREADABLE_MAX = 10;
-/** At most this many units that are being retried are named. */
-const RETRIED_MAX = 10;
-
 /** Finds machines that are down, units that are being retried, and records that this version cannot read. */
 export function stateFindings(
   view: ClusterView,
@@ -33,7 +28,7 @@ export function stateFindings(
       explains: displacedBy(view, id).map((where) => ({ codes: ["unit-unplaced"], where })),
     };
   });
-  const unreadable = [...view.unreadable].slice(0, UNREADABLE_MAX).map(
+  const unreadable = [...view.unreadable].map(
     (key): Finding => ({
       severity: "warning",
       code: "unreadable-record",
@@ -55,13 +50,22 @@ export function retriedUnitFindings(view: ClusterView): Finding[] {
         ({ value: state }) => state.active === "active" && state.health === "starting",
       ),
   );
-  return retried.slice(0, RETRIED_MAX).map(([where, { value }]) => ({
+  return retried.map(([where, { value }]) => ({
     severity: "warning",
     code: "unit-restarting",
     where,
     what: `failed ${value.count === 1 ? "once" : `${value.count} times`}, was started again and is not healthy yet`,
     hint: `flotilla journal ${where}`,
   }));
+}
+
+/** Tells whether a user has stopped or killed a unit. One that was never launched is started by others. */
+export function wasStopped(view: ClusterView, unit: string): boolean {
+  const { state, run } = view.desired.get(unit)?.value ?? {};
+  const isDown = [...(view.states.get(unit)?.values() ?? [])].every(
+    ({ value }) => value.active === "failed",
+  );
+  return isDown && state !== "launched" && run !== undefined;
 }
 
 /** Returns the units that have had no machine since they left this one. */

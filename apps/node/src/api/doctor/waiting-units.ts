@@ -7,14 +7,10 @@ import { modelOf } from "../../state/ties.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { awaitedBy } from "../explain-state.js";
 
-/** At most this many waiting units are named. */
-const WAITING_MAX = 10;
-
 /** Finds units that have a machine, and wait for another unit before they start. */
 export function waitingUnitFindings(view: ClusterView, models: UnitModels): Finding[] {
   const findings: Finding[] = [];
   for (const [where, states] of view.states) {
-    if (findings.length === WAITING_MAX) break;
     const isHeld = [...states.values()].some(({ value }) => !value.launched);
     if (!isHeld || launchOf(view, where) === undefined) continue;
     const model = modelOf(where, view, models);

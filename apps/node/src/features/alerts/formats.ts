@@ -13,6 +13,17 @@ const TRUNCATED = "\n... flotilla doctor shows the rest";
 /** A message with more alerts than this has one line for each. */
 const DETAILED_MAX = 3;
 
+/** Discord refuses our JSON, but takes Slack's format at the webhook's URL with `/slack` appended. */
+export function destinationOf(type: AlertType, url: string): { type: AlertType; url: string } {
+  const parsed = new URL(url);
+  const isDiscord = /(^|\.)discord(app)?\.com$/.test(parsed.hostname);
+  const [, webhook] =
+    /^(\/api(?:\/v\d+)?\/webhooks\/[^/]+\/[^/]+)(?:\/slack)?\/?$/.exec(parsed.pathname) ?? [];
+  if (!isDiscord || webhook === undefined || type === "heartbeat") return { type, url };
+  parsed.pathname = `${webhook}/slack`;
+  return { type: "slack", url: parsed.href };
+}
+
 /** Returns the request that gives a message to a receiver of this type. */
 export function requestOf(type: AlertType, message: AlertMessage): AlertRequest {
   const json = { "content-type": "application/json" };

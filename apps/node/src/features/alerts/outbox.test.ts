@@ -134,8 +134,8 @@ it("retries with backoff, and delivers what came and went in the meantime", asyn
 
 it("sends many findings in one message, and keeps a bounded number", async () => {
   const test = setUp();
-  await test.run(300, ...Array.from({ length: 500 }, (_, i) => finding("unit-failed", `u${i}`)));
-  expect([test.log.length, test.outbox.state.tracked.length]).toEqual([1, 100]);
+  await test.run(300, ...Array.from({ length: 1_100 }, (_, i) => finding("unit-failed", `u${i}`)));
+  expect([test.log.length, test.outbox.state.tracked.length]).toEqual([1, 1_000]);
 });
 
 it("sends heartbeats at their interval, whatever the findings", async () => {
@@ -143,3 +143,21 @@ it("sends heartbeats at their interval, whatever the findings", async () => {
   await run(150, DOWN);
   expect(log).toEqual(["0", "60", "120"]);
 });
+
+it.each([
+  [150, finding("unit-unhealthy", "web")],
+  [1_500, { ...DOWN, severity: "error" }],
+])(
+  "sends a new problem behind %d failed units, from a record of bounded size",
+  async (count, last) => {
+    const what = "x".repeat(2_000);
+    const failed = Array.from({ length: count }, (_, i) =>
+      finding("unit-failed", `u${i}`, { what }),
+    );
+    const test = setUp();
+    await test.run(90, ...failed);
+    await test.run(90, ...failed, last);
+    expect(test.last.firing.map(({ id }) => id)).toEqual([last.id]);
+    expect(JSON.stringify(test.outbox.state).length).toBeLessThan(400_000);
+  },
+);

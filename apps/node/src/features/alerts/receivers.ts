@@ -4,7 +4,7 @@ import { encodeRecord } from "../../state/records.js";
 import { deleteOp, isThere, putOp, unchanged } from "../../state/registry.js";
 import type { FeatureContext } from "../feature.js";
 import { clusterKeyPath, KeyFiles, type Sealer, unsealWith } from "../secrets/index.js";
-import { requestOf } from "./formats.js";
+import { destinationOf, requestOf } from "./formats.js";
 import type { Receiver } from "./records.js";
 import { send } from "./send.js";
 
@@ -102,9 +102,10 @@ export class Receivers {
     const { all } = await new KeyFiles(clusterKeyPath(directory.path)).load();
     if (all === undefined) throw new NodeError("failed", `${config.name} lacks the cluster key`);
     const sealed = Buffer.from(sealedUrl, "base64");
-    const url = unsealWith(all, keys, this.#urlKey(name), sealed).toString("utf8");
+    const given = unsealWith(all, keys, this.#urlKey(name), sealed).toString("utf8");
+    const { type, url } = destinationOf(receiver.type, given);
     const message = { cluster: config["cluster-id"], machine: config.name, ...content };
-    await send(url, requestOf(receiver.type, message), signal);
+    await send(url, requestOf(type, message), signal);
   }
 
   #urlKey(name: string): string {

@@ -4,7 +4,10 @@ import type { Receiver, Tracked } from "./records.js";
 /** A finding has cleared once it has been absent for this long, or for the receiver's delay if that is shorter. */
 const CLEAR_MS = 60_000;
 /** These bound the size of a receiver's record. Further root causes wait for a free place. */
-const TRACKED_MAX = 100;
+const TRACKED_MAX = 1_000;
+/** Later alerts have shorter texts and no consequences. */
+const DETAILED_MAX = 100;
+const BRIEF_MAX = 120;
 const CONSEQUENCES_MAX = 10;
 const TEXT_MAX = 400;
 
@@ -38,7 +41,16 @@ export function track(
     return entry.phase === "pending" && hasCleared(gone, policy, now) ? [] : [gone];
   });
   const added = [...roots.values()].map((alert): Tracked => ({ alert, phase: "pending" }));
-  return [...kept, ...added].slice(0, TRACKED_MAX);
+  const all = [...kept, ...added];
+  // No number of warnings keeps an error out.
+  const isError = ({ alert }: Tracked): number => Number(alert.severity === "error");
+  if (all.length > TRACKED_MAX) all.sort((a, b) => isError(b) - isError(a));
+  return all.slice(0, TRACKED_MAX).map((entry, at) => (at < DETAILED_MAX ? entry : brief(entry)));
+}
+
+function brief({ alert, ...entry }: Tracked): Tracked {
+  const [what, hint] = [alert.what.slice(0, BRIEF_MAX), alert.hint.slice(0, BRIEF_MAX)];
+  return { ...entry, alert: { ...alert, what, hint, consequences: [] } };
 }
 
 /** Returns what the receiver is owed. An alert that cleared before it could be delivered is in both lists. */

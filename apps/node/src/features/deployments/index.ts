@@ -15,6 +15,7 @@ import { CopyController } from "./copies/controller.js";
 import { COPIES_CAPABILITY, copyResolver } from "./copies/rules.js";
 import { Deployer } from "./deployer.js";
 import { DeploymentLog } from "./deployment-log.js";
+import { deploymentLeftovers } from "./leftovers.js";
 import { describeDeployment } from "./progress.js";
 import { ProjectReader } from "./project-reader.js";
 import { DEPLOYMENT_KINDS, DEPLOYMENTS_CAPABILITY } from "./records.js";
@@ -53,15 +54,16 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
 };
 
 async function openDeployments(context: FeatureContext, needs: Needs): Promise<Deployments> {
-  const { ownership, confinement, writer, revisions } = needs.projects;
+  const { ownership, confinement, writer, revisions, leftovers } = needs.projects;
   const parts = {
-    ...{ ...context, ownership, confinement, writer, revisions },
+    ...{ ...context, ownership, confinement, writer, revisions, leftovers },
     log: context.log.child({ part: "deployments" }),
     deployments: new DeploymentLog(context),
     reader: new ProjectReader({ ...context, ownership }),
   };
   const deployer: Deployments["deployer"] = (resolvers) =>
     new Deployer({ ...parts, resolvers, digestOf: needs.images.digestOf });
+  leftovers.push(deploymentLeftovers(context, parts.deployments));
   return {
     capabilities: context.member.isWorker ? [] : [DEPLOYMENTS_CAPABILITY, COPIES_CAPABILITY],
     resolver: copyResolver(parts),

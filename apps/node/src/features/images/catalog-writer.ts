@@ -122,6 +122,24 @@ export class CatalogWriter {
     throw new NodeError("failed", "cannot move the tags: too many concurrent changes");
   }
 
+  /** Forgets which images a project has built, pulled or tagged. */
+  async forgetProject(project: string): Promise<void> {
+    const { keys, view } = this.#options;
+    for (const digest of [...view.records.image.keys()]) {
+      for (let attempt = 0; ; attempt++) {
+        const known = view.records.image.get(digest);
+        if (!known?.value.projects?.some(({ name }) => name === project)) break;
+        if (attempt === TAG_ATTEMPTS) {
+          throw new NodeError("failed", "cannot remove the tags: too many concurrent changes");
+        }
+        const projects = known.value.projects.filter(({ name }) => name !== project);
+        const key = keys.of("image", digest);
+        const record = encodeRecord("image", { ...known.value, projects });
+        await this.#write([unchanged(key, known.modRevision)], [putOp(key, record)]);
+      }
+    }
+  }
+
   /** Removes a tag and keeps its image. */
   async untag(digest: string, tag: string): Promise<void> {
     if ((await this.#delete({ digest, tag })) !== undefined) return;

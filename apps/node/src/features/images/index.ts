@@ -121,6 +121,7 @@ async function openImages(
   const catalog = new Catalog(view, machineId);
   const base = { ...context, log, service, catalog };
   const writer = new CatalogWriter(base);
+  projects.leftovers.push({ remove: (project) => writer.forgetProject(project) });
   const imagesOf: ImagesOf = ({ project }) =>
     project === undefined
       ? undefined

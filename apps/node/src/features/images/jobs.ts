@@ -118,6 +118,8 @@ export interface RegistryAccess {
 /** The bounds of a limited caller's build. `cpu` and `memory` are its project's limits. */
 export interface BuildConfinement extends ProjectLimits {
   readonly project: string;
+  /** When the project was created. An earlier one of its name has other build caches. */
+  readonly createdAt?: number;
   /** The digests of the images that it may use, by tag and by digest. */
   readonly images: Readonly<Record<string, string>>;
   /** The names, without tags, that it may pull with the cluster's logins. */

@@ -100,9 +100,13 @@ export class ProjectImages {
 
   /** Returns what a machine needs to confine one of the project's builds. */
   buildConfinement(): BuildConfinement {
-    const { grants, limits = {} } = this.#options.ownership.project(this.project) ?? {};
+    const {
+      grants,
+      limits = {},
+      createdAt = 0,
+    } = this.#options.ownership.project(this.project) ?? {};
     const images = Object.fromEntries(this.names());
-    return { project: this.project, images, granted: grants?.images ?? [], ...limits };
+    return { project: this.project, createdAt, images, granted: grants?.images ?? [], ...limits };
   }
 
   /** Throws `not-allowed` if a tag's name is another project's. Takes the free names of its own. */

@@ -128,3 +128,23 @@ it("asks for the cluster's records at the first query for them, and answers it w
   const answers = await Promise.all([ask("api.flotilla.local"), ask("api.flotilla.local")]);
   expect([answers, requests]).toEqual([[["192.0.2.9"], ["192.0.2.9"]], 1]);
 });
+
+it("shows a confined container no service of the cluster", async () => {
+  const [open, second] = TABLE.clients;
+  const record = { host: "192.0.2.9", port: 5432, text: "url=postgres://app", leased: true };
+  const records = [["/skydns/local/flotilla/billing/a", record]];
+  const clients = [open, { ...second, outsideOnly: true }];
+  const { from } = await start({ ...TABLE, clients }, (responder) =>
+    responder.setClusterRecords({ records, revision: 1 }),
+  );
+  const ask = from(second.address);
+  for (const type of ["A", "SRV", "TXT"]) {
+    for (const name of ["billing.flotilla.local", "billing.flotilla.internal"]) {
+      expect(await from(open.address)(name, type)).toHaveLength(1);
+      expect(await ask(name, type)).toBe("ENOTFOUND");
+    }
+  }
+  expect(await ask("*.flotilla.local", "SRV")).toMatch(/^E/);
+  expect(await ask("www.test")).toEqual(["192.0.2.1"]);
+  expect(await ask("n0")).toEqual(["10.210.1.100"]);
+});

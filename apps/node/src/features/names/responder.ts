@@ -59,6 +59,8 @@ export class Responder {
   readonly #waiting = new Map<string, number>();
   #names = new Names({ clients: [], instances: [], services: [], range: undefined });
   #cluster: ResponderState;
+  /** The cluster as a confined container sees it. Its project cannot declare a service. */
+  readonly #hidden: ResponderState;
   #rotation = 0;
   readonly #askForRecords: (() => void) | undefined;
   /** Resolves when the requested records have arrived, or are overdue. */
@@ -72,6 +74,7 @@ export class Responder {
     const domains = domain === DEFAULT_DOMAIN ? [domain, DEFAULT_DOMAIN_ALIAS] : [domain];
     const empty = { zone: undefined, revision: 0, stale: false };
     this.#cluster = { ...empty, address, domain, domains, negativeTtl: TTL_SECONDS };
+    this.#hidden = { ...this.#cluster, zone: new Zone(domainPrefix(domain), []) };
   }
 
   setTable(table: NameTable): void {
@@ -100,10 +103,11 @@ export class Responder {
   }
 
   async #reply(message: Buffer, request: Request, client: Client): Promise<Reply | Buffer> {
-    let fromCluster = answer(request.query, this.#cluster);
-    if (fromCluster.rcode === failure().rcode && this.#cluster.zone === undefined) {
+    const cluster = (): ResponderState => (client.outsideOnly ? this.#hidden : this.#cluster);
+    let fromCluster = answer(request.query, cluster());
+    if (fromCluster.rcode === failure().rcode && cluster().zone === undefined) {
       await this.#untilRecords();
-      fromCluster = answer(request.query, this.#cluster);
+      fromCluster = answer(request.query, cluster());
     }
     // Other codes than these two concern the form of the query, or a name in the cluster's domain.
     const isOpen = fromCluster.rcode === REFUSED || fromCluster.rcode === NOERROR;
@@ -120,7 +124,7 @@ export class Responder {
     if (waiting >= WAITING_MAX) return fromCluster.rcode === REFUSED ? failure() : fromCluster;
     this.#waiting.set(address, waiting + 1);
     try {
-      const reply = await answerRecursively(message, request, this.#cluster, forwarder);
+      const reply = await answerRecursively(message, request, cluster(), forwarder);
       return isMissingService(request, reply) ? replyOf(NXDOMAIN) : reply;
     } finally {
       const left = (this.#waiting.get(address) ?? 1) - 1;

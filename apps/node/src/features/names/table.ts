@@ -8,7 +8,7 @@ import {
 } from "../network/index.js";
 
 /** A container of this machine. Its address identifies it as the source of a query. */
-export interface Client extends Pick<Attachment, "address" | "networks" | "links"> {
+export interface Client extends Pick<Attachment, "address" | "networks" | "links" | "outsideOnly"> {
   /** DNS= of its unit. If empty, the machine's resolvers are used. */
   readonly resolvers: readonly string[];
 }
@@ -58,8 +58,9 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
   const own = all.filter(({ machine }) => machine === machineId);
   const used = new Set(own.flatMap(({ networks }) => networks.map(({ name }) => name)));
   return {
-    clients: own.map(({ unit, address, networks, links }) => ({
+    clients: own.map(({ unit, address, networks, links, outsideOnly }) => ({
       ...{ address, networks, links, resolvers: resolversOf(unit) },
+      ...(outsideOnly && { outsideOnly }),
     })),
     instances: all
       .filter(({ networks }) => networks.some(({ name }) => used.has(name)))

@@ -161,12 +161,10 @@ export function memoryFindings(
   now: number,
 ): Finding[] {
   const isRecent = (at: number | undefined): boolean => at !== undefined && now - at < OOM_MS;
-  const names = units
-    .filter(({ oomKilledAt }) => isRecent(oomKilledAt))
-    .slice(0, OOM_UNITS_MAX)
-    .map(({ name }) => name);
+  const names = units.filter(({ oomKilledAt }) => isRecent(oomKilledAt)).map(({ name }) => name);
+  const more = names.length > OOM_UNITS_MAX ? ` and ${names.length - OOM_UNITS_MAX} more` : "";
   if (names.length === 0 && !isRecent(sharedKillAt)) return [];
-  const what = `memory ran out, and the kernel killed processes of ${names.join(", ") || "units without a limit"}`;
+  const what = `memory ran out, and the kernel killed processes of ${names.slice(0, OOM_UNITS_MAX).join(", ") || "units without a limit"}${more}`;
   const hint =
     "flotilla top shows what uses it; raise the limit of a unit that has one, or else limit the largest units or add memory";
   const explains = names.map((name) => unitDown(name));

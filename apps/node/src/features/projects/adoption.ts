@@ -84,16 +84,29 @@ export function planAdoption(source: AdoptionSource): {
       if (maker !== undefined && trusted.has(maker)) adopt(maker, kind, name);
     }
   }
-  // These names are not ambiguous, because a project's name has no dot. No unit names a project's key.
   const projects = new Set(known);
-  for (const kind of ["secret", "config", "volume"] as const) {
-    const pattern = kind === "volume" ? /^([^.]+)\.bind\./ : /^compose\.([^.]+)\./;
-    for (const name of view.records[kind].keys()) {
-      const project = pattern.exec(name)?.[1] ?? "";
-      const isPlanned = kind === "volume" && usage.get(`volume/${name}`)?.trusted.has(project);
-      if (!projects.has(project) || isPlanned || ownership.ownerOf(kind, name)) continue;
-      adopt(project, kind, name);
-    }
+  for (const { kind, name, project } of generated(view)) {
+    const isPlanned = kind === "volume" && usage.get(`volume/${name}`)?.trusted.has(project);
+    if (!projects.has(project) || isPlanned || ownership.ownerOf(kind, name)) continue;
+    adopt(project, kind, name);
   }
   return { projects: known.filter((name) => !view.records.project.has(name)), assignments };
+}
+
+/** Returns the secrets, config files and volumes that Compose has generated for a project of this name. */
+export function generatedFor(view: AdoptionSource["view"], project: string): Resource[] {
+  // The key only names files, and no project could store one without it.
+  const key = `compose.${project}.key`;
+  return generated(view).filter((one) => one.project === project && one.name !== key);
+}
+
+/** These names are not ambiguous, because a project's name has no dot. No unit names a project's key. */
+function generated({ records }: AdoptionSource["view"]): Assignment[] {
+  return (["secret", "config", "volume"] as const).flatMap((kind) => {
+    const pattern = kind === "volume" ? /^([^.]+)\.bind\./ : /^compose\.([^.]+)\./;
+    return [...records[kind].keys()].flatMap((name) => {
+      const project = pattern.exec(name)?.[1];
+      return project === undefined ? [] : { kind, name, project };
+    });
+  });
 }

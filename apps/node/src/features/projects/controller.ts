@@ -24,6 +24,7 @@ const ABANDONED_MS = 600_000;
 export class ProjectController implements Controller {
   readonly #options: ProjectControllerOptions;
   #adopted = { version: -1, at: -Infinity };
+  #followed = -1;
   #sweptAt = -Infinity;
   /** When each candidate of the last sweep was first seen. A new leader only acts later. */
   #since = new Map<string, number>();
@@ -34,6 +35,9 @@ export class ProjectController implements Controller {
 
   async run(leadership: number): Promise<number | undefined> {
     const { view, writer, now } = this.#options;
+    const named = view.versionOf("project", "owner", "secret", "config", "volume", "volumeName");
+    if (named !== this.#followed) await writer.followGrants(leadership);
+    this.#followed = named;
     const version = view.versionOf("unit", "project", "owner", "secret", "config", "volume");
     if (version !== this.#adopted.version) {
       const wait = this.#adopted.at + ADOPTION_MS - now();

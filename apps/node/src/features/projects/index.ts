@@ -7,13 +7,16 @@ import { ProjectController } from "./controller.js";
 import { Ownership } from "./ownership.js";
 import { ProjectWriter } from "./project-writer.js";
 import { PROJECT_KINDS } from "./records.js";
+import type { ProjectLeftovers } from "./removal.js";
 import { resourceRoutes } from "./resource-routes.js";
 import { RevisionLog } from "./revisions/revision-log.js";
+import { Revocations } from "./revocations.js";
 import { projectRoutes } from "./routes.js";
 
 export { checkDefinitions } from "./conflicts.js";
 export { readHost } from "./grants.js";
 export type { CopyRecord } from "./records.js";
+export { cannotRemove, type ProjectLeftovers, removeProject } from "./removal.js";
 export { inNamespace, resourcesOf } from "./resources.js";
 export {
   changedServices,
@@ -22,7 +25,7 @@ export {
   versionOf,
 } from "./revisions/deployed-state.js";
 export type { StoredRevision } from "./revisions/revision-log.js";
-export { nameOf, removeProject } from "./routes.js";
+export { nameOf } from "./routes.js";
 export type { Ownership };
 
 /** The services that projects offer to other features. */
@@ -31,6 +34,8 @@ export interface Projects extends Feature {
   readonly confinement: Confinement;
   readonly writer: ProjectWriter;
   readonly revisions: RevisionLog;
+  /** The records of other features that the removal of a project deletes. */
+  readonly leftovers: ProjectLeftovers[];
 }
 
 /** Projects: their resources, grants and revisions. */
@@ -46,7 +51,12 @@ async function openProjects(context: FeatureContext): Promise<Projects> {
   const confinement = new Confinement({ ...context, ownership });
   const writer = new ProjectWriter({ ...context, ownership });
   const revisions = new RevisionLog({ ...context, ownership, writer });
+  const revocations = new Revocations({ ...context, ownership, confinement, writer });
+  const leftovers: ProjectLeftovers[] = [];
   return {
+    leftovers,
+    beforePlan: (leadership) => revocations.stopUnits(leadership),
+    checks: { cluster: () => revocations.findings() },
     ownership,
     confinement,
     writer,
@@ -57,7 +67,7 @@ async function openProjects(context: FeatureContext): Promise<Projects> {
       checkRoute(router, confinement);
       const parts = { ...context, ownership, writer, revisions };
       router.limit(projectGate({ ...parts, confinement }));
-      projectRoutes(router, parts);
+      projectRoutes(router, { ...parts, revocations, leftovers });
       resourceRoutes(router, parts);
       engine?.addController(
         "projects",

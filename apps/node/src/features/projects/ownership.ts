@@ -7,6 +7,7 @@ import { encodeRecord } from "../../state/records.js";
 import { isThere, putOp, unchanged } from "../../state/registry.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { listVolumes } from "../volumes/index.js";
+import { hasLapsed } from "./grant-identity.js";
 import { coversHost } from "./grants.js";
 import type { CopyRecord, ProjectRecord } from "./records.js";
 import { inNamespace, ownedName, resourceId, resourcesOf } from "./resources.js";
@@ -48,10 +49,13 @@ export class Ownership {
   mayUse(project: string, kind: ProjectResourceKind, name: string): boolean {
     const owner = this.ownerOf(kind, name);
     if (owner === project) return true;
-    const grants = this.project(project)?.grants;
-    if (grants === undefined || kind === "unit") return false;
+    const record = this.project(project);
+    if (record === undefined || kind === "unit") return false;
+    const { grants } = record;
     const owned = ownedName(kind, name);
-    if (grants[`${kind}s`].includes(owned)) return true;
+    if (grants[`${kind}s`].includes(owned)) {
+      return !hasLapsed(this.#options.view, record, resourceId({ kind, name }));
+    }
     // A wildcard does not cover the host names that other projects have.
     if (kind !== "host" || owner !== undefined) return false;
     return grants.hosts.some((host) => coversHost(host, owned));

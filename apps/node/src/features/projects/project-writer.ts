@@ -9,8 +9,9 @@ import { refuseUnreadable } from "../../state/unreadable.js";
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import type { FeatureContext } from "../feature.js";
-import { type AdoptionSource, type Assignment, usageByResource } from "./adoption.js";
+import { type AdoptionSource, type Assignment, generatedFor, usageByResource } from "./adoption.js";
 import { checkDefinitions } from "./conflicts.js";
+import { withIdentities } from "./grant-identity.js";
 import { coversHost, readHost, withGrants } from "./grants.js";
 import { newProject, type ProjectRecord } from "./records.js";
 import { listedResources, resourceId } from "./resources.js";
@@ -49,13 +50,15 @@ export class ProjectWriter {
   /** Creates those projects that do not exist. */
   create(names: readonly string[], leadership?: number): Promise<void> {
     const { keys, view } = this.#options;
-    const record = encodeRecord("project", newProject(Date.now()));
     const missing = names.filter((name) => !view.records.project.has(name));
-    const writes = missing.map((name) => keys.of("project", name));
-    return this.commit(
-      writes.map((key) => ({ compare: [unchanged(key, 0)], success: [putOp(key, record)] })),
-      leadership,
-    );
+    const writes = missing.map((name) => {
+      // Only a project that the controller finds running may adopt what already has its name.
+      const earlier = leadership === undefined ? generatedFor(view, name).map(resourceId) : [];
+      const record = encodeRecord("project", withExternal(newProject(Date.now()), earlier, []));
+      const key = keys.of("project", name);
+      return { compare: [unchanged(key, 0)], success: [putOp(key, record)] };
+    });
+    return this.commit(writes, leadership);
   }
 
   /** Changes a project in one transaction. `change` is called again after a concurrent change. */
@@ -85,8 +88,10 @@ export class ProjectWriter {
   /** Changes grants and limits. Revoking a host name also ends the project's ownership of it. */
   async changeGrants(name: string, change: PostProjectGrants): Promise<void> {
     const revoked = (change.revoke?.hosts ?? []).flatMap((text) => readHost(text) ?? []);
+    const { view } = this.#options;
     let lost: string[] = [];
-    await this.update(name, (known) => {
+    await this.update(name, (stored) => {
+      const known = withIdentities(view, stored);
       const owned = this.owned(name).flatMap((id) => /^host\/(.*)/.exec(id)?.[1] ?? []);
       // An adopted host name has no grant.
       const hosts = change.revoke?.hosts?.filter((text) => {
@@ -100,9 +105,21 @@ export class ProjectWriter {
       lost = owned
         .filter((host) => isIn(revoked, host) && !isIn(record.grants.hosts, host))
         .map((host) => `host/${host}`);
-      return { record: withExternal(record, lost, []) };
+      return { record: withIdentities(view, withExternal(record, lost, [])) };
     });
     await this.release(lost);
+  }
+
+  /** Drops the grants of resources that are gone, and ties the others to their resources. */
+  followGrants(leadership: number): Promise<void> {
+    const { keys, view } = this.#options;
+    const writes = [...view.records.project].flatMap(([name, { value, modRevision }]) => {
+      const [key, record] = [keys.of("project", name), withIdentities(view, value)];
+      if (record === value) return [];
+      const success = [putOp(key, encodeRecord("project", record))];
+      return { compare: [unchanged(key, modRevision)], success };
+    });
+    return this.commit(writes, leadership);
   }
 
   /**

@@ -33,6 +33,8 @@ const project = fields({
     /** The projects whose data it may copy. */
     copies: v.exactOptional(names),
   }),
+  /** The identity of each granted resource that has existed, by `KIND/NAME`. See grant-identity.ts. */
+  granted: v.exactOptional(v.record(v.string(), v.string())),
   /** Thousandths of a CPU, and bytes. */
   limits: fields({ cpu: v.exactOptional(v.number()), memory: v.exactOptional(v.number()) }),
   /** The external resources and revoked host names, as `KIND/NAME`. They are not adopted. */

@@ -13,9 +13,10 @@ import { NodeError } from "../../errors.js";
 import { GRANT_KINDS } from "./grants.js";
 import { unknownProject } from "./project-writer.js";
 import { isProjectName } from "./records.js";
-import type { RevisionLog, RevisionLogOptions } from "./revisions/revision-log.js";
+import { type RemovalOptions, removeProject } from "./removal.js";
+import type { Revocations } from "./revocations.js";
 
-type RoutesOptions = RevisionLogOptions & { readonly revisions: RevisionLog };
+type RoutesOptions = RemovalOptions & { readonly revocations: Revocations };
 
 /** A list of names in a request. */
 export const names: v.GenericSchema<string[]> = v.pipe(
@@ -64,8 +65,9 @@ export function projectRoutes(router: Router, options: RoutesOptions): void {
       call.response.writeHead(204).end();
     })
     .on("POST /flotilla/v1/projects/:name/grants", async (call) => {
-      await writer.changeGrants(nameOf(call), checked(GrantsSchema, await readJson(call.request)));
-      sendJson(call.response, 200, detail(nameOf(call), options));
+      const change = checked(GrantsSchema, await readJson(call.request));
+      await writer.changeGrants(nameOf(call), change);
+      sendJson(call.response, 200, detail(nameOf(call), options, change.revoke?.images));
     })
     .on("POST /flotilla/v1/projects/:name/deployments", async (call) => {
       const name = nameOf(call);
@@ -117,44 +119,24 @@ function info(
   return { name, createdAt, services: own, ...(revision && { revision }), grants, limits, ...copy };
 }
 
-function detail(name: string, options: RoutesOptions): ProjectDetail {
+function detail(name: string, options: RoutesOptions, revokedImages?: string[]): ProjectDetail {
   const owns: { [K in ProjectResourceKind]?: string[] } = {};
+  const reserved: string[] = [];
   for (const id of options.writer.owned(name)) {
     const [kind, resource = ""] = id.split(/\/(.*)/) as [ProjectResourceKind, string];
     owns[kind] = [...(owns[kind] ?? []), resource];
+    if (!options.ownership.exists(kind, resource)) reserved.push(id);
   }
-  return { ...info(name, servicesByProject(options), options), owns };
-}
-
-/** Removes a project. Its volumes, secrets and images stay, without an owner. */
-export async function removeProject(name: string, options: RoutesOptions): Promise<void> {
-  const { view, ownership, writer, revisions } = options;
-  await view.refresh();
-  await writer.update(name, () => {
-    const [service] = servicesByProject(options).get(name) ?? [];
-    const unit = [...view.units.keys()].find((one) => ownership.ownerOf("unit", one) === name);
-    if ((service ?? unit) === undefined) {
-      refuseCredentials(name, view);
-      return { record: undefined, also: revisions.deletions(name) };
-    }
-    const left = service === undefined ? `the unit ${unit}` : `the service ${service}`;
-    throw new NodeError("project-conflict", `cannot remove project ${name}: it has ${left}`, {
-      hint: service ? `flotilla compose -p ${name} down` : `flotilla destroy ${unit}`,
-    });
+  const grantors = Object.keys(options.ownership.project(name)?.granted ?? {}).flatMap((id) => {
+    const owner = options.view.records.owner.get(id)?.value.project;
+    return owner === undefined || owner === name ? [] : [[id, owner]];
   });
-  await writer.release(writer.owned(name));
-}
-
-/** A credential that outlived its project would create it again, without limits. */
-function refuseCredentials(project: string, { tokens, records }: RoutesOptions["view"]): void {
-  for (const [kind, all] of Object.entries({ token: tokens, context: records.client })) {
-    for (const { value } of all.values()) {
-      if (value.project !== project || value.role !== "deploy") continue;
-      if ("revoked" in value && value.revoked) continue;
-      if ((value.expiresAt ?? Number.POSITIVE_INFINITY) <= Date.now()) continue;
-      const message = `cannot remove project ${project}: the ${kind} ${value.name} can deploy to it`;
-      const hint = `flotilla ${kind} revoke ${value.name}`;
-      throw new NodeError("project-conflict", message, { hint });
-    }
-  }
+  const revoked = options.revocations.uses(name, revokedImages);
+  return {
+    ...info(name, servicesByProject(options), options),
+    owns,
+    ...(reserved.length > 0 && { reserved }),
+    ...(grantors.length > 0 && { grantOwners: Object.fromEntries(grantors) }),
+    ...(revoked.length > 0 && { revoked }),
+  };
 }

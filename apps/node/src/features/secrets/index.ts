@@ -93,7 +93,8 @@ async function openSecrets(context: FeatureContext): Promise<Secrets> {
       rotation = new KeyRotation({ ...context, ring, log });
       secretRoutes(parts.router, { view, vault, ring, rotation });
       secretPeerRoutes(parts.router, { view, ring, delivery });
-      parts.engine?.addController("secrets", new SecretController({ ...context, log }));
+      const { engine, resolvers } = parts;
+      engine?.addController("secrets", new SecretController({ ...context, resolvers, log }));
       pruning = new PassLoop({ pass: prune, intervalMs: PRUNE_MS, log });
     },
     async close() {

@@ -18,7 +18,11 @@ export function clusterFindings(context: StandbyContext): Finding[] {
     what,
     hint: QUORUM_HINT,
   } as const;
-  return [...findings, ...groups.map(({ volumes }) => ({ ...finding, where: volumes[0]! }))];
+  // Each volume has the finding for its project's sake, but there is only one cause.
+  const [first, ...others] = groups.map(({ volumes }) => ({ ...finding, where: volumes[0]! }));
+  if (first === undefined) return findings;
+  const causedBy = [{ codes: [first.code], where: first.where }];
+  return [...findings, first, ...others.map((one) => ({ ...one, causedBy }))];
 }
 
 function findingOf(context: StandbyContext, group: StandbyGroup): Finding | undefined {

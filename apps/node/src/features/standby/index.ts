@@ -74,8 +74,8 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
     advice: { promotion: (name) => advisePromotion(context, name) },
     async resolver({ model, warn }) {
       for (const { volume, standby } of model.flotilla.volumePolicies ?? []) {
-        if (standby === undefined || view.records.volume.get(volume)?.value.standby) continue;
-        refuseOlderMachines(volume, view);
+        if (standby === undefined) continue;
+        if (!view.records.volume.get(volume)?.value.standby) refuseOlderMachines(volume, view);
         const risk = quorumWarning(context);
         if (risk)
           warn?.(

@@ -50,10 +50,10 @@ export async function follow(context: Context, followed: Followed): Promise<Depl
       );
     }
   }
-  if (last.phase === "done") {
-    for (const warning of last.warnings) warn(printable(warning));
-    return last;
+  for (const warning of last.warnings) {
+    for (const line of warning.split(/\n(?= {2}hint: )/)) warn(printable(line));
   }
+  if (last.phase === "done") return last;
   const skipped = last.services.filter((one) => one.state === "skipped" && one.action !== "none");
   if (skipped.length > 0) {
     const verbs = /^(up|rollback)$/.test(last.action) ? "started or updated" : "finished";

@@ -62,7 +62,10 @@ export class Builds {
       contextCache: body.contextCache,
       secrets: Object.fromEntries(secrets.map(([id, data]) => [id, Buffer.from(data, "base64")])),
       transport: this.#transfers.transport,
-      ...(confined && { cacheScope: confined.project, downloads: false }),
+      ...(confined && {
+        cacheScope: `${confined.project}:${confined.createdAt}`,
+        downloads: false,
+      }),
       executor: createRuntimeExecutor(
         {
           create: async (spec) => {

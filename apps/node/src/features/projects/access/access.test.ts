@@ -105,3 +105,27 @@ it("answers alike for a unit that does not exist and for one of another project"
     ...["not-allowed", "not-allowed"],
   ]);
 });
+
+it("shows a project its findings behind any number of others, and says which need an admin", async () => {
+  const finding = (where, hint, more = {}) => ({
+    code: "c",
+    id: where,
+    where,
+    what: "",
+    hint,
+    ...more,
+  });
+  const findings = [
+    ...Array.from({ length: 20 }, (_, i) => finding(`bank-web@${i}.service`, "")),
+    finding("shop-web@1.service", "flotilla volume move a n2", { cause: "bank-web@1.service" }),
+    finding("shop-web@2.service", "flotilla status", { cause: "shop-web@1.service" }),
+  ];
+  const router = new Router().on("GET /flotilla/v1/doctor", ({ response }) =>
+    sendJson(response, 200, { findings, machinesChecked: 1 }),
+  );
+  const shown = (await (await limitedClient(router)).doctor()).findings;
+  expect(shown.map(({ hint, cause }) => [hint, cause])).toEqual([
+    ["ask an admin: flotilla volume move a n2", undefined],
+    ["flotilla status", "shop-web@1.service"],
+  ]);
+});

@@ -47,12 +47,19 @@ export function deployment(info: DeploymentInfo, scope: Scope): DeploymentInfo {
   };
 }
 
+/** The commands in hints that a limited caller may not run. */
+const FOR_ADMINS = /flotilla (?:machine|backup|move|volume (?:move|promote|snapshot))\b|flotillad/;
+
+function advice(hint: string, scope: Scope): string {
+  return `${FOR_ADMINS.test(hint) ? "ask an admin: " : ""}${scope.conceal(hint)}`;
+}
+
 export function explanation({ pools: _, ...all }: Explanation, scope: Scope): Explanation {
   const { stays, dataHint, machines, departures } = all;
   return {
     ...reason(all, scope),
     ...(stays && { stays: scope.conceal(stays) }),
-    ...(dataHint && { dataHint: scope.conceal(dataHint) }),
+    ...(dataHint && { dataHint: advice(dataHint, scope) }),
     machines: machines.map((machine) => ({
       ...machine,
       reasons: machine.reasons.map((text) => scope.conceal(text)),
@@ -124,12 +131,14 @@ export function diagnosis({ findings, machinesChecked }: Diagnosis, scope: Scope
     where === `project ${scope.project}` ||
     (where.includes(".") && scope.hasUnit(where)) ||
     scope.owns("volume", where);
+  const own = findings.filter(({ where }) => isOwn(where));
+  const ids = new Set(own.map(({ id }) => id));
   return {
-    findings: findings
-      .filter(({ where }) => isOwn(where))
-      .map(({ severity, code, where, what, hint }) => {
-        return { severity, code, where, what: scope.conceal(what), hint: scope.conceal(hint) };
-      }),
+    findings: own.map(({ severity, code, where, what, hint, id, cause }) => ({
+      ...{ severity, code, where, what: scope.conceal(what), hint: advice(hint, scope) },
+      ...(id && { id }),
+      ...(cause && ids.has(cause) && { cause }),
+    })),
     machinesChecked,
   };
 }

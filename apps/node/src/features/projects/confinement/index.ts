@@ -1,4 +1,9 @@
-import { type PostProjectCheck, type ProjectRefusal, splitPins } from "@flotilla/client";
+import {
+  type PostProjectCheck,
+  type ProjectRefusal,
+  type RevokedUse,
+  splitPins,
+} from "@flotilla/client";
 import { parseUnitName, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { CONFINED_PIN, isConfined } from "../../../state/confined.js";
@@ -8,6 +13,7 @@ import type { UnitAdmission, UnitResolver } from "../../../state/unit-resolver.j
 import type { FeatureContext } from "../../feature.js";
 import { autoscaleMax } from "../../scaling/index.js";
 import type { Ownership } from "../ownership.js";
+import { inNamespace, ownedName } from "../resources.js";
 import type { Problem, Reference } from "./allowed-keys.js";
 import { type CheckedFile, checkFile } from "./check-file.js";
 import {
@@ -40,6 +46,14 @@ interface Admitted {
 /** How long an admitted unit counts toward the limits while it is being written. */
 const WRITE_MS = 2_000;
 
+/** The files whose references are kept, because finding them loads each line. */
+const FILES_MAX = 5_000;
+
+type Revoked = Omit<RevokedUse, "units">;
+
+/** A container has only a copy of these. It keeps reaching all other resources while it runs. */
+const COPIED = ["secret", "config", "image"];
+
 const LIMITS = {
   cpu: { key: "CPUQuota=", label: "CPU", show: (amount: number) => `${amount / 1000} CPUs` },
   memory: {
@@ -56,14 +70,20 @@ const LIMITS = {
 export class Confinement {
   readonly #options: ConfinementOptions;
   #admitted: Admitted[] = [];
+  readonly #references = new Map<string, CheckedFile["references"]>();
 
   /** Admits new files. The pin stays when the cluster itself makes instances of a template. */
   readonly resolver: UnitResolver = Object.assign(
-    async ({ project, pins, model }: Parameters<UnitResolver>[0]) =>
-      model.service && (project !== undefined || CONFINED_PIN in pins)
-        ? { [CONFINED_PIN]: "required" }
-        : {},
-    { admit: ((...request) => this.#admit(...request)) satisfies UnitAdmission },
+    async ({ project, pins, model, name, content }: Parameters<UnitResolver>[0]) => {
+      // An autoscaler or an admin's rollback acts for the project too.
+      if (project === undefined) this.#refuseRevoked(name, this.revokedIn(name, content));
+      const isTenant = project !== undefined || CONFINED_PIN in pins;
+      return model.service && isTenant ? { [CONFINED_PIN]: "required" } : {};
+    },
+    {
+      admit: ((...request) => this.#admit(...request)) satisfies UnitAdmission,
+      revokedIn: (name: string, content: string) => this.revokedIn(name, content),
+    },
   );
 
   constructor(options: ConfinementOptions) {
@@ -85,6 +105,28 @@ export class Confinement {
       refusals.map((refusal) => ({ ...refusal, unit: units[index]!.name })),
     );
     return refusals.length > 0 ? refusals : this.#overLimits(project, changes);
+  }
+
+  /**
+   * Returns what a confined file names, and its project may no longer use. An image without an owner
+   * counts only if it is one of `images`, because the project keeps the version that it has deployed.
+   */
+  revokedIn(unit: string, content: string, images: readonly string[] = []): Revoked[] {
+    const { ownership, view } = this.#options;
+    const project = isConfined(content) ? ownership.ownerOf("unit", unit) : undefined;
+    if (project === undefined || ownership.project(project) === undefined) return [];
+    const revoked = new Map<string, Revoked>();
+    for (const { reference, place } of this.#referencesOf(project, unit, content)) {
+      const { kind } = reference;
+      const name = kind === "port" ? portsOf(reference) : ownedName(kind, reference.name);
+      if (kind === "unit" || view.unreadable.has(`owners/${kind}/${name}`)) continue;
+      const isListed = kind === "image" && images.some((one) => ownedName(kind, one) === name);
+      if (!isListed && this.#whyNot(project, reference) === undefined) continue;
+      // The proxy always uses the current value of a secret.
+      const stops = !COPIED.includes(kind) || place.key === "Ingress=";
+      if (!revoked.get(kind + name)?.stops) revoked.set(kind + name, { kind, name, stops });
+    }
+    return [...revoked.values()];
   }
 
   /** Checks a file that the cluster already has, before it is launched again or restored. */
@@ -127,10 +169,36 @@ export class Confinement {
     }
     const { refusals } = checkFile(project, unit, content);
     refuseAny(project, unit, refusals);
+    // The unit may take a while to stop.
+    this.#refuseRevoked(
+      unit,
+      this.revokedIn(unit, content).filter(({ stops }) => stops),
+    );
     if (isConfined(content)) return;
     throw new NodeError("not-allowed", `cannot enter ${unit}: an unlimited caller deployed it`, {
       hint: "deploy it with this credential, as with flotilla compose up --force-recreate",
     });
+  }
+
+  #refuseRevoked(unit: string, [first]: readonly Revoked[]): void {
+    if (first === undefined) return;
+    const project = this.#options.ownership.ownerOf("unit", unit);
+    const { kind, name } = first;
+    throw new NodeError(
+      "not-allowed",
+      `${unit}: project ${project} may no longer use ${kind} ${name}`,
+      {
+        hint: `an admin can run flotilla project grant ${project} --${kind} ${name}`,
+      },
+    );
+  }
+
+  #referencesOf(project: string, unit: string, content: string): CheckedFile["references"] {
+    const key = `${project} ${ownedName("unit", unit)} ${content}`;
+    const known = this.#references.get(key) ?? checkFile(project, unit, content).references;
+    if (this.#references.size >= FILES_MAX) this.#references.clear();
+    this.#references.set(key, known);
+    return known;
   }
 
   async #admit(...[unit, resolve]: Parameters<UnitAdmission>): Promise<string> {
@@ -179,7 +247,7 @@ export class Confinement {
     if (reference.kind === "port") {
       const { protocol, first, last } = reference;
       if (ownership.mayPublish(project, protocol, first, last)) return undefined;
-      const ports = `${first}${last === first ? "" : `-${last}`}/${protocol}`;
+      const ports = portsOf(reference);
       return [`port ${ports} is not granted to project ${project}`, ask(`--port ${ports}`)];
     }
     const { kind, name, mustOwn } = reference;
@@ -191,8 +259,10 @@ export class Confinement {
     if (!needsOwner && ownership.mayUse(project, kind, name)) return undefined;
     const reason = ownership.whyNotClaim(project, kind, name);
     if (reason === undefined) return undefined;
-    const hint =
-      kind === "unit" || mustOwn ? "use a name of the project" : ask(`--${kind} ${name}`);
+    // Two projects can derive one name by accident, and a grant would hand over the other's data.
+    const isClash = owner !== undefined && inNamespace(project, kind, name);
+    const grant = isClash ? `give the ${kind} another name` : ask(`--${kind} ${name}`);
+    const hint = kind === "unit" || mustOwn ? "use a name of the project" : grant;
     return [`cannot use ${kind} ${name}: ${reason}`, hint];
   }
 
@@ -243,6 +313,10 @@ export class Confinement {
       return { unit, file: unit, line: 1, key, reason, hint };
     });
   }
+}
+
+function portsOf({ first, last, protocol }: Extract<Reference, { kind: "port" }>): string {
+  return `${first}${last === first ? "" : `-${last}`}/${protocol}`;
 }
 
 function refuseAny(project: string, unit: string, refusals: readonly ProjectRefusal[]): void {

@@ -11,6 +11,7 @@ import { newRollout } from "../../../state/new-rollout.js";
 import { podOf } from "../../../state/pods.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
 import { deleteOp, putOp, unchanged, unitHash } from "../../../state/registry.js";
+import { revokedIn, type UnitResolver } from "../../../state/unit-resolver.js";
 import { deletionsMax } from "../../../store/txn-limit.js";
 import { currentVersion, referenceOf, type Use, usesOf, valueId } from "../usage.js";
 import { noNewUses, valueKey } from "../vault.js";
@@ -21,6 +22,7 @@ export interface SecretControllerOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
+  readonly resolvers?: readonly UnitResolver[];
   readonly log: Logger;
 }
 
@@ -79,8 +81,14 @@ export class SecretController implements Controller {
   }
 
   async #update(group: string, leadership: number): Promise<undefined> {
-    const { keys, view, log } = this.#options;
-    const update = nextUpdate(this.#group(group), (reference) => currentVersion(view, reference));
+    const { keys, view, log, resolvers = [] } = this.#options;
+    const units = this.#group(group);
+    const revoked = [...units.files]
+      .flatMap(([unit, file]) => revokedIn(resolvers, unit, file))
+      .map(({ kind, name }) => `${kind}:${name}`);
+    const update = nextUpdate(units, (reference) =>
+      revoked.includes(reference) ? undefined : currentVersion(view, reference),
+    );
     if (update === undefined) return;
     const { type, name, content, changed } = update;
     const put =
