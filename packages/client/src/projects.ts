@@ -110,4 +110,10 @@ export class ProjectClient {
     const input = { ...options, parameters: { name }, body, timeoutMs: ROLLBACK_MS };
     return call(this.connection, "POST /flotilla/v1/projects/:name/rollback", input);
   }
+
+  /** Deletes the checkpoint of a revision. */
+  async removeCheckpoint(name: string, revision: number, options: CallOptions = {}): Promise<void> {
+    const input = { ...options, parameters: { name, revision: `${revision}` } };
+    await call(this.connection, "DELETE /flotilla/v1/projects/:name/checkpoints/:revision", input);
+  }
 }

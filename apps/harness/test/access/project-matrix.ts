@@ -38,8 +38,10 @@ export function ask(
   const { name = "", id = "", query, body, upload } = given;
   const [method, pattern = ""] = route.split(" ");
   const path =
-    pattern.replace(/:\w+/, encodeURIComponent(name)).replace(":id", id) +
-    (query ? `?${query}` : "");
+    pattern
+      .replace(/:\w+/, encodeURIComponent(name))
+      .replace(":id", id)
+      .replace(":revision", "999") + (query ? `?${query}` : "");
   const type = upload ? "application/octet-stream" : "application/json";
   const options = {
     method,

@@ -231,6 +231,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   }),
   "POST /projects/:name/revisions": project(),
   "GET /projects/:name/revisions": project(),
+  "DELETE /projects/:name/checkpoints/:revision": project({ fails: "project-conflict" }),
   "POST /projects/:name/rollback": project({ body: { revision: 999 }, fails: "project-conflict" }),
   "POST /deployments/:name/plan": project({ body: { action: "stop" } }),
   "PUT /deployments/:name/:id": deployment({ body: NO_CHANGE }),

@@ -65,6 +65,7 @@ export async function startWorld() {
     now: () => clock.ms,
   };
   const deployer = new Deployer(parts);
+  const more = { controllers: () => [] };
   /** Such as `start db@1 v1`, `up db@1 v1` and `stop db@1`, in order. */
   const events: string[] = [];
   const cleanups = [];
@@ -91,6 +92,7 @@ export async function startWorld() {
       new RolloutController(parts),
       new PodController(parts),
       new RestartController({ ...parts, restart }),
+      ...more.controllers(),
       new DeploymentController({ ...parts, effects }),
     ];
   }
@@ -168,7 +170,7 @@ export async function startWorld() {
 
   await changeLeader();
   return {
-    ...{ ...parts, deployer, events, cleanups, tags, remove, info },
+    ...{ ...parts, deployer, effects, more, events, cleanups, tags, remove, info },
     ...{ tick, changeLeader, submit, finish, deploy },
     leadership: () => leadership,
     controller: () => controllers.at(-1),

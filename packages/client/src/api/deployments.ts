@@ -320,7 +320,7 @@ export interface DeploymentRoutes {
   };
   /** Starts a deployment that was submitted with `hold`. */
   "POST /flotilla/v1/deployments/:name/:id/start": { role: "deploy"; gives: DeploymentInfo };
-  /** Cancels a deployment. Rolling updates that have begun continue, and nothing is undone. */
+  /** Cancels a deployment. Rolling updates continue. Only a rollback that has yet to switch the data is undone. */
   "POST /flotilla/v1/deployments/:name/:id/cancel": { role: "deploy"; gives: DeploymentInfo };
   /** Returns a deployment. */
   "GET /flotilla/v1/deployments/:name/:id": { role: "read"; gives: DeploymentInfo };

@@ -227,4 +227,6 @@ export interface ProjectRoutes {
     takes: PostProjectRollback;
     gives: ProjectRollback;
   };
+  /** Deletes the checkpoint of a revision. Machines that are down delete their parts when they return. */
+  "DELETE /flotilla/v1/projects/:name/checkpoints/:revision": { role: "deploy"; gives: null };
 }

@@ -192,7 +192,12 @@ function readOverrides(
   report: Report,
 ): ReadonlyMap<string, { readonly action: BindPlan["action"]; readonly path: KeyPath }> {
   const refuse = report.refuse.bind(report);
-  const { binds } = readMapping(project["x-flotilla"], ["binds"], ["x-flotilla"], refuse);
+  const { binds } = readMapping(
+    project["x-flotilla"],
+    ["binds", "checkpoints"],
+    ["x-flotilla"],
+    refuse,
+  );
   const given = readMapping(binds, undefined, ["x-flotilla", "binds"], refuse);
   const home = project.environment["HOME"] ?? project.environment["USERPROFILE"] ?? "~";
   return new Map(

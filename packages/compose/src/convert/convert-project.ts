@@ -4,6 +4,7 @@ import type { Service } from "../model/service.js";
 import { writeAutoUpdate } from "./auto-update.js";
 import { writeAutoscale } from "./autoscale.js";
 import { planBinds } from "./binds.js";
+import { readCheckpoints } from "./checkpoints.js";
 import { type ProjectContext, replicasOf, type ServiceContext } from "./context.js";
 import { readDeployed } from "./deployed.js";
 import { readExtension, writeIngress, writeStore } from "./extension.js";
@@ -65,6 +66,7 @@ export async function convertProject(
     privateVariables === "secret" ||
     (privateVariables === "unsupported" && deployed.get(service)?.hidesVariables === true);
   const current = await convertServices({ ...shared, legacy: false, hidesVariables });
+  const checkpoints = readCheckpoints(options.wholeProject ?? project, binds, report);
   report.check();
   const services = await keepLegacyUnits(current, shared, ({ legacy }) => {
     const silent = new Report(project);
@@ -77,6 +79,7 @@ export async function convertProject(
     services,
     binds: [...binds.plans.values()],
     hostPaths: [...new Set(hostPaths.values())],
+    checkpoints,
     notices: report.notices,
     keyOf: (service, line) => report.originOf(service, line),
   };

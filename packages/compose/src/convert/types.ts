@@ -86,6 +86,8 @@ export interface Conversion {
   readonly binds: readonly BindPlan[];
   /** The machines' own paths that may hold data. */
   readonly hostPaths: readonly HostPath[];
+  /** How many checkpoints to keep if they are automatic, and the volumes and host paths to leave out. */
+  readonly checkpoints: { readonly keep?: number; readonly exclude: readonly string[] };
   readonly notices: readonly Notice[];
   /** Returns the Compose key behind a line, such as `Network=host`, of a service's units. */
   readonly keyOf: (service: string, line: string) => KeyPath | undefined;

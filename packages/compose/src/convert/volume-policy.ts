@@ -4,7 +4,7 @@ import type { Mapping } from "../model/values.js";
 import type { ServiceContext } from "./context.js";
 import { readMapping } from "./extension.js";
 
-const KEYS = ["snapshots", "standby", "max-loss", "backup"];
+const KEYS = ["snapshots", "standby", "max-loss", "backup", "checkpoint"];
 
 /** Returns the options of VolumePolicy= for the `x-flotilla` section at `path`, and reports its faults. */
 function policyOptions({ report }: ServiceContext, section: unknown, path: KeyPath): string[] {

@@ -42,7 +42,7 @@ export async function down(
   const services = selectDeployed(units, project, names);
   refusePartsOfPods(services, units);
   const {
-    volumes = [],
+    volumes: named = [],
     kept = [],
     foreign = [],
   } = file ? await projectVolumes(api, file, services) : {};
@@ -51,25 +51,36 @@ export async function down(
   }
   const hasKeys = Object.values(file?.services ?? {}).some(usesStore);
   const removed = services.map(({ service }) => service);
-  const result = { project, services: removed, volumes, kept, ...(hasKeys && { store: project }) };
+  const request: DownRequest = {
+    action: "down",
+    keys: hasKeys,
+    ...selection(names, timeoutMs),
+    ...(deletesData && { volumes: named }),
+  };
+  // The cluster also deletes checkpoints, and the anonymous volumes of one-off containers.
+  const isPlanned = deletesData && (await deploymentsOn(api, project)) !== undefined;
+  const plan = isPlanned ? await api.deployments.plan(project, request).catch(ifAbsent) : undefined;
+  const volumes = [...new Set([...named, ...(plan?.volumes ?? [])])];
+  const { dropsCheckpoints: checkpoints = [] } = plan ?? {};
+  const result = {
+    ...{ project, services: removed, volumes, kept },
+    ...(checkpoints.length > 0 && { checkpoints }),
+    ...(hasKeys && { store: project }),
+  };
   if (dryRun) {
     const lines = [
       ...result.services.map((service) => `  remove ${printable(service)}\n`),
       ...oneOffs.map(({ name }) => `  remove ${printable(name)}\n`),
       ...volumes.map((volume) => `  delete volume ${volume}\n`),
+      ...checkpoints.map((revision) => `  delete the checkpoint of revision ${revision}\n`),
       hasKeys ? "  delete the project's keys in the store\n" : "",
       keptText(kept),
     ];
     return output.show(result, () => `${lines.join("")}Dry run: nothing was changed.\n`);
   }
-  const request: DownRequest = {
-    action: "down",
-    keys: hasKeys,
-    ...selection(names, timeoutMs),
-    ...(deletesData && { volumes }),
-  };
   const deleted = await remove(context, project, request, { services, oneOffs, snapshot });
   for (const volume of deleted) await output.say(`  volume ${volume}: deleted\n`);
+  for (const one of checkpoints) await output.say(`  checkpoint of revision ${one}: deleted\n`);
   if (hasKeys) await output.say("  keys in the store: deleted\n");
   await output.show(result, () => {
     if (services.length + oneOffs.length + volumes.length === 0) {

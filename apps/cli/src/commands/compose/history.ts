@@ -1,7 +1,7 @@
 import type { ProjectRevision, RevisionService } from "@flotilla/client";
 import { printable } from "../../output/printable.js";
 import { type Columns, rowsText } from "../../output/rows.js";
-import { shortTime } from "../../output/times.js";
+import { bytes, shortTime } from "../../output/times.js";
 import { shortDigest } from "../images/printable.js";
 import { refuseOlderDaemon } from "../project/older-daemon.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
@@ -10,7 +10,10 @@ const COLUMNS: Columns<ProjectRevision> = {
   revision: ({ revision }) => `${revision}`,
   time: ({ at }) => shortTime(at),
   author: ({ author }) => printable(author ?? ""),
-  action: ({ cause, restores }) => printable(restores ? `${cause} to ${restores}` : cause),
+  action: ({ cause, restores, outcome }) =>
+    printable(`${restores ? `${cause} to ${restores}` : cause}${outcome ? ` (${outcome})` : ""}`),
+  checkpoint: ({ checkpoint }) =>
+    checkpoint ? `${bytes(checkpoint.sizeBytes)} at ${shortTime(checkpoint.at)}` : "",
   services: ({ services, changed }, full) => {
     const shown = services.filter(({ service }) => full || changed.includes(service));
     const removed = changed.filter((name) => !services.some(({ service }) => service === name));
@@ -24,7 +27,9 @@ export async function history(invocation: Invocation): Promise<void> {
   const { api, output } = invocation.context;
   const project = await projectNameOf(invocation);
   const revisions = await api.projects.revisions(project).catch(refuseOlderDaemon);
-  await output.show(revisions, (all) => rowsText(all, COLUMNS, Object.keys(COLUMNS), output));
+  const hasCheckpoints = revisions.some(({ checkpoint }) => checkpoint);
+  const shown = Object.keys(COLUMNS).filter((name) => name !== "checkpoint" || hasCheckpoints);
+  await output.show(revisions, (all) => rowsText(all, COLUMNS, shown, output));
 }
 
 function serviceText({ service, image, digest, replicas = 1 }: RevisionService): string {

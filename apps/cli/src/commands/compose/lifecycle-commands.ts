@@ -11,6 +11,8 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .addOption(new Option("--wait").hideHelp())
     .option("--wait-timeout <seconds>", "time limit for a replica to become healthy")
     .option("--dry-run", "print the plan and change nothing")
+    .option("--checkpoint", "keep the project's data as it is before this deployment")
+    .option("--no-checkpoint", "take no checkpoint, even if the file asks for one")
     .option("--build", "build images even if the cluster has them")
     .option("--no-build", "never build images")
     .addOption(
@@ -53,10 +55,15 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .action(action(async () => (await import("./history.js")).history));
   withFormat(compose.command("rollback [revision]"))
     .description(
-      "restore all services of a revision (default: the previous one); volumes stay as they are",
+      "restore all services of a revision (default: the previous one), and with --data its volumes",
     )
     .option("-d, --detach", "do not wait until the services are healthy")
+    .option("--data", "also restore the revision's checkpoint; the replaced data is kept")
+    .option("-y, --yes", "do not ask before --data discards writes")
     .action(action(async () => (await import("./rollback.js")).rollback));
+  withFormat(compose.command("rm-checkpoint <revision>"))
+    .description("delete the checkpoint of a revision")
+    .action(action(async () => (await import("./checkpoints.js")).removeCheckpoint));
   withFormat(compose.command("restart [services...]"))
     .description("restart containers, one replica after another, and wait for health in between")
     .option("-t, --timeout <seconds>", "time before SIGKILL (default: stop_grace_period)")

@@ -1,6 +1,6 @@
-import { createInterface } from "node:readline";
 import { printable } from "../../output/printable.js";
 import { removeAnonymousVolumes } from "../images/one-off.js";
+import { confirm } from "./confirm.js";
 import {
   type Container,
   containersOf,
@@ -87,16 +87,4 @@ async function removable(
     return !mate && !dependant;
   });
   return [...free, ...oneOffsOf(targets, names).filter(isStopped)];
-}
-
-/** As in Docker, the answer may come from a pipe, and none means no. */
-async function confirm(): Promise<boolean> {
-  process.stderr.write("Are you sure? [y/N] ");
-  const lines = createInterface({ input: process.stdin, terminal: false });
-  try {
-    for await (const line of lines) return /^y(es)?$/i.test(line.trim());
-    return false;
-  } finally {
-    lines.close();
-  }
 }

@@ -1,23 +1,42 @@
 import type { ProjectRollback, SubmittedDeployment } from "@flotilla/client";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
 import { numberOption } from "../../number-option.js";
+import { shortTime } from "../../output/times.js";
+import { dataRows, nameOf, omittedRow } from "./checkpoints.js";
+import { confirm } from "./confirm.js";
 import { follow } from "./deployment/follow.js";
-import { deploymentsOn, olderManagers, submitInTurn } from "./deployment/submit.js";
+import {
+  deploymentsOn,
+  needsNewerManagers,
+  olderManagers,
+  submitInTurn,
+} from "./deployment/submit.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { servicesText } from "./up/plan-text.js";
+
+/** Options of `flotilla compose rollback`. */
+export interface RollbackOptions {
+  readonly detach?: boolean;
+  readonly data?: boolean;
+  readonly yes?: boolean;
+}
 
 /** `flotilla compose rollback`. */
 export async function rollback(
   invocation: Invocation,
   [given]: readonly (string | undefined)[],
-  { detach = false }: { readonly detach?: boolean },
+  { detach = false, data = false, yes = false }: RollbackOptions,
 ): Promise<void> {
   const { context } = invocation;
   const { api, output } = context;
   const body = given === undefined ? {} : { revision: numberOption("REVISION", given) };
   const project = await projectNameOf(invocation);
   if ((await deploymentsOn(api, project)) === undefined) {
+    if (data) throw needsNewerManagers("--data");
     return (await olderManagers()).rollback(context, project, body, detach);
   }
+  if (data) return rollbackData(context, project, body, { detach, yes });
   const submitted = await submitInTurn(context, project, { action: "rollback", ...body });
   const result = resultOf(submitted);
   const { restores, revision } = result;
@@ -31,6 +50,44 @@ export async function rollback(
   await follow(context, submitted);
   const text = `Project ${project} runs revision ${restores} again. The data in volumes was not rolled back.\n`;
   await output.show(result, () => text);
+}
+
+/** The cluster refuses the rollback if its plan is no longer the one that was confirmed. */
+async function rollbackData(
+  context: Context,
+  project: string,
+  body: { readonly revision?: number },
+  { detach, yes }: RollbackOptions,
+): Promise<void> {
+  const { api, output } = context;
+  const request = { action: "rollback", data: true, ...body } as const;
+  const plan = await api.deployments.plan(project, request);
+  const { restores, restoresData: { at = 0, data = [], omitted = [] } = {} } = plan;
+  const rows = data.map((one) => ["restore", nameOf(one), `on ${one.machineName}`]);
+  const text = [
+    `Plan for restoring revision ${restores} of project ${project} with its data:\n`,
+    dataRows([...rows, ...omitted.map(omittedRow)]),
+    servicesText(plan.services.filter(({ action }) => action !== "restart")),
+    `All containers stop meanwhile. Everything that was written to the restored data since ${shortTime(at)} is discarded.\n`,
+    `The replaced data is kept as the checkpoint of revision ${plan.checkpoint?.revision}.\n`,
+  ].join("");
+  // The question must not come without its subject, even with -o json.
+  if (yes) await output.say(text);
+  else process.stderr.write(text);
+  if (!yes && !(await confirm())) {
+    throw new CliError("the rollback was not confirmed; nothing was changed", {
+      code: "cancelled",
+      hint: "answer y, or add --yes",
+    });
+  }
+  const submitted = await submitInTurn(context, project, request, yes ? undefined : plan.digest);
+  const { checkpointOf } = submitted.deployment;
+  const result = { ...resultOf(submitted), undo: checkpointOf };
+  const advice = `To undo it: flotilla compose -p ${project} rollback --data ${checkpointOf}\n`;
+  if (detach) return output.show(result, () => advice);
+  await follow(context, submitted);
+  const done = `Project ${project} runs revision ${result.restores} again, with its data.\n`;
+  await output.show(result, () => done + advice);
 }
 
 function resultOf({ deployment: { revision }, plan }: SubmittedDeployment): ProjectRollback {

@@ -18,14 +18,24 @@ import { BACKUP_CAPABILITY, BACKUP_KINDS } from "./records.js";
 import { resticVersion } from "./restic/program.js";
 import { backupRoutes } from "./routes.js";
 
+export { isWithin, whyNotData, writesTo } from "./items.js";
+export type { Hold } from "./machine/holds.js";
+export { mountsWithin } from "./machine/mounts.js";
 export { type Recovery, recover } from "./recovery/recover.js";
 export { HELD_BACK, isPaused } from "./settings.js";
+
+export type { Holds };
+
+/** The services that backups offer to other features. */
+export interface Backups extends Feature {
+  readonly holds: Holds;
+}
 
 /** How often the leader looks for work that is due. */
 const SCHEDULE_MS = 5_000;
 
 /** Scheduled backups of the whole cluster to a restic repository. Its hook must be the last. */
-export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
+export const backupsFeature: FeatureDefinition<Backups, BackupNeeds> = {
   name: "backups",
   kinds: BACKUP_KINDS,
   needs: {
@@ -38,7 +48,7 @@ export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
   open: openBackups,
 };
 
-async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<Feature> {
+async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<Backups> {
   const { view } = given;
   const log = given.log.child({ part: "backups" });
   const closing = new AbortController();
@@ -55,6 +65,7 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
       () => [BACKUP_CAPABILITY],
       () => [],
     ),
+    holds,
     hooks: [holds],
     advice: backupAdvice(context),
     checks: { cluster: () => backupFindings(context, Date.now()) },

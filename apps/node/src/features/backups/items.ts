@@ -123,7 +123,8 @@ function pathItems(known: Known, models: readonly UnitModel[], assumed?: string)
   return items;
 }
 
-function whyNotData(path: string): string | undefined {
+/** Returns why a path of a machine is no part of an application's data, if it is not. */
+export function whyNotData(path: string): string | undefined {
   if (!path.startsWith("/")) return "its place depends on the machine";
   const isSystem = /^\/(?:boot|lib|usr|var|var\/lib|var\/log|var\/lib\/docker)?\/?$/.test(path);
   return isSystem ? "it belongs to the machine's system" : undefined;

@@ -1,8 +1,10 @@
 import {
+  type CheckpointPolicy,
   type DeploymentPlan,
   type DeploymentRequest,
   isActiveDeployment,
   type PutDeployment,
+  type RollbackRequest,
 } from "@flotilla/client";
 import type { Caller } from "../../api/auth/caller.js";
 import { describeError } from "../../api/http-errors.js";
@@ -12,6 +14,7 @@ import type { FeatureContext } from "../feature.js";
 import type { Images } from "../images/index.js";
 import { checkDefinitions, type Projects } from "../projects/index.js";
 import { type AdmissionOptions, admit, type Candidate } from "./admission.js";
+import { chooseCheckpoint, isSamePolicy, withData } from "./checkpoints/plan/index.js";
 import { putOps } from "./controller/write-steps.js";
 import { planCopy, saveCopy, withCopy } from "./copies/plan-copy.js";
 import type { DeploymentLog, Reservation, StoredDeployment } from "./deployment-log.js";
@@ -22,6 +25,7 @@ import type { Program } from "./program.js";
 import type { ProjectReader } from "./project-reader.js";
 import type { DeploymentRecord } from "./records.js";
 import { rollbackTarget } from "./rollback-target.js";
+import { vindicateRevision } from "./vindicate.js";
 
 /** The parts of the daemon that {@link Deployer} uses. */
 export interface DeployerOptions
@@ -96,6 +100,7 @@ export class Deployer {
     const stored = await this.#reserve(project, id, request.action, caller, { after, cancels });
     refuseEnded(stored);
     try {
+      if (cancels !== undefined) await this.#options.revisions.catchUp(project, "cancelled");
       return await this.#accept(stored, { ...(await check()), id }, body.hold === true);
     } catch (error) {
       // A client that has reserved the project decides itself whether to try again.
@@ -121,7 +126,17 @@ export class Deployer {
     const { view, deployments, revisions } = this.#options;
     await view.refresh();
     const { record } = deployments.get(project, id);
-    if (isActiveDeployment(record) && record.revision) await revisions.catchUp(project);
+    // A rollback that has stopped the containers must start them again, which a failure does.
+    const stored = await deployments.update(project, id, (known) => {
+      const [first, ...rest] = known.tasks ?? [];
+      if (!isSwitchingData(known) || first?.state === "failed" || first === undefined)
+        return undefined;
+      const failure = { code: "cancelled", message: "the rollback was cancelled" };
+      return { ...known, tasks: [{ ...first, state: "failed", failure }, ...rest] };
+    });
+    if (isSwitchingData(stored.record)) return stored;
+    if (isActiveDeployment(record) && record.revision)
+      await revisions.catchUp(project, "cancelled");
     return this.#end(project, id, { phase: "cancelled" });
   }
 
@@ -133,6 +148,7 @@ export class Deployer {
 
   #undoable(project: string): string | undefined {
     const { id, record } = this.#options.deployments.list(project).at(-1) ?? {};
+    if (record && isSwitchingData(record)) return undefined;
     return record?.phase === "running" && /^(up|rollback)$/.test(record.action) ? id : undefined;
   }
 
@@ -156,10 +172,7 @@ export class Deployer {
   ): Promise<Omit<Candidate, "id">> {
     const { view, reader, digestOf } = this.#options;
     await view.refresh();
-    const asked: PlanRequest =
-      given.action === "rollback"
-        ? { ...(await rollbackTarget(project, given.revision, this.#options)), action: "rollback" }
-        : given;
+    const asked = given.action === "rollback" ? await this.#target(project, given) : given;
     const copy = await planCopy(project, asked, caller, this.#options);
     const { request } = copy;
     const state: ProjectState = {
@@ -178,7 +191,8 @@ export class Deployer {
     const warnings = checkDefinitions(this.#options, project, defines).map(
       (one) => `warning: ${one}`,
     );
-    const program = withCopy(planDeployment(request, state), copy);
+    const planned = withCopy(planDeployment(request, state), copy);
+    const program = await withData(planned, { given, request }, state, this.#options);
     return {
       request,
       state,
@@ -188,15 +202,22 @@ export class Deployer {
     };
   }
 
+  async #target(project: string, { revision, data }: RollbackRequest): Promise<PlanRequest> {
+    const options = this.#options;
+    const number = data ? (await chooseCheckpoint(project, revision, options)).revision : revision;
+    return { ...(await rollbackTarget(project, number, options, data)), action: "rollback" };
+  }
+
   async #accept(stored: StoredDeployment, candidate: Candidate, hold: boolean): Promise<Submitted> {
     const { deployments, writer, revisions, ownership } = this.#options;
     const { project, id } = stored;
     const { request, caller } = candidate;
     const { program, warnings } = await admit(candidate, this.#options);
     const { services, restores } = program.plan;
+    const checkpointOf = program.plan.checkpoint?.revision;
     const isRevision =
       /^(up|rollback)$/.test(request.action) &&
-      services.some(({ action }) => action !== "none" && action !== "start");
+      (!!checkpointOf || services.some(({ action }) => action !== "none" && action !== "start"));
     if (candidate.copy) await saveCopy(project, candidate.copy, this.#options);
     if (isRevision && request.action === "up" && caller.project === undefined) {
       await writer.declare(project, request);
@@ -204,6 +225,9 @@ export class Deployer {
     if (!(await deployments.saveProgram(stored, program))) {
       throw new NodeError("project-conflict", `deployment ${id} is being submitted already`);
     }
+    if (request.action === "up") await this.#savePolicy(project, request.checkpointPolicy);
+    if (isRevision && request.action === "up")
+      await vindicateRevision(candidate.state, this.#options);
     if (isRevision) await revisions.begin(project, caller.name, restores);
     await this.#submitNew(stored, program);
     const tasks = program.tasks.map(({ after: _, unless: _unless, steps: _steps, ...task }) => ({
@@ -214,6 +238,7 @@ export class Deployer {
     const submitted = {
       ...{ action: request.action, author: caller.name, tasks, warnings },
       ...(restores && { restores }),
+      ...(checkpointOf && { checkpointOf }),
       ...(isRevision && { revision: (ownership.project(project)?.revision ?? 0) + 1 }),
     };
     const updated = await deployments.update(project, id, (record) => {
@@ -221,6 +246,17 @@ export class Deployer {
       return { ...record, ...submitted, phase: hold ? "preparing" : "running" };
     });
     return { stored: updated, program };
+  }
+
+  async #savePolicy(project: string, policy: CheckpointPolicy | undefined): Promise<void> {
+    if (policy === undefined) return;
+    await this.#options.writer.update(project, (known) => {
+      if (isSamePolicy(known.checkpointPolicy, policy)) return { record: known };
+      const { keep, exclude = [] } = policy;
+      return {
+        record: { ...known, checkpointPolicy: { ...(keep && { keep }), exclude: [...exclude] } },
+      };
+    });
   }
 
   /**
@@ -250,6 +286,12 @@ export class Deployer {
     if (program !== undefined) return { stored, program };
     throw new NodeError("not-found", `the plan of deployment ${stored.id} is no longer kept`);
   }
+}
+
+/** Tells whether a rollback may have stopped the containers, and has not switched their data yet. */
+function isSwitchingData({ action, phase, tasks: [first] = [] }: DeploymentRecord): boolean {
+  const isRunning = action === "rollback" && phase === "running";
+  return isRunning && first?.role === "data" && first.state !== "done";
 }
 
 function refuseEnded({ id, record }: Pick<StoredDeployment, "id" | "record">): void {

@@ -1,5 +1,6 @@
 import type { DeploymentInfo } from "@flotilla/client";
 import type { UnitResolver } from "../../state/unit-resolver.js";
+import { type Backups, backupsFeature } from "../backups/index.js";
 import { containerStoreFeature } from "../container-store/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
@@ -8,7 +9,8 @@ import { type Projects, projectsFeature } from "../projects/index.js";
 import { restartsFeature } from "../restarts/index.js";
 import { scalingFeature } from "../scaling/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
-import { volumesFeature } from "../volumes/index.js";
+import { type Volumes, volumesFeature } from "../volumes/index.js";
+import { CHECKPOINT_KINDS, checkpointConstraint, openCheckpoints } from "./checkpoints/index.js";
 import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects } from "./controller/effects.js";
 import { CopyController } from "./copies/controller.js";
@@ -31,16 +33,20 @@ export interface Deployments extends Feature {
 }
 
 interface Needs extends Readonly<Record<string, Feature>> {
+  readonly backups: Backups;
   readonly images: Images;
   readonly projects: Projects;
   readonly secrets: Secrets;
+  readonly volumes: Volumes;
 }
 
 /** Deployments: one planner and one controller for every change of a Compose project. */
 export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
   name: "deployments",
-  kinds: DEPLOYMENT_KINDS,
+  kinds: { ...DEPLOYMENT_KINDS, ...CHECKPOINT_KINDS },
+  constraint: checkpointConstraint,
   needs: {
+    backups: backupsFeature,
     containerStore: containerStoreFeature,
     images: imagesFeature,
     pods: podsFeature,
@@ -61,20 +67,27 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     deployments: new DeploymentLog(context),
     reader: new ProjectReader({ ...context, ownership }),
   };
+  const { coordinator, ...checkpoints } = openCheckpoints(parts, needs);
   const deployer: Deployments["deployer"] = (resolvers) =>
     new Deployer({ ...parts, resolvers, digestOf: needs.images.digestOf });
   leftovers.push(deploymentLeftovers(context, parts.deployments));
   return {
-    capabilities: context.member.isWorker ? [] : [DEPLOYMENTS_CAPABILITY, COPIES_CAPABILITY],
+    ...checkpoints,
+    capabilities: [
+      ...(context.member.isWorker ? [] : [DEPLOYMENTS_CAPABILITY, COPIES_CAPABILITY]),
+      ...checkpoints.capabilities,
+    ],
     resolver: copyResolver(parts),
     list: (project) =>
       parts.deployments.list(project).map((one) => describeDeployment(one, context)),
     deployer,
-    start({ router, engine, resolvers }) {
+    start(running) {
+      const { router, engine, resolvers } = running;
+      checkpoints.start(running);
       deploymentRoutes(router, { ...parts, resolvers, digestOf: needs.images.digestOf });
       const copies = { ...parts, deployer: deployer(resolvers), now: Date.now };
       engine?.addController("copies", new CopyController(copies));
-      const effects = clusterEffects({ ...parts, vault: needs.secrets.vault });
+      const effects = clusterEffects({ ...parts, coordinator, vault: needs.secrets.vault });
       const now = (): number => performance.now();
       engine?.addController("deployments", new DeploymentController({ ...parts, effects, now }));
     },

@@ -1,5 +1,6 @@
 import type { DeploymentPlan, PostProjectCheck } from "@flotilla/client";
 import type { Desired, RolloutRecord } from "../../state/records.js";
+import type { CheckpointRecord, Target } from "./checkpoints/records.js";
 import type { TaskRecord } from "./records.js";
 
 /** A step that changes records, in the same transaction that records its completion. */
@@ -15,6 +16,9 @@ export type WriteStep =
     }
   /** A template takes all of its instances with it. */
   | { readonly type: "destroy"; readonly units: readonly string[] }
+  /** Forgets the rollouts of these units that have not ended well. Their replicas stay as they are. */
+  | { readonly type: "end-rollouts"; readonly units: readonly string[] }
+  | { readonly type: "drop-checkpoints"; readonly ids: readonly string[] }
   | {
       readonly type: "rollout";
       readonly unit: string;
@@ -42,10 +46,30 @@ export interface AwaitStep {
   readonly mayVanish?: boolean;
 }
 
+/** A checkpoint to take, and volumes or paths to fill from it or from an earlier one. */
+export interface DataJob extends Pick<CheckpointRecord, "project" | "revision" | "parts"> {
+  /** Follows "cannot" in the message of a failure. */
+  readonly verb: string;
+  /** The checkpoint that has the targets' sources. Default: the new one. */
+  readonly from?: string;
+  readonly targets?: Target[];
+}
+
+/** A step that has machines prepare data, and then commits it. */
+export interface DataStep {
+  readonly type: "data";
+  readonly job: DataJob;
+  /** Only checks that the data exists and fits. */
+  readonly isTrial?: boolean;
+  /** These are part of the commit, which is refused if any of the project's units is launched. */
+  readonly units?: readonly WriteStep[];
+}
+
 /** One step of a task. Every step can be repeated by a new leader. */
 export type Step =
   | WriteStep
   | AwaitStep
+  | DataStep
   /** Waits until the unit has no rollout in progress. */
   | { readonly type: "await-idle"; readonly unit: string }
   /** Each follows the step that began it. */
@@ -71,7 +95,7 @@ export interface Gate {
 
 /** A sequence of steps for one service. Tasks run concurrently, as far as their gates allow. */
 export interface Task
-  extends Pick<TaskRecord, "service" | "unit" | "action" | "deadlineMs" | "patient"> {
+  extends Pick<TaskRecord, "service" | "unit" | "action" | "deadlineMs" | "patient" | "role"> {
   readonly after: readonly Gate[];
   /** The task is given up, even in progress, as soon as one of these has not succeeded. */
   readonly unless?: readonly number[];
@@ -90,5 +114,7 @@ export interface Program {
 
 /** Tells whether a step changes records. */
 export function isWrite(step: Step): step is WriteStep {
-  return ["put", "destroy", "rollout", "restart"].includes(step.type);
+  return ["put", "destroy", "rollout", "restart", "end-rollouts", "drop-checkpoints"].includes(
+    step.type,
+  );
 }

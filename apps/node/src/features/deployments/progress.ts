@@ -25,12 +25,18 @@ export function describeDeployment(
     const own = tasks.filter(({ service }) => service === name);
     return describeService(own, isActiveDeployment(record), source);
   });
+  const { checkpointOf } = record;
+  const states = tasks.flatMap(({ role, state }) => (role === "data" ? state : []));
+  const pending = isActiveDeployment(record) && !states.includes("failed") ? "applying" : "failed";
+  const data = states.every((state) => state === "done") ? "done" : pending;
   const containers = source.reader ? containersOf(stored, names, source.reader, source) : [];
   return {
     ...{ id, project, action, author, at, phase, services, containers, warnings },
     ...(failure && { failure }),
     ...(restores && { restores }),
     ...(revision && { revision }),
+    ...(states.length > 0 && { data }),
+    ...(checkpointOf && { checkpointOf }),
   };
 }
 
@@ -40,7 +46,14 @@ function describeService(
   { view }: Source,
 ): ServiceProgress {
   const { service, action, deadlineMs, patient } = tasks.at(-1) as TaskRecord;
-  const common = { service, action, deadlineMs, ...(patient && { patient }) };
+  const wasHealthy = tasks.some((one) => one.wasHealthy);
+  const common = {
+    service,
+    action,
+    deadlineMs,
+    ...(patient && { patient }),
+    ...(wasHealthy && { wasHealthy }),
+  };
   const failed = tasks.find(({ failure }) => failure);
   if (failed?.failure) return { ...common, state: failed.state, failure: failed.failure };
   if (tasks.every(({ state }) => state === "done")) return { ...common, state: "done" };

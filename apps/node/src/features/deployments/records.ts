@@ -15,6 +15,10 @@ const TaskSchema = fields({
   action: v.string() as v.GenericSchema<ServicePlan["action"]>,
   deadlineMs: v.number(),
   patient: v.exactOptional(v.boolean()),
+  /** A `data` task precedes all changes. The `undo` task after it runs only if it has failed. */
+  role: v.exactOptional(v.picklist(["data", "undo"])),
+  /** A container with the new file has been healthy, or may have been while no leader watched. */
+  wasHealthy: v.exactOptional(v.boolean()),
   state: v.picklist(["waiting", "applying", "done", "failed", "reverted", "skipped"]),
   /** The index of the step that is next or in progress. */
   step: v.number(),
@@ -33,6 +37,8 @@ const DeploymentSchema = fields({
   restores: v.exactOptional(v.number()),
   /** The revision that it records at its end. */
   revision: v.exactOptional(v.number()),
+  /** The revision whose checkpoint it takes. */
+  checkpointOf: v.exactOptional(v.number()),
 });
 
 /** The progress of one task. */

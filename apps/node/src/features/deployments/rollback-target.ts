@@ -23,11 +23,15 @@ export interface RollbackOptions
   extends Pick<FeatureContext, "view" | "models">,
     Pick<Projects, "ownership" | "revisions"> {}
 
-/** Reads a revision as the services to deploy. Throws NodeError if it cannot be restored. */
+/**
+ * Reads a revision as the services to deploy. Throws NodeError if it cannot be restored. With
+ * `restartsAll`, the services that are unchanged count too.
+ */
 export async function rollbackTarget(
   project: string,
   number: number | undefined,
   options: RollbackOptions,
+  restartsAll = false,
 ): Promise<Target> {
   const stored = await options.revisions.known(project);
   const deployed = deployedGroups(project, options);
@@ -40,8 +44,8 @@ export async function rollbackTarget(
   }
   const { groups, revision: restores } = revision;
   const changed = changedServices(deployed, groups);
-  if (changed.length === 0) return { services: [], restores };
-  const touched = groups.filter(({ service }) => changed.includes(service));
+  if (changed.length === 0 && !restartsAll) return { services: [], restores };
+  const touched = groups.filter(({ service }) => restartsAll || changed.includes(service));
   const problems = new Set(
     touched.flatMap((group) => missingParts(project, group, revision, options)),
   );
@@ -69,9 +73,9 @@ function choose(
     const isRejected = ["failed", "reverting", "reverted"].includes(phase);
     return isRejected && versionOf(contents[hash] ?? "") === versionOf(content);
   };
-  return stored.findLast(({ revision, groups }) =>
+  return stored.findLast(({ revision, groups, outcome }) =>
     number === undefined
-      ? changedServices(deployed, groups).length > 0 && !groups.some(hasFailed)
+      ? !outcome && changedServices(deployed, groups).length > 0 && !groups.some(hasFailed)
       : revision === number,
   );
 }

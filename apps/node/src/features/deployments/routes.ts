@@ -64,7 +64,11 @@ export function deploymentRoutes(router: Router, options: DeployerOptions): void
       sendJson(call.response, 200, info(await deployer.start(nameOf(call), idOf(call))));
     })
     .on("POST /flotilla/v1/deployments/:name/:id/cancel", async (call) => {
-      sendJson(call.response, 200, info(await deployer.cancel(nameOf(call), idOf(call))));
+      const { project, id } = await deployer.cancel(nameOf(call), idOf(call));
+      // A rollback with data ends only once it has started the containers again.
+      const hasEnded = (): boolean => !isActiveDeployment(deployments.get(project, id).record);
+      await waitUntil(view, limited(call.signal, KEEPALIVE_MS), hasEnded).catch(() => undefined);
+      sendJson(call.response, 200, info(deployments.get(project, id)));
     })
     .on(
       "GET /flotilla/v1/deployments/:name/:id",

@@ -67,8 +67,15 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
         expireMs: optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
       }),
     ),
+    checkpoint: flag,
+    checkpointPolicy: optional(
+      v.strictObject({
+        keep: optional(v.pipe(count(1), v.maxValue(10))),
+        exclude: optional(names),
+      }),
+    ),
   }),
-  v.strictObject({ action: v.literal("rollback"), revision: optional(count(1)) }),
+  v.strictObject({ action: v.literal("rollback"), revision: optional(count(1)), data: flag }),
   v.strictObject({
     action: v.picklist(["start", "stop", "restart"]),
     services: optional(names),

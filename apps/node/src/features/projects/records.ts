@@ -40,6 +40,10 @@ const project = fields({
   /** The external resources and revoked host names, as `KIND/NAME`. They are not adopted. */
   external: v.exactOptional(names),
   copy: v.exactOptional(copy),
+  /** The checkpoint settings of the last `up`. */
+  checkpointPolicy: v.exactOptional(
+    fields({ keep: v.exactOptional(v.number()), exclude: v.exactOptional(names) }),
+  ),
   /** The number of the newest revision. */
   revision: v.exactOptional(v.number()),
   /** A deployment that was announced and has no revision yet. */

@@ -26,7 +26,7 @@ import { copySource, volumePeerRoutes } from "./routes/peer-routes.js";
 import { snapshotRoutes } from "./routes/snapshot-routes.js";
 import { type VolumeAnnotation, volumeRoutes } from "./routes/volume-routes.js";
 import { VolumeSizes } from "./sizes.js";
-import { Capturer } from "./snapshots/capture.js";
+import { Capturer, type Frozen } from "./snapshots/capture.js";
 import { snapshotFindings } from "./snapshots/findings.js";
 import { thaw } from "./snapshots/freezer.js";
 import { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapshots/pool.js";
@@ -38,8 +38,10 @@ import { dataHint, wayOut } from "./way-out.js";
 export { allModels, findVolume, listVolumes, unknownVolume } from "./catalog.js";
 export { attempt, conflict, waitUntil } from "./context.js";
 export { checkTarget, planMove } from "./controller/plan-move.js";
-export { type CopyName, copyKey, idBefore, newCopyId, timeOfId } from "./copies.js";
+export { switchWrites } from "./controller/switch-writes.js";
+export { anonymousName, type CopyName, copyKey, idBefore, newCopyId, timeOfId } from "./copies.js";
 export { hasEmptyCopy } from "./empty-copies.js";
+export { entriesOf, ifMissing } from "./files.js";
 export {
   connectedGroup,
   ORPHAN_CAPABILITY,
@@ -58,8 +60,12 @@ export {
 } from "./routes/volume-changes.js";
 export { volumeName } from "./routes/volume-routes.js";
 export { runProgram, startProgram } from "./run-program.js";
+export { diskUsage } from "./sizes.js";
 export { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapshots/pool.js";
+export { freeBytes } from "./snapshots/pool-file.js";
+export { RESERVE_BYTES } from "./snapshots/pool-size.js";
 export { FILE_ENTRY, VolumeDisk } from "./volume-disk.js";
+export type { Frozen, LocalVolumes };
 
 /** What other features may do with this machine's volumes. */
 export interface Volumes extends Feature {
@@ -71,6 +77,8 @@ export interface Volumes extends Feature {
   wayOut(group: DataGroup): string;
   /** Takes synced snapshots of these copies at one instant. Their units are frozen meanwhile if there are several. */
   capture(copies: readonly CopyName[], group: string, freeBytes?: number): Promise<Snapshot[]>;
+  /** Freezes the units that `units` lists. */
+  readonly freeze: (units: () => readonly string[]) => Promise<Frozen>;
 }
 
 /** Volumes and sticky units. */
@@ -112,6 +120,7 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
     local,
     pool,
     capture: (copies, group, freeBytes) => capturer.capture(copies, group, freeBytes),
+    freeze: (units) => capturer.freeze(units),
     beforePlan: (leadership) => binder.run(leadership),
     capabilities: ["volumes", LINK_CAPABILITY, ...(pool.isAvailable ? [SNAPSHOT_CAPABILITY] : [])],
     hooks: [hook],

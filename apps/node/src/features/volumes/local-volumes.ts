@@ -86,6 +86,15 @@ export class LocalVolumes implements AsyncDisposable {
     await view.reaches(revision);
   }
 
+  /** Deletes a copy that was prepared and never took effect. */
+  async abandon(copy: CopyName): Promise<void> {
+    const { store, keys, view, machineId } = this.#context;
+    if (view.records.volume.get(copy.name)?.value.id === copy.id) return;
+    await this.disk.delete(copy);
+    // The scan at startup may have reported it.
+    await store.delete(keys.of("volumeCopy", copyKey(copy, machineId)));
+  }
+
   /** Throws if the copy is not on the disk. */
   async expect(copy: CopyName): Promise<string> {
     const path = this.disk.pathOf(copy);

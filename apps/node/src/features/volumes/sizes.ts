@@ -46,12 +46,7 @@ export class VolumeSizes {
     const startedAt = performance.now();
     const sizes: Record<string, number> = {};
     for (const copy of await this.#disk.list()) {
-      const argv = ["nice", "du", "-sxD", "--block-size=1", "--", this.#disk.pathOf(copy)];
-      // du fails if a file disappears meanwhile, and still prints the sum.
-      const du = startProgram(argv, this.#signal, [0, 1]);
-      du.stdin.end();
-      const [output] = await Promise.all([du.stdout.toArray(), du.done]);
-      const bytes = Number.parseInt(output.join(""), 10);
+      const bytes = await diskUsage(this.#disk.pathOf(copy), this.#signal);
       const key = `${copy.name}@${copy.id}`;
       if (bytes >= 0) this.#sizes[key] = sizes[key] = bytes;
     }
@@ -80,4 +75,13 @@ export async function withSizes(
     const sizeBytes = sizes?.[`${volume.name}@${volume.id}`];
     return typeof sizeBytes === "number" ? { ...volume, sizeBytes } : volume;
   });
+}
+
+/** Returns the space that a file or a tree takes on its file system, in bytes. It is NaN if there is none. */
+export async function diskUsage(path: string, signal: AbortSignal): Promise<number> {
+  // du fails if a file disappears meanwhile, and still prints the sum.
+  const du = startProgram(["nice", "du", "-sxD", "--block-size=1", "--", path], signal, [0, 1]);
+  du.stdin.end();
+  const [output] = await Promise.all([du.stdout.toArray(), du.done]);
+  return Number.parseInt(output.join(""), 10);
 }

@@ -59,6 +59,10 @@ export async function follow(context: Context, followed: Followed): Promise<Depl
     const verbs = /^(up|rollback)$/.test(last.action) ? "started or updated" : "finished";
     warn(printable(`not ${verbs}: ${skipped.map(({ service }) => service).join(", ")}`));
   }
+  if (last.data === "done" && last.checkpointOf) {
+    const command = `flotilla compose -p ${project} rollback --data ${last.checkpointOf}`;
+    warn(`To return to the services and the data from before this ${last.action}: ${command}`);
+  }
   const failures = last.services.flatMap(({ failure }) => failure ?? []);
   const [first = last.failure, ...others] = failures;
   for (const failure of others) warn(errorText(await errorOf(context, failure)));

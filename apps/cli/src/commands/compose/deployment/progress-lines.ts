@@ -33,9 +33,18 @@ export class ProgressLines {
 
   next(info: DeploymentInfo): ProgressLine[] {
     return [
+      ...this.#dataLines(info),
       ...this.#containerLines(info),
       ...info.services.flatMap((one) => this.#serviceLines(one)),
     ];
+  }
+
+  #dataLines({ action, data, checkpointOf }: DeploymentInfo): ProgressLine[] {
+    if (data !== "done") return [];
+    if (action === "rollback") return this.#once("data: restored");
+    return this.#once(
+      checkpointOf ? `checkpoint of revision ${checkpointOf}: taken` : "data: copied",
+    );
   }
 
   #containerLines({ containers, services }: DeploymentInfo): ProgressLine[] {

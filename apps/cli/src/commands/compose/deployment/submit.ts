@@ -9,6 +9,7 @@ import {
   type SubmittedDeployment,
 } from "@flotilla/client";
 import type { Context } from "../../../context.js";
+import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import { shortTime } from "../../../output/times.js";
 import { ifAbsent } from "../ownership.js";
@@ -18,6 +19,13 @@ import { follow } from "./follow.js";
 /** Loads the code that changes a project if a manager is too old to run deployments. */
 export function olderManagers(): Promise<typeof import("../older-managers/index.js")> {
   return import("../older-managers/index.js");
+}
+
+/** Returns the error for a feature that only the cluster's own deployments have. */
+export function needsNewerManagers(feature: string): CliError {
+  return new CliError(`cannot use ${feature}: the flotillad of a manager is too old`, {
+    hint: "nothing was changed; update all managers first",
+  });
 }
 
 /** Lists a project's last deployments. Resolves to undefined if a manager is too old to run them. */
@@ -53,11 +61,12 @@ export async function submitInTurn(
   context: Context,
   project: string,
   request: DeploymentRequest,
+  expected?: string,
 ): Promise<SubmittedDeployment> {
   const { api } = context;
   for (;;) {
     try {
-      return await submit(api, project, randomUUID(), { request });
+      return await submit(api, project, randomUUID(), { request, ...(expected && { expected }) });
     } catch (error) {
       if (!isOvertaken(error)) throw error;
     }

@@ -8,11 +8,18 @@ import {
 } from "@flotilla/client";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
+import { pauseWarning } from "../checkpoints.js";
 import { containersOf, hasProcess } from "../containers.js";
 import { selectDeployed } from "../deployed.js";
 import { follow } from "../deployment/follow.js";
 import { reserve } from "../deployment/reservation.js";
-import { isOvertaken, olderManagers, submit, waitFor } from "../deployment/submit.js";
+import {
+  isOvertaken,
+  needsNewerManagers,
+  olderManagers,
+  submit,
+  waitFor,
+} from "../deployment/submit.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
 import { readSnapshot } from "./cluster-poller.js";
 import { checkConfinement } from "./confinement.js";
@@ -50,6 +57,9 @@ async function deploy(
   const { api, output } = context;
   let read = await readProject(invocation, selection, options);
   const { project, data, deployments } = read;
+  if (deployments === undefined && (options.checkpoint ?? data.conversion.checkpoints.keep)) {
+    throw needsNewerManagers("checkpoints");
+  }
   if (deployments === undefined) return (await olderManagers()).up(invocation, read, options);
   const other = deployments.find(isActiveDeployment);
   if (other !== undefined && !options.dryRun) {
@@ -90,7 +100,9 @@ async function deploy(
     if (submitted === undefined) return deploy(invocation, selection, options);
     const revised = projectPlan(read, submitted.plan, options);
     await output.say(revisedText(plan, revised, deploymentsOf(services)));
-    plan = { ...plan, services: revised.services, containers: revised.containers };
+    const pause = pauseWarning(revised);
+    if (pause && pause !== pauseWarning(plan)) context.warn(pause);
+    plan = { ...revised, images: plan.images, uploads: plan.uploads };
     await follow(context, { ...submitted, onlyCreates: options.start === false });
   }
   if (options.start === false) return output.show(plan, () => "");

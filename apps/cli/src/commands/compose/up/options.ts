@@ -7,6 +7,8 @@ import type { ImageOptions } from "./images.js";
 /** Options of `flotilla compose up`. */
 export interface UpOptions extends ImageOptions, CopyOptions {
   readonly dryRun?: boolean;
+  /** Overrides the file's `x-flotilla.checkpoints` for this deployment. */
+  readonly checkpoint?: boolean;
   readonly detach?: boolean;
   readonly wait?: boolean;
   readonly deps: boolean;

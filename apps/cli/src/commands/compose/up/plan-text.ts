@@ -1,6 +1,7 @@
 import type { CopyPlan, PlannedContainer, ServicePlan } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { printable } from "../../../output/printable.js";
+import { type CheckpointChanges, checkpointText, dataRows } from "../checkpoints.js";
 import { bindRow, type PlannedBind } from "../data/bind-rows.js";
 import { isTimer } from "../deployed.js";
 import { copyRows } from "./copy.js";
@@ -8,7 +9,7 @@ import type { ImageAction } from "./images.js";
 import { standbyVolumes } from "./standby.js";
 
 /** Everything that `up` will do. `-o json` prints it, so it has no values of secrets or variables. */
-export interface ProjectPlan {
+export interface ProjectPlan extends CheckpointChanges {
   readonly project: string;
   readonly images: readonly ImageAction[];
   /** The secrets, config files and uploads that the cluster lacks. */
@@ -53,7 +54,7 @@ export function planText(
       return serviceRow(one, converted, fetched.has(one.service));
     }),
   ];
-  return `Plan for project ${plan.project}:\n${aligned(rows)}`;
+  return `Plan for project ${plan.project}:\n${dataRows(rows)}${checkpointText(plan)}`;
 }
 
 /** Formats the rows of services. */
@@ -62,27 +63,20 @@ export function servicesText(
   services: readonly ConvertedService[] = [],
 ): string {
   const convertedOf = (name: string) => services.find(({ service }) => service === name);
-  return aligned(plans.map((one) => serviceRow(one, convertedOf(one.service), false)));
+  return dataRows(plans.map((one) => serviceRow(one, convertedOf(one.service), false)));
 }
 
 /** Formats the rows that differ from the printed plan, as they do after an image was built. */
 export function revisedText(
   printed: ProjectPlan,
-  { services: plans }: ProjectPlan,
+  plan: ProjectPlan,
   services: readonly ConvertedService[],
 ): string {
   const known = new Set(printed.services.map((one) => servicesText([one], services)));
-  const revised = plans.filter((one) => !known.has(servicesText([one], services)));
-  return revised.length === 0 ? "" : `The plan now has:\n${servicesText(revised, services)}`;
-}
-
-function aligned(given: readonly (readonly string[])[]): string {
-  const rows = given.map((row) => row.map(printable));
-  const width = Math.max(0, ...rows.map(([, object = ""]) => object.length));
-  const lines = rows.map(([verb = "", object = "", why]) =>
-    `  ${verb.padEnd(8)} ${object.padEnd(width)}  ${why}`.trimEnd(),
-  );
-  return lines.map((line) => `${line}\n`).join("");
+  const revised = plan.services.filter((one) => !known.has(servicesText([one], services)));
+  const checkpoint = checkpointText(plan) === checkpointText(printed) ? "" : checkpointText(plan);
+  const text = servicesText(revised, services) + checkpoint;
+  return text && `The plan now has:\n${text}`;
 }
 
 /** Formats the containers that a dry run would change, one line for each action. */

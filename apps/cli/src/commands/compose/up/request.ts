@@ -16,6 +16,8 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
     inactive,
     until: start === false ? "created" : awaited ? "started" : "ready",
     awaited: [...(awaited ?? [])],
+    checkpointPolicy: read.data.conversion.checkpoints,
+    ...(options.checkpoint !== undefined && { checkpoint: options.checkpoint }),
     ...checkOptions(options),
     ...copyRequest(options),
     ...resourcesOf(project, services),

@@ -1,5 +1,6 @@
 import type { CopyPlan, DeploymentPlan } from "@flotilla/client";
 import type { Context } from "../../../context.js";
+import { type CheckpointChanges, pauseWarning } from "../checkpoints.js";
 import { printNotices } from "../notices.js";
 import { digestOf, planImages } from "./images.js";
 import type { UpOptions } from "./options.js";
@@ -9,7 +10,7 @@ import { checkCluster } from "./preflight.js";
 import type { ReadProject } from "./read-project.js";
 
 /** The cluster's part of a plan. */
-export type Changes = Pick<DeploymentPlan, "services" | "containers" | "copy">;
+export type Changes = Pick<DeploymentPlan, "services" | "containers" | "copy"> & CheckpointChanges;
 
 /** Adds the client's part to a plan: images, uploads and local paths. */
 export function projectPlan(read: ReadProject, changes: Changes, options: UpOptions): ProjectPlan {
@@ -27,6 +28,8 @@ export function projectPlan(read: ReadProject, changes: Changes, options: UpOpti
     binds,
     services: changes.services.filter(({ service }) => !isOrphan(service)),
     containers: changes.containers,
+    ...(changes.checkpoint && { checkpoint: changes.checkpoint }),
+    ...(changes.dropsCheckpoints && { dropsCheckpoints: changes.dropsCheckpoints }),
     orphans: orphans.map(({ service }) => ({ service, remove: options.removeOrphans === true })),
   };
 }
@@ -59,6 +62,8 @@ export async function review(
     context.warn(`warning: not in the Compose file: ${list}; --remove-orphans removes them`);
   }
   await output.say(planText(plan, deployments, data.hostPathRows(services)));
+  const pause = pauseWarning(plan);
+  if (pause) context.warn(pause);
   if (!options.dryRun) return;
   await output.show(plan, () => `${containersText(plan)}Dry run: nothing was changed.\n`);
 }

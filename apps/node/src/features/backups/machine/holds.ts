@@ -79,12 +79,18 @@ export class Holds implements PreparationHook {
     });
   }
 
+  /** Keeps the matching units from starting until the result is disposed of. */
+  block(matches: UnitFilter): Disposable {
+    const own: UnitFilter = (model) => matches(model);
+    this.#held.add(own);
+    return { [Symbol.dispose]: () => void this.#held.delete(own) };
+  }
+
   /** Stops the matching units until the result is disposed of. Jobs are left to finish first. */
   async hold(matches: UnitFilter, signal: AbortSignal): Promise<Hold> {
     await this.#untilNone(() => this.running(matches).filter(isJob), signal);
     const since = performance.now();
-    const own: UnitFilter = (model) => matches(model);
-    this.#held.add(own);
+    const block = this.block(matches);
     const restarted = new Set<string>();
     try {
       await this.#untilNone(() => {
@@ -100,10 +106,10 @@ export class Holds implements PreparationHook {
         return running;
       }, signal);
     } catch (error) {
-      this.#held.delete(own);
+      block[Symbol.dispose]();
       throw error;
     }
-    return { units: [...restarted], since, [Symbol.dispose]: () => void this.#held.delete(own) };
+    return { units: [...restarted], since, ...block };
   }
 
   async #untilNone(list: () => readonly UnitModel[], signal: AbortSignal): Promise<void> {
@@ -115,7 +121,7 @@ export class Holds implements PreparationHook {
       if (first === undefined) return;
       if (performance.now() < deadline) continue;
       throw new NodeError("failed", `${first.name.name} is still running`, {
-        hint: "give its volume snapshots, or a backup schedule at another time",
+        hint: "give its volume snapshots, or choose another time",
       });
     }
   }

@@ -12,10 +12,13 @@ import type { FeatureContext } from "../../feature.js";
 import type { Projects } from "../../projects/index.js";
 import { refuseUnconfined } from "../admission.js";
 import type { DeploymentLog, StoredDeployment } from "../deployment-log.js";
+import { changesFile } from "../plan/service-steps.js";
+import { isJob } from "../plan/wanted.js";
 import { isWrite, type Program, type Task } from "../program.js";
 import type { ProjectReader } from "../project-reader.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { failureOf, runStep } from "./run-step.js";
+import { servingServices } from "./served.js";
 import { type Effects, type Outcome, StepMemory } from "./step-run.js";
 
 /** The parts of the daemon that {@link DeploymentController} uses. */
@@ -32,6 +35,8 @@ export interface DeploymentControllerOptions
 /** This leader's knowledge of one active deployment. */
 interface Progress {
   program?: Program;
+  /** The tasks that had begun under an earlier leader. */
+  inherited?: readonly number[];
   /** By task and step, or by the record's revision while it is being prepared. */
   readonly memories: Map<string, StepMemory>;
 }
@@ -102,6 +107,7 @@ export class DeploymentController implements Controller {
     if (leftMs > 0) return leftMs;
     const message = "the deployment was not started: its client stopped responding";
     const failure = { code: "abandoned", message, hint: "run the command again" };
+    if (stored.record.revision) await this.#options.revisions.catchUp(stored.project, "failed");
     await this.#write(stored, { phase: "failed", failure }, term);
     return 0;
   }
@@ -114,14 +120,15 @@ export class DeploymentController implements Controller {
     leadership: number,
   ): Promise<number> {
     let stored = first;
-    let tasks = stored.record.tasks ?? [];
+    let tasks = this.#noteHealth(stored, program, progress);
     let waitMs = CHECK_MS;
     for (const [index, task] of program.tasks.entries()) {
       for (let own = tasks[index]; own !== undefined && !hasEnded(own); own = tasks[index]) {
         const gate = gateOf(task, tasks);
         if (gate === "closed") break;
-        if (gate === "skip") {
-          tasks = tasks.with(index, { ...own, state: "skipped" });
+        const isNeedless = task.role === "undo" && tasks[index - 1]?.state === "done";
+        if (gate === "skip" || isNeedless) {
+          tasks = tasks.with(index, { ...own, state: isNeedless ? "done" : "skipped" });
           break;
         }
         // The cleanup is fenced by the record, which must not change while it runs.
@@ -130,24 +137,47 @@ export class DeploymentController implements Controller {
           waitMs = 0;
           break;
         }
-        const outcome = this.#look(stored, program, index, own.step, progress);
+        const outcome = this.#look(stored, program, index, own.step, progress, leadership);
         const next = afterOutcome(own, task, outcome);
         if (next !== own) tasks = tasks.with(index, next);
         if (outcome.type === "wait") {
           waitMs = Math.min(waitMs, outcome.ms ?? CHECK_MS);
           break;
         }
+        if (outcome.type === "next" && outcome.writes !== undefined) {
+          const written = await this.#write(stored, { tasks }, leadership, outcome);
+          if (written === undefined) return 0;
+          stored = written;
+          tasks = stored.record.tasks ?? [];
+        }
         progress.memories.delete(`${index}.${own.step}`);
-        if (outcome.type === "fail" || outcome.writes === undefined) continue;
-        const written = await this.#write(stored, { tasks }, leadership, outcome);
-        if (written === undefined) return 0;
-        stored = written;
-        tasks = stored.record.tasks ?? [];
       }
     }
     if (tasks.every(hasEnded)) await this.#finish(stored, tasks, leadership);
     else if (tasks !== stored.record.tasks) await this.#write(stored, { tasks }, leadership);
     return waitMs;
+  }
+
+  /** Marks the tasks whose new containers may have taken writes. */
+  #noteHealth(
+    { project, record }: StoredDeployment,
+    program: Program,
+    progress: Progress,
+  ): TaskRecord[] {
+    const { tasks = [] } = record;
+    const isOpen = (task: TaskRecord): boolean =>
+      changesFile(task) && !task.wasHealthy && !/^(waiting|skipped)$/.test(task.state);
+    progress.inherited ??= tasks.flatMap(({ state }, index) => (state === "applying" ? index : []));
+    if (!tasks.some(isOpen)) return tasks;
+    const units = this.#options.reader.units(project);
+    const serving = servingServices(units, program);
+    const isService = ({ service }: TaskRecord): boolean =>
+      units.some((one) => one.service === service && one.model && !isJob({ model: one.model }));
+    const isDue = (task: TaskRecord, index: number): boolean =>
+      isOpen(task) &&
+      (serving.has(task.service) || (!!progress.inherited?.includes(index) && isService(task)));
+    if (!tasks.some(isDue)) return tasks;
+    return tasks.map((task, index) => (isDue(task, index) ? { ...task, wasHealthy: true } : task));
   }
 
   #look(
@@ -156,6 +186,7 @@ export class DeploymentController implements Controller {
     index: number,
     position: number,
     { memories }: Progress,
+    term: number,
   ): Outcome {
     const { project, id, key, modRevision } = stored;
     const task = tasks[index] as Task;
@@ -175,7 +206,8 @@ export class DeploymentController implements Controller {
     const memory = memories.get(name) ?? new StepMemory(nowMs);
     memories.set(name, memory);
     const fence = [unchanged(key, modRevision)];
-    const run = { project, id: `${id}.${name}`, task, files, fence, memory, nowMs };
+    const origin = { deployment: `${project}/${id}`, term };
+    const run = { origin, project, id: `${id}.${name}`, task, files, fence, memory, nowMs };
     return runStep(step, { ...this.#options, ...run });
   }
 
@@ -183,15 +215,23 @@ export class DeploymentController implements Controller {
     const { revisions, log } = this.#options;
     const { project, id, record } = stored;
     const warnings = [...record.warnings];
-    if (record.revision !== undefined) {
-      await revisions.end(project, record.author, record.restores).catch((error: unknown) => {
-        if (!NodeError.is(error) || error.code !== "bad-request") throw error;
-        warnings.push(`warning: cannot record the revision: ${error.message}`);
-      });
-    }
     const failure = tasks.find((task) => task.failure)?.failure;
-    const phase = failure === undefined ? "done" : "failed";
-    const change = { tasks, phase, warnings, ...(failure && { failure }) } as const;
+    const outcome = failure && (failure.code === "cancelled" ? "cancelled" : "failed");
+    const phase = outcome ?? "done";
+    if (record.revision !== undefined) {
+      await revisions
+        .end(project, record.author, record.restores, outcome)
+        .catch((error: unknown) => {
+          if (!NodeError.is(error) || error.code !== "bad-request") throw error;
+          warnings.push(`warning: cannot record the revision: ${error.message}`);
+        });
+    }
+    const change = {
+      tasks,
+      phase,
+      warnings,
+      ...(phase === "failed" && failure && { failure }),
+    } as const;
     if (await this.#write(stored, change, leadership)) {
       log.info(
         { project, id, action: record.action, phase, code: failure?.code },

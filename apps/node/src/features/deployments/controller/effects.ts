@@ -6,6 +6,7 @@ import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
 import type { Vault } from "../../secrets/index.js";
 import { listVolumes, removeVolume } from "../../volumes/index.js";
+import type { Coordinator } from "../checkpoints/controller/coordinator.js";
 import { ownedVolumes } from "../owned-volumes.js";
 import type { Effects } from "./step-run.js";
 
@@ -13,6 +14,7 @@ import type { Effects } from "./step-run.js";
 export interface EffectsOptions extends FeatureContext {
   readonly ownership: Ownership;
   readonly vault: Vault;
+  readonly coordinator: Coordinator;
 }
 
 /** Returns the effects on a real cluster. */
@@ -20,6 +22,7 @@ export function clusterEffects(options: EffectsOptions): Effects {
   const { peers, store, view } = options;
   const path = (unit: string) => `/flotilla/v1/local/units/${encodeURIComponent(unit)}` as const;
   return {
+    prepareData: (...request) => options.coordinator.prepare(...request),
     async exitCode(unit, machine) {
       const response = await peers.open(machine, { route: `GET ${path(unit)}/status` }).catch(skip);
       if (response === undefined) return undefined;

@@ -1,6 +1,7 @@
 import type { DeploymentFailure, RolloutFailure } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import { unitHash } from "../../../state/registry.js";
+import { dataStep } from "../checkpoints/controller/steps.js";
 import { containerName, templateOf } from "../names.js";
 import { isWrite, type Step } from "../program.js";
 import { awaitContainers, inTime } from "./await-containers.js";
@@ -32,6 +33,8 @@ function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: Ste
   switch (step.type) {
     case "await":
       return awaitContainers(step, run);
+    case "data":
+      return dataStep(step, run);
     case "await-idle":
       return isMoving(view.rollouts.get(step.unit)?.value)
         ? awaitEarlierUpdate(run)

@@ -1,7 +1,8 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import type { FeatureContext } from "../../feature.js";
-import type { Program, Step, Task } from "../program.js";
+import type { Origin, Prepared } from "../checkpoints/controller/coordinator.js";
+import type { DataJob, Program, Step, Task } from "../program.js";
 import type { ProjectReader } from "../project-reader.js";
 import type { Readiness } from "./readiness.js";
 
@@ -24,6 +25,8 @@ export interface Effects {
   /** Asks a machine for the last exit code of a unit. */
   exitCode(unit: string, machine: string): Promise<number | undefined>;
   setStopTimeout(unit: string, machine: string, timeoutMs: number): Promise<void>;
+  /** Never rejects. */
+  prepareData(job: DataJob, origin: Origin, isTrial: boolean): Promise<Prepared>;
   /** `fence` holds while the deployment is at this step. */
   cleanUp(
     project: string,
@@ -33,12 +36,13 @@ export interface Effects {
 }
 
 /** One step of one task, and everything that is needed to carry it out. */
-export interface StepRun extends Pick<FeatureContext, "keys" | "view" | "models"> {
+export interface StepRun extends Pick<FeatureContext, "store" | "keys" | "view" | "models"> {
   readonly reader: ProjectReader;
   readonly effects: Effects;
   readonly project: string;
   /** The same for every repetition of the step, and different for every other step. */
   readonly id: string;
+  readonly origin: Origin;
   readonly task: Task;
   readonly files: Program["files"];
   readonly fence: readonly Compare[];

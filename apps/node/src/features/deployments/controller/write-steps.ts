@@ -6,11 +6,12 @@ import { isDown } from "../../../state/launch.js";
 import { newRollout } from "../../../state/new-rollout.js";
 import { checkPodChange } from "../../../state/pods.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
-import { destroyOps, putOp, unchanged, unitHash } from "../../../state/registry.js";
+import { deleteOp, destroyOps, putOp, unchanged, unitHash } from "../../../state/registry.js";
 import { newRollback } from "../../../state/rollback.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
 import { versionOf } from "../../projects/index.js";
 import { isRestarting, newRestart } from "../../restarts/index.js";
+import { dropWrites } from "../checkpoints/records.js";
 import type { WriteStep } from "../program.js";
 import { inTime } from "./await-containers.js";
 import { STABLE_MS } from "./readiness.js";
@@ -25,6 +26,10 @@ export function writeStep(step: WriteStep, run: StepRun): Outcome {
       return { type: "next", writes: step.units.map((unit) => putOps(unit, step, run)) };
     case "destroy":
       return destroy(step, run);
+    case "end-rollouts":
+      return endRollouts(step, run);
+    case "drop-checkpoints":
+      return { type: "next", writes: [dropWrites(step.ids, run)] };
     case "rollout":
       return beginRollout(step, run);
     case "restart":
@@ -76,6 +81,13 @@ function destroy({ units }: StepOf<"destroy">, { keys, view }: StepRun): Outcome
   const instances = units.flatMap((name) => (name.includes("@.") ? instancesOf(name, view) : []));
   const all = new Set([...sources, ...units, ...instances]);
   return { type: "next", writes: [...all].map((name) => destroyOps(keys, name)) };
+}
+
+function endRollouts({ units }: StepOf<"end-rollouts">, { keys, view }: StepRun): Outcome {
+  const open = units.filter(
+    (unit) => !/^(done|reverted)$/.test(view.rollouts.get(unit)?.value.phase ?? "done"),
+  );
+  return { type: "next", writes: open.map((unit) => [deleteOp(keys.rollout(unit))]) };
 }
 
 function beginRollout({ unit, strategy, undo }: StepOf<"rollout">, run: StepRun): Outcome {

@@ -25,12 +25,13 @@ export function planDown(request: DownRequest, state: ProjectState): Program {
   }
   const oneOffs = chosen.filter(({ role }) => role === "one-off").map(({ name }) => name);
   addRemovals(builder, withPodContainers(chosen, state), state);
-  const volumes = (request.volumes ?? []).filter((name) => state.volumes.has(name));
+  const named = (request.volumes ?? []).filter((name) => state.volumes.has(name));
   const ofOneOffs = [...state.volumes].flatMap(([name, units]) =>
     request.volumes && units.some((unit) => oneOffs.includes(unit)) ? name : [],
   );
+  const volumes = [...new Set([...named, ...ofOneOffs])];
   const settled = builder.tasks.length + volumes.length === 0 && !keys;
-  builder.cleanUp([...volumes, ...ofOneOffs], keys);
+  builder.cleanUp(volumes, keys);
   return builder.build({ volumes, settled });
 }
 

@@ -76,7 +76,8 @@ export function planUp(target: Target, state: ProjectState): Program {
   return builder.build({ settled, restores });
 }
 
-function readAll({ services }: Target, state: ProjectState): Wanted[] {
+/** Reads the wanted services. Each comes after those that it waits for. */
+export function readAll({ services }: Target, state: ProjectState): Wanted[] {
   const read = services.map((one) => readWanted(one, state));
   const names = read.flatMap(({ members }) => members.map(({ service }) => service));
   const twice = names.find((name, index) => names.indexOf(name) !== index);

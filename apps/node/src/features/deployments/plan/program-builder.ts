@@ -4,7 +4,7 @@ import type { Gate, Program, Step, Task } from "../program.js";
 import type { ProjectUnit } from "../project-reader.js";
 
 /** How long a stop or the cleanup may take, in milliseconds. */
-const STOP_MS = 600_000;
+export const STOP_MS = 600_000;
 
 /** Collects the parts of a program. */
 export class ProgramBuilder {

@@ -21,7 +21,7 @@ export interface ServiceChange {
 }
 
 /** Tells whether a plan gives the service another file. */
-export function changesFile({ action }: ServicePlan): boolean {
+export function changesFile({ action }: Pick<ServicePlan, "action">): boolean {
   return action === "create" || action === "replace" || action === "update";
 }
 

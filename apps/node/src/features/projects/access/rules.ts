@@ -61,6 +61,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/rollback": OWN_PROJECT,
+  "DELETE /flotilla/v1/projects/:name/checkpoints/:revision": OWN_PROJECT,
   "GET /flotilla/v1/deployments/:name": {
     ...OWN_PROJECT,
     show: (all, scope) => all.map((one) => show.deployment(one, scope)),

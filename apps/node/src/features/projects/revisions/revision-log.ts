@@ -1,10 +1,10 @@
-import { type ProjectRevision, splitPins } from "@flotilla/client";
+import { type CheckpointInfo, type ProjectRevision, splitPins } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
 import { NodeError } from "../../../errors.js";
 import { fields } from "../../../state/kinds/kind.js";
 import { encodeRecord, textOf } from "../../../state/records.js";
-import { deleteOp, noneUnder, putOp } from "../../../state/registry.js";
+import { deleteOp, isThere, noneUnder, putOp } from "../../../state/registry.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
 import { type ProjectChange, type ProjectWriter, unknownProject } from "../project-writer.js";
@@ -27,7 +27,10 @@ export interface StoredRevision extends ProjectRevision {
 }
 
 /** The facts about a revision that do not follow from the units. */
-type Origin = Pick<ProjectRevision, "author" | "cause" | "restores" | "at">;
+type Origin = Pick<ProjectRevision, "author" | "cause" | "restores" | "at" | "outcome">;
+
+/** Returns the checkpoints of a project, by revision. */
+type CheckpointSource = (project: string) => ReadonlyMap<number, CheckpointInfo>;
 
 /** The parts of the daemon that {@link RevisionLog} uses. */
 export interface RevisionLogOptions extends StateSource, Pick<FeatureContext, "store" | "keys"> {
@@ -44,6 +47,7 @@ const StoredSchema: v.GenericSchema<StoredRevision> = fields({
   author: v.exactOptional(v.string()),
   cause: v.string(),
   restores: v.exactOptional(v.number()),
+  outcome: v.exactOptional(v.picklist(["failed", "cancelled"])),
   services: v.array(fields({ service: v.string() })),
   changed: v.array(v.string()),
   groups: v.array(UnitGroupSchema),
@@ -52,6 +56,8 @@ const StoredSchema: v.GenericSchema<StoredRevision> = fields({
 
 /** The revisions of projects. They are under the private prefix, so no machine's view holds them. */
 export class RevisionLog {
+  /** Other features add theirs when they open. A revision is kept for as long as it has a checkpoint. */
+  readonly checkpoints: CheckpointSource[] = [];
   readonly #options: RevisionLogOptions;
 
   constructor(options: RevisionLogOptions) {
@@ -82,7 +88,11 @@ export class RevisionLog {
   /** Like `known`, without the unit files. */
   async list(project: string): Promise<ProjectRevision[]> {
     const all = await this.known(project);
-    return all.map(({ groups: _groups, volumes: _volumes, ...revision }) => revision);
+    const checkpoints = this.#checkpointsOf(project);
+    return all.map(({ groups: _groups, volumes: _volumes, ...revision }) => {
+      const checkpoint = checkpoints.get(revision.revision);
+      return { ...revision, ...(checkpoint && { checkpoint }) };
+    });
   }
 
   /** Records the state that a deployment starts from, and notes its author. */
@@ -101,12 +111,17 @@ export class RevisionLog {
   }
 
   /** Records the deployed state, unless the newest revision has it. */
-  async end(project: string, author: string, restores?: number): Promise<void> {
+  async end(
+    project: string,
+    author: string,
+    restores?: number,
+    outcome?: Origin["outcome"],
+  ): Promise<void> {
     const { writer } = this.#options;
     let isTooLarge = false;
     await writer.update(project, async (known) => {
       const deployment = { author, at: Date.now(), ...(restores && { restores }) };
-      const change = await this.#save(project, known, originOf({ deployment }));
+      const change = await this.#save(project, known, originOf({ deployment }, outcome));
       isTooLarge = change.also?.length === 0;
       return change;
     });
@@ -115,10 +130,21 @@ export class RevisionLog {
   }
 
   /** Records a state that an interrupted `up`, an older client or another command has left. */
-  catchUp(project: string): Promise<void> {
+  catchUp(project: string, outcome?: Origin["outcome"]): Promise<void> {
     return this.#options.writer.update(project, (known) =>
-      this.#save(project, known, originOf(known)),
+      this.#save(project, known, originOf(known, outcome)),
     );
+  }
+
+  /** Removes the mark of a failed or cancelled revision whose services have come up after all. */
+  async vindicate(project: string, { outcome: _, ...revision }: StoredRevision): Promise<void> {
+    const key = this.#key(project, revision.revision);
+    const success = [putOp(key, JSON.stringify(revision))];
+    await this.#options.store.txn({ compare: [isThere(key)], success });
+  }
+
+  #checkpointsOf(project: string): Map<number, CheckpointInfo> {
+    return new Map(this.checkpoints.flatMap((source) => [...source(project)]));
   }
 
   /** Returns the change that adds a revision and drops the oldest. One that is too large is skipped. */
@@ -133,10 +159,18 @@ export class RevisionLog {
     const value = JSON.stringify(added);
     if (Buffer.byteLength(value) > BYTES_MAX) return { record: rest, also: [] };
     const first = added.revision - REVISIONS_MAX + 1;
-    const kept = [...stored.filter(({ revision }) => revision >= first), added];
+    const checkpoints = this.#checkpointsOf(project);
+    const kept = [...stored, added].filter(
+      ({ revision }) => revision >= first || checkpoints.has(revision),
+    );
+    // Each range ends before a revision that is kept, and so also takes the damaged ones.
+    const ends = [...kept.map(({ revision }) => revision).filter((one) => one < first), first];
+    const ranges = ends
+      .map((end, index) => [(ends[index - 1] ?? -1) + 1, end] as const)
+      .filter(([from, to]) => from < to);
     const also = [
       putOp(this.#key(project, added.revision), value),
-      deleteRange(this.#key(project), this.#key(project, Math.max(first, 0))),
+      ...ranges.map(([from, to]) => deleteRange(this.#key(project, from), this.#key(project, to))),
       putOp(keys.of("retained", project), encodeRecord("retained", retainedBy(kept))),
     ];
     return { record: { ...rest, revision: added.revision }, also };
@@ -191,7 +225,10 @@ export class RevisionLog {
   ): StoredRevision | undefined {
     const groups = deployedGroups(project, this.#options);
     const before = known.deployment?.isDown ? [] : (stored.at(-1)?.groups ?? []);
-    if (groups.length === 0 || changedServices(before, groups).length === 0) return undefined;
+    // A checkpoint ends its revision. The same units with later data are another one.
+    const hasEnded = this.#checkpointsOf(project).has(known.revision ?? 0);
+    const isSame = !hasEnded && changedServices(before, groups).length === 0;
+    if (groups.length === 0 || isSame) return undefined;
     return this.#build(known, stored, groups, origin);
   }
 
@@ -201,10 +238,14 @@ export class RevisionLog {
   }
 }
 
-function originOf({ deployment }: Pick<ProjectRecord, "deployment">): Origin {
+function originOf(
+  { deployment }: Pick<ProjectRecord, "deployment">,
+  outcome?: Origin["outcome"],
+): Origin {
   if (deployment === undefined) return { cause: "found", at: Date.now() };
   const { author, at, restores } = deployment;
-  return restores ? { cause: "rollback", author, at, restores } : { cause: "up", author, at };
+  const common = { author, at, ...(outcome && { outcome }) };
+  return restores ? { cause: "rollback", ...common, restores } : { cause: "up", ...common };
 }
 
 function deleteRange(from: string, to: string): RequestOp {

@@ -2,14 +2,15 @@ import type { RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { isFinished } from "../../../state/launch.js";
-import { encodeRecord, type Records } from "../../../state/records.js";
+import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import { downMachines } from "../../../state/roster.js";
-import { isSticky, modelOf, volumesOf } from "../../../state/ties.js";
-import { type CopyName, copyKey } from "../copies.js";
+import { modelOf, volumesOf } from "../../../state/ties.js";
+import { copyKey } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
-import { stickyRecord, type VolumeControllerOptions } from "./binder.js";
-import { nextStep, switchedHome } from "./next-step.js";
+import type { VolumeControllerOptions } from "./binder.js";
+import { nextStep } from "./next-step.js";
+import { markWrites, switchWrites } from "./switch-writes.js";
 
 /** A failed move is kept this long, for `doctor` and to discard copies that arrive late. */
 const FAILURE_KEPT_MS = 3_600_000;
@@ -55,7 +56,9 @@ export class MoveController implements Controller {
     const { to, volumes, failure } = move;
     if (failure !== undefined) {
       const fetched = volumes.filter(({ fetch }) => fetch);
-      const discards = fetched.flatMap((volume) => this.#discard(volume, to));
+      const discards = fetched.flatMap((volume) =>
+        markWrites(this.#options, volume, to, { discard: true }),
+      );
       return Date.now() - failure.at > FAILURE_KEPT_MS ? [...discards, deleteOp(key)] : discards;
     }
     const step = nextStep(move, {
@@ -65,49 +68,9 @@ export class MoveController implements Controller {
     });
     if (step.type === "wait") return [];
     log.info({ ...step, to, volumes: volumes.map(({ name }) => name) }, "ending a move");
-    if (step.type !== "fail") return [...this.#switch(move), deleteOp(key)];
+    if (step.type !== "fail") return [...switchWrites(this.#options, move), deleteOp(key)];
     const failed = { ...move, failure: { reason: step.reason, at: Date.now() } };
     return [putOp(key, encodeRecord("volumeMove", failed))];
-  }
-
-  #switch(move: VolumeMove): RequestOp[] {
-    const { to, volumes, units } = move;
-    const { view, keys, models } = this.#options;
-    const home = stickyRecord(view, to);
-    const writes: RequestOp[] = [];
-    const now = Date.now();
-    for (const { name, id, previous, owner, snapshot } of volumes) {
-      if (previous) writes.push(...this.#discard({ name, id: previous.id }, previous.machine));
-      if (owner !== undefined) continue;
-      const known = view.records.volume.get(name)?.value;
-      if (known && !previous)
-        writes.push(...this.#mark({ name, id: known.id }, known.machine, { replacedAt: now }));
-      const made = view.records.volumeCopy.get(copyKey({ name, id }, to))?.value;
-      // An orphaned copy that takes effect again has been written to since it was promoted.
-      const base = snapshot ? made?.base : undefined;
-      const copy = { id, machineName: home.machineName, base };
-      const record = switchedHome(known, move, copy, now);
-      writes.push(putOp(keys.of("volume", name), encodeRecord("volume", record)));
-    }
-    for (const unit of units) {
-      const model = modelOf(unit, view, models);
-      if (model === undefined || !isSticky(model)) continue;
-      writes.push(putOp(keys.of("sticky", unit), encodeRecord("sticky", home)));
-    }
-    return writes;
-  }
-
-  #discard(copy: CopyName, machine: string): RequestOp[] {
-    return this.#mark(copy, machine, { discard: true });
-  }
-
-  #mark(copy: CopyName, machine: string, change: Records["volumeCopy"]): RequestOp[] {
-    const { view, keys } = this.#options;
-    const key = copyKey(copy, machine);
-    const known = view.records.volumeCopy.get(key)?.value;
-    if (known === undefined || known.discard) return [];
-    const record = encodeRecord("volumeCopy", { ...known, ...change });
-    return [putOp(keys.of("volumeCopy", key), record)];
   }
 
   #haveStopped({ units, volumes }: VolumeMove): boolean {

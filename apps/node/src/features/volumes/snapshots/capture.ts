@@ -1,13 +1,19 @@
 import { conflict } from "../context.js";
 import { type CopyName, newCopyId } from "../copies.js";
 import type { LocalVolumes } from "../local-volumes.js";
-import { cgroupOf, snapshotFrozen } from "./freezer.js";
+import { cgroupOf, freezeCgroups, snapshotFrozen } from "./freezer.js";
 import type { Snapshot, SnapshotPool } from "./pool.js";
 
 /** A snapshot itself needs only metadata. */
 const NEEDED_BYTES = 16 << 20;
 /** Attempts at a capture during which a unit starts or stops. */
 const ATTEMPTS = 3;
+
+/** Units that are frozen. */
+export interface Frozen {
+  /** Resolves to the length of the pause in milliseconds. Rejects if a unit started or stopped during it. */
+  thaw(): Promise<number>;
+}
 
 /** Takes snapshots of several copies at one instant. */
 export class Capturer {
@@ -36,6 +42,42 @@ export class Capturer {
     });
     this.#turn = captured.catch(() => undefined);
     return captured;
+  }
+
+  /** Freezes the units that `units` lists. Captures wait until they are thawed. */
+  freeze(units: () => readonly string[]): Promise<Frozen> {
+    let release = (): void => {};
+    const released = new Promise<void>((resolve) => {
+      release = resolve;
+    });
+    const frozen = this.#turn.then(() => this.#freeze(units, release));
+    this.#turn = frozen.then(
+      () => released,
+      () => undefined,
+    );
+    return frozen;
+  }
+
+  async #freeze(units: () => readonly string[], release: () => void): Promise<Frozen> {
+    for (let attempt = 1; ; attempt++) {
+      const writers = this.#withPids(units());
+      const isStable = (): boolean => `${this.#withPids(units())}` === `${writers}`;
+      try {
+        const cgroups = await Promise.all(writers.map((writer) => cgroupOf(...writer)));
+        const since = performance.now();
+        const thaw = await freezeCgroups(cgroups);
+        return {
+          async thaw() {
+            const wasStable = isStable();
+            await thaw().finally(release);
+            if (wasStable) return writers.length === 0 ? 0 : performance.now() - since;
+            throw conflict("a container started or exited meanwhile", "try again");
+          },
+        };
+      } catch (error) {
+        if (attempt >= ATTEMPTS || isStable()) throw error;
+      }
+    }
   }
 
   async #capture(copies: readonly CopyName[], group: string): Promise<Snapshot[]> {
@@ -70,8 +112,11 @@ export class Capturer {
   /** One snapshot is atomic by itself, so only several need their units frozen. */
   #writers(copies: readonly CopyName[]): [unit: string, pid: number][] {
     if (copies.length < 2) return [];
-    const units = new Set(copies.flatMap((copy) => this.#local.usersOf(copy)));
-    const all = [...units].map((unit): [string, number] => [unit, this.#pidOf(unit)]);
+    return this.#withPids([...new Set(copies.flatMap((copy) => this.#local.usersOf(copy)))]);
+  }
+
+  #withPids(units: readonly string[]): [unit: string, pid: number][] {
+    const all = units.map((unit): [string, number] => [unit, this.#pidOf(unit)]);
     return all.filter(([, pid]) => pid > 0);
   }
 }

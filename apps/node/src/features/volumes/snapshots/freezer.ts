@@ -1,11 +1,13 @@
+import { once } from "node:events";
 import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { conflict } from "../context.js";
-import { runProgram } from "../run-program.js";
+import { runProgram, startProgram } from "../run-program.js";
 
 /**
- * Takes the cgroups, `--`, and pairs of a subvolume and its snapshot. It is a process of its own, so
- * that the cgroups are thawed at once even if flotillad is busy or killed.
+ * Takes the cgroups, `--`, and pairs of a subvolume and its snapshot. Without pairs, it waits for the
+ * end of its input instead. It is a process of its own, so that the cgroups are thawed at once even if
+ * flotillad is busy or killed.
  */
 const SCRIPT = `
 set -e
@@ -23,6 +25,7 @@ for one in $cgroups; do
     sleep 0.01
   done
 done
+if [ $# -eq 0 ]; then echo frozen; read -r _ || :; fi
 while [ $# -gt 0 ]; do btrfs subvolume snapshot -r "$1" "$2" >/dev/null; shift 2; done
 `;
 
@@ -33,6 +36,17 @@ export async function snapshotFrozen(
 ): Promise<void> {
   const never = new AbortController().signal;
   await runProgram(["sh", "-c", SCRIPT, "sh", ...cgroups, "--", ...pairs.flat()], never);
+}
+
+/** Freezes cgroups until the returned function is called. */
+export async function freezeCgroups(cgroups: readonly string[]): Promise<() => Promise<void>> {
+  const never = new AbortController().signal;
+  const { stdin, stdout, done } = startProgram(["sh", "-c", SCRIPT, "sh", ...cgroups, "--"], never);
+  await Promise.race([once(stdout, "data"), done]);
+  return () => {
+    stdin.end();
+    return done;
+  };
 }
 
 /** Returns the cgroup v2 directory of a unit's process. */

@@ -1,0 +1,77 @@
+import type { CheckpointData, DeploymentPlan, OmittedData } from "@flotilla/client";
+import { numberOption } from "../../number-option.js";
+import { printable } from "../../output/printable.js";
+import { type Invocation, projectNameOf } from "./invocation.js";
+
+/** The part of a plan that concerns checkpoints. */
+export type CheckpointChanges = Pick<DeploymentPlan, "checkpoint" | "dropsCheckpoints">;
+
+/** Formats the checkpoint that a deployment takes, and those that it deletes. */
+export function checkpointText({ checkpoint, dropsCheckpoints = [] }: CheckpointChanges): string {
+  if (checkpoint === undefined) return "";
+  const { revision, reason, data, omitted } = checkpoint;
+  const made = revision === undefined ? "Copy of the data" : `Checkpoint of revision ${revision}`;
+  const rows = data.map((one) => [one.method, nameOf(one), `on ${one.machineName}${pauseOf(one)}`]);
+  const drops = dropsCheckpoints.map((one) => [
+    "delete",
+    `checkpoint of revision ${one}`,
+    "if the deployment succeeds",
+  ]);
+  const heading = reason === undefined ? `${made}:` : `No checkpoint: ${printable(reason)}.`;
+  return `${heading}\n${dataRows([...rows, ...omitted.map(omittedRow), ...drops])}`;
+}
+
+/** Returns the warning about the services that a checkpoint pauses until their data is copied. */
+export function pauseWarning({ checkpoint }: CheckpointChanges): string | undefined {
+  const slow = (checkpoint?.data ?? []).filter(
+    ({ method, pause }) => method === "copy" || pause === "stop",
+  );
+  const services = [...new Set(slow.flatMap(({ writers }) => writers))];
+  if (services.length === 0) return undefined;
+  const verb = services.length === 1 ? "does" : "do";
+  return printable(
+    `warning: ${services.join(", ")} ${verb} not serve while the data is copied; x-flotilla: { snapshots: true } on a volume makes that pause a moment`,
+  );
+}
+
+/** Returns the row of data that is left out. */
+export function omittedRow({ name, reason }: OmittedData): string[] {
+  return ["skip", name, reason];
+}
+
+/** Names a volume, with the path that it stands for. */
+export function nameOf({ name, path }: CheckpointData): string {
+  return path === undefined ? name : `${name} (${path})`;
+}
+
+/** Aligns rows of a verb, an object and an explanation. */
+export function dataRows(given: readonly (readonly string[])[]): string {
+  const rows = given.map((row) => row.map(printable));
+  const width = Math.max(0, ...rows.map(([, object = ""]) => object.length));
+  const lines = rows.map(([verb = "", object = "", why]) =>
+    `  ${verb.padEnd(8)} ${object.padEnd(width)}  ${why}`.trimEnd(),
+  );
+  return lines.map((line) => `${line}\n`).join("");
+}
+
+/** `flotilla compose rm-checkpoint`. */
+export async function removeCheckpoint(
+  invocation: Invocation,
+  [given = ""]: readonly (string | undefined)[],
+): Promise<void> {
+  const { api, output } = invocation.context;
+  const revision = numberOption("REVISION", given);
+  const project = await projectNameOf(invocation);
+  await api.projects.removeCheckpoint(project, revision);
+  await output.show(
+    { project, revision },
+    () => `Deleted the checkpoint of revision ${revision} of project ${project}.\n`,
+  );
+}
+
+function pauseOf({ writers, pause, method }: CheckpointData): string {
+  if (writers.length === 0) return "";
+  const verb = pause === "stop" ? "stops" : "freezes";
+  const isBrief = method === "snapshot" && pause === "freeze";
+  return `; ${verb} ${writers.join(", ")} ${isBrief ? "for a moment" : "meanwhile"}`;
+}

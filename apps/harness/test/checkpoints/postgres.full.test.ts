@@ -1,0 +1,147 @@
+import { cpSync, mkdtempSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { waitFor } from "@flotilla/test-support";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { buildBase, hasServers } from "../compose/bases.js";
+import { shellProject } from "../compose/project.js";
+import { type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { canRunStandby, SLOWLY, settled } from "../standby/support.js";
+
+const PSQL = "psql -h db -U postgres -v ON_ERROR_STOP=1 -qAtc";
+const SCHEMA = "CREATE TABLE IF NOT EXISTS posts (file text PRIMARY KEY, title text)";
+
+/** Stores an upload, and then its row. A new run may leave one upload without a row. */
+const VERSION_1 = `until ${PSQL} "${SCHEMA}"; do busybox sleep 0.2; done
+  run=$(busybox cat /proc/sys/kernel/random/uuid); i=0
+  while i=$((i + 1)); do
+    echo $i >/uploads/$run.$i
+    until ${PSQL} "INSERT INTO posts VALUES ('$run.$i', 'hello') ON CONFLICT DO NOTHING"; do busybox sleep 0.2; done
+  done`;
+const VERSION_2 = `${PSQL} "ALTER TABLE posts DROP COLUMN IF EXISTS title" &&
+  busybox find /uploads -type f -delete && echo >/uploads/migrated; exit 1`;
+
+describe.runIf(canRunStandby && hasServers)(
+  "an upgrade that drops a column",
+  { timeout: 600_000 },
+  () => {
+    let cluster: NetworkCluster;
+
+    beforeAll(async () => {
+      cluster = await startNetworkCluster({ flags: ["--ingress=false"] });
+      await buildBase(cluster, "postgres");
+      const context = mkdtempSync(join(cluster.root, "app-"));
+      cpSync("/bin/busybox", join(context, "busybox"));
+      const lines = [
+        "FROM localhost/postgres",
+        "COPY busybox /bin/busybox",
+        'ENTRYPOINT ["busybox", "sh", "-c"]',
+      ];
+      writeFileSync(join(context, "Dockerfile"), lines.join("\n"));
+      await cluster.ok("image", "build", "-t", "localhost/app", context);
+    }, 600_000);
+
+    afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+    it.for([
+      ["plain", {}, {}],
+      ["snap", { snapshots: true }, { standby: true }],
+    ])("is undone with the %s data", async ([name, ofUploads, ofData]) => {
+      const model = (script: string) => ({
+        services: {
+          app: {
+            ...{ image: "localhost/app", command: [script], user: "root", stop_signal: "SIGKILL" },
+            ...{ volumes: ["uploads:/uploads"], "x-flotilla": { machine: "n2" } },
+            deploy: { update_config: { failure_action: "pause", monitor: "3s" } },
+          },
+          db: {
+            ...{ image: "localhost/postgres", restart: "always" },
+            command: "postgres -c listen_addresses=* -c hba_file=/etc/pg_hba.conf",
+            volumes: ["data:/var/lib/postgresql/data", "./pg_hba.conf:/etc/pg_hba.conf:ro"],
+            ...(name === "plain" && { "x-flotilla": { machine: "n3" } }),
+          },
+        },
+        volumes: { uploads: { "x-flotilla": ofUploads }, data: { "x-flotilla": ofData } },
+      });
+      const files = { "pg_hba.conf": "local all all trust\nhost all all all trust\n" };
+      const project = shellProject(cluster, name, model(VERSION_1), files);
+      const query = (sql: string) =>
+        project.ok(`flotilla compose exec -T db psql -U postgres -Atc '${sql}'`);
+      const linesOf = (text: string) => text.split("\n").filter(Boolean);
+      const uploads = async () => {
+        const { id } = (await cluster.api.volumes.list()).find(
+          (one) => one.name === `${name}_uploads` && one.state === "ready",
+        );
+        const [, n2] = cluster.machines;
+        return linesOf((await n2.exec("ls", `${n2.data}/volumes/${name}_uploads/${id}/`)).stdout);
+      };
+      const takesWrites = async () => {
+        const count = async () => Number(await query("SELECT count(title) FROM posts"));
+        const before = await waitFor("the table", async () => (await count()) + 1, SLOWLY);
+        await waitFor("new rows", async () => (await count()) > before + 5, SLOWLY);
+      };
+      await cluster.ok("volume", "create", "--machine=n3", `${name}_data`);
+      await project.ok("flotilla compose up");
+      await takesWrites();
+      const acknowledged = linesOf(await query("SELECT file FROM posts"));
+
+      project.write(model(VERSION_2));
+      const upgrade = await project.run("flotilla compose up --checkpoint");
+      console.log(upgrade.stdout + upgrade.stderr);
+      expect(upgrade.code).toBe(1);
+      const [method, pause] = name === "plain" ? ["copy", "stops"] : ["snapshot", "freezes"];
+      expect(upgrade.stdout).toMatch(new RegExp(`${method} +${name}_data +on n3; ${pause} db`));
+      expect(upgrade.stderr.includes("not serve while the data is copied")).toBe(name === "plain");
+      expect(upgrade.stderr).toContain(`-p ${name} rollback --data 1`);
+      await expect(query("SELECT title FROM posts")).rejects.toThrow(/does not exist/);
+      const history = await project.ok("flotilla compose history");
+      expect(history).toMatch(/^1 .* up +[\d.]+ ?M\w* at /m);
+      expect(history).toMatch(/^2 .* up \(failed\)/m);
+      console.log(history, (await cluster.api.projects.revisions(name))[0].checkpoint);
+
+      const unconfirmed = await project.run("flotilla compose rollback --data");
+      expect([unconfirmed.code, await uploads()]).toEqual([1, ["migrated"]]);
+      expect(unconfirmed.stderr).toMatch(/since .* is discarded/);
+      const output = await project.ok("echo y | flotilla compose rollback --data");
+      console.log(unconfirmed.stderr, output);
+      await takesWrites();
+      const rows = linesOf(await query("SELECT file FROM posts"));
+      const stored = await uploads();
+      expect(rows).toEqual(expect.arrayContaining(acknowledged));
+      expect(stored).toEqual(expect.arrayContaining(rows));
+      // The uploads are no newer than the database either.
+      const [firstRun] = acknowledged[0].split(".");
+      const extra = stored.filter((file) => file.startsWith(firstRun) && !rows.includes(file));
+      expect(extra.length).toBeLessThanOrEqual(1);
+      expect(stored).not.toContain("migrated");
+
+      if (name === "snap") {
+        const { second, orphans } = await settled(cluster, "snap_data");
+        expect(orphans).toEqual([]);
+        await cluster.ok("volume", "move", "snap_data", second.name);
+        await takesWrites();
+        const refusal = await project.run("flotilla compose rollback --data --yes");
+        await project.ok(/run (flotilla volume move \S+ n3)/.exec(refusal.stderr)[1]);
+      }
+
+      // Version 2 fails again, but its data is back.
+      await project.run(`${/To undo it: (.*)/.exec(output)[1]} --yes`);
+      expect(await uploads()).toEqual(["migrated"]);
+      const columns = "SELECT count(*) FROM pg_attribute WHERE attname = $$title$$";
+      expect(await waitFor("the database", () => query(columns), SLOWLY)).toBe("0\n");
+
+      await project.ok("flotilla compose rm-checkpoint 1");
+      expect(await project.ok("flotilla compose down -v")).toMatch(
+        /checkpoint of revision 2: deleted/,
+      );
+      const leftovers = async () => {
+        for (const machine of cluster.machines) {
+          const script =
+            "find checkpoints -mindepth 1; find volumes/.pool/snapshots/checkpoint -mindepth 2";
+          expect((await machine.exec("sh", "-c", `cd ${machine.data}; ${script}`)).stdout).toBe("");
+        }
+        return true;
+      };
+      await waitFor("the deletion of all checkpoints", leftovers, SLOWLY);
+    });
+  },
+);

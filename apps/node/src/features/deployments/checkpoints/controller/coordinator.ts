@@ -1,0 +1,270 @@
+import { once } from "node:events";
+import { type DeploymentFailure, isActiveDeployment } from "@flotilla/client";
+import { messageOf, sleep } from "@flotilla/internal";
+import { commit } from "../../../../engine/commit.js";
+import type { Controller } from "../../../../engine/engine.js";
+import { NodeError } from "../../../../errors.js";
+import { toJobError } from "../../../../job-error.js";
+import { encodeRecord } from "../../../../state/records.js";
+import { deleteOp, putOp, unchanged } from "../../../../state/registry.js";
+import { downMachines, nameOfMachine } from "../../../../state/roster.js";
+import type { FeatureContext } from "../../../feature.js";
+import { newCopyId } from "../../../volumes/index.js";
+import type { DataJob } from "../../program.js";
+import { type AskMachine, type Operation, type Report, SESSION_MS } from "../protocol.js";
+import { type CheckpointRecord, isOfLiveProject, machinesOf, type Part } from "../records.js";
+
+/** The parts of the daemon that {@link Coordinator} uses. */
+export interface CoordinatorOptions
+  extends Pick<FeatureContext, "store" | "keys" | "view" | "log"> {
+  readonly ask: AskMachine;
+  /** A monotonic clock in milliseconds. */
+  readonly now: () => number;
+}
+
+/** The deployment that a job belongs to, as `PROJECT/ID`, and the leader's term. */
+export type Origin = Pick<CheckpointRecord, "deployment" | "term">;
+
+/** Data that is on the machines' disks, and that has no effect until a transaction commits it. */
+export type Prepared =
+  | { readonly id: string; readonly record: CheckpointRecord }
+  | { readonly failure: DeploymentFailure };
+
+const RENEW_MS = SESSION_MS / 5;
+const RETRY_MS = 5_000;
+
+/**
+ * Directs the machines on the leader. An attempt is never resumed: the next leader discards it and
+ * starts another. Its record precedes its data and outlives it, so no data is ever unaccounted for.
+ */
+export class Coordinator implements Controller {
+  readonly #options: CoordinatorOptions;
+  /** By `ID/MACHINE`. */
+  readonly #settling = new Map<string, Promise<void>>();
+  #retryAt = new Map<string, number>();
+  /** A machine freezes for one checkpoint at a time, so two of them could wait for each other. */
+  #turn: Promise<unknown> = Promise.resolve();
+  /** Several machines settle one record at once. */
+  #updates: Promise<unknown> = Promise.resolve();
+
+  constructor(options: CoordinatorOptions) {
+    this.#options = options;
+  }
+
+  /** Discards abandoned checkpoints, and has the machines finish what the records ask for. */
+  async run(term: number): Promise<number | undefined> {
+    const { view, now, log } = this.#options;
+    this.#retryAt = new Map([...this.#retryAt].filter(([, at]) => at > now()));
+    for (const id of [...view.records.checkpoint.keys()]) {
+      const value = view.records.checkpoint.get(id)?.value;
+      if (value && this.#isAbandoned(value, term)) await this.#discard(id, term);
+      for (const machine of this.#unsettled(id)) {
+        const key = `${id}/${machine}`;
+        if (this.#retryAt.has(key) || this.#settling.has(key)) continue;
+        this.#settle(id, machine, term).catch((error: unknown) => {
+          this.#retryAt.set(key, now() + RETRY_MS);
+          log.warn(
+            { id, machine, reason: messageOf(error) },
+            "cannot settle a checkpoint; retrying",
+          );
+        });
+      }
+    }
+    return this.#settling.size + this.#retryAt.size > 0 ? RETRY_MS / 5 : undefined;
+  }
+
+  /** Takes a job's checkpoint and stages its targets. With `isTrial`, it only checks that both fit. */
+  async prepare(job: DataJob, origin: Origin, isTrial: boolean): Promise<Prepared> {
+    const { view } = this.#options;
+    const id = newCopyId();
+    const { targets, from = id, verb, ...rest } = job;
+    const record: CheckpointRecord = {
+      ...{ ...rest, ...origin, state: "taking", at: Date.now(), pausedMs: 0 },
+      projectCreatedAt: view.records.project.get(job.project)?.value.createdAt ?? 0,
+      ...(targets && { staged: { from, targets } }),
+    };
+    const abort = new AbortController();
+    try {
+      await this.#settleEarlier(record);
+      if (isTrial) await this.#askAll("prepare", id, record, abort.signal);
+      else await this.#write(id, record, 0, origin.term);
+      return { id, record: isTrial ? record : await this.#take(id, record, abort) };
+    } catch (error) {
+      const { message, hint = "fix the cause, and run the command again" } = toJobError(error);
+      const text = `cannot ${verb}: ${message}; nothing was changed`;
+      return { failure: { code: "checkpoint-failed", message: text, hint } };
+    } finally {
+      abort.abort();
+    }
+  }
+
+  async #take(
+    id: string,
+    record: CheckpointRecord,
+    abort: AbortController,
+  ): Promise<CheckpointRecord> {
+    const { signal } = abort;
+    const all = (operation: Operation) => this.#askAll(operation, id, record, signal);
+    const prepared = all("prepare");
+    void this.#renew(id, record, abort);
+    const reports = await prepared;
+    const parts = record.parts.map((part) => ({
+      ...part,
+      sizeBytes: reports.get(part.machine)?.sizes?.[part.name] ?? 0,
+    }));
+    await all("stop");
+    const captured = this.#turn.then(async () => {
+      await all("freeze");
+      const at = Date.now();
+      await all("snapshot");
+      return at;
+    });
+    this.#turn = captured.catch(() => undefined);
+    const at = await captured;
+    const pauses = [...(await all("copy")).values()].map(({ pausedMs = 0 }) => pausedMs);
+    if (record.staged) await all("stage");
+    return { ...record, parts, at, pausedMs: Math.max(0, ...pauses) };
+  }
+
+  /** Keeps the sessions open, and gives the attempt up as soon as one is lost. */
+  async #renew(id: string, record: CheckpointRecord, abort: AbortController): Promise<void> {
+    const { signal } = abort;
+    try {
+      for (await sleep(RENEW_MS, signal); !signal.aborted; await sleep(RENEW_MS, signal)) {
+        const isTaking = this.#options.view.records.checkpoint.get(id)?.value.state === "taking";
+        if (!isTaking || !this.#options.view.connected) throw new Error("it was interrupted");
+        await this.#askAll("renew", id, record, signal);
+      }
+    } catch (error) {
+      abort.abort(error);
+    }
+  }
+
+  async #askAll(
+    operation: Operation,
+    id: string,
+    record: CheckpointRecord,
+    signal: AbortSignal,
+  ): Promise<Map<string, Report>> {
+    signal.throwIfAborted();
+    const answers = machinesOf(record).map(
+      async (machine) =>
+        [machine, await this.#ask(machine, operation, id, record, signal)] as const,
+    );
+    const done = new AbortController();
+    const aborted = once(signal, "abort", done).then(() => Promise.reject(signal.reason));
+    return new Map(await Promise.race([Promise.all(answers), aborted]).finally(() => done.abort()));
+  }
+
+  #ask(...request: Parameters<AskMachine>): Promise<Report> {
+    const { ask, view, log } = this.#options;
+    const [machine, operation, id, { project }] = request;
+    if (operation !== "renew") log.info({ project, id, machine }, `checkpoint step: ${operation}`);
+    return ask(...request).catch((error: unknown) => {
+      const { code, message, hint } = toJobError(error);
+      const text = `on ${nameOfMachine(view, machine)}: ${message}`;
+      const isLost = /unreachable|timeout/.test(code);
+      throw new NodeError("failed", text, hint && !isLost ? { hint } : {});
+    });
+  }
+
+  /** Leftovers of an earlier attempt must not become part of this checkpoint, or undo its restore. */
+  async #settleEarlier(record: CheckpointRecord): Promise<void> {
+    const { project, deployment, term } = record;
+    const all = this.#options.view.records.checkpoint;
+    for (const id of [...all.keys()]) {
+      const value = all.get(id)?.value;
+      if (value?.project !== project) continue;
+      const isOwn = value.state === "taking" && value.deployment === deployment;
+      if (isOwn || this.#isAbandoned(value, term)) await this.#discard(id, term);
+      for (const machine of this.#unsettled(id)) {
+        if (machinesOf(record).includes(machine)) await this.#settle(id, machine, term);
+      }
+    }
+  }
+
+  #isAbandoned(record: CheckpointRecord, term: number): boolean {
+    const { view } = this.#options;
+    if (record.state !== "taking") {
+      const isUnknown = view.unreadable.has(`projects/${record.project}`);
+      return record.state === "ready" && !isUnknown && !isOfLiveProject(view, record);
+    }
+    const deployment = view.records.deployment.get(record.deployment)?.value;
+    return record.term !== term || deployment === undefined || !isActiveDeployment(deployment);
+  }
+
+  /** Returns the machines that have work left, unless they are down and may return. */
+  #unsettled(id: string): string[] {
+    const { view } = this.#options;
+    const record = view.records.checkpoint.get(id)?.value;
+    if (record === undefined || record.state === "taking") return [];
+    if (record.state === "ready" && record.staged === undefined) return [];
+    const down = downMachines(view).map((machine) => machine.id);
+    const parts = record.state === "discarded" ? record.parts : [];
+    return machinesOf({ ...record, parts }).filter((machine) => !down.includes(machine));
+  }
+
+  #settle(id: string, machine: string, term: number): Promise<void> {
+    const key = `${id}/${machine}`;
+    const work =
+      this.#settling.get(key) ??
+      this.#settleOnce(id, machine, term).finally(() => this.#settling.delete(key));
+    this.#settling.set(key, work);
+    return work;
+  }
+
+  async #settleOnce(id: string, machine: string, term: number): Promise<void> {
+    const { view } = this.#options;
+    const asked = view.records.checkpoint.get(id)?.value;
+    if (asked === undefined) return;
+    // A machine that was removed from the cluster never answers.
+    if (view.machines.has(machine)) {
+      await this.#ask(machine, "settle", id, asked, new AbortController().signal);
+    }
+    await this.#update(id, term, ({ staged, ...known }) => {
+      const isDeleted = (part: Part) => asked.state === "discarded" && part.machine === machine;
+      const parts = known.parts.filter((part) => !isDeleted(part));
+      const targets = staged?.targets.filter(({ source }) => source.machine !== machine) ?? [];
+      if (parts.length + targets.length === 0) return undefined;
+      return {
+        ...known,
+        parts,
+        ...(staged && targets.length > 0 && { staged: { ...staged, targets } }),
+      };
+    });
+  }
+
+  /** It fails if the checkpoint has become `ready` meanwhile. */
+  async #discard(id: string, term: number): Promise<void> {
+    const known = this.#options.view.records.checkpoint.get(id);
+    if (known)
+      await this.#write(id, { ...known.value, state: "discarded" }, known.modRevision, term);
+  }
+
+  async #update(
+    id: string,
+    term: number,
+    change: (known: CheckpointRecord) => CheckpointRecord | undefined,
+  ): Promise<void> {
+    const updated = this.#updates.then(async () => {
+      const known = this.#options.view.records.checkpoint.get(id);
+      if (known) await this.#write(id, change(known.value), known.modRevision, term);
+    });
+    this.#updates = updated.catch(() => undefined);
+    await updated;
+  }
+
+  async #write(
+    id: string,
+    record: CheckpointRecord | undefined,
+    modRevision: number,
+    term: number,
+  ): Promise<void> {
+    const key = this.#options.keys.of("checkpoint", id);
+    const { succeeded } = await commit(this.#options, term, {
+      compare: [unchanged(key, modRevision)],
+      success: [record ? putOp(key, encodeRecord("checkpoint", record)) : deleteOp(key)],
+    });
+    if (!succeeded) throw new Error(`checkpoint ${id} was changed concurrently`);
+  }
+}

@@ -1,0 +1,101 @@
+import type { RequestOp } from "@flotilla/kv";
+import { transactions } from "../../../../state/guarded-writes.js";
+import { isFinished } from "../../../../state/launch.js";
+import { encodeRecord } from "../../../../state/records.js";
+import { noneUnder, putOp, unchanged } from "../../../../state/registry.js";
+import { REQUEST_BYTES } from "../../../../store/node-store.js";
+import { txnOpsMax } from "../../../../store/txn-limit.js";
+import { listVolumes, switchWrites, unchangedVolumes } from "../../../volumes/index.js";
+import { ANSWER_MS, type Outcome, type StepRun } from "../../controller/step-run.js";
+import { writeStep } from "../../controller/write-steps.js";
+import type { DataStep } from "../../program.js";
+import { type CheckpointRecord, machinesOf } from "../records.js";
+
+/**
+ * Has the machines prepare the data, and then commits it in one transaction: the checkpoint, the
+ * volumes' new copies, and the units that use them.
+ */
+export function dataStep(step: DataStep, run: StepRun): Outcome {
+  const { view, keys, store, effects, memory, origin } = run;
+  const { job, isTrial = false, units = [] } = step;
+  const prepared = memory.answer("", () => effects.prepareData(job, origin, isTrial))?.value;
+  if (prepared === undefined) return { type: "wait", ms: ANSWER_MS };
+  if ("failure" in prepared) return { type: "fail", failure: prepared.failure };
+  if (isTrial) return { type: "next" };
+  const { id, record } = prepared;
+  const { staged, revision } = record;
+  const fail = (reason: string): Outcome => {
+    const message = `cannot ${job.verb}: ${reason}; nothing was changed`;
+    const hint = "run the command again";
+    return { type: "fail", failure: { code: "checkpoint-failed", message, hint } };
+  };
+  const known = view.records.checkpoint.get(id);
+  if (known?.value.state !== "taking") return fail("it was interrupted");
+  const obstacle = changedData(record, run) ?? (units.length > 0 ? startedUnit(run) : undefined);
+  if (obstacle !== undefined) return fail(obstacle);
+  const committed: CheckpointRecord = {
+    ...record,
+    state: revision === undefined ? "discarded" : "ready",
+    ...(staged && { staged: { ...staged, committed: true } }),
+  };
+  const key = keys.of("checkpoint", id);
+  const writes = [
+    ...units.flatMap((one) => {
+      const outcome = writeStep(one, run);
+      return outcome.type === "next" ? (outcome.writes ?? []) : [];
+    }),
+    ...newCopies(id, record, run),
+    [putOp(key, encodeRecord("checkpoint", committed))],
+  ];
+  const guarded = writes.map((success) => ({ compare: [], success }));
+  if (transactions(guarded, REQUEST_BYTES / 4, txnOpsMax(store)).length > 1) {
+    return fail("the project is too large for one transaction of the store");
+  }
+  const desired = noneUnder(keys.desired(`${run.project}-`));
+  return {
+    type: "next",
+    writes,
+    compare: [
+      unchanged(key, known.modRevision),
+      ...unchangedVolumes(run),
+      { ...desired, target: "mod", result: "less", revision: view.revision + 1 },
+    ],
+  };
+}
+
+/** A move, a failover or a restore may have overtaken the deployment. */
+function changedData({ parts, staged }: CheckpointRecord, run: StepRun): string | undefined {
+  const volumes = listVolumes(run).filter(({ state }) => state === "ready");
+  const gone = parts.find(
+    ({ name, id, machine }) =>
+      id && !volumes.some((one) => one.name === name && one.id === id && one.machine === machine),
+  );
+  if (gone) return `volume ${gone.name} was moved, replaced or removed meanwhile`;
+  // The volumes that a copy of a project gets must still be new.
+  const taken = staged?.targets.find(
+    ({ name, source }) => name !== source.name && run.view.records.volume.has(name),
+  );
+  return taken && `volume ${taken.name} was created meanwhile`;
+}
+
+function startedUnit({ reader, project, view }: StepRun): string | undefined {
+  const started = reader
+    .units(project)
+    .find(({ name, desired }) => desired === "launched" && !isFinished(view, name));
+  return started && `${started.shown} was started meanwhile`;
+}
+
+/** The checkpoint has the data of the previous copies, so they are discarded. */
+function newCopies(id: string, record: CheckpointRecord, run: StepRun): RequestOp[][] {
+  return machinesOf(record).flatMap((to) => {
+    const targets =
+      record.staged?.targets.filter((one) => one.source.machine === to && !one.inPlace) ?? [];
+    const volumes = targets.map(({ name, owner }) => {
+      const part = record.parts.find((one) => one.name === name && one.machine === to);
+      const previous = part?.id && { previous: { machine: to, id: part.id } };
+      return { name, id, fetch: false, ...previous, ...(owner && { owner }) };
+    });
+    const units = [...new Set(targets.flatMap(({ owner }) => owner?.unit ?? []))];
+    return targets.length === 0 ? [] : [switchWrites(run, { to, units, volumes })];
+  });
+}

@@ -1,0 +1,37 @@
+import { readOutcome } from "@flotilla/client";
+import * as v from "valibot";
+import { checked } from "../../../../api/checked.js";
+import { streamJob } from "../../../../api/job-stream.js";
+import { type Router, readJson } from "../../../../api/router.js";
+import type { FeatureContext } from "../../../feature.js";
+import { type AskMachine, OPERATIONS, SESSION_MS } from "../protocol.js";
+import { CheckpointSchema } from "../records.js";
+import type { Sessions } from "./sessions.js";
+
+const ROUTE = "POST /flotilla/v1/local/checkpoints";
+
+const RequestSchema = v.object({
+  operation: v.picklist(OPERATIONS),
+  id: v.pipe(v.string(), v.regex(/^[0-9a-z]{16}$/)),
+  record: CheckpointSchema,
+});
+
+/** Adds the route through which the leader directs this machine. */
+export function sessionRoute(router: Router, sessions: Sessions): void {
+  router.on(ROUTE, async (call) => {
+    const { operation, id, record } = checked(RequestSchema, await readJson(call.request));
+    await streamJob(call.response, () => sessions.run(operation, id, record));
+  });
+}
+
+/** Returns the means to call that route, or this machine's sessions directly. */
+export function askMachines(
+  { peers, machineId }: Pick<FeatureContext, "peers" | "machineId">,
+  own: Sessions,
+): AskMachine {
+  return async (machine, operation, id, record, signal) => {
+    if (machine === machineId) return own.run(operation, id, record);
+    const request = { body: { operation, id, record }, signal, timeoutMs: SESSION_MS };
+    return readOutcome(await peers.open(machine, { route: ROUTE, ...request }));
+  };
+}

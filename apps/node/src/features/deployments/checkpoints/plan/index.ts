@@ -1,0 +1,44 @@
+import type { CheckpointPolicy, DeploymentRequest } from "@flotilla/client";
+import type { PlanRequest } from "../../plan/index.js";
+import type { ProjectState } from "../../plan/project-state.js";
+import type { Program } from "../../program.js";
+import { checkpointsOf } from "../records.js";
+import { findCheckpoint } from "./choose.js";
+import { withDrops } from "./extend-program.js";
+import { withCheckpoint } from "./plan-checkpoint.js";
+import { planDataRollback } from "./plan-data-rollback.js";
+import type { PlanOptions } from "./select-data.js";
+
+export { chooseCheckpoint } from "./choose.js";
+
+/** Tells whether two policies have the same effect. */
+export function isSamePolicy(a: CheckpointPolicy = {}, b: CheckpointPolicy = {}): boolean {
+  return a.keep === b.keep && `${a.exclude ?? []}` === `${b.exclude ?? []}`;
+}
+
+/** Extends the program of a request by the checkpoints that it takes, restores or deletes. */
+export async function withData(
+  program: Program,
+  { given, request }: { readonly given: DeploymentRequest; readonly request: PlanRequest },
+  state: ProjectState,
+  options: PlanOptions,
+): Promise<Program> {
+  const { project } = state;
+  if (given.action === "up") {
+    // A client submits nothing that is settled, so a new policy would not be stored.
+    const stored = options.ownership.project(project)?.checkpointPolicy;
+    const settled = program.plan.settled && isSamePolicy(stored, given.checkpointPolicy ?? stored);
+    return withCheckpoint(
+      { ...program, plan: { ...program.plan, settled } },
+      given,
+      state,
+      options,
+    );
+  }
+  if (given.action === "rollback" && request.action === "rollback" && given.data) {
+    const checkpoint = findCheckpoint(project, request.restores ?? 0, options);
+    return planDataRollback(program.plan, request, checkpoint, state, options);
+  }
+  const deletesData = given.action === "down" && given.volumes && !given.services;
+  return deletesData ? withDrops(program, checkpointsOf(options.view, project)) : program;
+}

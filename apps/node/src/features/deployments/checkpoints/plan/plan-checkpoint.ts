@@ -1,0 +1,98 @@
+import type { UpRequest } from "@flotilla/client";
+import { NodeError } from "../../../../errors.js";
+import { withContainers } from "../../../../state/pods.js";
+import type { StoredRevision } from "../../../projects/index.js";
+import { hasStatus, type ProjectState } from "../../plan/project-state.js";
+import { changesFile } from "../../plan/service-steps.js";
+import { isJob, readWanted, type Wanted } from "../../plan/wanted.js";
+import type { Program, Step } from "../../program.js";
+import { checkpointsOf, type Part } from "../records.js";
+import { isWriter } from "../writers.js";
+import { removalOfNew, withDataFirst, withDrops, withFacts } from "./extend-program.js";
+import {
+  describeParts,
+  type PlanOptions,
+  requireMachines,
+  selectData,
+  withoutNested,
+} from "./select-data.js";
+
+const KEPT_BY_DEFAULT = 3;
+/** Deployments that fail delete no checkpoint, so their number needs a limit of its own. */
+const CHECKPOINTS_MAX = 20;
+
+/** Makes an `up` take a checkpoint first, if the request or the project's policy asks for one. */
+export async function withCheckpoint(
+  program: Program,
+  request: UpRequest,
+  state: ProjectState,
+  options: PlanOptions,
+): Promise<Program> {
+  const { view, ownership, revisions } = options;
+  const { project } = state;
+  const record = ownership.project(project);
+  const { keep, exclude = [] } = request.checkpointPolicy ?? record?.checkpointPolicy ?? {};
+  if (!(request.checkpoint ?? keep !== undefined)) return program;
+  const last = record && (await revisions.known(project)).at(-1);
+  const wanted = request.services.map((one) => readWanted(one, state));
+  if (!request.checkpoint && !changesImage(program, wanted, last, state)) return program;
+  const incoming = wanted.flatMap(({ model }) => withContainers(model));
+  const { parts: all, omitted } = selectData(project, { exclude, incoming }, options);
+  if (last === undefined || all.length === 0) {
+    const reason = last ? "the project has no data to keep" : "the project has no revision yet";
+    if (program.plan.checkpoint) return program;
+    return withFacts(program, { checkpoint: { reason, data: [], omitted: last ? omitted : [] } });
+  }
+  const { revision } = last;
+  const parts = withoutNested(all);
+  const verb = `take a checkpoint of project ${project}`;
+  requireMachines(parts, verb, options);
+  const earlier = checkpointsOf(view, project);
+  if (earlier.length >= CHECKPOINTS_MAX) {
+    throw new NodeError("project-conflict", `cannot ${verb}: it has ${earlier.length} already`, {
+      hint: `flotilla compose -p ${project} rm-checkpoint ${earlier[0]?.revision} deletes the oldest`,
+    });
+  }
+  const extended = withDataFirst(program, {
+    data: [{ type: "data", job: { project, verb, revision, parts } }],
+    undo: removalOfNew(program),
+    next: awaitStopped(program, parts, state),
+  });
+  const checkpoint = { revision, data: describeParts(parts, state.units, options), omitted };
+  const dropped = earlier.slice(0, Math.max(0, earlier.length + 1 - (keep ?? KEPT_BY_DEFAULT)));
+  return withDrops(withFacts(extended, { checkpoint }), dropped);
+}
+
+/** After `down`, every service is new, so the last revision tells whether its image has changed. */
+function changesImage(
+  { plan }: Program,
+  wanted: readonly Wanted[],
+  last: StoredRevision | undefined,
+  state: ProjectState,
+): boolean {
+  const changing = plan.services.filter(changesFile).map(({ service }) => service);
+  return wanted
+    .filter(({ service }) => changing.includes(service))
+    .flatMap(({ members }) => members)
+    .some(({ service, model }) => {
+      const before = last?.services.find((one) => one.service === service);
+      const image = model.container?.image ?? "";
+      const digest = state.digestOf(image);
+      return before !== undefined && (before.image !== image || digest !== before.digest);
+    });
+}
+
+/** A job that needs a database only to be started would otherwise find it still starting. */
+function awaitStopped({ plan }: Program, parts: readonly Part[], state: ProjectState): Step[] {
+  const stopped = parts.filter(({ pause }) => pause === "stop");
+  const changing = [
+    ...plan.containers.map(({ unit }) => unit),
+    ...plan.services.filter(changesFile).flatMap(({ instances }) => instances),
+  ];
+  const units = state.units
+    .filter(({ role, name }) => role === "container" && !changing.includes(name))
+    .filter((unit) => hasStatus(unit, "running", "healthy"))
+    .filter(({ model }) => model && !isJob({ model }) && isWriter(model, stopped))
+    .map(({ name }) => name);
+  return units.length === 0 ? [] : [{ type: "await", until: "ready", units, mayVanish: true }];
+}

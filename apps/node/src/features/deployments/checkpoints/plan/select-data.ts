@@ -1,0 +1,183 @@
+import type { CheckpointData, OmittedData, VolumeInfo } from "@flotilla/client";
+import type { UnitModel } from "@flotilla/units";
+import { NodeError } from "../../../../errors.js";
+import { DOCKER_ENGINE } from "../../../../state/docker-engine.js";
+import { isDataPath, isTemporaryPath } from "../../../../state/local-data.js";
+import { nameOfMachine } from "../../../../state/roster.js";
+import { volumesOf } from "../../../../state/ties.js";
+import { isWithin, whyNotData } from "../../../backups/index.js";
+import type { FeatureContext } from "../../../feature.js";
+import type { Projects } from "../../../projects/index.js";
+import { allModels, listVolumes } from "../../../volumes/index.js";
+import type { ProjectReader, ProjectUnit } from "../../project-reader.js";
+import { CHECKPOINT_CAPABILITY, FREEZER_CAPABILITY, type Part } from "../records.js";
+import { isWriter } from "../writers.js";
+
+/** The parts of the daemon that the plans of checkpoints use. */
+export interface PlanOptions
+  extends Pick<FeatureContext, "view" | "models">,
+    Pick<Projects, "ownership" | "revisions"> {
+  readonly reader: ProjectReader;
+}
+
+/** The data of a project. */
+export interface Selection {
+  readonly parts: Part[];
+  readonly omitted: OmittedData[];
+}
+
+/** How to select data. */
+export interface SelectionRules {
+  readonly exclude?: readonly string[];
+  /** The files that are about to run. They may write to data that no deployed unit does. */
+  readonly incoming?: readonly UnitModel[];
+  /** Writers are frozen even while data is copied, so that they keep their connections. */
+  readonly freezes?: boolean;
+}
+
+/** The reason for data that its user has excluded. */
+const OPTED_OUT = "it has checkpoint: false";
+
+/** Lists the volumes and host paths that a checkpoint of a project holds, and those that it does not. */
+export function selectData(
+  project: string,
+  rules: SelectionRules,
+  options: PlanOptions,
+): Selection {
+  const { view, ownership, reader } = options;
+  const { exclude = [], incoming = [], freezes = false } = rules;
+  const units = reader.units(project).filter(({ role }) => role !== "template");
+  const lasting = units.filter(({ role }) => role !== "one-off" && role !== "extra");
+  const models = [...lasting.flatMap(({ model }) => model ?? []), ...incoming];
+  const others = allModels(options).filter(
+    ({ name }) => !units.some((one) => one.name === name.name),
+  );
+  const machineOf = (unit: string): string | undefined =>
+    (view.records.sticky.get(unit) ?? view.schedule.get(unit))?.value.machine;
+  const selection: Selection = { parts: [], omitted: [] };
+  const add = (part: Part, given: string | false | undefined): void => {
+    const { name, path, machine } = part;
+    const overlaps = (other: string) => path && (isWithin(other, path) || isWithin(path, other));
+    const sharer = others.find(
+      (model) =>
+        volumesOf(model).includes(name) ||
+        (machineOf(model.name.name) === machine && dataPaths(model).some(overlaps)),
+    );
+    const isExcluded = exclude.includes(name) || exclude.includes(path ?? name);
+    const reason = isExcluded
+      ? OPTED_OUT
+      : given || (sharer && "it is shared with units outside the project");
+    const list = reason
+      ? selection.omitted
+      : selection.parts.filter((one) => one.machine === machine);
+    if (list.some((one) => one.name === name)) return;
+    if (reason) selection.omitted.push({ name, reason });
+    else selection.parts.push(part);
+  };
+  const mounted = new Set(models.flatMap(volumesOf));
+  for (const volume of listVolumes(options)) {
+    const { name, state, anonymous, destination = "", machine, path } = volume;
+    if (state !== "ready" && state !== "moving") continue;
+    const part = partOf(volume, freezes, options);
+    if (anonymous) {
+      const unit = lasting.find((one) => one.name === volume.units[0]);
+      if (unit === undefined || isTemporaryPath(destination)) continue;
+      if (unit.global || machineOf(unit.name) === machine) add(part, unit.global && PER_MACHINE);
+    } else if (ownership.ownerOf("volume", name) === project) {
+      // A restore would undo the user's own changes to such a path.
+      const isReadOnly = path !== undefined && !models.some((model) => isWriter(model, [part]));
+      add(part, isReadOnly && "no container writes to it");
+    } else if (mounted.has(name)) {
+      add(part, "it is external");
+    }
+  }
+  const addPaths = (model: UnitModel, machine: string | undefined): void => {
+    for (const name of dataPaths(model)) {
+      if (machine === undefined && selection.parts.some((one) => one.name === name)) continue;
+      const pause = pauseOf(machine ?? "", freezes, options);
+      const unplaced = model.fleet.global ? PER_MACHINE : "no deployed container mounts it";
+      const part = { name, path: name, machine: machine ?? "", method: "copy", pause } as const;
+      const isScratch = !isDataPath(name) && "it is a path for configuration or temporary files";
+      add(part, isScratch || (whyNotData(name) ?? (machine === undefined && unplaced)));
+    }
+  };
+  const placed = lasting.filter(({ name, global }) => !global && machineOf(name));
+  for (const { name, model } of placed) if (model) addPaths(model, machineOf(name));
+  for (const model of models) addPaths(model, undefined);
+  return selection;
+}
+
+/** Devices, sockets, and the uploads that Compose unpacks before each start. */
+const NO_FILES = /^(?:\/(?:dev|proc|run|sys|var\/run)|%[tTCEV])(?:\/|$)/;
+const PER_MACHINE = "every machine has its own";
+
+/** Returns the part for a copy of a volume. */
+export function partOf(volume: VolumeInfo, freezes: boolean, options: PlanOptions): Part {
+  const { name, id, machine, path, anonymous, units, destination = "", snapshots = false } = volume;
+  return {
+    ...{ name, id, machine, method: snapshots ? "snapshot" : "copy" },
+    pause: pauseOf(machine, snapshots || freezes, options),
+    ...(path && { path }),
+    ...(anonymous && { owner: { unit: units[0] ?? "", destination } }),
+  };
+}
+
+/** Makes each path that lies inside another a part of that one. */
+export function withoutNested(parts: readonly Part[]): Part[] {
+  const contains = (outer: Part, inner: Part): boolean =>
+    outer !== inner &&
+    outer.machine === inner.machine &&
+    !!(outer.path && inner.path && isWithin(inner.path, outer.path)) &&
+    (outer.path !== inner.path || parts.indexOf(outer) < parts.indexOf(inner));
+  return parts
+    .filter((part) => !parts.some((other) => contains(other, part)))
+    .map((part) => {
+      const inner = parts.filter((other) => contains(part, other));
+      const covers = [part, ...inner].flatMap((one) => [one.name, ...(one.covers ?? [])]);
+      return covers.length > 1 ? { ...part, covers: [...new Set(covers.slice(1))] } : part;
+    });
+}
+
+/** Throws NodeError unless the machines of these parts can work on them now. */
+export function requireMachines(parts: readonly Part[], verb: string, { view }: PlanOptions): void {
+  for (const { name, machine } of parts) {
+    const known = view.machines.get(machine)?.value;
+    if (known?.capabilities?.includes(CHECKPOINT_CAPABILITY)) continue;
+    const problem = known ? "whose flotillad is too old" : "which is down";
+    const message = `cannot ${verb}: ${name} is on ${nameOfMachine(view, machine)}, ${problem}`;
+    const hint = `nothing was changed; ${known ? "update" : "start"} that machine first`;
+    throw new NodeError("project-conflict", message, { hint });
+  }
+}
+
+/** Describes parts for a plan. */
+export function describeParts(
+  parts: readonly Part[],
+  units: readonly ProjectUnit[],
+  { view }: PlanOptions,
+): CheckpointData[] {
+  return parts.map((part) => {
+    const { name, machine, path, method, pause } = part;
+    const writers = units.filter(({ model }) => model && isWriter(model, [part]));
+    return {
+      ...{ name, machineName: nameOfMachine(view, machine), method, pause },
+      ...(path && path !== name && { path }),
+      writers: [...new Set(writers.map(({ service }) => service))],
+    };
+  });
+}
+
+function pauseOf(machine: string, mayFreeze: boolean, { view }: PlanOptions): Part["pause"] {
+  const { capabilities = [] } = view.machines.get(machine)?.value ?? {};
+  // A Docker Engine keeps its containers outside the units' cgroups.
+  const canFreeze =
+    capabilities.includes(FREEZER_CAPABILITY) && !capabilities.includes(DOCKER_ENGINE);
+  return mayFreeze && canFreeze ? "freeze" : "stop";
+}
+
+function dataPaths({ pod, container }: UnitModel): string[] {
+  const { binds = [] } = pod ?? container ?? {};
+  return binds.flatMap(({ source, readOnly }) =>
+    !readOnly && !NO_FILES.test(source) ? source : [],
+  );
+}

@@ -1,0 +1,45 @@
+import type { CheckpointRecord } from "./records.js";
+
+/**
+ * The requests that the leader sends to each machine of a checkpoint. It waits for all machines after
+ * each one, so there is an instant at which no writer runs anywhere.
+ */
+export const OPERATIONS = [
+  /** Checks that the data exists and fits, and measures it. It opens a session. */
+  "prepare",
+  /** Stops the writers that cannot be frozen. */
+  "stop",
+  "freeze",
+  /** Takes the snapshots, and thaws the writers unless their data is still to be copied. */
+  "snapshot",
+  /** Copies the other data, lets all writers continue, and syncs. */
+  "copy",
+  /** Prepares the targets' data, without changing what units see. */
+  "stage",
+  /** Keeps the session open. Without it, the writers continue after {@link SESSION_MS}. */
+  "renew",
+  /** Installs or drops the targets, and deletes the parts of a discarded checkpoint. */
+  "settle",
+] as const;
+
+/** A request to a machine. */
+export type Operation = (typeof OPERATIONS)[number];
+
+/** A machine's answer. */
+export interface Report {
+  /** The size of each part in bytes, by its name. */
+  readonly sizes?: Readonly<Record<string, number>>;
+  readonly pausedMs?: number;
+}
+
+/** Sends a request to a machine. Only `settle` can be repeated. */
+export type AskMachine = (
+  machine: string,
+  operation: Operation,
+  id: string,
+  record: CheckpointRecord,
+  signal: AbortSignal,
+) => Promise<Report>;
+
+/** How long a machine waits for a leader that has fallen silent, in milliseconds. */
+export const SESSION_MS = 10_000;

@@ -1,0 +1,145 @@
+import type { RequestOp } from "@flotilla/kv";
+import * as v from "valibot";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { fields } from "../../../state/kinds/kind.js";
+import type { PlacementConstraint } from "../../../state/placement-constraint.js";
+import { encodeRecord } from "../../../state/records.js";
+import { putOp } from "../../../state/registry.js";
+import type { FeatureContext } from "../../feature.js";
+
+/** Names and IDs become paths on a machine. */
+const copyId = v.pipe(v.string(), v.regex(/^[0-9a-z]{16}$/));
+const name = v.pipe(v.string(), v.regex(/^(?:[A-Za-z0-9][\w.-]{0,127}|\/[^\0]+)$/));
+const owner = v.exactOptional(fields({ unit: v.string(), destination: v.string() }));
+
+const PartSchema = fields({
+  /** A volume, or an absolute path of the machine. */
+  name,
+  machine: v.string(),
+  /** The copy of a volume that is in effect. */
+  id: v.exactOptional(copyId),
+  /** The path that the data has on the machine, unless Flotilla manages its directory. */
+  path: v.exactOptional(v.string()),
+  /** Present for an anonymous volume. */
+  owner,
+  method: v.picklist(["snapshot", "copy"]),
+  pause: v.picklist(["freeze", "stop"]),
+  /** The volumes and paths that lie inside `path`. Their writers are paused too. */
+  covers: v.exactOptional(v.array(name)),
+  sizeBytes: v.exactOptional(v.number()),
+});
+
+const TargetSchema = fields({
+  /** The data to use. The target is on the same machine. */
+  source: PartSchema,
+  /** The volume or path that gets it. */
+  name,
+  owner,
+  /** The data whose files are replaced. Without it, a volume gets a new copy with the record's ID. */
+  inPlace: v.exactOptional(PartSchema),
+});
+
+/** The stored form of a checkpoint, which machines also get with each request. */
+export const CheckpointSchema = fields({
+  project: v.string(),
+  /** Tells the project from a later one with its name. */
+  projectCreatedAt: v.number(),
+  /** The deployment that takes it, as `PROJECT/ID`, and the term of the leader that does. */
+  deployment: v.string(),
+  term: v.number(),
+  /** Only a `ready` one can be restored. The machines delete the parts of a `discarded` one. */
+  state: v.picklist(["taking", "ready", "discarded"]),
+  /** The revision whose data it holds. Absent if it only serves to fill another project. */
+  revision: v.exactOptional(v.number()),
+  at: v.number(),
+  pausedMs: v.number(),
+  parts: v.array(PartSchema),
+  /** Data that is prepared for other volumes or paths. Each target is removed once it is settled. */
+  staged: v.exactOptional(
+    fields({
+      /** The checkpoint that has the sources. */
+      from: copyId,
+      targets: v.array(TargetSchema),
+      /** The targets must now be installed, whatever happens. Until then, they can be dropped. */
+      committed: v.exactOptional(v.boolean()),
+    }),
+  ),
+});
+
+/** One volume or host path of a checkpoint. */
+export type Part = v.InferOutput<typeof PartSchema>;
+/** A volume or host path that gets the data of a part. */
+export type Target = v.InferOutput<typeof TargetSchema>;
+/** A checkpoint, and the data that its deployment restores or copies. */
+export type CheckpointRecord = v.InferOutput<typeof CheckpointSchema>;
+/** A checkpoint that can be restored. */
+export type Checkpoint = CheckpointRecord & { readonly id: string; readonly revision: number };
+
+/** Record kinds for checkpoints. */
+export const CHECKPOINT_KINDS = {
+  /** By ID. A machine holds back the units whose data is being replaced. */
+  checkpoint: {
+    folder: "checkpoints",
+    schema: CheckpointSchema,
+    writer: "manager",
+    followers: "all",
+  },
+} as const;
+
+/** A machine with this capability takes and restores checkpoints. */
+export const CHECKPOINT_CAPABILITY = "checkpoints";
+/** A machine with this capability has cgroup v2, whose freezer pauses containers. */
+export const FREEZER_CAPABILITY = "freezer";
+
+/** Tells whether a record belongs to the project that has its name now. */
+export function isOfLiveProject(view: ClusterView, record: CheckpointRecord): boolean {
+  return view.records.project.get(record.project)?.value.createdAt === record.projectCreatedAt;
+}
+
+/** Lists the checkpoints of a project that can be restored, oldest first. */
+export function checkpointsOf(view: ClusterView, project: string): Checkpoint[] {
+  return [...view.records.checkpoint]
+    .sort(([, a], [, b]) => a.createRevision - b.createRevision)
+    .filter(([, { value }]) => value.project === project && isOfLiveProject(view, value))
+    .flatMap(([id, { value }]) =>
+      value.state === "ready" && value.revision ? { ...value, id, revision: value.revision } : [],
+    );
+}
+
+/** Returns the machines that have a record's parts or targets. */
+export function machinesOf({
+  parts,
+  staged,
+}: Pick<CheckpointRecord, "parts" | "staged">): string[] {
+  const all = [...parts, ...(staged?.targets ?? []).map(({ source }) => source)];
+  return [...new Set(all.map(({ machine }) => machine))];
+}
+
+/** Returns the writes that have the machines delete checkpoints. */
+export function dropWrites(
+  ids: readonly string[],
+  { keys, view }: Pick<FeatureContext, "keys" | "view">,
+): RequestOp[] {
+  return ids.flatMap((id) => {
+    const known = view.records.checkpoint.get(id)?.value;
+    if (known === undefined) return [];
+    return putOp(
+      keys.of("checkpoint", id),
+      encodeRecord("checkpoint", { ...known, state: "discarded" }),
+    );
+  });
+}
+
+/** Checkpoints are lost with their machines. */
+export const checkpointConstraint: PlacementConstraint = {
+  storedData: (view) =>
+    [...view.records.checkpoint.values()].flatMap(({ value }) => {
+      const what = `a part of the checkpoint of revision ${value.revision} of project ${value.project}`;
+      const machines = value.state === "ready" ? machinesOf(value) : [];
+      return machines.map((machine) => ({ machine, what, isUnused: true }));
+    }),
+};
+
+declare module "../../../state/records.js" {
+  interface Kinds extends KindsOf<typeof CHECKPOINT_KINDS> {}
+}

@@ -1,0 +1,56 @@
+import { resolve } from "../local-path.js";
+import type { KeyPath, Project } from "../model/project.js";
+import type { Binds } from "./binds.js";
+import type { Report } from "./report.js";
+import type { Conversion } from "./types.js";
+
+const KEEP_MAX = 10;
+
+/**
+ * Reads the top-level `x-flotilla.checkpoints`, and `x-flotilla.checkpoint` of volumes and mounts. They
+ * are settings of the project, so they change no unit.
+ */
+export function readCheckpoints(
+  project: Project,
+  binds: Binds,
+  report: Report,
+): Conversion["checkpoints"] {
+  const setting = (section: unknown, key: string): string | undefined => {
+    const value = (section as Record<string, unknown> | null | undefined)?.[key] ?? undefined;
+    return value === undefined ? value : `${value}`;
+  };
+  const optsOut = (section: unknown, path: KeyPath): boolean => {
+    const value = setting(section, "checkpoint") ?? "true";
+    if (!/^(true|false)$/.test(value))
+      report.refuse([...path, "x-flotilla", "checkpoint"], "expected true or false");
+    return value === "false";
+  };
+  const exclude = Object.entries(project.volumes).flatMap(([key, volume]) =>
+    optsOut(volume["x-flotilla"], ["volumes", key]) ? volume.name : [],
+  );
+  for (const [name, { volumes = [] }] of Object.entries(project.services)) {
+    for (const [index, { type, source, "x-flotilla": section }] of volumes.entries()) {
+      const path = ["services", name, "volumes", index];
+      if (!optsOut(section, path)) continue;
+      if (source === undefined) {
+        report.refuse(
+          [...path, "x-flotilla"],
+          "this mount has no name to leave out",
+          "use a named volume",
+        );
+      } else if (type === "bind") {
+        const local = resolve(source);
+        exclude.push(local, binds.plans.get(local)?.volume || local);
+      } else exclude.push(project.volumes[source]?.name ?? source);
+    }
+  }
+  const given = setting(project["x-flotilla"], "checkpoints") ?? "0";
+  const keep = /^\d+$/.test(given) ? Number(given) : Infinity;
+  if (keep > KEEP_MAX) {
+    report.refuse(
+      ["x-flotilla", "checkpoints"],
+      `expected the number of checkpoints to keep, from 0 to ${KEEP_MAX}`,
+    );
+  }
+  return { ...(keep > 0 && { keep }), exclude: [...new Set(exclude)].sort() };
+}
