@@ -3,7 +3,7 @@ import { type Command, Help } from "commander";
 /** The commands of `flotilla --help`, in order. */
 const GROUPS: Readonly<Record<string, string>> = {
   "Everyday commands:":
-    "compose machine dashboard doctor backup alert volume image secret run update context",
+    "compose machine docker dashboard doctor backup alert volume image secret run update context",
   "Access:": "project token audit trust",
   "Cluster:": "cluster top events ssh rebalance ingress network services config pool cloud-config",
   "Units:":

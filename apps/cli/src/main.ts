@@ -45,6 +45,11 @@ async function programFor(
     const { addCompose } = await import("./commands/compose/index.js");
     return programWith([addCompose], environment);
   }
+  if (verb === "docker") {
+    const { addCompose } = await import("./commands/compose/index.js");
+    const { addDocker } = await import("./commands/docker/index.js");
+    return programWith([addCompose, addDocker], environment);
+  }
   if (verb === "run" || verb === "image") {
     const { addImages } = await import("./commands/images/index.js");
     const { addTrust } = await import("./commands/trust/index.js");

@@ -1,5 +1,6 @@
 import type { Command } from "commander";
 import { composeArguments } from "./commands/compose/arguments.js";
+import { dockerArguments } from "./commands/docker/arguments.js";
 
 /** The commands that run a user's program, and the number of arguments before that program. */
 const ARGUMENTS_BEFORE: Readonly<Record<string, number>> = { exec: 1, run: 1, ssh: 1 };
@@ -33,6 +34,7 @@ export function separatePassedOn(program: Command, given: readonly string[]): st
       command = command.commands.find((each) => each.name() === word) ?? program;
       const [before, after] = [argv.slice(0, at + 1), argv.slice(at + 1)];
       if (word === "compose") return [...before, ...composeArguments(command, after)];
+      if (word === "docker") return [...argv.slice(0, at), ...dockerArguments(command, after)];
       if (word === "run") argv = [...before, ...spellOut(command, after)];
       left = ARGUMENTS_BEFORE[word];
       if (left === undefined) break;

@@ -106,6 +106,7 @@ it("every command has structured output with a documented shape", () => {
     expect(shapes).toContain(`\`${words}\``);
   };
   for (const command of createProgram({}).commands) {
+    if (command.name() === "docker") continue; // It has Docker's `--format`.
     // These work on this machine's files, in formats of their own.
     if (["units", "supervise", ...WITHOUT_DATA].includes(command.name())) continue;
     check(command, command.name());

@@ -11,6 +11,7 @@ import { addContexts } from "./commands/context.js";
 import { addDashboard } from "./commands/dashboard/index.js";
 import { addRollouts } from "./commands/deploy.js";
 import { discoveryCommand } from "./commands/discovery.js";
+import { addDocker } from "./commands/docker/index.js";
 import { addDoctor } from "./commands/doctor.js";
 import { addEvents } from "./commands/events.js";
 import { execCommand } from "./commands/exec/index.js";
@@ -62,6 +63,7 @@ function addCommands(program: Command, context: ContextOf, environment: Environm
   addTop(program, context);
   addDashboard(program, context, environment);
   addCompose(program, context, environment);
+  addDocker(program, context, environment);
   addProjects(program, context);
   addImages(program, context, environment);
   addTrust(program, context, environment);

@@ -1,4 +1,4 @@
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import {
   assembleDebianRoot,
@@ -20,6 +20,13 @@ export async function buildBase(
   name: "postgres" | "redis",
 ): Promise<void> {
   const context = mkdtempSync(join(cluster.root, `${name}-`));
+  await writeBaseContext(context, name);
+  await cluster.ok("image", "build", "-t", `localhost/${name}`, context);
+}
+
+/** Writes the build context of one of them. */
+export async function writeBaseContext(context: string, name: "postgres" | "redis"): Promise<void> {
+  mkdirSync(context, { recursive: true });
   const config = await assembleDebianRoot(name, join(context, "root"));
   const lines = [
     ...["FROM scratch", "COPY root /", `ENV ${config.Env.join(" ")}`],
@@ -27,5 +34,4 @@ export async function buildBase(
     `ENTRYPOINT ${JSON.stringify(config.Entrypoint)}`,
   ];
   writeFileSync(join(context, "Dockerfile"), lines.join("\n"));
-  await cluster.ok("image", "build", "-t", `localhost/${name}`, context);
 }

@@ -15,7 +15,7 @@ import { writeLabels } from "./labels.js";
 import { keepLegacyUnits, writeFormat } from "./legacy.js";
 import { updatePolicy, writeDependencies, writeHealth, writeRestart } from "./lifecycle.js";
 import { writeMounts } from "./mounts.js";
-import { unitStem } from "./names.js";
+import { descriptionOf, unitStem } from "./names.js";
 import { writeNetworks } from "./networks.js";
 import { needsOwnMachine, writePlacement, writeResources } from "./placement.js";
 import { PodWriter } from "./pods.js";
@@ -121,7 +121,7 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
   if (replicas > REPLICAS_MAX) {
     unit.refuse(["deploy", "replicas"], `the limit is ${REPLICAS_MAX} replicas`);
   }
-  unit.plain("Unit.Description", `Compose service ${name} of project ${project.name}`, []);
+  unit.plain("Unit.Description", descriptionOf(project, name), []);
   const image = await writeImage(context);
   writeProcess(context);
   writeLabels(context);

@@ -1,5 +1,6 @@
 import { parseUnitFile, podContainerFiles } from "@flotilla/units";
 import type { ProjectContext } from "./context.js";
+import { withoutContainerName } from "./names.js";
 import type { ConvertedService, ConvertOptions } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";
 
@@ -10,6 +11,8 @@ const KEPT =
   "it keeps the unit that an earlier release wrote, until it changes or up --force-recreate";
 const KEPT_IN_CLEAR =
   "values from env_file and variables stay in clear in the deployed unit, until the service changes or up --force-recreate";
+const UNNAMED =
+  "commands find the container by this name once the service changes, or after up --force-recreate";
 
 /** Marks a unit as the work of this converter. */
 export function writeFormat(unit: UnitWriter): void {
@@ -31,23 +34,33 @@ export async function keepLegacyUnits(
   convertAsEarlier: ConvertAsEarlier,
 ): Promise<readonly ConvertedService[]> {
   const kept = new Map<string, ConvertedService>();
-  const keep = async (legacy: boolean): Promise<void> => {
-    for (const old of unchanged(await convertAsEarlier({ legacy }), options)) {
+  const keepUnchanged = (forms: readonly ConvertedService[]): void => {
+    for (const old of [...unchanged(forms.map(unnamed), options), ...unchanged(forms, options)]) {
       kept.set(old.service, old);
     }
   };
+  const keep = async (legacy: boolean): Promise<void> => {
+    keepUnchanged(await convertAsEarlier({ legacy }));
+  };
+  keepUnchanged(services);
   const mayBeInClear = (one: ConvertedService): boolean =>
     hidesVariables(one) && deployed.get(one.service)?.hidesVariables === false;
   if (services.some(mayBeInClear)) await keep(false);
   if ([...(options.deployed?.values() ?? [])].some((text) => !FORMAT.test(text))) await keep(true);
   return services.map((current) => {
     const old = kept.get(current.service);
-    if (old === undefined) return current;
+    if (old === undefined || old.content === current.content) return current;
     const path = ["services", old.service];
-    if (hidesVariables(current)) report.warn([...path, "environment"], KEPT_IN_CLEAR);
+    if (old.content === unnamed(current).content)
+      report.ignore([...path, "container_name"], UNNAMED);
+    else if (hidesVariables(current)) report.warn([...path, "environment"], KEPT_IN_CLEAR);
     else if (withoutFormat(current) !== withoutFormat(old)) report.ignore(path, KEPT);
     return old;
   });
+}
+
+function unnamed(service: ConvertedService): ConvertedService {
+  return { ...service, content: withoutContainerName(service.content) };
 }
 
 function hidesVariables({ files }: ConvertedService): boolean {

@@ -14,6 +14,20 @@ export function unitStem({ name, services }: Project, service: string): string {
   return `${name}-${service}${services[service]?.deploy?.mode === "global" ? "" : "@"}`;
 }
 
+/**
+ * Returns a service's Description=. It has the `container_name`, because every release lists a
+ * unit's description and lets a limited caller set it.
+ */
+export function descriptionOf({ name, services }: Project, service: string): string {
+  const named = services[service]?.container_name;
+  return `Compose service ${service} of project ${name}${named ? `, named ${named}` : ""}`;
+}
+
+/** Removes the `container_name` from the description in a unit file. */
+export function withoutContainerName(content: string): string {
+  return content.replace(/^(Description=Compose service .*), named \S+$/m, "$1");
+}
+
 /** Reduces text to the characters of a name. A hash keeps different texts apart. */
 export function labelOf(text: string): string {
   if (/^[A-Za-z0-9][\w.-]*$/.test(text) && text.length <= LABEL_MAX) return text;

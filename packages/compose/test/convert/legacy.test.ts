@@ -37,6 +37,18 @@ it("notices a label that is added to a service of this release", async () => {
   expect(await over(plain, web("labels: { a: b }"))).toContain("Label=a=b");
 });
 
+it("adds the container_name to the description, but restarts nothing for that", async () => {
+  const text = web("container_name: front");
+  const named = await over("", text);
+  expect(named).toContain("Description=Compose service web of project shop, named front\n");
+  const earlier = named.replace(", named front", "");
+  expect(await over(earlier, text)).toBe(earlier);
+  expect(await over(earlier, text, { recreates: () => true })).toBe(named);
+  expect(await over(named, text)).toBe(named);
+  const first = RELEASED.replace("NetworkAlias=web", "$&\nNetworkAlias=front");
+  expect(await over(first, text)).toBe(first);
+});
+
 it("keeps or changes the services of a pod together", async () => {
   const text = (keys: string, side: string) =>
     web(keys, `  side: { image: localhost/side, network_mode: "service:web", ${side} }`);

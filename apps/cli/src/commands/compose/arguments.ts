@@ -1,12 +1,15 @@
 import type { Command, Option } from "commander";
 
-/** Hidden spellings that Docker Compose accepts, by verb. */
+/** Hidden spellings that Docker and Docker Compose accept, by verb. */
 const ALIASES: Readonly<Record<string, string>> = {
   "create --y": "--yes",
   "exec --no-TTY": "--no-tty",
   "run --labels": "--label",
+  "restart --time": "--timeout",
+  "run --net": "--network",
   "run --no-TTY": "--no-tty",
   "run --volumes": "--volume",
+  "stop --time": "--timeout",
   "up --y": "--yes",
 };
 
@@ -61,7 +64,7 @@ export function composeArguments(compose: Command, argv: readonly string[]): str
 }
 
 /** Takes the option's value from `following`, and puts the rest of a group such as `-sf` back. */
-function readOption(command: Command, word: string, following: string[]): string[] {
+export function readOption(command: Command, word: string, following: string[]): string[] {
   const [, given = "", rest = ""] = /^(--[^=]*|-.)(.*)$/s.exec(word) ?? [];
   const name = ALIASES[`${command.name()} ${given}`] ?? given;
   const isNamed = ({ long, short }: Option): boolean => long === name || short === name;

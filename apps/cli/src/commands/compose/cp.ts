@@ -16,21 +16,23 @@ export interface CpOptions extends ChoiceOptions {
   readonly followLink?: boolean;
 }
 
-/** `flotilla compose cp`. */
+/** `flotilla compose cp`. With `choose`, the names are not those of services. */
 export async function cp(
   invocation: Invocation,
   [source = "", destination = ""]: readonly string[],
   options: CpOptions,
+  choose: typeof chooseContainers = chooseContainers,
 ): Promise<void> {
   const [from, to] = [splitService(source), splitService(destination)];
   const service = from.service ?? to.service;
   if (service === undefined || (from.service && to.service) || !from.path || !to.path) {
-    throw new CliError("exactly one of source and destination must be SERVICE:PATH", {
+    const kind = choose === chooseContainers ? "SERVICE" : "CONTAINER";
+    throw new CliError(`exactly one of source and destination must be ${kind}:PATH`, {
       hint: "write a local path that contains a colon as ./PATH",
       exitCode: 2,
     });
   }
-  const containers = await chooseContainers(invocation, service, options);
+  const containers = await choose(invocation, service, options);
   if (from.service === undefined && source === "-" && containers.length > 1) {
     const hint = "choose one with --index or --machine";
     throw new CliError("cannot copy standard input to several containers", { hint, exitCode: 2 });

@@ -1,4 +1,4 @@
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import type { ContextOf } from "../../context.js";
 import type { Environment } from "../../global-options.js";
 import { addConfig } from "./config.js";
@@ -25,7 +25,9 @@ export function addCompose(program: Command, context: ContextOf, environment: En
     .option(
       "--project-directory <path>",
       "base of relative paths (default: the first file's directory)",
-    );
+    )
+    // `flotilla docker compose` sets it, for Docker's names, IDs and version text.
+    .addOption(new Option("--as-docker").hideHelp());
   const action = verbAction(context, environment);
   addLifecycleCommands(compose, action);
   addContainerCommands(compose, action);

@@ -12,6 +12,11 @@ export interface Invocation {
   readonly environment: Environment;
 }
 
+/** Tells whether the command was given as `flotilla docker compose`. */
+export function isAsDocker({ command }: Invocation): boolean {
+  return command.optsWithGlobals<{ asDocker?: boolean }>().asDocker === true;
+}
+
 /** Returns the project's name. With `-p` or `COMPOSE_PROJECT_NAME`, no Compose file is needed. */
 export async function projectNameOf({ command, environment }: Invocation): Promise<string> {
   const { projectName } = command.optsWithGlobals<{ projectName?: string }>();

@@ -17,7 +17,7 @@ import {
 } from "./containers.js";
 import { replicaOf, selectDeployed } from "./deployed.js";
 import { portsText, readPorts } from "./endpoints.js";
-import type { Invocation } from "./invocation.js";
+import { type Invocation, isAsDocker } from "./invocation.js";
 import { readSnapshot } from "./up/cluster-poller.js";
 
 interface ListOptions {
@@ -163,10 +163,14 @@ export async function port(
 
 /** `flotilla compose version`. */
 export function version(
-  { context: { output } }: Invocation,
+  invocation: Invocation,
   _: readonly string[],
   { short, format }: { readonly short?: boolean; readonly format?: string },
 ): Promise<void> {
+  const { output } = invocation.context;
+  if (isAsDocker(invocation) && format !== "json") {
+    return output.write(`${short ? "" : "Docker Compose version v"}${DOCKER_COMPOSE}+flotilla\n`);
+  }
   const own = createRequire(import.meta.url)("@flotilla/cli/package.json") as { version: string };
   if (short) return output.write(`${DOCKER_COMPOSE}\n`);
   const data = { version: `v${DOCKER_COMPOSE}`, flotilla: own.version };

@@ -2,7 +2,9 @@ import type { NetworkPorts, UnitDetail, UnitInfo } from "@flotilla/client";
 import { CliError } from "../../errors.js";
 import { machineNames } from "../../output/machine-names.js";
 import { table } from "../../output/table.js";
+import { formatRows, type TemplateRow } from "../../output/template-rows.js";
 import { ago, longTime } from "../../output/times.js";
+import { dockerId, dockerName } from "../docker/names.js";
 import {
   type Container,
   containersOf,
@@ -13,8 +15,7 @@ import {
   readTargets,
 } from "./containers.js";
 import { hasIngress, portsText, readPorts } from "./endpoints.js";
-import type { Invocation } from "./invocation.js";
-import { formatRows, type TemplateRow } from "./template.js";
+import { type Invocation, isAsDocker } from "./invocation.js";
 
 /** Options of `flotilla compose ps`. */
 export interface PsOptions {
@@ -41,6 +42,8 @@ const FIELDS = [
   ...["Command", "CreatedAt", "ExitCode", "Health", "ID", "Image", "Labels", "Machine", "Name"],
   ...["Names", "Ports", "Project", "Publishers", "RunningFor", "Service", "State", "Status"],
 ];
+const DOCKER_TABLE =
+  "table {{.Name}}\t{{.Image}}\t{{.Command}}\t{{.Service}}\t{{.RunningFor}}\t{{.Status}}\t{{.Ports}}";
 
 /** `flotilla compose ps`. `-o json` and `-o yaml` list stopped containers even without `-a`. */
 export async function ps(
@@ -50,7 +53,9 @@ export async function ps(
 ): Promise<void> {
   const { context } = invocation;
   const { api, output } = context;
-  const { all = false, format = "table" } = options;
+  const { all = false, format: given = "table" } = options;
+  // Scripts search Docker's table for names and for "Up".
+  const format = given === "table" && isAsDocker(invocation) ? DOCKER_TABLE : given;
   const states = wantedStates(options);
   const targets = await readTargets(invocation, names);
   const listed = [
@@ -71,16 +76,19 @@ export async function ps(
     machineNames(context),
   ]);
   const machineText = ({ machine }: Described): string => (machine ? machineName(machine) : "-");
+  const isDocker = isAsDocker(invocation);
+  const idOf = (one: Described): string => (isDocker ? dockerId(one) : one.unit.name);
   await output.show(containers.map(asData), () => {
     if (options.quiet || options.services) {
-      const lines = containers.map((one) => `${options.quiet ? one.unit.name : one.service}\n`);
+      const lines = containers.map((one) => `${options.quiet ? idOf(one) : one.service}\n`);
       return [...new Set(lines)].join("");
     }
     if (format !== "table") {
-      const rows = containers.map((one) =>
-        asDocker(targets.project, one, machineText(one), codes.get(one.unit)),
-      );
-      return formatRows(format, rows, FIELDS);
+      const rows = containers.map((one) => {
+        const id = isDocker ? dockerId(one).slice(0, 12) : one.unit.name;
+        return asDocker(targets.project, one, id, machineText(one), codes.get(one.unit));
+      });
+      return formatRows(format, rows, FIELDS, isDocker ? { RunningFor: "CREATED" } : undefined);
     }
     const cells = containers.map((one) => [
       one.name,
@@ -102,7 +110,8 @@ function statusText({ status, reason }: Described, code: number | undefined): st
   return detail === undefined ? status : `${status} (${detail})`;
 }
 
-function wantedStates({ status = [], filter }: PsOptions): string[] {
+/** Returns the states that the options select. Throws for an unknown one. */
+export function wantedStates({ status = [], filter }: PsOptions): string[] {
   const states = [...status, ...(filter === undefined ? [] : [filter.replace(/^status=/, "")])];
   const unknown = states.find((state) => !STATES.includes(state));
   if (unknown === undefined) return states;
@@ -167,13 +176,32 @@ function asData(one: Described): object {
 }
 
 /** Returns Docker's word for a container's state. One that has no exit code has not run yet. */
-function stateOf(container: Container, exitCode: number | undefined): string {
+export function stateOf(container: Container, exitCode: number | undefined): string {
   if (container.status === "restarting") return "restarting";
   if (hasProcess(container)) return "running";
   return exitCode !== undefined || container.status === "failed" ? "exited" : "created";
 }
 
-function labelsText(labels: Described["labels"]): string {
+/** Returns Docker's word for the health of a running container that has a health check. */
+export function healthOf(container: Container): string | undefined {
+  const health = hasProcess(container) ? container.state?.health : undefined;
+  return health?.replace("unready", "starting");
+}
+
+/** Returns Docker's STATUS column, such as `Up 5s (healthy)`. */
+export function dockerStatus(container: Container, exitCode: number | undefined): string {
+  const health = healthOf(container)?.replace("starting", "health: starting");
+  const since = ago(Date.now() - (container.state?.changedAt ?? Date.now()));
+  const statuses: Readonly<Record<string, string>> = {
+    running: `Up ${since}${health ? ` (${health})` : ""}`,
+    restarting: `Restarting ${since} ago`,
+    exited: `Exited (${exitCode ?? 1}) ${since} ago`,
+  };
+  return statuses[stateOf(container, exitCode)] ?? "Created";
+}
+
+/** Formats labels as Docker's listings do. */
+export function labelsText(labels: Described["labels"]): string {
   return Object.entries(labels)
     .map(([name, value]) => `${name}=${value}`)
     .join(",");
@@ -182,32 +210,25 @@ function labelsText(labels: Described["labels"]): string {
 function asDocker(
   project: string,
   one: Described,
+  id: string,
   machine: string,
   exitCode: number | undefined,
 ): TemplateRow {
   const state = stateOf(one, exitCode);
-  const health =
-    state === "running" ? (one.state?.health?.replace("unready", "starting") ?? "") : "";
   const changedAt = one.state?.changedAt ?? Date.now();
-  const since = ago(Date.now() - changedAt);
-  const statuses: Readonly<Record<string, string>> = {
-    running: `Up ${since}${health && ` (${health === "starting" ? "health: " : ""}${health})`}`,
-    restarting: `Restarting ${since} ago`,
-    exited: `Exited (${exitCode ?? 1}) ${since} ago`,
-  };
   const labels = {
     ...one.labels,
     "com.docker.compose.oneoff": one.isOneOff ? "True" : "False",
     "com.docker.compose.project": project,
     "com.docker.compose.service": one.service,
   };
-  const name = one.unit.name.replace(/\.service$/, "").replace("@", "-");
+  const name = dockerName(one);
   const fields = {
     Command: JSON.stringify(one.command.join(" ")),
     CreatedAt: longTime(changedAt).slice(4).replace("UTC", "+0000 UTC"),
     ExitCode: exitCode ?? 0,
-    Health: health,
-    ID: one.unit.name,
+    Health: healthOf(one) ?? "",
+    ID: id,
     Image: one.image,
     Labels: labelsText(labels),
     Machine: machine,
@@ -220,10 +241,10 @@ function asDocker(
         ...{ URL: ip, TargetPort: container + i, PublishedPort: host + i, Protocol: protocol },
       })),
     ),
-    RunningFor: `${since} ago`,
+    RunningFor: `${ago(Date.now() - changedAt)} ago`,
     Service: one.service,
     State: state,
-    Status: statuses[state] ?? "Created",
+    Status: dockerStatus(one, exitCode),
   };
   return { fields, labels };
 }

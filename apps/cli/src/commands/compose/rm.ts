@@ -1,3 +1,4 @@
+import type { Context } from "../../context.js";
 import { printable } from "../../output/printable.js";
 import { removeAnonymousVolumes } from "../images/one-off.js";
 import { confirm } from "./confirm.js";
@@ -30,14 +31,30 @@ export async function rm(
   names: readonly string[],
   options: RmOptions,
 ): Promise<void> {
-  const { api, output, warn } = invocation.context;
+  const { context } = invocation;
+  const { output, warn } = context;
   if (options.stop) await stop(invocation, names, {});
   const targets = await readTargets(invocation, names);
-  const containers = await removable(invocation, targets, names);
+  const containers = [
+    ...(await removable(context, targets)),
+    ...oneOffsOf(targets, names).filter(isStopped),
+  ];
   if (containers.length === 0) return warn("No stopped containers");
   const shown = [...new Set(containers.map(({ name }) => printable(name)))];
   await output.say(`Going to remove ${shown.join(", ")}\n`);
   if (!options.force && !(await confirm())) return;
+  await removeContainers(context, targets, containers, options.volumes === true);
+  for (const name of shown) await output.say(`  ${name}: removed\n`);
+}
+
+/** Destroys containers, and the templates and timers of services that then have none. */
+export async function removeContainers(
+  context: Context,
+  targets: Targets,
+  containers: readonly Container[],
+  withVolumes: boolean,
+): Promise<void> {
+  const { api } = context;
   const units = new Set(containers.map(({ unit }) => unit.pod ?? unit.name));
   const templates = targets.services
     .filter(({ instances }) => instances.length > 0)
@@ -48,37 +65,37 @@ export async function rm(
   const all = [...units, ...templates.map(({ name }) => name)];
   using poller = new ClusterPoller(api);
   await destroyAndWait(api, all, poller);
-  if (options.volumes) {
+  if (withVolumes) {
     await removeAnonymousVolumes(
       api,
       containers.map(({ unit }) => unit.name),
     );
   }
-  await removeUnusedFiles(invocation.context, targets.project);
-  for (const name of shown) await output.say(`  ${name}: removed\n`);
+  await removeUnusedFiles(context, targets.project);
 }
 
-/** Returns the stopped containers that nothing else needs. */
-async function removable(
-  { context: { api, warn } }: Invocation,
+/** Returns the stopped containers of the services that are chosen, and that nothing else needs. */
+export async function removable(
+  { api, warn }: Context,
   targets: Targets,
-  names: readonly string[],
+  isChosen: (container: Container) => boolean = () => true,
 ): Promise<Container[]> {
   const { project, snapshot, services } = targets;
   const deployed = selectDeployed(snapshot.units, project, []);
   const dependencies = await readDependencies(api, deployed);
   // A scheduled job is between two runs, not stopped.
   const unscheduled = services.filter((service) => timerOf(service)?.desired !== "launched");
-  const stopped = containersOf(unscheduled, snapshot).filter(isStopped);
+  const stopped = containersOf(unscheduled, snapshot).filter(isStopped).filter(isChosen);
   const staying = containersOf(deployed, snapshot).filter(
-    (one) => !isStopped(one) || !services.some(({ service }) => service === one.service),
+    (one) =>
+      !isStopped(one) || !isChosen(one) || !services.some(({ service }) => service === one.service),
   );
   const needs = (one: Container, job: string): boolean =>
     [...dependencies].some(
       ([{ service }, others]) =>
         service === one.service && others.some((each) => each.service === job),
     );
-  const free = stopped.filter(({ name, service, unit, status }) => {
+  return stopped.filter(({ name, service, unit, status }) => {
     const mate = staying.find((one) => (one.unit.pod ?? one.unit.name) === (unit.pod ?? unit.name));
     const dependant = status === "completed" && staying.find((one) => needs(one, service));
     if (mate) warn(printable(`warning: ${name} is kept: it is removed only with ${mate.name}`));
@@ -86,5 +103,4 @@ async function removable(
       warn(printable(`warning: ${name} is kept: ${dependant.name} needs it to start`));
     return !mate && !dependant;
   });
-  return [...free, ...oneOffsOf(targets, names).filter(isStopped)];
 }

@@ -1,9 +1,9 @@
 import { Command } from "commander";
 import { expect, it } from "vitest";
+import { formatRows } from "../../output/template-rows.js";
 import { createProgram } from "../../program.js";
 import { parseRunMount } from "../images/run-mounts.js";
 import { projectNameOf } from "./invocation.js";
-import { formatRows } from "./template.js";
 
 it.each([
   ["watch web --no-up", "up --build"],
@@ -38,8 +38,11 @@ it("escapes control characters in a field", () => {
   expect(formatRows("{{.Name}}", ROWS, FIELDS)).toMatch(/^web[ -~]+\n$/);
 });
 
-it.each(["{{.Nmae}}", "{{range .Ports}}"])("refuses %s even without rows", (format) => {
-  expect(() => formatRows(format, [], FIELDS)).toThrow(`cannot evaluate ${format}`);
+it.each([
+  ["{{.Nmae}}", "cannot evaluate {{.Nmae}}"],
+  ["{{range .Ports}}", "{{range .Ports}} has no {{end}}"],
+])("refuses %s even without rows", (format, message) => {
+  expect(() => formatRows(format, [], FIELDS)).toThrow(message);
 });
 
 it.each([

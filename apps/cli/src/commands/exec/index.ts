@@ -6,7 +6,11 @@ import type { Context } from "../../context.js";
 import { CliError, Exit } from "../../errors.js";
 import { getMachine } from "../../ssh/find-machine.js";
 import { unitArgument } from "../../units/unit-argument.js";
+import { containerInPlaceOf } from "../docker/names.js";
 import { OwnInput, terminalOption } from "./own-input.js";
+
+/** A runtime's error message is within this much of the output. */
+const REASON_BYTES = 4_096;
 
 /** Options of `flotilla exec`. */
 export interface ExecOptions {
@@ -30,7 +34,11 @@ export function execCommand(context: (command: Command) => Context): Command {
     .option("-t, --tty", "allocate a terminal; use -it for a shell")
     .option("-m, --machine <id>", "the machine, for a unit that runs on several")
     .action(async (unit: string, argv: string[], options: ExecOptions, command: Command) => {
-      await exec(context(command), unitArgument(unit).name.name, argv, options);
+      const own = context(command);
+      const container = await containerInPlaceOf(own.api, unit);
+      const name = container?.unit.name ?? unitArgument(unit).name.name;
+      const machine = container?.unit.global ? container.state?.machine : undefined;
+      await exec(own, name, argv, { ...(machine && { machine }), ...options });
     });
 }
 
@@ -48,13 +56,18 @@ export async function exec(
     ...(machine === undefined ? {} : { machine: (await getMachine(api, machine)).id }),
   };
   using own = interactive ? new OwnInput({ hasTerminal: tty }) : undefined;
+  let first = "";
   for await (const piece of api.exec(unit, body, own)) {
     if (piece.type === "output") {
       const stream = process[piece.stream];
-      if (!stream.write(Buffer.from(piece.data, "base64"))) await once(stream, "drain");
+      const data = Buffer.from(piece.data, "base64");
+      if (first.length < REASON_BYTES) first += data.subarray(0, REASON_BYTES);
+      if (!stream.write(data)) await once(stream, "drain");
       continue;
     }
-    if (piece.reason !== undefined) warn(`flotilla: ${piece.reason}`);
+    // A container runtime prints the reason itself.
+    if (piece.reason !== undefined && !first.includes(piece.reason))
+      warn(`flotilla: ${piece.reason}`);
     if (piece.signal !== undefined) throw new Exit(codeOf(piece.signal));
     if (piece.code !== 0) throw new Exit(piece.code ?? 1);
     return;

@@ -5,9 +5,10 @@ const IN_FILE = (key: string): string => `write a .container file with ${key}`;
 
 /** Common options of `docker run` that `flotilla run` lacks, and their replacements. */
 export const RUN_REPLACEMENTS: Readonly<Record<string, string>> = {
-  "-d, --detach": "write a .container file and run flotilla start FILE",
+  "-d, --detach":
+    "use flotilla docker run -d, or write a .container file and run flotilla start FILE",
   "--mount <mount>": "use -v SOURCE:TARGET",
-  "--volumes-from <container>": "use -v VOLUME:TARGET, or flotilla compose run SERVICE",
+  "--volumes-from <container>": "use flotilla docker run, or -v VOLUME:TARGET",
   "--env-file <file>": "use -e NAME=VALUE",
   "--restart <policy>": IN_FILE("Restart= in [Service]"),
   "--privileged": IN_FILE("AddCapability="),

@@ -4,6 +4,7 @@ import type { Environment } from "../../global-options.js";
 import { withFormat } from "../../output/format-option.js";
 import { loadImages, saveImages } from "./archives.js";
 import { build, buildSettings } from "./build.js";
+import { networkOption, withBuildOptions } from "./build-options.js";
 import { commit, diff } from "./containers.js";
 import { RUN_REPLACEMENTS, refuseDockerOptions } from "./docker-options.js";
 import { inspectImages, listImages, showHistory } from "./list.js";
@@ -29,8 +30,6 @@ const formatOption = (): Option =>
     "oci",
     "aci",
   ]);
-const networkOption = (help: string, ...more: string[]): Option =>
-  new Option("--network <mode>", help).choices(["host", "private", "none", ...more]);
 
 /** Commands for container images. */
 export function addImages(program: Command, contextOf: ContextOf, environment: Environment): void {
@@ -45,33 +44,9 @@ export function addImages(program: Command, contextOf: ContextOf, environment: E
 }
 
 function addTransfers(image: Command, act: Act, environment: Environment): void {
-  withFormat(image.command("build <context>"))
-    .description("build an image from a directory, or from a tar on standard input (-)")
-    .option("-t, --tag <name>", "name of the image; may be repeated", collect)
-    .option("-f, --file <path>", "the Dockerfile, or - for standard input")
-    .option("--build-arg <name[=value]>", "value of an ARG; may be repeated", collect)
-    .option(
-      "--build-context <name=value>",
-      "further context: a directory or docker-image://IMAGE; may be repeated",
-      collect,
-    )
-    .option("--label <name=value>", "label of the image; may be repeated", collect)
-    .option(
-      "--secret <id=ID,src=FILE>",
-      "secret for RUN --mount; env=NAME reads a variable",
-      collect,
-    )
-    .option("--target <stage>", "stage to build")
-    .option("--platform <os/arch>", "build on a machine of this platform")
-    .addOption(
-      networkOption("network of RUN instructions (default: see build-settings)", "default"),
-    )
-    .option("--no-cache", "run every instruction again")
-    .option("--pull", "check registries for newer base images")
-    .option(...QUIET)
-    .action(
-      act((context, path: string, options: never) => build(context, environment, path, options)),
-    );
+  withBuildOptions(withFormat(image.command("build <context>"))).action(
+    act((context, path: string, options: never) => build(context, environment, path, options)),
+  );
   withFormat(image.command("build-settings"))
     .description("show or change the cluster's defaults for builds")
     .addOption(

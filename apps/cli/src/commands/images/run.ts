@@ -59,7 +59,8 @@ export async function run(
   }
 }
 
-function withRunExitCode(error: unknown): unknown {
+/** Gives an error of the tool the exit code that Docker gives it. */
+export function withRunExitCode(error: unknown): unknown {
   if (!(error instanceof CliError)) return error;
   const { message, code, hint, details, cause } = error;
   return new CliError(message, { code, hint, details, cause, exitCode: RUN_FAILED });

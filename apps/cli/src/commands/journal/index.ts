@@ -11,6 +11,7 @@ import { hostNames } from "../../output/machine-names.js";
 import { timeOption } from "../../span-option.js";
 import { withContainerArguments } from "../../units/pod-arguments.js";
 import { Selection } from "../../units/selection.js";
+import { containerInPlaceOf } from "../docker/names.js";
 import { followUnits } from "./follow.js";
 import { type JournalFormat, journalText } from "./line-text.js";
 
@@ -38,7 +39,10 @@ export async function journal(
   const { follow, output: format } = options;
   const { api, output } = context;
   const query = queryOf(options);
-  const selection = new Selection(await withContainerArguments(context.api, args));
+  const names = await Promise.all(
+    args.map(async (arg) => (await containerInPlaceOf(api, arg))?.unit.name ?? arg),
+  );
+  const selection = new Selection(await withContainerArguments(api, names));
   const known = selection.isOpen ? await api.units() : [];
   const instances = selection.among(known);
   const serving = instances.length === 0 ? servingTemplates(selection, known) : [];

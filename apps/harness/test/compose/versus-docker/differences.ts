@@ -1,9 +1,9 @@
-import type { Observations } from "./targets.js";
+import type { Observations, Place } from "./targets.js";
 
 interface Difference {
   readonly reason: string;
   /** By default, it applies wherever the script runs. */
-  readonly only?: "machine" | "client";
+  readonly only?: Place;
   /** Flotilla's results. */
   readonly values: Observations;
 }
@@ -91,6 +91,8 @@ export const DIFFERENCES: Record<string, readonly Difference[]> = {
       values: { "the log has only the container's lines": "(exit 1)" },
     },
   ],
+  plain: [],
+  restore: [],
   commands: [
     {
       reason: "The exit code tells the cause: 2 is a usage error, and 217 is systemd's code.",

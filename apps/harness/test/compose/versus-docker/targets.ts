@@ -6,9 +6,13 @@ import { expect } from "vitest";
 import { FLOTILLA } from "../../../src/index.js";
 import { startNetworkCluster } from "../../network/cluster.js";
 import { run } from "../../run.js";
+import { hasServers, writeBaseContext } from "../bases.js";
 
 /** The values that a script's `see` commands printed, by label. */
 export type Observations = Record<string, string>;
+
+/** `limited` is a client whose credential is limited to the script's project. */
+export type Place = "machine" | "client" | "limited";
 
 /** Reports each command that fails outside of `see`, and removes the project at the end. */
 const PRELUDE = `set -E
@@ -23,22 +27,26 @@ export class Target implements AsyncDisposable {
   readonly #bin = join(this.#root, "bin");
   readonly #enter: readonly string[];
   readonly #backend: AsyncDisposable;
+  #variables: readonly string[] = [];
+  /** Returns further variables for the script of a project. */
+  #prepare = async (_project: string): Promise<string[]> => [];
 
-  private constructor(backend: AsyncDisposable, enter: readonly string[], docker: string) {
+  private constructor(backend: AsyncDisposable, enter: readonly string[]) {
     this.#backend = backend;
     this.#enter = enter;
     cpSync(join(import.meta.dirname, "image"), this.#bin, { recursive: true });
     cpSync("/bin/busybox", join(this.#bin, "busybox"));
-    writeFileSync(join(this.#bin, "docker"), docker, { mode: 0o755 });
   }
 
   static async docker(): Promise<Target> {
     const docker = await TestDocker.start();
-    return new Target(docker, docker.host.enter, docker.script);
+    const target = new Target(docker, docker.host.enter);
+    writeFileSync(join(target.#bin, "docker"), docker.script, { mode: 0o755 });
+    return target;
   }
 
   /** Scripts run on the only machine of a cluster, or on another computer that controls three. */
-  static async flotilla(place: "machine" | "client"): Promise<Target> {
+  static async flotilla(place: Place): Promise<Target> {
     const cluster = await startNetworkCluster({
       machines: place === "machine" ? 1 : 3,
       // The machines share this host's files, except for those that they unpack.
@@ -49,14 +57,29 @@ export class Target implements AsyncDisposable {
       place === "machine"
         ? [first.enter, `FLOTILLA_ENDPOINT=unix://${first.data}/api.sock`]
         : [cluster.client.enter, `XDG_CONFIG_HOME=${first.env["XDG_CONFIG_HOME"]}`];
-    const script = `#!/bin/sh\n${variable} exec ${process.execPath} ${FLOTILLA} "$@"\n`;
-    return new Target(cluster, enter, script);
+    const target = new Target(cluster, enter);
+    target.#variables = [variable];
+    await target.#ok(target.#root, `${process.execPath} ${FLOTILLA} docker link ${target.#bin}`);
+    if (place !== "limited") return target;
+    target.#prepare = async (project) => {
+      await cluster.ok("project", "create", project);
+      await cluster.ok("project", "grant", project, "--image", "localhost/base");
+      const issue = ["context", "create", project, "--role", "deploy", "--project", project];
+      const [bundle] = /flc1_\S+/.exec(await cluster.ok(...issue)) ?? [];
+      const own = `XDG_CONFIG_HOME=${join(target.#root, `${project}.config`)}`;
+      const command = `${own} ${process.execPath} ${FLOTILLA} context import ${bundle}`;
+      await target.#ok(target.#root, command);
+      return [own];
+    };
+    return target;
   }
 
-  /** Builds localhost/base. */
+  /** Builds localhost/base, and writes the build context of a real database. */
   async buildImage(): Promise<void> {
-    const { code, stderr } = await this.#run(this.#bin, "docker image build -t localhost/base .");
-    expect(code, stderr).toBe(0);
+    await this.#ok(this.#bin, "docker image build -t localhost/base .");
+    const context = join(this.#root, "redis");
+    if (hasServers) await writeBaseContext(context, "redis");
+    this.#variables = [...this.#variables, `REDIS_CONTEXT=${context}`];
   }
 
   /** Runs a file of scripts/ in a new project directory. `log` has the commands' messages. */
@@ -64,7 +87,8 @@ export class Target implements AsyncDisposable {
     const directory = join(this.#root, name);
     mkdirSync(directory);
     const script = join(import.meta.dirname, "scripts", `${name}.sh`);
-    const { code, stdout, stderr } = await this.#run(directory, PRELUDE, script);
+    const variables = await this.#prepare(name);
+    const { code, stdout, stderr } = await this.#run(directory, [PRELUDE, script], variables);
     const lines = [...stdout.matchAll(/^@ (.*?) => (.*)$/gm)];
     const seen: Observations = {};
     for (const [, label, value] of lines) seen[label in seen ? `${label} (again)` : label] = value;
@@ -76,9 +100,19 @@ export class Target implements AsyncDisposable {
     rmSync(this.#root, { recursive: true, force: true });
   }
 
-  #run(directory: string, ...script: string[]) {
+  async #ok(directory: string, command: string): Promise<void> {
+    const { code, stderr } = await this.#run(directory, [command]);
+    expect(code, stderr).toBe(0);
+  }
+
+  #run(directory: string, script: readonly string[], further: readonly string[] = []) {
     const [command, ...enter] = this.#enter;
-    const variables = [`PATH=${this.#bin}:/usr/sbin:/usr/bin:/sbin:/bin`, `HOME=${this.#root}`];
+    const variables = [
+      `PATH=${this.#bin}:/usr/sbin:/usr/bin:/sbin:/bin`,
+      `HOME=${this.#root}`,
+      ...this.#variables,
+      ...further,
+    ];
     const shell = ["env", "-i", "-C", directory, ...variables, "bash", "-c", ...script];
     return run(command, [...enter, ...shell], { timeoutMs: 900_000 });
   }

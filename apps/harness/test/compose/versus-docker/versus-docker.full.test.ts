@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { dockerUnavailable } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { canRunNetworkCluster } from "../../network/cluster.js";
+import { hasServers } from "../bases.js";
 import { DIFFERENCES } from "./differences.js";
-import { type Observations, Target } from "./targets.js";
+import { type Observations, type Place, Target } from "./targets.js";
 
 const SCRIPTS = readdirSync(join(import.meta.dirname, "scripts")).map((file) => file.slice(0, -3));
 const TIMEOUT = { timeout: 1_200_000 };
@@ -14,7 +15,7 @@ const TIMEOUT = { timeout: 1_200_000 };
 const underDocker = (script: string): Observations =>
   JSON.parse(readFileSync(join(import.meta.dirname, "observed", `${script}.json`), "utf8"));
 
-function compare(start: () => Promise<Target>, place?: "machine" | "client"): void {
+function compare(start: () => Promise<Target>, place?: Place, scripts = SCRIPTS): void {
   let target: Target;
   beforeAll(async () => {
     target = await start();
@@ -22,7 +23,8 @@ function compare(start: () => Promise<Target>, place?: "machine" | "client"): vo
   }, TIMEOUT.timeout);
   afterAll(() => target?.[Symbol.asyncDispose]());
 
-  it.concurrent.for(SCRIPTS)("%s", TIMEOUT, async (script, { expect, onTestFailed }) => {
+  it.concurrent.for(scripts)("%s", TIMEOUT, async (script, { expect, onTestFailed, skip }) => {
+    skip(script === "restore" && !hasServers, "needs redis-server");
     const { seen, log } = await target.observe(script);
     onTestFailed(() => console.error(`Messages of ${script}:\n${log}`));
     const expected = underDocker(script);
@@ -44,4 +46,9 @@ describe.runIf(canRunNetworkCluster)("Flotilla on one machine", () =>
 
 describe.runIf(canRunNetworkCluster)("Flotilla from a client of three machines", () =>
   compare(() => Target.flotilla("client"), "client"),
+);
+
+// The other scripts use keys that a limited credential may not.
+describe.runIf(canRunNetworkCluster)("Flotilla with a limited credential", () =>
+  compare(() => Target.flotilla("limited"), "limited", ["plain", "restore"]),
 );

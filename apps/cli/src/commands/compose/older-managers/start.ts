@@ -75,6 +75,8 @@ export async function startContainers(
       // An autoscaler may have removed it.
       if (now === undefined) break;
       const isNew = now.state?.changedAt !== before.state?.changedAt;
+      // A one-off stays active once it has exited.
+      if (now.state?.sub === "exited" && isNew) break;
       if (now.status === "completed" || (isNew && hasProcess(now) && now.status !== "stopping"))
         break;
       const hasEnded = isNew && (isStopped(now) || now.status === "restarting");
@@ -85,11 +87,11 @@ export async function startContainers(
       if (!hasFailed && performance.now() - began < limitMs) continue;
       const { awaits, unplaced } = await api.unit(now.unit.name);
       throw new CliError(
-        `cannot start ${now.name}: ${unplaced ?? awaits ?? `it is ${now.status}`}`,
+        `cannot start ${before.name}: ${unplaced ?? awaits ?? `it is ${now.status}`}`,
         {
           code: "service-failed",
           details: await lastLines(api, now.unit.name, { replaced: false }),
-          hint: `flotilla compose logs ${now.service} shows more`,
+          hint: `flotilla ${now.service ? `compose logs ${now.service}` : `status ${now.unit.name}`} shows more`,
         },
       );
     }

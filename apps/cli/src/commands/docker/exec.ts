@@ -1,0 +1,65 @@
+import { readFile } from "node:fs/promises";
+import { messageOf } from "@flotilla/internal";
+import { CliError } from "../../errors.js";
+import type { Environment } from "../../global-options.js";
+import { hasProcess, machineOf } from "../compose/containers.js";
+import { type CpOptions, cp as copy } from "../compose/cp.js";
+import { exec as execInUnit } from "../exec/index.js";
+import { assignments } from "../images/shared.js";
+import { getContainer, listContainers } from "./names.js";
+import type { Verb } from "./shared.js";
+
+/** The options that `exec` and `run` share. */
+export interface ProcessOptions {
+  readonly detach?: boolean;
+  readonly interactive?: boolean;
+  readonly tty?: boolean;
+  readonly env?: readonly string[];
+  readonly envFile?: readonly string[];
+  readonly user?: string;
+  readonly workdir?: string;
+}
+
+const DETACHED = ["sh", "-c", '"$@" </dev/null >/dev/null 2>&1 &', "sh"];
+
+/** `flotilla docker exec`. */
+export const exec: Verb<ProcessOptions> = async (invocation, [name = "", ...argv], options) => {
+  const { context, environment } = invocation;
+  const { detach, interactive = false, tty = false, user, workdir } = options;
+  const container = getContainer(await listContainers(context.api), name);
+  if (!hasProcess(container)) throw new CliError(`container ${container.name} is not running`);
+  const variables = await variablesOf(options, environment);
+  await execInUnit(context, container.unit.name, detach ? [...DETACHED, ...argv] : argv, {
+    ...(container.unit.global && machineOf(container)),
+    ...(!detach && { interactive, tty }),
+    process: {
+      ...(Object.keys(variables).length > 0 && { environment: variables }),
+      ...(user && { user }),
+      ...(workdir && { workingDirectory: workdir }),
+    },
+  });
+};
+
+/** Returns the variables of `--env-file` and `--env`. As in Docker, a file's values are literal. */
+export async function variablesOf(
+  { env = [], envFile = [] }: ProcessOptions,
+  environment: Environment,
+): Promise<Record<string, string>> {
+  const lines: string[] = [];
+  for (const file of envFile) {
+    const text = await readFile(file, "utf8").catch((error: unknown) => {
+      throw new CliError(`--env-file: ${messageOf(error)}`, { cause: error });
+    });
+    lines.push(...text.split(/\r?\n/).map((line) => line.trimStart()));
+  }
+  return assignments([...lines.filter((line) => /^[^#]/.test(line)), ...env], environment);
+}
+
+/** `flotilla docker cp`. Like Docker's, it reports success only on a terminal. */
+export const cp: Verb<CpOptions & { quiet?: boolean }> = (invocation, paths, options) => {
+  const { context } = invocation;
+  const warn = options.quiet || !process.stderr.isTTY ? (): void => undefined : context.warn;
+  return copy({ ...invocation, context: { ...context, warn } }, paths, options, async (_, name) => [
+    getContainer(await listContainers(context.api), name),
+  ]);
+};

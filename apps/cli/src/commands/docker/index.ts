@@ -1,0 +1,62 @@
+import { type Command, Option } from "commander";
+import type { ContextOf } from "../../context.js";
+import { CliError, Exit } from "../../errors.js";
+import type { Environment } from "../../global-options.js";
+import { type VerbAction, verbAction } from "../compose/verb-action.js";
+import { withBuildOptions } from "../images/build-options.js";
+import { refuseDockerOptions } from "../images/docker-options.js";
+import { collect } from "../images/shared.js";
+import { LACKING, VERBS } from "./verbs.js";
+
+/** Docker's exit code for a wrong option. Other usage errors have the code 1. */
+const WRONG_OPTION = 125;
+
+/** Adds `flotilla docker`. The code of its verbs is loaded when they run. */
+export function addDocker(program: Command, context: ContextOf, environment: Environment): void {
+  const docker = program
+    .command("docker")
+    .description("run the plain commands of Docker's guides and scripts")
+    .helpOption("--help")
+    .exitOverride(({ exitCode, code }) => {
+      throw new Exit(exitCode && (/option/i.test(code) ? WRONG_OPTION : 1));
+    });
+  // `dockerArguments` passes it on to `flotilla compose`.
+  docker
+    .command("compose [arguments...]")
+    .description("flotilla compose, with Docker's names and IDs");
+  function add(usage: string, hidden = false): Command {
+    const [, group, rest = ""] = /^(?:(\w+) (?=\w))?(.*)/.exec(usage) ?? [];
+    if (group === undefined) return docker.command(rest, { hidden });
+    const parent = docker.commands.find((one) => one.name() === group);
+    return (parent ?? docker.command(group).description(`${group} commands`)).command(rest, {
+      hidden,
+    });
+  }
+  const action: VerbAction =
+    (load) =>
+    (...given) =>
+      verbAction(
+        context,
+        environment,
+      )(load)(...given).catch((error: unknown) => {
+        throw error instanceof CliError && error.exitCode === 2
+          ? Object.assign(error, { exitCode: 1 })
+          : error;
+      });
+  for (const [usage, [description, load, options = {}, refused = {}]] of Object.entries(VERBS)) {
+    const command = add(usage).description(description).action(action(load));
+    if (command.name() === "build") withBuildOptions(command);
+    for (const [flags, help] of Object.entries(options)) {
+      const option = new Option(flags, help).hideHelp(help === "");
+      const choices = /<(local|[\w-]+\|[\w|]+)>/.exec(flags)?.[1]?.split("|");
+      if (choices !== undefined) option.choices(choices);
+      command.addOption(help.endsWith("repeatable") ? option.argParser(collect) : option);
+    }
+    refuseDockerOptions(command, refused);
+  }
+  for (const [words, hint] of Object.entries(LACKING)) {
+    add(`${words} [arguments...]`, true)
+      .allowUnknownOption()
+      .action(() => Promise.reject(new CliError(`docker ${words} is not supported`, { hint })));
+  }
+}

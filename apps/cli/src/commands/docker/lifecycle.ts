@@ -1,0 +1,148 @@
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { printable } from "../../output/printable.js";
+import { hasProcess, isStopped } from "../compose/containers.js";
+import { selectDeployed, timerOf } from "../compose/deployed.js";
+import { destroyAndWait } from "../compose/destroy.js";
+import { stopContainers } from "../compose/kill.js";
+import { startContainers } from "../compose/older-managers/start.js";
+import { removable, removeContainers } from "../compose/rm.js";
+import { timeoutOption } from "../compose/stop.js";
+import { ClusterPoller, readSnapshot } from "../compose/up/cluster-poller.js";
+import { removeAnonymousVolumes } from "../images/one-off.js";
+import { type DockerContainer, findContainer, getContainer, listContainers } from "./names.js";
+import { forEach, muted, type Verb } from "./shared.js";
+
+type Containers = readonly DockerContainer[];
+
+/** Applies one change to the named containers that `check` accepts, and prints their names. */
+async function change(
+  context: Context,
+  names: readonly string[],
+  action: (containers: Containers) => Promise<void>,
+  check?: (container: DockerContainer) => void,
+): Promise<void> {
+  const all = await listContainers(context.api);
+  const isNamed = (one: DockerContainer): boolean =>
+    names.some((name) => findContainer([one], name));
+  const chosen = new Map<string, DockerContainer>();
+  const resolved = forEach(context, names, (name) => {
+    const container = getContainer(all, name);
+    // A global unit has one desired state for all machines.
+    if (!all.filter(({ unit }) => unit === container.unit).every(isNamed)) {
+      const hint = `name all containers of ${container.service}, or use flotilla compose`;
+      throw new CliError(`cannot change ${name} alone: its service is global`, { hint });
+    }
+    check?.(container);
+    chosen.set(name, container);
+  });
+  await resolved.finally(async () => {
+    await action([...new Set(chosen.values())]);
+    for (const name of chosen.keys()) await context.output.write(`${name}\n`);
+  });
+}
+
+/** Starts those containers that do not run. One whose dependency is stopped is left waiting. */
+export async function launch(context: Context, containers: Containers): Promise<void> {
+  const { api, warn } = context;
+  const started = new Set(containers.map(({ unit }) => unit.name));
+  const up = (await api.units()).filter(
+    (one) => one.desired === "launched" || started.has(one.name),
+  );
+  const idle: DockerContainer[] = [];
+  for (const one of containers.filter((each) => !hasProcess(each) || each.status === "stopping")) {
+    const needs = (await api.unit(one.unit.name)).content.match(
+      /(?<=^WaitFor=)\S+(?=\.service \w+$)/gm,
+    );
+    const missing = needs?.find((stem) => !up.some(({ name }) => name.startsWith(stem)));
+    if (missing === undefined) idle.push(one);
+    else {
+      warn(printable(`warning: ${one.name} starts only once ${missing.replace("@", "")} runs`));
+      await api.put(one.unit.name, { desired: "launched" });
+    }
+  }
+  // A one-off that has exited is still active.
+  await stopContainers(
+    muted(context),
+    idle.filter(({ state }) => state?.sub === "exited"),
+    0,
+  );
+  const services = idle.map(({ service, unit }) => ({ service, units: [unit], instances: [unit] }));
+  await startContainers(muted(context), services, idle);
+}
+
+/** `flotilla docker start`. */
+export const start: Verb = ({ context }, names) =>
+  change(context, names, (containers) => launch(context, containers));
+
+/** `flotilla docker stop`. */
+export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }) =>
+  change(context, names, async (containers) => {
+    await stopContainers(muted(context), containers, timeoutOption(timeout));
+    const temporary = containers.filter(({ isTemporary }) => isTemporary);
+    await removeOneOffs(context, temporary, true);
+  });
+
+/** `flotilla docker restart`. */
+export const restart: Verb<{ timeout?: string }> = ({ context }, names, { timeout }) =>
+  change(context, names, async (containers) => {
+    await stopContainers(muted(context), containers, timeoutOption(timeout));
+    const ids = new Set(containers.map(({ id }) => id));
+    const stopped = (await listContainers(context.api)).filter(({ id }) => ids.has(id));
+    await launch(context, stopped);
+  });
+
+/** `flotilla docker rm`. It never deletes named volumes or the data of bind mounts. */
+export const rm: Verb<{ force?: boolean; volumes?: boolean }> = async (
+  { context },
+  given,
+  options,
+) => {
+  const { force = false, volumes = false } = options;
+  const [known, units] = await Promise.all([listContainers(context.api), context.api.units()]);
+  const names = given.filter((name) => !force || findContainer(known, name));
+  function check(one: DockerContainer): void {
+    const { name, project, service, isOneOff, status } = one;
+    const [deployed] = project && !isOneOff ? selectDeployed(units, project, [service]) : [];
+    if (deployed && timerOf(deployed)?.desired === "launched") {
+      const hint = `flotilla compose -p ${project} rm -s ${service} removes it with its schedule`;
+      throw new CliError(`cannot remove container ${name}: it runs on a schedule`, { hint });
+    }
+    if (force || isStopped(one)) return;
+    const message = `cannot remove container ${name}: it is ${hasProcess(one) ? "running" : status}`;
+    throw new CliError(message, { hint: "stop it first, or add --force" });
+  }
+  async function remove(containers: Containers): Promise<void> {
+    const running = containers.filter((one) => !isStopped(one));
+    await stopContainers(muted(context), running, 0);
+    const oneOffs = containers.filter(({ isOneOff }) => isOneOff);
+    await removeOneOffs(context, oneOffs, volumes);
+    await removeReplicas(context, containers, volumes);
+  }
+  await change(context, names, remove, check);
+};
+
+/** Destroys containers that belong to no service. */
+export async function removeOneOffs(
+  { api }: Context,
+  all: Containers,
+  volumes: boolean,
+): Promise<void> {
+  const units = all.map(({ unit }) => unit.name);
+  using poller = new ClusterPoller(api);
+  await destroyAndWait(api, units, poller);
+  if (volumes && units.length > 0) await removeAnonymousVolumes(api, units);
+}
+
+async function removeReplicas(context: Context, all: Containers, volumes: boolean): Promise<void> {
+  const left = new Set(all.flatMap(({ unit }) => (unit.compose ? unit.name : [])));
+  for (const project of new Set(all.flatMap(({ unit }) => unit.compose?.project ?? []))) {
+    const snapshot = await readSnapshot(context.api);
+    const targets = { project, snapshot, services: selectDeployed(snapshot.units, project, []) };
+    const free = await removable(context, targets, ({ unit }) => left.has(unit.name));
+    await removeContainers(muted(context), targets, free, volumes);
+    for (const { unit } of free) left.delete(unit.name);
+  }
+  const hint = "also name the containers that need it";
+  if (left.size > 0) throw new CliError(`cannot remove ${[...left].join(", ")}`, { hint });
+}

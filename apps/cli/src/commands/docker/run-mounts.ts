@@ -1,0 +1,81 @@
+import { existsSync } from "node:fs";
+import { homedir, tmpdir } from "node:os";
+import type { Client } from "@flotilla/client";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { ownMachine } from "../compose/own-machine.js";
+import { type MountPlan, parseRunMount, planMounts, type RunMount } from "../images/run-mounts.js";
+import type { RunOptions } from "./run-unit.js";
+import type { Inherited } from "./volumes-from.js";
+
+/** These always mean the container's machine, although the caller's computer has them too. */
+const OF_MACHINE =
+  /^\/($|(bin|boot|dev|etc|lib|lib64|proc|run|sbin|sys|usr|var\/run|var\/lib\/docker)(\/|$))/;
+
+/** Parses `--volume` and `--mount`. A path is local if it exists here, or is in the user's directories. */
+export function mountsOf({ volume = [], mount = [] }: RunOptions): RunMount[] {
+  return [...volume, ...mount.map(shortForm)].map((text) => {
+    const parsed = parseRunMount(text, process.cwd());
+    const { kind, source = "" } = parsed;
+    if (kind !== "host" || OF_MACHINE.test(source)) return parsed;
+    const isOwn = [homedir(), tmpdir()].some((parent) => source.startsWith(`${parent}/`));
+    return isOwn || existsSync(source) ? { ...parsed, kind: "local" } : parsed;
+  });
+}
+
+function shortForm(text: string): string {
+  const fields = text.split(",");
+  const known =
+    /^(type=(volume|bind)$|(source|src|target|destination|dst)=|(readonly|ro)(=true|=1)?$)/;
+  const unknown = fields.find((one) => !known.test(one));
+  if (unknown !== undefined) throw new CliError(`--mount does not support ${unknown}`);
+  const field = (key: RegExp) => fields.find((one) => key.test(one))?.replace(/^\w+=/, "");
+  const [source, target] = [field(/^s/), field(/^(target|d)/)];
+  return [source, target, source && field(/^r/) && "ro"].filter(Boolean).join(":");
+}
+
+/** Decides where the container runs, and which local paths are copied to it. */
+export async function planRunMounts(
+  context: Context,
+  mounts: readonly RunMount[],
+  inherited: Inherited,
+  { isAttached, project }: { readonly isAttached: boolean; readonly project: string | undefined },
+): Promise<MountPlan> {
+  const hasPaths = mounts.some(({ kind }) => kind !== "volume");
+  // A limited caller may not mount a machine's paths.
+  const own = hasPaths && project === undefined ? await ownMachine(context) : undefined;
+  const required =
+    inherited.machine ?? (isAttached ? await homeOf(context.api, mounts) : undefined);
+  const plan = await planMounts(context, mounts, {
+    own,
+    required,
+    targets: [...inherited.volumes.keys()],
+  });
+  if (!isAttached && plan.copies.length > 0) {
+    const hint = "use a named volume, or a Compose file, whose paths flotilla compose up sends";
+    throw new CliError(`cannot mount ${plan.copies[0]?.source} on another computer`, { hint });
+  }
+  const taken = new Set(mounts.map(({ target }) => target));
+  const others = [...inherited.volumes].flatMap(([target, line]) =>
+    taken.has(target) ? [] : line,
+  );
+  return { ...plan, volumes: [...others, ...plan.volumes] };
+}
+
+/**
+ * Returns the machine for new volumes: the one that has the most volumes already. Scripts fill volumes
+ * one by one, and a container that mounts two of them needs both on one machine.
+ */
+async function homeOf(api: Client, mounts: readonly RunMount[]): Promise<string | undefined> {
+  const names = mounts.flatMap(({ kind, source }) => (kind === "volume" && source) || []);
+  if (names.length === 0) return undefined;
+  const [volumes, machines] = await Promise.all([api.volumes.list(), api.machines()]);
+  const placed = volumes.filter(
+    (one) => !one.anonymous && one.machine && /^(ready|pending)$/.test(one.state),
+  );
+  if (placed.some(({ name }) => names.includes(name))) return undefined;
+  const count = (id: string): number => placed.filter(({ machine }) => machine === id).length;
+  return machines
+    .filter(({ id, availability }) => availability === "active" && count(id) > 0)
+    .sort((a, b) => count(b.id) - count(a.id))[0]?.id;
+}

@@ -1,0 +1,117 @@
+import { randomBytes } from "node:crypto";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { printable } from "../../output/printable.js";
+import type { Invocation } from "../compose/invocation.js";
+import { withComposeErrors } from "../compose/project.js";
+import { ClusterPoller, readSnapshot } from "../compose/up/cluster-poller.js";
+import { transfer } from "../images/manage.js";
+import { runOneOff } from "../images/one-off.js";
+import { withRunExitCode } from "../images/run.js";
+import { credentialsFor, toCliError } from "../images/shared.js";
+import { variablesOf } from "./exec.js";
+import { findImage } from "./images.js";
+import { launch, removeOneOffs } from "./lifecycle.js";
+import { checkName, containersIn, getContainer, isExpired } from "./names.js";
+import { networkObject } from "./networks.js";
+import { mountsOf, planRunMounts } from "./run-mounts.js";
+import { type RunOptions, runUnit } from "./run-unit.js";
+import { muted, type Verb } from "./shared.js";
+import { volumesFrom } from "./volumes-from.js";
+
+/** How long a machine may take to load a new container. */
+const LOAD_MS = 60_000;
+
+/** `flotilla docker run` and `create`. */
+export const run: Verb<RunOptions> = async (invocation, [reference = "", ...command], options) => {
+  const { context, environment } = invocation;
+  const starts = invocation.command.name() === "run";
+  const isAttached = starts && !options.detach;
+  const copied: string[] = [];
+  try {
+    const mounts = mountsOf(options);
+    const variables = await variablesOf(options, environment);
+    const [project] = await Promise.all([ownProject(context), checkNames(context, options)]);
+    const prefix = project ? `${project}_` : "";
+    const networks = (options.network ?? ["bridge"]).map((one) =>
+      one.replace(/^bridge$/, `${prefix}default`),
+    );
+    const image = await provideImage(invocation, reference, options);
+    const copies = isAttached && options.rm ? { prefix, names: copied } : undefined;
+    const inherited = await volumesFrom(context, options.volumesFrom ?? [], copies);
+    const plan = await planRunMounts(context, mounts, inherited, { isAttached, project });
+    // With a unit of its own, a container gets neither the log nor the files of an earlier one.
+    const stem = `${project ? `${project}-` : ""}run-${randomBytes(6).toString("hex")}`;
+    const spec = { stem, image, command, options, isAttached, variables, networks, plan };
+    const content = await withComposeErrors(() => runUnit(context, spec));
+    if (!isAttached) return await createDetached(context, `${stem}.service`, content, starts);
+    const credentials = await credentialsFor([image], environment, context);
+    const body = { image, credentials, content, name: stem, remove: options.rm === true };
+    await runOneOff(context, body, { ...options, copies: plan.copies });
+  } catch (error) {
+    throw withRunExitCode(toCliError(error));
+  } finally {
+    for (const name of copied) await context.api.volumes.remove(name, { force: true });
+  }
+};
+
+/** Returns the project that the caller is limited to, if it is limited. */
+async function ownProject({ api }: Context): Promise<string | undefined> {
+  const [only, ...others] = await api.projects.list();
+  if (only === undefined || others.length > 0) return undefined;
+  return (await api.projects.check(only.name, { units: [] })).limited ? only.name : undefined;
+}
+
+/** Removes the containers with `--rm` that have exited, and checks the names in the options. */
+async function checkNames(context: Context, options: RunOptions): Promise<void> {
+  const { name, link = [], network = [] } = options;
+  const all = containersIn(await readSnapshot(context.api));
+  await removeOneOffs(context, all.filter(isExpired), true);
+  for (const one of [name ?? [], ...link.map((text) => text.split(":"))].flat())
+    checkName("container", one);
+  for (const one of link) getContainer(all, one.replace(/:.*/, ""));
+  for (const one of network) {
+    if (await networkObject(context.api, one)) continue;
+    const hint = "flotilla docker network ls lists the networks";
+    throw new CliError(printable(`network ${one} not found`), { hint });
+  }
+  const other = all.find((one) => one.name === name && !isExpired(one));
+  const message = `the container name "/${name}" is already in use by container "${other?.id}"`;
+  if (other) throw new CliError(message, { hint: "remove that container, or choose another name" });
+}
+
+/** Pulls the image as `--pull` says. Returns a name that a unit can use, which an ID is not. */
+async function provideImage(
+  invocation: Invocation,
+  name: string,
+  options: RunOptions,
+): Promise<string> {
+  const { context, environment } = invocation;
+  const known = options.pull === "always" ? undefined : await findImage(context.api, name);
+  if (!known && options.pull === "never") throw new CliError(printable(`No such image: ${name}`));
+  if (!known) await transfer(muted(context), environment, "pull", name, options);
+  const isId = known?.digest.includes(name) && /^(sha256:)?[0-9a-f]+$/.test(name);
+  return known && isId ? (known.tags[0] ?? `localhost/untagged@${known.digest}`) : name;
+}
+
+async function createDetached(
+  context: Context,
+  unit: string,
+  content: string,
+  starts: boolean,
+): Promise<void> {
+  const { api, output } = context;
+  await api.put(unit, { content, desired: "loaded" });
+  using poller = new ClusterPoller(api);
+  for (const deadline = performance.now() + LOAD_MS; ; ) {
+    const container = containersIn(await poller.next()).find((one) => one.unit.name === unit);
+    if (container?.state !== undefined) {
+      await output.write(`${container.id}\n`);
+      return starts ? launch(context, [container]) : undefined;
+    }
+    const reason = container?.unit.unplaced;
+    if (reason === undefined && performance.now() < deadline) continue;
+    await api.destroy(unit);
+    throw new CliError(`no machine can run the container: ${reason ?? "none has loaded it"}`);
+  }
+}

@@ -1,0 +1,49 @@
+import { ClientError } from "@flotilla/client";
+import type { Context } from "../../context.js";
+import { CliError, Exit, errorText } from "../../errors.js";
+import type { Invocation } from "../compose/invocation.js";
+import { toCliError } from "../images/shared.js";
+
+/** The action of a `flotilla docker` command. */
+export type Verb<Options = object> = (
+  invocation: Invocation,
+  operands: readonly string[],
+  options: Readonly<Options>,
+) => Promise<void>;
+
+/** Acts on each name. As in Docker, a failure does not stop the others, and gives the code 1. */
+export async function forEach(
+  { warn }: Context,
+  names: readonly string[],
+  action: (name: string) => unknown,
+): Promise<void> {
+  let hasFailed = false;
+  for (const name of names) {
+    try {
+      await action(name);
+    } catch (error) {
+      if (!(error instanceof CliError || (ClientError.is(error) && error.status))) throw error;
+      warn(errorText(toCliError(error)));
+      hasFailed = true;
+    }
+  }
+  if (hasFailed) throw new Exit(1);
+}
+
+/** Returns a context that prints nothing to standard output. */
+export function muted(context: Context): Context {
+  return { ...context, output: context.output.writingBy(async () => undefined) };
+}
+
+/** Formats a size as Docker does, such as `4.26MB`, or `4.063MiB` if it is `binary`. */
+export function dockerSize(bytes: number, binary = false): string {
+  const base = binary ? 1_024 : 1_000;
+  const units = binary ? ["B", "KiB", "MiB", "GiB", "TiB"] : ["B", "kB", "MB", "GB", "TB"];
+  const power = units.findLastIndex((_, index) => index === 0 || bytes >= base ** index);
+  return `${Number((bytes / base ** power).toPrecision(binary ? 4 : 3))}${units[power]}`;
+}
+
+/** Creates a map that a template visits in Go's order. */
+export function sortedMap<T>(record: Readonly<Record<string, T>> | null = {}): Map<string, T> {
+  return new Map(Object.entries(record ?? {}).sort(([a], [b]) => (a < b ? -1 : 1)));
+}
