@@ -85,7 +85,7 @@ const WITHOUT_DATA = ["exec", "ssh", "fd-forward", "completion", "complete", "di
 
 /** These follow Docker Compose: scripts read their exit code, or their lists with `--format json`. */
 const AS_IN_DOCKER =
-  /^compose (run|cp|start|stop|kill|rm|wait|pull|build|push|ls|images|top|port|version)$/;
+  /^compose (run|cp|start|stop|kill|rm|wait|pull|build|push|ls|images|top|port|port-forward|version)$/;
 
 it("every command has structured output with a documented shape", () => {
   const shapes = readFileSync(new URL("../docs/output.md", import.meta.url), "utf8");
