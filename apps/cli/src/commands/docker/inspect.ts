@@ -101,10 +101,10 @@ class Labels extends Map<string, string> {
   }
 }
 
-/** A volume has no `Source`, because its directory may be on another machine. */
+/** Only a path of the machine has a `Source`. Flotilla's own directories may be on any machine. */
 function mountObject({ kind, source, destination, readOnly }: DockerMount): object {
   const origin = /^(bind|upload)$/.test(kind)
-    ? { Type: "bind", Name: "", Source: source }
+    ? { Type: "bind", Name: "", ...(kind === "bind" && { Source: source }) }
     : { Type: "volume", ...(source && { Name: source }), Driver: "local" };
   return { ...origin, Destination: destination, RW: !readOnly };
 }

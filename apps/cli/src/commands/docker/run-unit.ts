@@ -10,6 +10,7 @@ import { localFiles } from "../compose/local-files.js";
 import type { MountPlan } from "../images/run-mounts.js";
 import type { ProcessOptions } from "./exec.js";
 import { runDescription } from "./names.js";
+import { OF_MACHINE } from "./run-mounts.js";
 import { SERVICE_KEYS } from "./verbs.js";
 
 /** The options of `run` and `create`, apart from {@link SERVICE_KEYS}. */
@@ -69,7 +70,7 @@ export async function runUnit({ warn }: Pick<Context, "warn">, spec: RunSpec): P
     .split("\n")
     .filter((line) => !/^(Description|Conflicts|Spread|Project|Service)=/.test(line))
     .filter((line) => line !== `NetworkAlias=${stem}`);
-  const hasPaths = plan.volumes.some((volume) => volume.startsWith("/"));
+  const paths = plan.volumes.flatMap((volume) => /^\/[^:]*/.exec(volume) ?? []);
   return [
     ...kept,
     ...[
@@ -81,14 +82,22 @@ export async function runUnit({ warn }: Pick<Context, "warn">, spec: RunSpec): P
     ...(isAttached && options.rm ? ["Label=flotilla.one-off=yes"] : []),
     ...plan.volumes.map((volume) => `Volume=${volume.replaceAll("%", "%%")}`),
     ...(options.link ?? []).flatMap((link) => (link.includes(":") ? `NetworkLink=${link}` : [])),
+    "[Service]",
+    ...paths.filter((path) => !OF_MACHINE.test(path)).map(createDirectory),
     // RemainAfterExit= keeps it on its machine, with its files, once it is done.
-    ...(isAttached ? ["[Service]", "Type=oneshot", "RemainAfterExit=yes"] : []),
+    ...(isAttached ? ["Type=oneshot", "RemainAfterExit=yes"] : []),
     ...(plan.machine === undefined ? [] : ["[X-Fleet]", `MachineID=${plan.machine}`]),
-    // On another machine, the same paths would not have its data.
-    ...(hasPaths && !isAttached && !plan.machine ? ["[X-Flotilla]", "Sticky=yes"] : []),
+    // On another machine, it would have neither its files nor the data in its paths.
+    ...(!isAttached && !plan.machine ? ["[X-Flotilla]", "Sticky=yes"] : []),
     // With this section, a restart keeps the container's files, as in Docker.
     ...["[X-Compose]", "Format=2", ""],
   ].join("\n");
+}
+
+/** As in Docker, a missing path becomes a directory. */
+function createDirectory(path: string): string {
+  const word = JSON.stringify(path).replaceAll(/[%$]/g, "$&$&");
+  return `ExecStartPre=/bin/sh -c 'test -e "$$0" || mkdir -p "$$0"' ${word}`;
 }
 
 function serviceOf({ image, command, options, isAttached, variables, networks }: RunSpec): object {
