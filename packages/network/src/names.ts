@@ -37,3 +37,12 @@ export const ROUTE_PROTOCOL = 210;
 export function vethName(address: string): string {
   return `${VETH_PREFIX}${parseAddress(address) % 256}`;
 }
+
+/**
+ * Returns the MAC address of the link that stands for an IPv4 address. A link must get it when it is
+ * created: udev replaces a random one some time later, and neighbours would keep the old one.
+ */
+export function macAddress(address: string): string {
+  const octets = address.split(".").map((octet) => Number(octet).toString(16).padStart(2, "0"));
+  return ["02", "f1", ...octets].join(":");
+}

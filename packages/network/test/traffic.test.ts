@@ -5,7 +5,7 @@ import { text } from "node:stream/consumers";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { removeForwarding } from "../src/host/other-firewalls.js";
-import { commandRunner, HostNetwork, type Run } from "../src/index.js";
+import { commandRunner, DNS_PORT, HostNetwork, type Run, removeNetwork } from "../src/index.js";
 import { parseListing } from "../src/plan/table.js";
 import { ask, canRun, has, type Machine, type Place, Site, STORE_PORT } from "./site.js";
 
@@ -376,6 +376,43 @@ describe.skipIf(!canRun)("containers on two machines", () => {
     },
   );
 
+  it.for(["iptables-nft", "iptables-legacy", "nft"])(
+    "reach their name server, and no other port of the host, past an input policy of drop in %s",
+    async (program, { skip }) => {
+      skip(!has(program), "needs the package iptables");
+      const isNft = program === "nft";
+      const policy = (verdict: string) =>
+        isNft
+          ? n2.run([
+              "nft",
+              `table inet own { chain in { type filter hook input priority 0; policy ${verdict}; }; }`,
+            ])
+          : n2.run([program, "-P", "INPUT", verdict.toUpperCase()]);
+      const rules = () => n2.run(isNft ? ["nft", "list table inet own"] : [program, "-S", "INPUT"]);
+      if (program === "iptables-nft") await site.serve(n2, "names", DNS_PORT);
+      await policy("accept");
+      const before = await rules();
+      await policy("drop");
+      expect(await ask(db, "10.210.1.1:53", { ...UDP, ...SILENT })).toBe("silence");
+      await site.apply({ repair: true }, [n2, n2]);
+      expect(await ask(db, "10.210.1.1:53")).toBe("names 10.210.1.2");
+      expect(await ask(db, "10.210.1.1:7000", SILENT)).toBe("silence");
+      expect(await ask(site.client, `${n2.host.ip}:${DNS_PORT}`, SILENT)).toBe("silence");
+      expect((await rules()).match(/flotillav/g)).toHaveLength(3);
+      await policy("accept");
+      await removeForwarding(n2.run);
+      expect(await rules()).toBe(before);
+      await site.apply({ repair: true }, [n2]);
+    },
+  );
+
+  it("have MAC addresses that udev leaves alone", async () => {
+    const script = "mount -t sysfs sysfs /sys; cat /sys/class/net/flotilla[v-]*/addr_assign_type";
+    const types = await n2.run(["unshare", "--mount", "sh", "-ec", script]);
+    // 1 is a random address, and 3 one that was set.
+    expect(types).toMatch(/^(3\n){3,}$/);
+  });
+
   it.skipIf(!has("wg") || !has("wireguard-go"))(
     "keep their connections across a switch to WireGuard and back",
     async () => {
@@ -407,5 +444,12 @@ describe.skipIf(!canRun)("containers on two machines", () => {
       message: "the container range 10.210.0.0/16 overlaps 10.210.0.0/16 on eth0",
     });
     expect(await run(["sh", "-c", "nft list tables; ip link"])).not.toContain("flotilla");
+  });
+
+  it("leave no link, route or rule when the network is removed", async () => {
+    await removeNetwork("test", n2.run);
+    const state = await n2.run(["sh", "-c", "ip link; ip route; nft list ruleset; ip netns"]);
+    expect(state).not.toMatch(/flotilla|proto 210/);
+    expect(state).toContain(n2.host.ip);
   });
 });

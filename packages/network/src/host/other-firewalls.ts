@@ -1,4 +1,4 @@
-import { PREFIX } from "../names.js";
+import { DNS_PORT, PREFIX, STORE_PORT, VETH_PREFIX } from "../names.js";
 import { type Run, runScript, succeeds } from "./commands.js";
 
 interface Chain {
@@ -15,6 +15,15 @@ const HAS_LEGACY =
 
 const LEGACY = "iptables-legacy -w 5";
 const LEGACY_RULES = ["-i", "-o"].map((flag) => `FORWARD ${flag} ${PREFIX}+ -j ACCEPT`);
+
+/** The gateway's own services. The host's other ports stay as closed to containers as they were. */
+const GATEWAY_PORTS = [`udp ${DNS_PORT}`, `tcp ${DNS_PORT}`, `tcp ${STORE_PORT}`].map((each) =>
+  each.split(" "),
+);
+const IPTABLES_INPUT_RULES = GATEWAY_PORTS.map(
+  ([protocol, port]) => `INPUT -i ${VETH_PREFIX}+ -p ${protocol} --dport ${port} -j ACCEPT`,
+);
+const IPTABLES_NFT = "iptables-nft -w 5";
 
 /**
  * Current versions of firewalld let no other program change their table. The binding is not
@@ -33,6 +42,7 @@ export async function allowForwarding(run: Run): Promise<void> {
   const chains = await listChains(run);
   // A failure is not fatal: tablesBlockingInput reports it.
   if (await firewalldBlocks(run, chains)) await trustInFirewalld(run, "add");
+  await allowGatewayInput(run, chains).catch(() => undefined);
   for (const { family, table, name } of droppingChains(chains, "forward")) {
     const chain = `${family} ${table} ${name}`;
     const rules = await run(["nft", "list", "chain", family, table, name]);
@@ -49,12 +59,55 @@ export async function allowForwarding(run: Run): Promise<void> {
   ]);
 }
 
+/**
+ * Lets containers reach their name server through other input chains whose policy is drop, as ufw sets
+ * it. The rules go first, because ufw's last ones would log each query as blocked.
+ */
+async function allowGatewayInput(run: Run, chains: readonly Chain[]): Promise<void> {
+  const insert = (iptables: string): string[] =>
+    IPTABLES_INPUT_RULES.map(
+      (rule) => `${iptables} -C ${rule} 2>/dev/null || ${iptables} -I ${rule}`,
+    );
+  await runScript(run, [
+    `${HAS_LEGACY} && ${LEGACY} -S INPUT | grep -qx -- '-P INPUT DROP' || exit 0`,
+    ...insert(LEGACY),
+  ]);
+  for (const chain of droppingChains(chains, "input")) {
+    const { family, table, name } = chain;
+    const rules = await run(["nft", "list", "chain", family, table, name]);
+    if (rules.includes(`"${VETH_PREFIX}*"`)) continue;
+    const lines = GATEWAY_PORTS.map(
+      ([protocol, port]) =>
+        `insert rule ${family} ${table} ${name} iifname "${VETH_PREFIX}*" ${protocol} dport ${port} counter accept\n`,
+    );
+    // iptables before 1.8.8 refuses its whole table once nft has written a port into it.
+    if (await belongsToIptables(run, chain)) await runScript(run, insert(IPTABLES_NFT));
+    else await run(["nft", "-f", "-"], lines.join(""));
+  }
+}
+
+async function belongsToIptables(run: Run, { family, table, name }: Chain): Promise<boolean> {
+  if (`${family} ${table} ${name}` !== "ip filter INPUT") return false;
+  return await succeeds(run, ["iptables-nft", "--version"]);
+}
+
 /** Removes the rules and the zone binding that flotillad has added to other firewalls. */
 export async function removeForwarding(run: Run): Promise<void> {
   const chains = await listChains(run);
   if (chains.some(isFirewalld)) await trustInFirewalld(run, "remove");
-  const ours = new RegExp(`^\\s*[io]ifname "${PREFIX}\\*" counter accept # handle (\\d+)$`, "gm");
-  for (const { family, table, name } of droppingChains(chains, "forward")) {
+  for (const chain of filterChains(chains, "input")) {
+    if (!(await belongsToIptables(run, chain))) continue;
+    await runScript(
+      run,
+      IPTABLES_INPUT_RULES.map((rule) => `${IPTABLES_NFT} -D ${rule} 2>/dev/null || :`),
+    );
+  }
+  const input = `iifname "${VETH_PREFIX}\\*" (?:udp|tcp) dport (?:${DNS_PORT}|${STORE_PORT})`;
+  const match = `[io]ifname "${PREFIX}\\*"|${input}`;
+  const ours = new RegExp(`^\\s*(?:${match}) counter accept # handle (\\d+)$`, "gm");
+  // The policy may have changed since the rules were added, as after `ufw disable`.
+  const changed = ["forward", "input"].flatMap((hook) => filterChains(chains, hook));
+  for (const { family, table, name } of changed) {
     const rules = await run([
       "nft",
       "--stateless",
@@ -71,7 +124,9 @@ export async function removeForwarding(run: Run): Promise<void> {
   }
   await runScript(run, [
     `${HAS_LEGACY} || exit 0`,
-    ...LEGACY_RULES.map((rule) => `${LEGACY} -D ${rule} 2>/dev/null || :`),
+    ...[...LEGACY_RULES, ...IPTABLES_INPUT_RULES].map(
+      (rule) => `${LEGACY} -D ${rule} 2>/dev/null || :`,
+    ),
   ]);
 }
 
@@ -107,8 +162,12 @@ async function listChains(run: Run): Promise<Chain[]> {
 }
 
 function droppingChains(chains: readonly Chain[], hook: string): Chain[] {
+  return filterChains(chains, hook).filter(({ policy }) => policy === "drop");
+}
+
+function filterChains(chains: readonly Chain[], hook: string): Chain[] {
   return chains
-    .filter((chain) => chain.hook === hook && chain.policy === "drop")
+    .filter((chain) => chain.hook === hook)
     .filter(({ family }) => family === "ip" || family === "inet")
     .filter(({ table, name }) => /^[\w.-]+ [\w.-]+$/.test(`${table} ${name}`));
 }

@@ -1,10 +1,10 @@
-import { BRIDGE, PREFIX, TUNNEL_LINKS, VETH_PREFIX } from "../names.js";
+import { BRIDGE, PREFIX, ROUTE_PROTOCOL, TUNNEL_LINKS, VETH_PREFIX } from "../names.js";
 import { commandRunner, type Run, succeeds } from "./commands.js";
 import { observeHost } from "./observe.js";
 import { removeForwarding } from "./other-firewalls.js";
 
 /**
- * Removes the links, the firewall rules and the namespaces that a `HostNetwork` with this `id` has
+ * Removes the links, routes, firewall rules and namespaces that a `HostNetwork` with this `id` has
  * created. IP forwarding stays on, because other programs may rely on it by now.
  */
 export async function removeNetwork(id: string, run: Run = commandRunner()): Promise<void> {
@@ -15,6 +15,8 @@ export async function removeNetwork(id: string, run: Run = commandRunner()): Pro
     if (name.startsWith(VETH_PREFIX)) await succeeds(run, ["ip", "link", "delete", name]);
     else if (fixed.includes(name)) await run(["ip", "link", "delete", name]);
   }
+  // The `unreachable` route has no link that would take it along.
+  await run(["ip", "-4", "route", "flush", "proto", String(ROUTE_PROTOCOL)]);
   for (const name of namespaces) {
     if (name.startsWith(`${id}-${VETH_PREFIX}`)) await run(["ip", "netns", "delete", name]);
   }

@@ -1,5 +1,5 @@
 import { gatewayAddress } from "../addresses.js";
-import { NAMESPACES, vethName } from "../names.js";
+import { macAddress, NAMESPACES, vethName } from "../names.js";
 import { planResolver } from "./resolver.js";
 
 /** Options of `HostNetwork.connect`. */
@@ -75,7 +75,7 @@ function hostLines({ address, namespace, mtu }: Connection): string[] {
   const link = vethName(address);
   return [
     `case $held in *" ${namespace} "*) ;; *) echo netns add ${namespace}; esac`,
-    `echo link add name ${link} mtu ${mtu} type veth peer name eth0 mtu ${mtu} netns ${namespace}`,
+    `echo link add name ${link} address ${macAddress(address)} mtu ${mtu} type veth peer name eth0 mtu ${mtu} netns ${namespace}`,
     `echo address add ${gatewayAddress(`${address}/24`)} peer ${address}/32 dev ${link}`,
     `echo link set ${link} up`,
   ];

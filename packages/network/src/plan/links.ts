@@ -2,6 +2,7 @@ import { contains, gatewayAddress, overlaps } from "../addresses.js";
 import { NetworkError } from "../errors.js";
 import {
   BRIDGE,
+  macAddress,
   PREFIX,
   ROUTE_PROTOCOL,
   TUNNEL_LINKS,
@@ -136,16 +137,15 @@ function planTunnel(state: HostState, peers: readonly Peer[], observed: Observed
       ...peers.flatMap(routesTo).map(([to, limit]) => `route replace ${to} ${own}${limit}`),
     ];
   }
-  const exists = observed.links.some(({ name }) => name === link);
+  const existing = observed.links.find(({ name }) => name === link);
+  const mac = macOf(subnet);
   // Behind NAT, the host does not have the address that its peers know.
   const isLocal = observed.links.some(({ addresses }) => addresses.includes(endpoint));
   // In external mode each route names its peer, so no forwarding database has to be kept in step.
   const type = `vxlan external nolearning dstport ${TUNNEL_PORTS.vxlan}`;
   return [
-    ...(exists ? [] : [`link add name ${link} type ${type}`]),
-    ...(observed.links.find(({ name }) => name === link)?.mac === macOf(subnet)
-      ? []
-      : [`link set ${link} address ${macOf(subnet)}`]),
+    ...(existing ? [] : [`link add name ${link} address ${mac} type ${type}`]),
+    ...(existing && existing.mac !== mac ? [`link set ${link} address ${mac}`] : []),
     `link set ${link} mtu ${mtu} up`,
     ...peers.flatMap((peer) => {
       const via = gatewayAddress(peer.subnet);
@@ -175,10 +175,7 @@ function routesTo({ subnet, mtu }: Peer): (readonly [to: string, options: string
 
 /** Each machine's VXLAN link has a MAC address that follows from its subnet, so peers need no ARP. */
 function macOf(subnet: string): string {
-  const octets = gatewayAddress(subnet).split(".");
-  return ["02", "f1", ...octets.map((octet) => Number(octet).toString(16).padStart(2, "0"))].join(
-    ":",
-  );
+  return macAddress(gatewayAddress(subnet));
 }
 
 /** The input of `wg syncconf`. It contains the private key. */

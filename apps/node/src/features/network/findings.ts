@@ -54,7 +54,7 @@ export async function machineFindings(
     const hint =
       table === "inet firewalld"
         ? "run firewall-cmd --zone=trusted --add-interface=flotilla+"
-        : "accept input on the interfaces flotillav* there";
+        : "accept input on the interfaces flotillav* there; with ufw, run ufw allow in on flotillav+";
     warn("network-input-blocked", what, hint);
   }
   return findings;
