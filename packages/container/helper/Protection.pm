@@ -197,7 +197,9 @@ sub place {
 sub set_attributes {
   my ($directory, $path, $flags, $set, $clear) = @_;
   my $attributes = pack 'Q4', $set, $clear, 0, 0;
-  return syscall($SYS->{mount_setattr}, $directory, "$path", $flags, $attributes, 32) == 0;
+  return 1 if syscall($SYS->{mount_setattr}, $directory, "$path", $flags, $attributes, 32) == 0;
+  my $no_such_call = 38;
+  return $! == $no_such_call ? die "$path: protecting a service's paths needs Linux 5.12\n" : 0;
 }
 
 # REACH: AND_BELOW, or 0 for that one mount.

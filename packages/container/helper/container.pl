@@ -14,6 +14,7 @@ my %call = split /[=,]/, $calls;
 
 my ($AT_FDCWD, $AT_EMPTY_PATH, $AT_RECURSIVE) = (-100, 0x1000, 0x8000);
 my ($READ_ONLY, $NO_SUID, $NO_DEV, $NO_EXEC, $ID_MAP) = (1, 2, 4, 8, 0x100000);
+my $ENOSYS = 38;
 my $PORTS_PROGRAM = 'flotilla_ports';
 
 # The user namespace whose mapping the `m` flag of `bind` applies, and the host ID of its root.
@@ -175,6 +176,27 @@ sub set_attributes {
   return call('mount_setattr', $fd, $path, $flags | $AT_EMPTY_PATH, $attributes, 32) == 0;
 }
 
+# Before Linux 5.12, which has mount_setattr, each mount at or below a path is changed on its own.
+sub remount {
+  my ($path, $set, $clear) = @_;
+  my ($bind_and_remount, $path_only) = (0x1000 | 0x20, 010000000);
+  my %bit = (ro => $READ_ONLY, nosuid => $NO_SUID, nodev => $NO_DEV, noexec => $NO_EXEC);
+  sysopen(my $handle, $path, $path_only) && open(my $table, '<', '/proc/self/mountinfo') or return 0;
+  my $top = readlink '/proc/self/fd/' . fileno $handle;
+  # A later mount hides an earlier one at the same place.
+  my %options = map { (split)[4, 5] } <$table>;
+  my $found;
+  for my $escaped (keys %options) {
+    my $point = $escaped =~ s/\\([0-7]{3})/chr oct $1/ger;
+    next unless index("$point/", "$top/") == 0;
+    my $flags = $set;
+    $flags |= $bit{$_} // 0 for split /,/, $options{$escaped};
+    call('mount', 'none', $point, 0, $bind_and_remount | $flags & ~$clear, 0) == 0 or return 0;
+    $found = 1;
+  }
+  return $found;
+}
+
 # Flags: m ID-mapped, r read-only, d no devices, x executable, R with the mounts below it,
 # L only if the source leads through no symbolic link.
 sub bind_mount {
@@ -185,9 +207,12 @@ sub bind_mount {
   my $tree = $has{L} ? clone_exact_tree($source, $recursive) : clone_tree($source, $recursive);
   my $set = ($has{m} ? $ID_MAP : 0) | ($has{r} ? $READ_ONLY : 0) | ($has{d} ? $NO_DEV : 0);
   my $from_descriptor = 4;
-  set_attributes($tree, '', $recursive, $set, $has{x} ? $NO_EXEC : 0)
+  my $clear = $has{x} ? $NO_EXEC : 0;
+  my $is_set = set_attributes($tree, '', $recursive, $set, $clear);
+  ($is_set || $! == $ENOSYS && !$has{m})
     && (-d "/proc/self/fd/$tree" ? mkdir $target : open(my $file, '>', $target))
     && call('move_mount', $tree, '', $AT_FDCWD, $target, $from_descriptor) == 0
+    && ($is_set || remount($target, $set, $clear))
     or die "cannot mount $source: $!\n";
   call('close', $tree);
 }
@@ -306,7 +331,7 @@ sub create_device {
 
 sub make_read_only {
   my ($path) = @_;
-  set_attributes($AT_FDCWD, $path, $AT_RECURSIVE, $READ_ONLY, 0)
+  set_attributes($AT_FDCWD, $path, $AT_RECURSIVE, $READ_ONLY, 0) || $! == $ENOSYS && remount($path, $READ_ONLY, 0)
     or die "cannot make $path read-only: $!\n";
 }
 

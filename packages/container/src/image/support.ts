@@ -5,6 +5,8 @@ import { ownCapabilities } from "../process/protection.js";
 import { findProgram } from "../programs.js";
 import type { ContainerSupport } from "../runtime.js";
 
+const FEDORA_INIT = "/usr/libexec/catatonit/catatonit";
+
 /**
  * Checks whether this machine can run containers from images. It reads a few files and the runtime's
  * version. `oci` is as in `RuntimeOptions`.
@@ -26,7 +28,7 @@ export async function checkContainerSupport(
     !isPrivileged() && "root with CAP_SYS_ADMIN (run as root)",
     !oci && "crun or runc (apt-get install crun)",
     !findProgram("perl") && "perl (apt-get install perl-base)",
-    !isKernelAtLeast(5, 12) && `Linux 5.12 or newer (this is ${release()})`,
+    !isKernelAtLeast(5, 10) && `Linux 5.10 or newer (this is ${release()})`,
     !hasOverlay() && "the overlay file system (modprobe overlay)",
   ].filter((entry) => entry !== false);
   const limitations = [
@@ -44,7 +46,8 @@ export function hasUserNamespaces(): boolean {
 
 /** A statically linked init that can run in any image. */
 export function findInit(): string | undefined {
-  return findProgram("catatonit") ?? findProgram("tini-static") ?? findProgram("docker-init");
+  const onPath = ["catatonit", "tini-static", "docker-init"].map(findProgram).find(Boolean);
+  return onPath ?? (existsSync(FEDORA_INIT) ? FEDORA_INIT : undefined);
 }
 
 function isPrivileged(): boolean {
