@@ -11,14 +11,23 @@ import {
 import { scratch } from "./support.js";
 
 /** Runs the script on a PATH of stand-ins, whose package manager fails for `unavailable`. */
-function install(manager: string | undefined, missing: string[], unavailable = "none") {
+function install(
+  manager: string | undefined,
+  missing: string[],
+  unavailable = "none",
+  programs = {},
+) {
   const bin = scratch({ calls: "" });
   const add = (name, body) => writeFileSync(join(bin, name), `#!/bin/sh\n${body}`, { mode: 0o755 });
-  for (const { program } of HOST_PACKAGES) if (!missing.includes(program)) add(program, "");
+  for (const { program } of HOST_PACKAGES)
+    if (!missing.includes(program)) add(program, "echo iputils");
   const record = `echo "\${0##*/} $*" >> ${bin}/calls`;
   add("systemctl", record);
   if (manager) add(manager, `${record}; case "$*" in *${unavailable}) echo no such; exit 1; esac`);
-  symlinkSync(execFileSync("which", ["tail"], { encoding: "utf8" }).trim(), join(bin, "tail"));
+  for (const [name, body] of Object.entries(programs)) add(name, `${record}; ${body}`);
+  for (const name of ["tail", "sed"]) {
+    symlinkSync(execFileSync("which", [name], { encoding: "utf8" }).trim(), join(bin, name));
+  }
   const options = { env: { PATH: bin }, encoding: "utf8" } as const;
   const { status, stderr } = spawnSync("/bin/sh", ["-ec", INSTALL_PACKAGES_SCRIPT], options);
   const calls = readFileSync(join(bin, "calls"), "utf8").replaceAll(/ (-\S+|DPkg\S+)/g, "");
@@ -39,10 +48,44 @@ it("installs what is missing with apt, and stops the packaged Caddy", () => {
   ]);
 });
 
+it("replaces an arping that is not that of iputils", () => {
+  const { calls } = install("apt-get", [], "none", {
+    arping: "echo ARPing 2.23, by Thomas Habets",
+  });
+  expect(calls.at(-1)).toBe("apt-get install iputils-arping");
+});
+
+it("waits for each of apt's locks", () => {
+  const locked = '[ -e "$0.$1" ] || { : >"$0.$1"; echo "E: Could not get lock /$1"; exit 100; }';
+  expect(install(undefined, ["crun"], "none", { "apt-get": locked, sleep: ":" })).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining("warning: another apt is running"),
+    calls: ["update", "install crun"].flatMap((verb) => [
+      `apt-get ${verb}`,
+      "sleep 2",
+      `apt-get ${verb}`,
+    ]),
+  });
+});
+
+it("shows the error of apt-get update only if the installation fails too", () => {
+  const broken =
+    '[ $1 != update ] || { echo "Ign:1 x"; echo "E: Failed to fetch x 404"; exit 100; }';
+  expect(install(undefined, ["crun"], "none", { "apt-get": broken })).toMatchObject({
+    status: 0,
+    stderr: "",
+  });
+  const empty = `${broken}; echo "E: Unable to locate package"; exit 100`;
+  expect(install(undefined, ["crun"], "none", { "apt-get": empty }).stderr).toMatch(
+    /^E: Unable to locate package\ncannot install crun\napt-get update: E: Failed to fetch x 404\nhint: make apt-get update work/,
+  );
+});
+
 it("continues without an optional package that dnf lacks", () => {
   expect(install("dnf", ["perl", "ip", "caddy", "restic"], "caddy")).toEqual({
     status: 0,
-    stderr: "warning: cannot install caddy: no such\n",
+    stderr:
+      "warning: cannot install caddy: no such; get it from https://caddyserver.com/docs/install\n",
     calls: [
       expect.stringMatching(/^dnf install perl-interpreter perl-lib .* iproute$/),
       "dnf install caddy",
@@ -73,11 +116,17 @@ it("lists every system module that the Perl programs load", () => {
 
 it.each(["apt", "dnf"] as const)("has the same %s packages as the manual", (manager) => {
   const page = readFileSync(join(import.meta.dirname, "../../../docs/start/install.md"), "utf8");
-  const [required, optional] = [undefined, true].map((wanted) =>
-    installCommand(
-      manager,
-      HOST_PACKAGES.filter(({ isOptional }) => isOptional === wanted),
-    ),
+  const lines = page
+    .replaceAll(/ \\\n +/g, " ")
+    .replaceAll(/ +#.*/g, "")
+    .split("\n");
+  // One unknown name stops a whole command, so a package that some systems lack has a line of its own.
+  const groups = [
+    HOST_PACKAGES.filter(({ isOptional }) => !isOptional),
+    HOST_PACKAGES.filter(({ isOptional, download }) => isOptional && !download),
+    ...HOST_PACKAGES.filter(({ download }) => download).map((each) => [each]),
+  ];
+  expect(lines).toEqual(
+    expect.arrayContaining(groups.map((group) => installCommand(manager, group))),
   );
-  expect(page.replaceAll(/ \\\n +/g, " ")).toContain(`\n${required}\n${optional}    # optional\n`);
 });

@@ -9,6 +9,10 @@ export interface HostPackage extends Readonly<Record<PackageManager, readonly st
   readonly purpose: string;
   /** Some distributions lack it. A machine without it gets no unit that needs it. */
   readonly isOptional?: true;
+  /** A shell command that succeeds if the program is usable. By default, it must be on PATH. */
+  readonly test?: string;
+  /** The source for distributions that have no suitable package. */
+  readonly download?: string;
 }
 
 /** The modules that the helper process and the launcher load. */
@@ -30,6 +34,7 @@ export const HOST_PACKAGES: readonly HostPackage[] = [
       ...["perl-Scalar-List-Utils", "perl-IO"],
     ],
     purpose: "every unit",
+    test: `perl ${PERL_MODULES.map((name) => `-M${name}`).join(" ")} -e 1`,
   },
   { program: "tar", ...same("tar"), purpose: "updates and volume moves" },
   { program: "gzip", ...same("gzip"), purpose: "updates" },
@@ -54,10 +59,24 @@ export const HOST_PACKAGES: readonly HostPackage[] = [
     program: "catatonit",
     ...same("catatonit"),
     purpose: "containers with an init",
+    // Fedora keeps it off PATH.
+    test: "command -v catatonit || [ -x /usr/libexec/catatonit/catatonit ]",
     isOptional: true,
   },
-  { program: "caddy", ...same("caddy"), purpose: "ingress", isOptional: true },
-  { program: "restic", ...same("restic"), purpose: "backups", isOptional: true },
+  {
+    program: "caddy",
+    ...same("caddy"),
+    purpose: "ingress",
+    isOptional: true,
+    download: "https://caddyserver.com/docs/install",
+  },
+  {
+    program: "restic",
+    ...same("restic"),
+    purpose: "backups",
+    isOptional: true,
+    download: "https://restic.net",
+  },
   {
     program: "btrfs",
     ...same("btrfs-progs"),
@@ -69,6 +88,8 @@ export const HOST_PACKAGES: readonly HostPackage[] = [
     apt: ["iputils-arping"],
     dnf: ["iputils"],
     purpose: "floating addresses",
+    // Debian's package `arping` is another program, which announces nothing.
+    test: "case $(arping -V 2>&1) in *iputils* | *BusyBox*) ;; *) false ;; esac",
     isOptional: true,
   },
 ];
