@@ -6,7 +6,7 @@ umask 022
 repository=$(cd "$(dirname "$0")/.." && pwd)
 target=$repository/.cache/debian-server
 packages=$(cd "$repository" && node --input-type=module --eval \
-  'console.log(...(await import("@flotilla/cloud/host-packages")).hostPackageNames("apt"))')
+  'console.log(...(await import("@flotilla/cloud/host-packages")).hostPackageNames("apt"), "ufw")')
 [ "$(cat "$target/packages" 2>/dev/null)" != "$packages" ] || exit 0
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 if ! command -v mmdebstrap >/dev/null 2>&1 || [ ! -e "$keyring" ]; then

@@ -21,9 +21,9 @@ export interface GlobalOptions extends CredentialFiles {
   readonly token?: string;
   readonly tunnel?: string;
   readonly sshUsername?: string;
-  readonly sshTimeout: string;
+  readonly sshTimeout?: string;
   readonly knownHostsFile?: string;
-  readonly strictHostKeyChecking: string | true;
+  readonly strictHostKeyChecking?: string | true;
   readonly debug?: string | true;
 }
 
@@ -55,12 +55,14 @@ export function addGlobalOptions(program: Command, environment: Environment): vo
     "connect to the endpoint and to machines through an SSH tunnel to HOST[:PORT]",
   );
   add("--ssh-username <name>", "SSH user name (default: from the SSH configuration)");
-  add("--ssh-timeout <seconds>", "time limit for establishing an SSH connection", "10");
+  add(
+    "--ssh-timeout <seconds>",
+    "time limit for establishing an SSH connection (default: from the SSH configuration, or 10)",
+  );
   add("--known-hosts-file <file>", "SSH known hosts file (default: from the SSH configuration)");
   add(
     "--strict-host-key-checking [boolean]",
-    "refuse SSH hosts whose key has changed; new keys are saved",
-    "true",
+    "refuse SSH hosts whose key has changed; false ignores host keys (default: from the SSH configuration)",
   );
   add("--debug [boolean]", "print stack traces with errors");
   for (const flags of OF_ETCD) program.addOption(ignored(flags));
@@ -92,8 +94,10 @@ export function warnIgnored(program: Command, command: Command): void {
 export function sshOptions(options: GlobalOptions): SshOptions {
   const { sshUsername, sshTimeout, knownHostsFile, strictHostKeyChecking, tunnel } = options;
   return {
-    strictHostKeyChecking: boolean("--strict-host-key-checking", strictHostKeyChecking),
-    timeoutSeconds: seconds("--ssh-timeout", sshTimeout),
+    ...(strictHostKeyChecking !== undefined && {
+      strictHostKeyChecking: boolean("--strict-host-key-checking", strictHostKeyChecking),
+    }),
+    ...(sshTimeout !== undefined && { timeoutSeconds: seconds("--ssh-timeout", sshTimeout) }),
     ...(sshUsername === undefined ? {} : { username: sshUsername }),
     ...(knownHostsFile === undefined ? {} : { knownHostsFile }),
     ...(tunnel === undefined ? {} : { tunnel }),

@@ -78,11 +78,11 @@ function addCommands(program: Command, context: ContextOf, environment: Environm
   addDoctor(program, context);
   addAlerts(program, context);
   addAudit(program, context);
-  addUpdate(program, context);
+  addUpdate(program, context, environment);
   addAvailability(program, context);
   addRebalance(program, context);
   addMember(program, context);
-  addApart(program, sshCommand(context));
+  addApart(program, sshCommand(context, environment));
   addApart(program, execCommand(context));
   addApart(program, unitsCommand(environment));
   addApart(program, discoveryCommand());

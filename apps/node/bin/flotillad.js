@@ -1,4 +1,5 @@
 #!/usr/bin/env node
+import { setDefaultAutoSelectFamilyAttemptTimeout } from "node:net";
 import { setFlagsFromString } from "node:v8";
 
 // Start-up would grow V8's young generation by 16 MB, which an idle daemon never gives back.
@@ -10,6 +11,8 @@ if (process.versions.node.startsWith("20.")) setFlagsFromString("--interrupt-bud
 const { main } = await import("../dist/main.js");
 setTimeout(() => setFlagsFromString("--semi-space-growth-factor=2"), START_UP_MS).unref();
 
+// Node gives each address of a dual-stack host only 250 ms, which one lost packet exceeds.
+setDefaultAutoSelectFamilyAttemptTimeout(2_500);
 // Node tells of what its libraries do with an address in place of a host name at each start with TLS.
 process.noDeprecation = true;
 process.exit(await main(process.argv.slice(2), process.env));

@@ -1,36 +1,48 @@
 import { spawn } from "node:child_process";
 import type { MachineInfo } from "@flotilla/client";
 import { Command } from "commander";
-import type { Context } from "../context.js";
+import type { Context, ContextOf } from "../context.js";
 import { CliError, Exit } from "../errors.js";
+import { type Environment, type GlobalOptions, sshOptions } from "../global-options.js";
 import { findMachine, machineOfUnit } from "../ssh/find-machine.js";
-import { sshArguments, throughGate } from "../ssh/ssh-options.js";
+import { type Login, readLogins } from "../ssh/logins.js";
+import { type SshOptions, sshArguments, sshHost, throughGate } from "../ssh/ssh-options.js";
 
 interface SshCommandOptions {
   readonly machine?: string;
   readonly unit?: string;
   readonly forwardAgent: boolean;
-  readonly sshPort: string;
+  readonly sshPort?: string;
 }
 
 /**
  * Creates `flotilla ssh`, which opens a shell or runs a command on a machine, or on a unit's
  * machine.
  */
-export function sshCommand(context: (command: Command) => Context): Command {
+export function sshCommand(context: ContextOf, environment: Environment): Command {
   return new Command("ssh")
     .description("open a shell or run a command on a machine, or on a unit's machine")
     .argument("[words...]", "machine ID, machine name or unit, followed by the command")
     .option("-m, --machine <id>", "connect to this machine")
     .option("-u, --unit <name>", "connect to the machine that runs this unit")
     .option("-A, --forward-agent", "forward the local SSH agent to the machine", false)
-    .option("--ssh-port <port>", "SSH port of the machine", "22")
+    .option(
+      "--ssh-port <port>",
+      "SSH port of the machine (default: as in its set-up, or from the SSH configuration)",
+    )
     .action(async (words: string[], options: SshCommandOptions, command: Command) => {
-      await ssh(context(command), words, options);
+      const given = sshOptions(command.optsWithGlobals<GlobalOptions>());
+      await ssh(context(command), words, options, given, readLogins(environment));
     });
 }
 
-async function ssh(context: Context, words: string[], options: SshCommandOptions): Promise<void> {
+async function ssh(
+  context: Context,
+  words: string[],
+  options: SshCommandOptions,
+  given: SshOptions,
+  logins: Readonly<Record<string, Login>>,
+): Promise<void> {
   const { machine, unit, forwardAgent, sshPort } = options;
   if (machine !== undefined && unit !== undefined) {
     throw new CliError("--machine and --unit cannot be used together", { exitCode: 2 });
@@ -38,16 +50,19 @@ async function ssh(context: Context, words: string[], options: SshCommandOptions
   const named = machine !== undefined || unit !== undefined;
   const target = await findTarget(context, options, named ? undefined : words[0]);
   const remote = named ? words : words.slice(1);
+  const login = logins[target.id];
+  // The context's tunnel and user are those of its first machine.
+  const settings = login === undefined ? context.ssh : { ...login, ...given };
+  const saved = login?.address ?? target.ip;
+  const { host } = sshHost(saved);
+  const address = sshPort === undefined ? saved : `[${host}]:${sshPort}`;
   const child = spawn(
     "ssh",
     [
-      ...sshArguments(context.ssh),
-      ...throughGate(context.ssh),
+      ...sshArguments(settings, address, "session"),
+      ...throughGate(settings),
       ...(forwardAgent ? ["-A"] : []),
-      "-p",
-      sshPort,
-      target.ip,
-      ...(remote.length === 0 ? [] : ["--", ...remote]),
+      ...["--", host, ...remote],
     ],
     { stdio: "inherit" },
   );

@@ -1,39 +1,113 @@
-/** The SSH settings from fleetctl's global flags. An absent field uses ssh's default. */
+import { spawnSync } from "node:child_process";
+
+/** The SSH settings from fleetctl's global flags. An absent field is left to the SSH configuration. */
 export interface SshOptions {
   readonly username?: string;
   readonly knownHostsFile?: string;
-  readonly strictHostKeyChecking: boolean;
-  readonly timeoutSeconds: number;
+  readonly strictHostKeyChecking?: boolean;
+  readonly timeoutSeconds?: number;
   /** The jump host, as `HOST[:PORT]`. */
   readonly tunnel?: string;
 }
 
+/** The user's own session, a script whose output is read, or a connection that only forwards. */
+export type SshUse = "session" | "script" | "forward";
+
+/** The effective configuration for one host, as `ssh -G` prints it. */
+type SshConfig = ReadonlyMap<string, string>;
+
 /**
- * Returns the OpenSSH arguments for these options. With strict checking, a new host key is stored
- * and a changed one is refused. Without it, host keys are ignored.
+ * The settings that would break a connection which no user watches. scp overrides most of them too.
+ * Each applies only if the configuration has another value, because older clients reject newer keywords.
  */
-export function sshArguments(options: SshOptions): string[] {
-  const { username, knownHostsFile, strictHostKeyChecking, timeoutSeconds } = options;
-  const known = strictHostKeyChecking ? knownHostsFile : "/dev/null";
-  return [
-    ...setting("ConnectTimeout", String(Math.ceil(timeoutSeconds))),
-    ...setting("StrictHostKeyChecking", strictHostKeyChecking ? "accept-new" : "no"),
-    ...(known === undefined ? [] : setting("UserKnownHostsFile", known)),
-    ...(strictHostKeyChecking ? [] : setting("LogLevel", "ERROR")),
-    ...(username === undefined ? [] : ["-l", username]),
-  ];
+const UNATTENDED = {
+  RemoteCommand: "none",
+  RequestTTY: "no",
+  PermitLocalCommand: "no",
+  ForwardAgent: "no",
+  ForwardX11: "no",
+  ForkAfterAuthentication: "no",
+  StdinNull: "no",
+};
+
+/** Returns ssh's options for `HOST[:PORT]`. The host itself must follow them. */
+export function sshArguments(options: SshOptions, address: string, use: SshUse): string[] {
+  const { username, knownHostsFile, timeoutSeconds } = options;
+  const given = [...(username === undefined ? [] : ["-l", username]), ...sshHost(address).port];
+  const config = readConfig(given, address);
+  const hasTimeout = (config.get("connecttimeout") ?? "none") !== "none";
+  const timeout = timeoutSeconds ?? (hasTimeout ? undefined : 10);
+  const settings = {
+    ConnectTimeout: timeout && Math.ceil(timeout),
+    UserKnownHostsFile: knownHostsFile,
+    ...hostKeySettings(options, config),
+    ...(use !== "session" && unattendedSettings(config, use)),
+  };
+  const set = Object.entries(settings).filter(([, value]) => value !== undefined);
+  return [...set.flatMap(([name, value]) => setting(name, String(value))), ...given];
 }
+
+/** Returns the host name or address to which ssh connects for `HOST[:PORT]`, unless it uses a proxy. */
+export function directHost(options: SshOptions, address: string): string | undefined {
+  const config = readConfig([], address);
+  const isProxied = options.tunnel ?? config.get("proxyjump") ?? config.get("proxycommand");
+  return isProxied ? undefined : config.get("hostname");
+}
+
+/** The result is empty if ssh is missing or refuses its configuration. The connection then says why. */
+function readConfig(given: readonly string[], address: string): SshConfig {
+  const args = ["-G", ...given, "--", sshHost(address).host];
+  const { stdout } = spawnSync("ssh", args, { encoding: "utf8", timeout: 30_000 });
+  const lines = (stdout ?? "").matchAll(/^(\w+) (.*?)\r?$/gm);
+  return new Map([...lines].map(([, name = "", value = ""]) => [name, value]));
+}
+
+function hostKeySettings(
+  { strictHostKeyChecking: isStrict }: SshOptions,
+  config: SshConfig,
+): object {
+  if (isStrict === false) {
+    return { StrictHostKeyChecking: "no", UserKnownHostsFile: "/dev/null", LogLevel: "ERROR" };
+  }
+  const configured = config.get("stricthostkeychecking");
+  // Without a terminal, nobody could answer ssh's question about a new key.
+  const cannotAsk = configured === "ask" && !process.stdin.isTTY;
+  const isTooLax = configured === "false" && isStrict;
+  return cannotAsk || isTooLax ? { StrictHostKeyChecking: "accept-new" } : {};
+}
+
+function unattendedSettings(config: SshConfig, use: "script" | "forward"): object {
+  const differs = ([name, value]: [string, string]): boolean =>
+    (config.get(name.toLowerCase()) ?? value).replace(/^false$/, "no") !== value;
+  const ownSession = config.get("sessiontype") ?? "default";
+  return {
+    ...Object.fromEntries(Object.entries(UNATTENDED).filter(differs)),
+    // Errors are read from ssh's messages.
+    ...(/^(SILENT|QUIET|FATAL|DEBUG)/.test(config.get("loglevel") ?? "") && { LogLevel: "ERROR" }),
+    ...(config.get("serveraliveinterval") === "0" && { ServerAliveInterval: 15 }),
+    ...(use === "script"
+      ? { ClearAllForwardings: "yes", ...(ownSession !== "default" && { SessionType: "default" }) }
+      : // A shared connection would keep the forwarding after this process has exited.
+        { ControlPath: "none" }),
+    // A port of the user's own forwardings may be in use by another session.
+    ...(use === "forward" && {
+      ExitOnForwardFailure: FORWARDINGS.some((name) => config.has(name)) ? "no" : "yes",
+    }),
+  };
+}
+
+const FORWARDINGS = ["localforward", "remoteforward", "dynamicforward"];
 
 /**
  * Returns the arguments that route ssh through the tunnel's host. It uses ProxyCommand, because
  * `-J` would not apply the same options to the jump host.
  */
 export function throughGate(options: SshOptions): string[] {
-  if (options.tunnel === undefined) return [];
-  const { host, port } = sshHost(options.tunnel);
-  const command = ["ssh", ...sshArguments(options), ...port].map(quoted).join(" ");
+  const { tunnel } = options;
+  if (tunnel === undefined) return [];
+  const command = ["ssh", ...sshArguments(options, tunnel, "session")].map(quoted).join(" ");
   // ssh replaces %h and %p with the target machine.
-  return setting("ProxyCommand", `${command} -W '[%h]:%p' ${quoted(host)}`);
+  return setting("ProxyCommand", `${command} -W '[%h]:%p' ${quoted(sshHost(tunnel).host)}`);
 }
 
 /**

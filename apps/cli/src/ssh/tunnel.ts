@@ -46,18 +46,15 @@ async function openTunnel(
   const path = join(folder, "api.sock");
   const far =
     endpoint.type === "unix" ? endpoint.path : `${bracketed(endpoint.host)}:${endpoint.port}`;
-  const { host, port } = sshHost(tunnel);
   const ssh = spawn(
     "ssh",
     [
-      ...sshArguments(options),
-      "-o",
-      "ExitOnForwardFailure=yes",
-      ...port,
+      ...sshArguments(options, tunnel, "forward"),
       "-N",
       "-L",
       `${path}:${far}`,
-      host,
+      "--",
+      sshHost(tunnel).host,
     ],
     { stdio: ["ignore", "ignore", "pipe"] },
   );

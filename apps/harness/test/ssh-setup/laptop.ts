@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestHost } from "@flotilla/test-support";
 import { stagePackage } from "../../../../scripts/package/stage.mjs";
@@ -16,7 +16,14 @@ export class Laptop implements AsyncDisposable {
   readonly #enter: readonly string[];
   readonly #mirror: RealProcess;
 
-  constructor(home: string, { enter }: TestHost) {
+  timeoutMs = 400_000;
+
+  /** `nodes` has the binaries of the mirror, by CPU. */
+  constructor(
+    home: string,
+    { enter }: Pick<TestHost, "enter">,
+    nodes: Record<string, string> = { [process.arch]: process.execPath },
+  ) {
     this.home = home;
     this.#enter = enter;
     stagePackage(join(home, "package"));
@@ -28,16 +35,16 @@ export class Laptop implements AsyncDisposable {
     mkdirSync(join(home, "bin"));
     const ssh = `#!/bin/sh\necho $$ >${home}/ssh.pid\nexec /usr/bin/ssh -F ${home}/ssh_config "$@"\n`;
     writeFileSync(join(home, "bin/ssh"), ssh, { mode: 0o755 });
-    execFileSync(enter[0], [...enter.slice(1), "ip", "route", "del", "default"]);
-    const httpd = ["busybox", "httpd", "-f", "-p", "127.0.0.1:8000", "-h", mirrorNode(home)];
+    execFileSync(enter[0], [...enter.slice(1), "ip", "route", "flush", "default"]);
+    const httpd = ["busybox", "httpd", "-f", "-p", "127.0.0.1:8000", "-h", mirrorNode(home, nodes)];
     const args = [...enter.slice(1), ...httpd];
     this.#mirror = new RealProcess({ command: enter[0], args, log: join(home, "mirror.log") });
   }
 
-  useKey(name: "right" | "wrong"): void {
+  useKey(name: "right" | "wrong", more = ""): void {
     const { home } = this;
     const config = `IdentityFile ${home}/${name}\nUserKnownHostsFile ${home}/known_hosts\nLogLevel ERROR\n`;
-    writeFileSync(join(home, "ssh_config"), config);
+    writeFileSync(join(home, "ssh_config"), config + more);
   }
 
   /** Ends the latest SSH connection. */
@@ -52,7 +59,9 @@ export class Laptop implements AsyncDisposable {
   }
 
   exec(...command: string[]): Promise<RunResult> {
-    return run(this.#enter[0], [...this.#enter.slice(1), ...command], { timeoutMs: 400_000 });
+    return run(this.#enter[0], [...this.#enter.slice(1), ...command], {
+      timeoutMs: this.timeoutMs,
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -60,18 +69,20 @@ export class Laptop implements AsyncDisposable {
   }
 }
 
-/** Lays this Node out as nodejs.org does, and returns the directory. */
-function mirrorNode(home: string): string {
-  const name = `node-v24.0.0-linux-${process.arch}`;
+/** Lays Node's binaries out as nodejs.org does, and returns the directory. */
+function mirrorNode(home: string, nodes: Record<string, string>): string {
   const mirror = join(home, "mirror");
-  for (const folder of [`${name}/bin`, "v24.0.0", "latest-v24.x"]) {
-    mkdirSync(join(mirror, folder), { recursive: true });
+  for (const [cpu, binary] of Object.entries(nodes)) {
+    const name = `node-v24.0.0-linux-${cpu}`;
+    for (const folder of [`${name}/bin`, "v24.0.0", "latest-v24.x"]) {
+      mkdirSync(join(mirror, folder), { recursive: true });
+    }
+    copyFileSync(binary, join(mirror, name, "bin/node"));
+    writeFileSync(join(mirror, name, "LICENSE"), "MIT\n");
+    const file = join(mirror, "v24.0.0", `${name}.tar.gz`);
+    execFileSync("tar", ["-I", "gzip -1", "-cf", file, "-C", mirror, name]);
+    const sha256 = createHash("sha256").update(readFileSync(file)).digest("hex");
+    appendFileSync(join(mirror, "latest-v24.x/SHASUMS256.txt"), `${sha256}  ${name}.tar.gz\n`);
   }
-  copyFileSync(process.execPath, join(mirror, name, "bin/node"));
-  writeFileSync(join(mirror, name, "LICENSE"), "MIT\n");
-  const file = join(mirror, "v24.0.0", `${name}.tar.gz`);
-  execFileSync("tar", ["-I", "gzip -1", "-cf", file, "-C", mirror, name]);
-  const sha256 = createHash("sha256").update(readFileSync(file)).digest("hex");
-  writeFileSync(join(mirror, "latest-v24.x/SHASUMS256.txt"), `${sha256}  ${name}.tar.gz\n`);
   return mirror;
 }

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { TestNetwork, waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { SystemdHost } from "../operations/systemd-host.js";
-import type { RunResult } from "../run.js";
+import { type RunResult, run } from "../run.js";
 import { Laptop, NODE_MIRROR } from "./laptop.js";
 import { canRentServers, rentServer } from "./rented-server.js";
 
@@ -30,6 +30,18 @@ services:
     deploy: { replicas: 3 }
 `;
 
+/** Lists a server's network and firewall, and the files and cgroups that no package accounts for. */
+async function stateOf(host: SystemdHost): Promise<string[]> {
+  const [enter, ...inside] = host.networkPrefix;
+  const network =
+    "ip -brief address; ip route show table all; ip rule; nft list tables; iptables -S";
+  const { stdout } = await run(enter, [...inside, "sh", "-ec", network]);
+  const files =
+    await host.sh(`find /usr/local /root /home /opt /srv /tmp /var/tmp /dev/shm /etc/systemd/system/*flotilla* 2>/dev/null || :
+    find /etc /run /var /sys/fs/cgroup -ipath '*flotilla*' -prune -print; ls -d /var/lib/check-* 2>/dev/null || :`);
+  return (stdout + files).split("\n");
+}
+
 describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
   const resources: AsyncDisposable[] = [];
   const servers: { host: SystemdHost; ip: string }[] = [];
@@ -38,6 +50,7 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
   let m1: SystemdHost;
   let m2: SystemdHost;
   let m3: SystemdHost;
+  let untouched: string[];
 
   beforeAll(async () => {
     root = mkdtempSync(join(tmpdir(), "flotilla-ssh-"));
@@ -53,6 +66,18 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
     await m3.sh(
       `printf 'Package: catatonit\\nPin: version *\\nPin-Priority: -1\\n' >/etc/apt/preferences`,
     );
+    await m3.sh(`apt-get update -qq; apt-get install -qqy --no-install-recommends ufw
+      ufw allow 22/tcp; ufw --force enable; ufw app list`);
+    untouched = await stateOf(m3);
+    // The default route leaves through an interface that no other machine reaches, as in many VMs.
+    const [enter, ...inside] = m1.networkPrefix;
+    await run(enter, [
+      ...inside,
+      "sh",
+      "-ec",
+      `ip link add nat0 up type veth peer natgw; ip link set natgw up
+      ip address add 10.0.2.15/24 dev nat0; ip route replace default via 10.0.2.2`,
+    ]);
   }, 300_000);
 
   afterAll(async () => {
@@ -62,12 +87,13 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
 
   const init = (...args: string[]) =>
     laptop.flotilla("machine", "init", `deploy@${servers[0].ip}`, ...OPTIONS, ...args);
-  const add = () =>
+  const add = (...args: string[]) =>
     laptop.flotilla(
       "machine",
       "add",
       ...servers.slice(1).map(({ ip }) => `root@${ip}`),
       ...OPTIONS,
+      ...args,
     );
   const json = async (...args: string[]) =>
     JSON.parse((await succeeds(laptop.flotilla(...args, "-o", "json"))).stdout);
@@ -93,6 +119,20 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
     expect(code).toBe(1);
   }
 
+  it("refuses an unknown host key if the SSH configuration does, and passes on the user that a cloud image wants", async () => {
+    laptop.useKey("right", "StrictHostKeyChecking yes\n");
+    await fails(init("--dry-run"), /its host key is unknown.*known_hosts/s);
+    expect(existsSync(join(laptop.home, "known_hosts"))).toBe(false);
+    laptop.useKey("right");
+    const forced = `ForceCommand echo 'Please login as the user "ubuntu" rather than the user "root".'; exit 142`;
+    await m1.sh(
+      `printf 'Match User root\\n%s\\n' "$1" >>/etc/ssh/sshd_config; systemctl restart ssh`,
+      forced,
+    );
+    const asRoot = laptop.flotilla("machine", "init", `root@${servers[0].ip}`, ...OPTIONS);
+    await fails(asRoot, /Please login as .*hint: repeat the command with ubuntu@10\./s);
+  });
+
   it("explains a wrong key, a closed SSH port and a sudo that asks for a password", async () => {
     laptop.useKey("wrong");
     await fails(init(), /cannot log in to deploy@.* none of your SSH keys\n.*hint: .*ssh-add/s);
@@ -105,9 +145,11 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
   });
 
   it("shows the plan, and changes nothing in a dry run", async () => {
+    laptop.useKey("right", "RemoteCommand tmux\nRequestTTY force\nLogLevel QUIET\n");
     const { stdout } = await succeeds(init("--dry-run"));
+    laptop.useKey("right");
     expect(stdout).toMatch(
-      /^Plan for .*\n {2}install the packages crun iproute2 nftables .*\n {2}install Flotilla .* with Node 24 .*\n {2}create a cluster\n$/,
+      /^Plan for .*\n {2}install the packages crun iproute2 nftables .*\n {2}install Flotilla .* with Node 24 .*\n {2}use the address 10\.77\.0\.\d+, at which SSH reached it.*\n {2}create a cluster\n$/,
     );
     await m1.sh('test ! -e /usr/sbin/nft; test -z "$(ls -A /usr/local/lib)"');
   });
@@ -136,6 +178,17 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
     await succeeds(init());
     expect(await json("context", "issued")).toEqual(issued);
     expect(await json("context", "ls")).toHaveLength(1);
+    expect((await succeeds(laptop.flotilla("ssh", "m1", "whoami"))).stdout).toBe("deploy\n");
+  });
+
+  it("changes a machine's address with one command", async () => {
+    for (const ip of ["10.0.2.15", servers[0].ip]) {
+      await succeeds(init(`--public-ip=${ip}`));
+      expect(await json("machine", "ls")).toMatchObject([{ name: "m1", ip }]);
+    }
+    expect(await json("context", "ls")).toEqual([
+      expect.not.objectContaining({ tunnel: expect.any(String) }),
+    ]);
   });
 
   it("names closed ports in both directions, and adds the machines once they are open", async () => {
@@ -152,11 +205,15 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
     expect(code).toBe(1);
     await Promise.all([unblock(m1), unblock(m2)]);
 
-    const added = await succeeds(add());
+    expect(stderr).toContain(`ufw allow proto tcp from ${ip1} to any port 2379,2380,49153`);
+    expect(await m3.sh("ufw status")).not.toMatch(/49153|443/);
+
+    const added = await succeeds(add("--open-ports"));
+    expect(await m3.sh("ufw status")).not.toMatch(/49153.*Anywhere/);
     expect(added.stderr).toMatch(
       /warning: cannot install catatonit: E: .* no installation candidate/,
     );
-    expect(added.stderr).not.toContain("trial container");
+    expect(added.stderr).not.toMatch(/trial container|cannot (look up|reach|test)|firewall/);
     await waitFor("three voters", async () => {
       const members = await json("machine", "ls");
       return members.filter(({ store, state }) => store === "voter" && state === "up").length === 3;
@@ -178,6 +235,23 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
       const get = () => laptop.exec("busybox", "wget", "-qO-", `http://${ip}:8080/`);
       await waitFor(`web on ${ip}`, async () => (await get()).stdout === "hello");
     }
+    const web = (await json(...compose, "ps"))
+      .map(({ name }) => name)
+      .filter((name) => /^web/.test(name));
+    for (const index of web.map((name) => name.slice(4))) {
+      const get = [
+        "exec",
+        "-T",
+        `--index=${index}`,
+        "web",
+        "/busybox",
+        "wget",
+        "-qO-",
+        "http://web-1/",
+      ];
+      expect((await succeeds(laptop.flotilla(...compose, ...get))).stdout).toBe("hello");
+    }
+    expect(web).toHaveLength(3);
     const reapers = (await json(...compose, "ps")).filter(({ service }) => service === "reaper");
     const used = (await json("machine", "ls")).filter(({ id }) =>
       reapers.some(({ machine }) => machine === id),
@@ -188,13 +262,28 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
   it("checks a running machine's containers, ports and tunnel", async () => {
     const good = await attempt(m2, "flotillad check");
     expect(good).toMatch(
-      /^ok +crun \S+ ran a container with a network\n(ok +the ports .*\n){2}exit 0/m,
+      /^ok +crun \S+ ran a container with a network\n(ok +the ports .*\n){2}ok +a container can look up names\nok +.*ingress can reach a container\nok +m\d can reach a container here\nexit 0/m,
     );
-    await block(m3, "udp dport 8473");
+    await block(m3, "udp dport 8473", "udp dport 553");
     const bad = await attempt(m3, "flotillad check");
     await unblock(m3);
     expect(bad).toMatch(/^warning +catatonit .*\n +hint: run apt-get install catatonit$/m);
+    expect(bad).toMatch(/^error +a container cannot look up names\n +hint: accept .* port 553/m);
+    expect(bad).toMatch(/^error +m\d cannot reach a container here/m);
     expect(bad).toMatch(/^error +m1 does not answer through the tunnel on UDP port 8473.*exit 1/ms);
+  });
+
+  it("updates the cluster to the laptop's package with one command", async () => {
+    const apply = () =>
+      succeeds(
+        laptop.flotilla("update", "apply", NODE_MIRROR, "--rejoin-within=150s", "--healthy-for=0"),
+      );
+    const { stdout, stderr } = await apply();
+    expect(stderr).toContain(`keep a copy of ${laptop.home}/.config/flotilla/signing.key`);
+    const [, version] = /Update to (\S+\+[\da-f]{12}): done\n$/.exec(stdout);
+    for (const host of [m1, m2, m3])
+      expect(await host.sh("flotillad --version")).toBe(`${version}\n`);
+    expect((await apply()).stdout).not.toMatch(/Publishing|restarting/);
   });
 
   it("uninstalls, keeps the data, and can be installed again from an archive", async () => {
@@ -217,7 +306,15 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
       laptop.flotilla("machine", "add", `root@${servers[2].ip}`, "--archive", archive),
     );
     expect((await json("machine", "ls")).map(({ name }) => name)).toEqual(["m1", "m2", "m3"]);
-    await m3.sh(`flotillad uninstall --delete-data --force; test ! -e ${data}`);
+    const printed = await m3.sh(
+      `rm /run/flotilla.tar.gz; flotillad uninstall --delete-data --force`,
+    );
+    expect(printed).toMatch(/Kept the system packages.*Kept the ports that were opened in ufw/s);
+    const left = (await stateOf(m3)).filter((line) => !untouched.includes(line));
+    // Root's folders for configuration and caches are not Flotilla's own.
+    expect(
+      left.filter((line) => !/^-A ufw-user-input |^\/root\/\.(config|cache)$/.test(line)),
+    ).toEqual([]);
   });
 
   it("connects through SSH if the API's port is closed to the laptop", async () => {

@@ -36,6 +36,8 @@ export interface IngressCertificate {
   readonly error?: string;
   /** The time of the next attempt after an error, in milliseconds since the epoch. */
   readonly retryAt?: number;
+  /** The name is public, but gets its certificate from the ingress CA, because no ACME directory is set. */
+  readonly needsAcme?: boolean;
 }
 
 /** A host name and path prefix, and the instances that serve it. */

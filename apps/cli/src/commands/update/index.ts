@@ -4,12 +4,15 @@ import { messageOf } from "@flotilla/internal";
 import type { Command } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { createOutput } from "../../create-context.js";
+import { withSource } from "../../distribution/options.js";
 import { CliError } from "../../errors.js";
+import type { Environment } from "../../global-options.js";
 import { withFormat } from "../../output/format-option.js";
 import { table } from "../../output/table.js";
 import { bytes, longTime } from "../../output/times.js";
 import { spanOption } from "../../span-option.js";
-import { type PolicyOptions, policyOf, withPolicy } from "./policy-options.js";
+import type { ApplyOptions } from "./apply.js";
+import { type PolicyOptions, policyOf, STORED_FORMAT, withPolicy } from "./policy-options.js";
 import { followUpdate, statusText } from "./progress.js";
 import type { SignOptions } from "./signing.js";
 
@@ -18,10 +21,22 @@ interface Blocking {
 }
 
 /** Adds `flotilla update`. */
-export function addUpdate(program: Command, context: ContextOf): void {
+export function addUpdate(program: Command, context: ContextOf, environment: Environment): void {
   const update = program.command("update").description("update Flotilla on the cluster's machines");
   const add = (usage: string, description: string): Command =>
     withFormat(update.command(usage)).description(description);
+  withPolicy(
+    withSource(add("apply", "update the machines to the release of this flotilla command")),
+  )
+    .option(
+      "--signing-key <file>",
+      "private key that the cluster trusts (default: one that is created once)",
+    )
+    .option("--allow-downgrade", "accept a release that is older than a machine's", false)
+    .option("--no-block", "return without waiting for the machines")
+    .action(async (options: ApplyOptions, command: Command) =>
+      (await import("./apply.js")).apply(context(command), options, environment),
+    );
   addRollout(add, context);
   addReleases(add, context);
   addChannels(add, context);
@@ -81,7 +96,11 @@ function addReleases(add: Add, context: ContextOf): void {
     .requiredOption("--signing-key <file>", "private key from flotilla update keygen")
     .option("--release-version <version>", "semantic version (default: from the archive's name)")
     .option("--architecture <name>", "CPU architecture (default: from the archive's name)")
-    .option("--stored-format <number>", "newest format of stored data that the release reads", "1")
+    .option(
+      "--stored-format <number>",
+      "newest format of stored data that the release reads",
+      String(STORED_FORMAT),
+    )
     .option("--out <file>", "release file to write (default: flotilla-VERSION-linux-ARCH.release)")
     .action(async (archive: string, options: SignOptions, command: Command) =>
       (await import("./signing.js")).sign(archive, options, createOutput(command)),

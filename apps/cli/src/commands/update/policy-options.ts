@@ -17,6 +17,9 @@ export interface PolicyOptions {
   readonly timeout: string;
 }
 
+/** The newest format of stored data that this release reads. */
+export const STORED_FORMAT = 1;
+
 const collect = (value: string, earlier: string[] = []): string[] => [...earlier, value];
 
 export function withPolicy(command: Command): Command {

@@ -8,6 +8,7 @@ import { addressesOf, enrolledConfig } from "../enrolled/enrolled-config.js";
 import { say } from "../setup/report.js";
 import { readSavedSetup } from "../setup/saved-setup.js";
 import { checkContainers } from "./containers.js";
+import { checkPaths } from "./paths.js";
 import { portProblems, tunnelProblems } from "./ports.js";
 import type { Problem } from "./problem.js";
 import { programProblems } from "./programs.js";
@@ -29,7 +30,7 @@ export async function check({ flags }: Invocation, environment: Environment): Pr
     }
   }
 
-  report(programProblems(path), "all programs are installed");
+  report(await programProblems(path), "all programs are installed");
   const { problems, success, betterRuntime } = await checkContainers(config, path);
   report(problems, success);
   if (saved !== undefined && betterRuntime !== undefined) {
@@ -46,7 +47,11 @@ export async function check({ flags }: Invocation, environment: Environment): Pr
     if (each.outcome === "untested") say(`skipped  ports: ${each.api} is starting or too old`);
     else report(portProblems([each]), `the ports to and from the manager ${each.api} are open`);
   }
-  const client = createClient({ endpoints: [`unix://${join(dataDirectory, "api.sock")}`] });
-  if (saved !== undefined) report(await tunnelProblems(client), undefined);
+  if (saved === undefined) return exitCode;
+  const socket = join(dataDirectory, "api.sock");
+  const paths = await checkPaths(socket);
+  for (const success of paths.successes) report([], success);
+  report(await tunnelProblems(createClient({ endpoints: [`unix://${socket}`] })), undefined);
+  report(paths.problems, undefined);
   return exitCode;
 }

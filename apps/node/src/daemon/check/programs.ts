@@ -5,6 +5,8 @@ import {
   installCommand,
   PERL_MODULES,
 } from "@flotilla/cloud/host-packages";
+import { messageOf } from "@flotilla/internal";
+import { resticVersion } from "../../features/backups/index.js";
 import { findProgram } from "../../find-program.js";
 import type { Problem } from "./problem.js";
 
@@ -18,26 +20,48 @@ const SUBSTITUTES: Readonly<Record<string, readonly string[]>> = {
 /** Returns the advice that installs a program on this distribution. */
 export function installHint(program: string, path: string): string {
   const packages = HOST_PACKAGES.filter((each) => each.program === program);
-  if (findProgram("apt-get", path)) return `run ${installCommand("apt", packages)}`;
-  if (findProgram("dnf", path)) return `run ${installCommand("dnf", packages)}`;
-  return `install ${program}`;
+  const manager = findProgram("apt-get", path) ? "apt" : findProgram("dnf", path) && "dnf";
+  const download = packages[0]?.download;
+  const install = manager ? `run ${installCommand(manager, packages)}` : `install ${program}`;
+  return download ? `${install}, or get it from ${download}` : install;
 }
 
-/** Returns a problem for each program that is not on `path`. No unit runs without Perl. */
-export function programProblems(path: string): Problem[] {
-  const isMissing = ({ program }: HostPackage): boolean =>
-    [program, ...(SUBSTITUTES[program] ?? [])].every((name) => !findProgram(name, path));
-  const problems = HOST_PACKAGES.filter(isMissing)
-    // The problem about crun covers it.
-    .filter(({ program }) => program !== "runc")
-    .map(
-      ({ program, purpose, isOptional }): Problem => ({
-        severity: program === "perl" ? "fatal" : isOptional ? "warning" : "error",
-        what: `${program} is not on PATH, and is needed for ${purpose}`,
-        hint: installHint(program, path),
-      }),
-    );
-  return [...problems, ...moduleProblems(path)];
+/** Returns a problem for each program that is not on `path`, or is unsuitable. No unit runs without Perl. */
+export async function programProblems(path: string): Promise<Problem[]> {
+  // The problem about crun covers runc.
+  const packages = HOST_PACKAGES.filter(({ program }) => program !== "runc");
+  const problems = packages.flatMap((each): Problem[] => {
+    const { program, purpose, isOptional } = each;
+    const fault = faultOf(each, path);
+    if (fault === undefined) return [];
+    const severity = program === "perl" ? "fatal" : isOptional ? "warning" : "error";
+    const what = `${program} ${fault}, and is needed for ${purpose}`;
+    return [{ severity, what, hint: installHint(program, path) }];
+  });
+  return [...problems, ...moduleProblems(path), ...(await resticProblems(path))];
+}
+
+function faultOf({ program, test }: HostPackage, path: string): string | undefined {
+  if (SUBSTITUTES[program]?.some((name) => findProgram(name, path))) return undefined;
+  const isFound = findProgram(program, path) !== undefined;
+  // moduleProblems has more to say about Perl.
+  const isUsable =
+    test === undefined || program === "perl"
+      ? isFound
+      : spawnSync("/bin/sh", ["-c", test], { env: { PATH: path } }).status === 0;
+  if (isUsable) return undefined;
+  return isFound ? "is another program of that name" : "is not on PATH";
+}
+
+async function resticProblems(path: string): Promise<Problem[]> {
+  if (findProgram("restic", path) === undefined) return [];
+  return await resticVersion().then(
+    () => [],
+    (error: unknown): Problem[] => {
+      const hint = "for backups, get a newer one from https://restic.net";
+      return [{ severity: "warning", what: messageOf(error), hint }];
+    },
+  );
 }
 
 function moduleProblems(path: string): Problem[] {

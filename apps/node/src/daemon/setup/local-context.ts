@@ -1,6 +1,7 @@
 import { createPublicKey, X509Certificate } from "node:crypto";
+import { existsSync, readdirSync, rmdirSync, rmSync } from "node:fs";
 import { homedir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import * as v from "valibot";
 import { generateKey } from "../../pki/authority.js";
 import { readIfPresent, readJsonFile, writeDurably, writeJsonFile } from "../../pki/files.js";
@@ -16,15 +17,15 @@ const ContextsSchema = v.looseObject({
 
 /** The user's `flotilla` context for the daemon on this machine. It is recognized by its socket. */
 export class LocalContext {
-  readonly #directory: string;
+  readonly directory: string;
   readonly #file: string;
   readonly #socket: string;
 
   constructor(environment: Environment, socket: string) {
     const home =
       environment["XDG_CONFIG_HOME"] || join(environment["HOME"] || homedir(), ".config");
-    this.#directory = join(home, "flotilla");
-    this.#file = join(this.#directory, "contexts.json");
+    this.directory = join(home, "flotilla");
+    this.#file = join(this.directory, "contexts.json");
     this.#socket = `unix://${socket}`;
   }
 
@@ -48,7 +49,7 @@ export class LocalContext {
     return { name: chosen, isCurrent: current === chosen };
   }
 
-  /** Removes the context, if it exists. */
+  /** Removes the context, if it exists, and the files that only it has used. */
   remove(): void {
     const all = readJsonFile(this.#file, ContextsSchema);
     if (all === undefined) return;
@@ -57,6 +58,16 @@ export class LocalContext {
     );
     const current = others.some(([name]) => name === all.current) ? all.current : undefined;
     writeJsonFile(this.#file, { ...all, current, contexts: Object.fromEntries(others) });
+    if (others.length === 0) rmSync(this.#file);
+    const certificates = join(this.directory, "certificates");
+    const folders = Object.values(all.contexts).map(({ certFile = "" }) => dirname(certFile));
+    for (const folder of folders.filter((each) => dirname(each) === certificates)) {
+      if (JSON.stringify(others).includes(folder)) continue;
+      rmSync(folder, { recursive: true, force: true });
+    }
+    for (const folder of [certificates, this.directory]) {
+      if (existsSync(folder) && readdirSync(folder).length === 0) rmdirSync(folder);
+    }
   }
 
   /** Returns the files of a cluster's admin certificate. Gets one from `issue` if there is no fresh one. */
@@ -65,7 +76,7 @@ export class LocalContext {
     issue: (publicKey: string) => Promise<string>,
   ): Promise<{ readonly caFile: string; readonly certFile: string; readonly keyFile: string }> {
     const directory = join(
-      this.#directory,
+      this.directory,
       "certificates",
       `admin-${authorityFingerprint(ca).slice(0, 16)}`,
     );

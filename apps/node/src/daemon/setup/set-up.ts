@@ -16,6 +16,7 @@ import { type JoinToken, parseJoinToken } from "../../pki/join-token.js";
 import { shellWord } from "../../shell-word.js";
 import type { Environment, Invocation, SetupCommand } from "../arguments.js";
 import { checkContainers } from "../check/containers.js";
+import { checkPaths } from "../check/paths.js";
 import { portProblems, tunnelProblems } from "../check/ports.js";
 import { enforce } from "../check/problem.js";
 import { programProblems } from "../check/programs.js";
@@ -79,7 +80,7 @@ export async function setUp(
     const config = await updateRunning(run);
     await waitUntilHealthy(client, "check the daemon's log");
     await checkCluster(run, config);
-    await checkTunnel(run, client);
+    await checkNetwork(run, client);
     say(await finish(run, config, onlineIssuer(client)));
     if (!hasSlots(dataDirectory)) await addSlots(run);
     return undefined;
@@ -119,7 +120,7 @@ export async function setUp(
   }
   await service.start(viaLauncher || undefined);
   await waitUntilHealthy(client, `check journalctl -u ${service.name}`, service);
-  await checkTunnel(run, client);
+  await checkNetwork(run, client);
   say(`${service.name} is enabled and running.\n${summary}`);
   return undefined;
 }
@@ -130,7 +131,7 @@ async function checkHost(
   given: GivenOptions,
   path: string,
 ): Promise<GivenOptions> {
-  enforce(programProblems(path));
+  enforce(await programProblems(path));
   if (!command.check) return given;
   const saved = readSavedSetup(given.load()["data-dir"]);
   const config = given.load({ network: "true", ...saved?.options });
@@ -146,8 +147,12 @@ async function checkCluster({ command, enrollment }: Run, config: Config): Promi
     enforce(portProblems(await checkPorts(config, enrollment, addressesOf(config))));
 }
 
-async function checkTunnel({ command }: Run, client: Client): Promise<void> {
-  if (command.check) enforce(await tunnelProblems(client));
+async function checkNetwork({ command, dataDirectory }: Run, client: Client): Promise<void> {
+  if (!command.check) return;
+  // This also brings the tunnel up. With another root, the daemon is not the host's own service.
+  const paths = command.systemRoot === "/" && (await checkPaths(join(dataDirectory, "api.sock")));
+  enforce(await tunnelProblems(client));
+  if (paths) enforce(paths.problems);
 }
 
 function launcherCommand(launcher: string, path: string): string[] {

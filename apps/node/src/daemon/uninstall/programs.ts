@@ -2,11 +2,13 @@ import { existsSync, readdirSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Installation } from "../../installation.js";
+import type { Environment } from "../arguments.js";
 
 /** Deletes the archive's files, unless another service uses them. Returns the line to print. */
 export async function removePrograms(
   installation: Installation,
   systemRoot: string,
+  { XDG_CACHE_HOME, HOME }: Environment,
 ): Promise<string | undefined> {
   const units = join(systemRoot, "etc/systemd/system");
   const other = (existsSync(units) ? readdirSync(units) : []).find((name) =>
@@ -21,5 +23,8 @@ export async function removePrograms(
   for (const path of ["bin/flotillad", "bin/flotilla", "lib/flotilla"]) {
     await rm(join(root, path), { recursive: true, force: true });
   }
+  const caches = XDG_CACHE_HOME || (HOME && join(HOME, ".cache"));
+  // The compiled code of the `flotilla` command.
+  if (caches) await rm(join(caches, "flotilla"), { recursive: true, force: true });
   return `Removed the programs from ${root}.`;
 }

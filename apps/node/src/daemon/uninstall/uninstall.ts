@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, realpathSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { createRuntime } from "@flotilla/container";
 import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
@@ -17,6 +17,11 @@ import { checkDeletable, deleteData, unmountPool } from "./data.js";
 import { removePrograms } from "./programs.js";
 
 type UninstallCommand = Extract<HostCommand, { type: "uninstall" }>;
+
+/** The set-up over SSH leaves this file, and this comment in ufw's rules. */
+const SET_UP_LOCK = "/run/flotilla-setup.lock";
+const UPLOADS = "/var/cache/flotilla-compose";
+const UFW_COMMENT = `comment=${Buffer.from("flotilla").toString("hex")}`;
 
 /** Runs `flotillad uninstall`. Every step can be repeated, and the programs go last. */
 export async function uninstall(
@@ -38,8 +43,17 @@ export async function uninstall(
       hint: "give the directory that flotillad init or join has used",
     });
   } else await removeService(command, given, "", environment);
-  const line = await removePrograms(installation, command.systemRoot);
+  const line = await removePrograms(installation, command.systemRoot, environment);
   if (line !== undefined) say(line);
+  if (command.systemRoot === "/") await rm(SET_UP_LOCK, { force: true }).catch(() => undefined);
+  const hasUfw = readIfPresent(join(command.systemRoot, "etc/ufw/user.rules"))?.includes(
+    UFW_COMMENT,
+  );
+  say("Kept the system packages. IP forwarding stays on until the next boot.");
+  if (hasUfw)
+    say(
+      'Kept the ports that were opened in ufw; "ufw status numbered" marks them with "flotilla".',
+    );
 }
 
 async function removeMachine(
@@ -58,14 +72,19 @@ async function removeMachine(
   if (existsSync(join(path, "network")) && (await releaseHost(id))) {
     say("Removed the container network and its firewall rules.");
   }
+  // A writable upload may hold what a container has written.
+  await rmdir(UPLOADS).catch(
+    () => existsSync(UPLOADS) && say(`Kept the uploaded files in ${UPLOADS}.`),
+  );
+  const context = new LocalContext(environment, join(resolve(given), "api.sock"));
   if (await unmountPool(path)) say("Unmounted the volume pool.");
   if (command.deleteData) {
     await deleteData(path);
-    new LocalContext(environment, join(resolve(given), "api.sock")).remove();
+    context.remove();
     say(`Deleted ${path}.`);
   } else
     say(
-      `Kept ${path}. Unless the machine is removed from its cluster, repeating the set-up brings it back.`,
+      `Kept ${path}, and its context in ${context.directory}. Unless the machine is removed from its cluster, repeating the set-up brings it back.`,
     );
   if (name !== undefined)
     say(`If the cluster still lists it, run: flotilla machine remove ${name}`);

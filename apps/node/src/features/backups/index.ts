@@ -22,6 +22,7 @@ export { isWithin, whyNotData, writesTo } from "./items.js";
 export type { Hold } from "./machine/holds.js";
 export { mountsWithin } from "./machine/mounts.js";
 export { type Recovery, recover } from "./recovery/recover.js";
+export { resticVersion } from "./restic/program.js";
 export { HELD_BACK, isPaused } from "./settings.js";
 
 export type { Holds };

@@ -68,6 +68,15 @@ export function checkPlatform(view: ClusterView, name: string, platforms: readon
   throw new JobError("wrong-platform", message, "use an image for one of the cluster's platforms");
 }
 
+/** Names the machines whose architecture an image lacks, if there are any. */
+function unfitMachines(view: ClusterView, platforms: readonly string[]): string | undefined {
+  const architectures = architecturesOf(platforms);
+  const [first, ...others] = [...view.machines.values()]
+    .map(({ value }) => value)
+    .filter(({ architecture }) => architecture && !architectures.includes(architecture));
+  return first && `${first.name}${others.length > 0 ? ` and ${others.length} more` : ""}`;
+}
+
 function hintFor({ code, hint }: JobError, registry: string): string {
   if (code !== "unauthorized") {
     return hint ?? "build, load or pull the image first; flotilla image ls lists them";
@@ -143,6 +152,11 @@ export class ImageResolver {
         const warning = `using ${copy}, which may be out of date: ${failure.message}`;
         this.#options.log?.warn({ unit }, warning);
         request.warn?.(`warning: ${warning}`);
+      }
+      const unfit = unfitMachines(this.#options.view, platforms);
+      if (unfit !== undefined) {
+        const only = `${displayName(reference)} is only for ${architecturesOf(platforms).join(", ")}`;
+        request.warn?.(`warning: ${only}, so it cannot run on ${unfit}`);
       }
       const needs = { ...signature, ...(parsed.scheme === "aci" && { [ACI_PIN]: "required" }) };
       return { [keys[0]]: digest, [keys[1]]: architecturesOf(platforms).join(","), ...needs };

@@ -1,7 +1,6 @@
 import { type Finding, INGRESS_UNIT, machineDown, unitDown } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { canBePublic } from "./certificates/next-action.js";
 import { wantedBy } from "./certificates/wanted.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
@@ -34,7 +33,7 @@ function proxyFindings(view: ClusterView): Finding[] {
   if (machines.length === 0) {
     const what = "units declare Ingress=, but no machine can run Caddy";
     const hint =
-      "install the package caddy, then restart flotillad as root without --ingress=false";
+      "install Caddy from its package or https://caddyserver.com/docs/install, then restart flotillad as root without --ingress=false";
     return [{ severity: "error", code: "ingress-no-caddy", where: "cluster", what, hint }];
   }
   return machines.flatMap(({ id, name: where, availability = "active" }): Finding[] => {
@@ -100,7 +99,7 @@ function certificateFindings(view: ClusterView, rule: IngressRule, now: number):
   const source = wantedBy(view, rule)?.source;
   if (source === undefined) return [];
   const hint = HINTS[source];
-  const { error } = certificateOf(view, rule, now) ?? {};
+  const { error, needsAcme } = certificateOf(view, rule, now) ?? {};
   const issued = view.records.ingressCertificate.get(where)?.value.issued;
   const findings: Finding[] = [];
   if (error !== undefined) {
@@ -115,7 +114,7 @@ function certificateFindings(view: ClusterView, rule: IngressRule, now: number):
     const severity = isExpired ? "error" : "warning";
     findings.push({ severity, code: "ingress-certificate-expiring", where, what, hint });
   }
-  if (rule.tls === "auto" && source === "internal" && canBePublic(where)) {
+  if (needsAcme) {
     findings.push({
       severity: "warning",
       code: "ingress-no-acme",

@@ -1,6 +1,7 @@
 import type { IngressCertificate, IngressInfo } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { canBePublic } from "./certificates/next-action.js";
 import { ACME_SETTINGS, wantedBy } from "./certificates/wanted.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { rulesByHost } from "./route-table.js";
@@ -44,9 +45,11 @@ export function certificateOf(
   const failing = failure?.attempt === wanted.attempt ? failure : undefined;
   const isCurrent = issued?.source === wanted.source && issued.origin === wanted.origin;
   const state = failing ? "failing" : isCurrent ? "valid" : "pending";
+  const needsAcme = rule.tls === "auto" && wanted.source === "internal" && canBePublic(rule.host);
   return {
     state: issued !== undefined && issued.notAfter <= now ? "expired" : state,
     ...(issued && { source: issued.source, expiresAt: issued.notAfter }),
     ...(failing && { error: failing.error, retryAt: failing.retryAt }),
+    ...(needsAcme && { needsAcme }),
   };
 }

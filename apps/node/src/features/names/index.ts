@@ -11,8 +11,11 @@ import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import type { MachineNetwork } from "../network/index.js";
 import { type Network, networkFeature, networkRevision } from "../network/index.js";
 import { NameService } from "./name-service.js";
+import { networkCheckRoutes } from "./network-check.js";
 import type { Update } from "./protocol.js";
 import { nameTable } from "./table.js";
+
+export { NETWORK_CHECK_ROUTE, type PathCheck } from "./network-check.js";
 
 const HINT = `check --dns-forward, and that no other program uses UDP port ${DNS_PORT}`;
 
@@ -96,7 +99,8 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
         ];
       },
     },
-    start({ units: { supervisor, serving } }) {
+    start({ router, units: { supervisor, serving } }) {
+      networkCheckRoutes(router, context, network, async () => service?.flush());
       const follow = ({ name, address, mainPid }: UnitStatus): void => {
         const pid = address === undefined || mainPid === 0 ? undefined : mainPid;
         if (pid === pids.get(name)) return;

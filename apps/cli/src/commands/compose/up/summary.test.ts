@@ -10,12 +10,12 @@ const WEB = {
 };
 
 /** The summary for a caller that sees these proxies, and no state of their unit. */
-async function summary(proxies, isLimited, services = []) {
+async function summary(proxies, isLimited, services = [], routes = []) {
   const { context, printed } = contextOf({
     machines: async () => [{ id: "m1", name: "first", capabilities: ["ingress"] }],
     states: async () => [],
     network: async () => ({ attachments: [] }),
-    ingress: { info: async () => ({ routes: [], proxies }) },
+    ingress: { info: async () => ({ routes, proxies }) },
   });
   await printSummary(context, { project: "shop", services }, [WEB], { isLimited });
   return printed.join("\n");
@@ -34,4 +34,21 @@ it("names the machine whose port is taken, without polling", async () => {
   const printed = await summary(proxies, false, [{ service: "web", action: "create" }]);
   expect(printed).toContain(`warning: first: ${error}`);
   expect(printed).not.toContain("no machine runs Caddy");
+});
+
+it("names the command that gets a public name of the project a real certificate", async () => {
+  const route = (host, owner, needsAcme) => ({
+    host,
+    owners: [owner],
+    certificate: { state: "valid", needsAcme },
+  });
+  const others = [
+    route("shop.localhost", WEB.unit),
+    route("blog.example.com", "blog.service", true),
+  ];
+  const print = (routes) => summary([{ machine: "m1" }], true, [], routes);
+  expect(await print(others)).not.toContain("acme");
+  expect(await print([...others, route("shop.example.com", WEB.unit, true)])).toMatch(
+    /certificate of shop.example.com, which .*\n.*run: flotilla ingress acme --directory letsencrypt\n/,
+  );
 });

@@ -61,6 +61,18 @@ export async function printSummary(
   for (const problem of new Set(ingress.problems)) {
     warn(`warning: ${printable(problem)}; see flotilla ingress ls`);
   }
+  const untrusted = ownRoutes(endpoints.ingress, services).filter(
+    ({ certificate }) => certificate?.needsAcme,
+  );
+  if (untrusted.length > 0) {
+    const hosts = printable([...new Set(untrusted.map(({ host }) => host))].join(", "));
+    warn(
+      `warning: browsers do not trust the certificate of ${hosts}, which is from the ingress CA`,
+    );
+    warn(
+      "  hint: to get one from Let's Encrypt, run: flotilla ingress acme --directory letsencrypt",
+    );
+  }
   const { states, portsOf } = endpoints;
   const lines = services.flatMap(({ service, unit, content }) => {
     const attached = plan.services.find((one) => one.service === service)?.instances ?? [];
@@ -73,15 +85,23 @@ export async function printSummary(
   await output.show(plan, () => result + lines.join(""));
 }
 
+function ownRoutes(
+  ingress: IngressInfo | undefined,
+  services: readonly ConvertedService[],
+): IngressInfo["routes"] {
+  const { routes = [] } = ingress ?? {};
+  return routes.filter(({ owners }) => services.some(({ unit }) => owners.includes(unit)));
+}
+
 function judgeIngress(
   { ingress, machines, states }: Endpoints,
   services: readonly ConvertedService[],
   isLimited: boolean,
 ): { readonly isPending: boolean; readonly problems: string[] } {
   if (ingress === undefined) return { isPending: false, problems: [] };
-  const { routes, proxies } = ingress;
+  const { proxies } = ingress;
   const able = machines.filter(({ capabilities }) => capabilities?.includes("ingress")).length;
-  const own = routes.filter(({ owners }) => services.some(({ unit }) => owners.includes(unit)));
+  const own = ownRoutes(ingress, services);
   const broken = proxies.filter(({ error, errorCode }) => (error ?? errorCode) !== undefined);
   const running = proxies.filter((proxy) => {
     const state = states.find((one) => one.name === INGRESS_UNIT && one.machine === proxy.machine);

@@ -1,5 +1,5 @@
 import { hostname } from "node:os";
-import type { JoinRole } from "@flotilla/client";
+import type { Client } from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context } from "../../../context.js";
 import { decodeBundle, storeBundle } from "../../../contexts/context-bundle.js";
@@ -8,9 +8,20 @@ import { CliError } from "../../../errors.js";
 import { type Environment, type GlobalOptions, sshOptions } from "../../../global-options.js";
 import type { Output } from "../../../output/output.js";
 import { printable } from "../../../output/printable.js";
-import { inspect, type ServerFacts } from "./inspect.js";
+import { readLogins, saveLogin } from "../../../ssh/logins.js";
+import type { SshOptions } from "../../../ssh/ssh-options.js";
+import { droppedWarning, ufwWarning, webServerWarning } from "./obstacles.js";
+import {
+  daemonSettings,
+  type Member,
+  makePlans,
+  type Plan,
+  type SetupOptions,
+  stepsOf,
+} from "./plan.js";
 import {
   addEndpoints,
+  clientOf,
   contextFor,
   freeName,
   problemOf,
@@ -18,27 +29,10 @@ import {
   useContext,
 } from "./saved-context.js";
 import { Server } from "./server.js";
-import { chooseSource, type Source, type SourceOptions, type Upload } from "./source.js";
 import { installFlotilla, installPackages, runInit, runJoin } from "./steps.js";
 
 /** A token is revoked after its use. This limits one that an interrupted command leaves. */
 const TOKEN_TTL_MS = 15 * 60_000;
-
-/** The options of `machine init` and `machine add`. */
-export interface SetupOptions extends SourceOptions {
-  readonly name?: string;
-  readonly publicIp?: string;
-  readonly set?: readonly string[];
-  readonly role?: JoinRole;
-  readonly dryRun?: boolean;
-}
-
-/** What will happen on one server. `source` is absent if Flotilla is installed. */
-interface Plan {
-  readonly server: Server;
-  readonly facts: ServerFacts;
-  readonly source: Source | undefined;
-}
 
 /** A machine as `flotillad init` or `join` has reported it. */
 interface SetUpMachine {
@@ -48,35 +42,61 @@ interface SetUpMachine {
   readonly role: string;
 }
 
-/** Runs `flotilla machine init`. */
+/** One run of `machine init` or `add`. */
+interface Run {
+  readonly options: SetupOptions;
+  readonly environment: Environment;
+  readonly output: Output;
+  /** Without the current context's tunnel and user, which are for that cluster's machines. */
+  readonly ssh: SshOptions;
+  /** Keeps the archive for the next server with the same CPU. */
+  readonly archives: Map<string, Buffer>;
+}
+
+const warn = (line: string): void => void process.stderr.write(`${line}\n`);
+
+function startRun(options: SetupOptions, command: Command, environment: Environment): Run {
+  const ssh = sshOptions(command.optsWithGlobals<GlobalOptions>());
+  return { options, environment, output: createOutput(command), ssh, archives: new Map() };
+}
+
+/** Runs `flotilla machine init`. The first server creates the cluster, and the others join it. */
 export async function init(
-  label: string,
+  labels: readonly string[],
   options: SetupOptions,
   command: Command,
   environment: Environment,
 ): Promise<void> {
-  const output = createOutput(command);
-  const { flags, dataDirectory } = daemonFlags(options);
-  const plans = await makePlans([label], options, command, output, "create a cluster");
-  const [plan] = plans;
+  const run = startRun(options, command, environment);
+  const { output, ssh } = run;
+  const [plan, ...rest] = await prepare(run, labels, []);
   if (plan === undefined) return;
-  await install(plan, new Map(), output);
+  await install(run, plan);
 
   const { server, facts } = plan;
-  const ssh = sshOptions(command.optsWithGlobals<GlobalOptions>());
   const saved = contextFor(environment, facts.ca);
-  const working = saved && !(await problemOf(saved.context, ssh)) ? saved.context : undefined;
-  await output.say(`${label}: checking the host and starting flotillad\n`);
-  const text = await runInit(server, flags, dataDirectory, working ? undefined : computerName());
-  const machine = machineIn(text, server);
+  const isUsable = saved && !plan.moves && !(await problemOf(saved.context, ssh));
+  const working = isUsable ? saved.context : undefined;
+  await output.say(`${server.label}: checking the host and starting flotillad\n`);
+  const text = await runInit(server, plan, working ? undefined : computerName());
+  const machine = await finish(run, plan, text);
   const context =
     working ?? (await reachable(storeBundle(environment, decodeBundle(text)), server, ssh));
   const name = saved?.name ?? freeName(environment, machine.name);
   useContext(environment, name, context);
-  const way = context.tunnel && ` It connects through SSH, because ${context.endpoint} is closed.`;
+  await output.say(resultLine(machine));
+
+  const added: SetUpMachine[] = [];
+  for (const next of rest) {
+    added.push(await join(run, next, clientOf(context, ssh), context.caFile));
+    await output.say(resultLine(added.at(-1)!));
+  }
+  const way =
+    context.tunnel &&
+    ` It connects through SSH, because this computer cannot reach ${context.endpoint}.`;
   await output.show(
-    { ...machine, context: name },
-    () => `${resultLine(machine)}The context ${name} is in use.${way ?? ""}
+    { ...machine, context: name, ...(added.length > 0 && { added }) },
+    () => `The context ${name} is in use.${way ?? ""}
 To add machines, run: flotilla machine add USER@HOST...\n`,
   );
 }
@@ -86,122 +106,143 @@ export async function add(
   labels: readonly string[],
   options: SetupOptions,
   command: Command,
-  { api: { membership }, files, output }: Context,
+  { api, files, output }: Context,
   environment: Environment,
 ): Promise<void> {
-  const { flags } = daemonFlags(options);
-  const single = flags.find((flag) => /^--(name|public-ip)=/.test(flag));
-  if (labels.length > 1 && single !== undefined) {
-    const hint = "add the servers one at a time";
-    throw new CliError(`${single} cannot apply to several servers`, { hint, exitCode: 2 });
-  }
+  const run = { ...startRun(options, command, environment), output };
+  daemonSettings(options, new Set(labels).size);
   // This fails early without a cluster or the role admin.
-  await membership.joinTokens();
-  const plans = await makePlans([...new Set(labels)], options, command, output, "join the cluster");
+  await api.membership.joinTokens();
+  const plans = await prepare(run, labels, await membersOf(run, api));
   if (plans.length === 0) return;
-  const uploads = new Map<string, Upload>();
   await using outcomes = output.outcomes<SetUpMachine>();
   for (const plan of plans) {
-    const { server } = plan;
-    await install(plan, uploads, output);
-    await output.say(`${server.label}: checking the host and its ports, and starting flotillad\n`);
-    const role = options.role ?? "auto";
-    const { id, token } = await membership.createJoinToken({ role, ttlMs: TOKEN_TTL_MS });
-    const text = await runJoin(server, flags, token).finally(() =>
-      membership.revokeJoinToken(id).catch(() => undefined),
-    );
-    const managers = (await membership.members())
-      .filter((member) => member.role === "manager" && member.state !== "removed")
-      .map(({ api }) => api);
-    addEndpoints(environment, files.caFile, managers);
-    const machine = machineIn(text, server);
+    const machine = await join(run, plan, api, files.caFile);
     await outcomes.add(machine, resultLine(machine));
   }
 }
 
-function daemonFlags({ name, publicIp, set = [] }: SetupOptions): {
-  readonly flags: string[];
-  readonly dataDirectory: string;
-} {
-  const malformed = set.find((setting) => !/^[a-z][a-z-]*=/.test(setting));
-  if (malformed !== undefined) {
-    const hint = "for example --set metadata=zone=a; docs/reference/options.md lists the options";
-    throw new CliError(`--set: "${malformed}" is not OPTION=VALUE`, { hint, exitCode: 2 });
-  }
-  const settings = [...set];
-  if (name !== undefined) settings.push(`name=${name}`);
-  if (publicIp !== undefined) settings.push(`public-ip=${publicIp}`);
-  const given = set.findLast((setting) => setting.startsWith("data-dir="));
-  return {
-    flags: settings.map((setting) => `--${setting}`),
-    dataDirectory: given?.slice("data-dir=".length) ?? "/var/lib/flotilla",
-  };
+async function membersOf({ environment, ssh }: Run, api: Client): Promise<Member[]> {
+  const logins = readLogins(environment);
+  return (await api.membership.members())
+    .filter(({ state }) => state !== "removed")
+    .sort((a, b) => Number(b.role === "manager") - Number(a.role === "manager"))
+    .map(({ id, ip }) => {
+      const login = logins[id];
+      const user = login?.username === undefined ? "" : `${login.username}@`;
+      return { ip, server: login && new Server(user + login.address, { ...login, ...ssh }, warn) };
+    });
 }
 
-/** Inspects all servers before any is changed, and prints the plans. A dry run returns none. */
-async function makePlans(
+/** Prints the plans, and opens the ports if that is wanted. A dry run returns no plans. */
+async function prepare(
+  { options, output, ssh }: Run,
   labels: readonly string[],
-  options: SetupOptions,
-  command: Command,
-  output: Output,
-  goal: string,
+  members: readonly Member[],
 ): Promise<Plan[]> {
-  // The current context's tunnel and user are for that cluster's machines, not for new servers.
-  const ssh = sshOptions(command.optsWithGlobals<GlobalOptions>());
-  const warn = (line: string): void => void process.stderr.write(`${line}\n`);
-  const sources = new Map<string, Source>();
-  const plans: Plan[] = [];
-  for (const server of labels.map((label) => new Server(label, ssh, warn))) {
-    const facts = await inspect(server, daemonFlags(options).dataDirectory);
-    const { architecture, installed } = facts;
-    if (!installed && !sources.has(architecture)) {
-      sources.set(architecture, chooseSource(architecture, options));
-    }
-    plans.push({ server, facts, source: installed ? undefined : sources.get(architecture) });
-  }
-  const shown = plans.map(({ server, facts, source }) => ({
-    server: server.label,
-    system: `${facts.system}, ${facts.architecture}`,
-    steps: [
-      ...(facts.packages.length > 0 ? [`install the packages ${facts.packages.join(" ")}`] : []),
-      source ? `install ${source.description}` : `keep Flotilla ${facts.installed}`,
-      facts.ca === undefined ? goal : "keep its data, and complete its set-up",
-    ],
+  const { dryRun, openPorts = false } = options;
+  const servers = [...new Set(labels)].map((label) => new Server(label, ssh, warn));
+  const { plans, others } = await makePlans(servers, members, options);
+  const shown = plans.map((plan, i) => ({
+    server: plan.server.label,
+    system: `${plan.facts.system}, ${plan.facts.architecture}`,
+    steps: stepsOf(
+      plan,
+      i + members.length === 0 ? "create a cluster" : "join the cluster",
+      openPorts,
+    ),
   }));
+  for (const { server, commands } of openPorts ? others : []) {
+    const steps = commands.map((command) => `run ${command}`);
+    if (steps.length > 0) shown.push({ server: server.label, system: "in the cluster", steps });
+  }
   const text = shown
     .map(
       ({ server, system, steps }) => `Plan for ${server} (${system}):\n  ${steps.join("\n  ")}\n`,
     )
     .join("");
-  await (options.dryRun ? output.show(shown, () => text) : output.say(text));
-  return options.dryRun ? [] : plans;
+  await (dryRun ? output.show(shown, () => text) : output.say(text));
+  const firewalls = [...plans, ...others].filter(({ commands }) => commands.length > 0);
+  for (const line of plans.flatMap(webServerWarning)) warn(line);
+  if (!openPorts) for (const line of ufwWarning(firewalls)) warn(line);
+  if (dryRun) return [];
+  for (const { server, commands } of openPorts ? firewalls : []) {
+    await server.run("open the ports", commands.join("\n"));
+  }
+  const isBlocked =
+    !openPorts && firewalls.some(({ commands }) => commands.join().includes(" from "));
+  return plans.map((plan) => ({ ...plan, isBlocked }));
 }
 
-/** `uploads` keeps the files for the next server with the same CPU. */
-async function install(
-  { server, facts, source }: Plan,
-  uploads: Map<string, Upload>,
-  output: Output,
-): Promise<void> {
+async function install({ output, archives }: Run, { server, facts, source }: Plan): Promise<void> {
   if (facts.packages.length > 0) {
     await output.say(`${server.label}: installing packages\n`);
     await installPackages(server);
   }
   if (source === undefined) return;
   await output.say(`${server.label}: installing Flotilla\n`);
-  const upload = uploads.get(facts.architecture) ?? (await source.load());
-  uploads.set(facts.architecture, upload);
-  await installFlotilla(server, upload);
+  const archive = archives.get(facts.architecture) ?? (await source.load());
+  archives.set(facts.architecture, archive);
+  await installFlotilla(server, archive);
 }
 
-function machineIn(output: string, { label }: Server): SetUpMachine {
+async function join(
+  run: Run,
+  plan: Plan,
+  { membership }: Client,
+  caFile: string | undefined,
+): Promise<SetUpMachine> {
+  const { server } = plan;
+  await install(run, plan);
+  await run.output.say(
+    `${server.label}: checking the host and its ports, and starting flotillad\n`,
+  );
+  const role = run.options.role ?? "auto";
+  const { id, token } = await membership.createJoinToken({ role, ttlMs: TOKEN_TTL_MS });
+  const text = await runJoin(server, plan, token)
+    .catch((error: unknown) => {
+      throw withWayOut(error, plan);
+    })
+    .finally(() => membership.revokeJoinToken(id).catch(() => undefined));
+  const managers = (await membership.members())
+    .filter((member) => member.role === "manager" && member.state !== "removed")
+    .map(({ api }) => api);
+  addEndpoints(run.environment, caFile, managers, plan.moves ? plan.facts.ip : undefined);
+  return await finish(run, plan, text);
+}
+
+/** flotillad knows neither the servers' firewalls nor the commands of this computer. */
+function withWayOut(error: unknown, { isBlocked }: Plan): unknown {
+  if (!(error instanceof CliError)) return error;
+  const { message, details } = error;
+  if (!/cannot reach|does not answer/.test(details.join())) return error;
+  const hint = isBlocked
+    ? "repeat the command with --open-ports, or run the ufw commands above"
+    : `${error.hint}. To correct a machine's address, repeat its flotilla machine init or add with --public-ip ADDRESS`;
+  return new CliError(message, { details, hint });
+}
+
+/** Saves the login, and returns the machine that the output of `flotillad init` or `join` names. */
+async function finish(
+  { environment, options }: Run,
+  plan: Plan,
+  output: string,
+): Promise<SetUpMachine> {
+  const { label, login } = plan.server;
   const [, name, ip = "", role = ""] =
     /^([\w.-]+) \(([\w.:]+)\) is a (\w+) of cluster /m.exec(output) ?? [];
-  if (name !== undefined) return { server: label, name, ip, role };
-  throw new CliError(`flotillad on ${label} did not report its machine`, {
-    details: [printable(output.split("\n")[0] ?? "")],
-    hint: "run flotillad check there",
-  });
+  const [, id] = /^machine-id=(\w+)$/m.exec(output) ?? [];
+  if (name === undefined || id === undefined) {
+    throw new CliError(`flotillad on ${label} did not report its machine`, {
+      details: [printable(output.split("\n")[0] ?? "")],
+      hint: "run flotillad check there",
+    });
+  }
+  saveLogin(environment, id, login);
+  // The warning about ufw has said more.
+  const isExplained = !options.openPorts && plan.commands.some((one) => !one.includes(" from "));
+  if (!isExplained) for (const line of await droppedWarning(plan)) warn(line);
+  return { server: label, name, ip, role };
 }
 
 function resultLine({ server, name, ip, role }: SetUpMachine): string {

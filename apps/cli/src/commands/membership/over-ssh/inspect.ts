@@ -1,7 +1,9 @@
 import { FIND_PACKAGES_SCRIPT } from "@flotilla/cloud/host-packages";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
+import { NETWORK_SCRIPT, parseNetwork, type ServerNetwork } from "./addresses.js";
 import { quote, type Server } from "./server.js";
+import { UFW_SCRIPT } from "./ufw.js";
 
 /** Node's names of the CPUs for which it has official builds. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: "x64", aarch64: "arm64" };
@@ -18,6 +20,13 @@ export interface ServerFacts {
   readonly installed: string | undefined;
   /** The CA certificate of its cluster, if it has been set up. */
   readonly ca: string | undefined;
+  /** The address that it advertises, if it has been set up. */
+  readonly ip: string | undefined;
+  readonly network: ServerNetwork;
+  /** The rules of ufw, if that blocks incoming connections. */
+  readonly ufw: string | undefined;
+  /** The ports of ingress on which some program listens. */
+  readonly webPorts: readonly string[];
 }
 
 function script(dataDirectory: string): string {
@@ -30,7 +39,14 @@ echo "required=$required"
 echo "optional=$optional"
 if [ -d /run/systemd/system ]; then echo systemd=yes; fi
 if has flotillad; then echo "installed=$(flotillad --data-dir "$data" --version 2>/dev/null)"; fi
-if [ -e "$data/setup.json" ]; then echo "ca=$(base64 -w0 "$data/pki/ca.crt")"; fi`;
+if [ -e "$data/setup.json" ]; then
+  echo "ca=$(base64 -w0 "$data/pki/ca.crt")"
+  echo "ip=$(sed -n 's/.*"public-ip": *"\\([^"]*\\)".*/\\1/p' "$data/setup.json")"
+fi
+listens() { grep -qsE "^ *[0-9]+: [0-9A-F]+:$1 [0-9A-F:]+ 0A " /proc/net/tcp /proc/net/tcp6; }
+echo "web=$(! listens 0050 || echo 80) $(! listens 01BB || echo 443)"
+${NETWORK_SCRIPT}
+${UFW_SCRIPT}`;
 }
 
 /** Reads a server's state, and changes nothing. Throws if Flotilla cannot be set up there. */
@@ -57,5 +73,9 @@ export async function inspect(server: Server, dataDirectory: string): Promise<Se
     packages: fact("manager") ? [...words("required"), ...words("optional")] : [],
     installed: fact("installed") || undefined,
     ca: Buffer.from(fact("ca"), "base64").toString() || undefined,
+    ip: fact("ip") || undefined,
+    network: parseNetwork(words),
+    ufw: fact("ufw") || undefined,
+    webPorts: words("web"),
   };
 }

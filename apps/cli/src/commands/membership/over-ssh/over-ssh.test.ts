@@ -1,11 +1,7 @@
-import { createHash } from "node:crypto";
-import { once } from "node:events";
-import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
-import { expect, it, onTestFinished } from "vitest";
-import { downloadNode } from "./node-download.js";
+import { expect, it } from "vitest";
+import { addressNear, parseNetwork, reachedAddress, sharedNetworks } from "./addresses.js";
 import { Server } from "./server.js";
-import { chooseSource } from "./source.js";
+import { clusterOpenings, ufwCommands, WEB } from "./ufw.js";
 
 const serverOf = (label: string) =>
   new Server(
@@ -26,33 +22,58 @@ it.each(["", "root@", "-v", "root@-v", "a b", "ssh://host"])("refuses the server
   expect(() => serverOf(label)).toThrow("is not [USER@]HOST[:PORT]");
 });
 
-it("chooses the archive for the server's CPU, and needs one in a checkout", () => {
-  const nodeMirror = "http://127.0.0.1:1";
-  const archive = ["a-linux-x64.tar.gz", "a-linux-arm64.tar.gz"];
-  const choose = (cpu: string) => () => chooseSource(cpu, { archive, nodeMirror });
-  expect(choose("arm64")).toThrow("a-linux-arm64.tar.gz does not exist");
-  expect(choose("riscv64")).toThrow("none is for linux-riscv64");
-  expect(() => chooseSource("x64", { nodeMirror })).toThrow("is not an installed package");
+/** A server with `ADDRESS LINK NETWORK/BITS` for each interface, which SSH reached at the first. */
+function serverWith(...links: string[]) {
+  const parts = links.map((link) => link.split(/[ /]/));
+  const hex = (bytes: number[]) => Buffer.from(bytes).reverse().toString("hex");
+  const routes = parts.map(([, link, network, bits]) => {
+    const mask = [0, 1, 2, 3].map((i) => (Number(bits) > 8 * i ? 255 : 0));
+    return [link, hex(network.split(".").map(Number)), hex(mask)].join();
+  });
+  const facts = {
+    ssh: ["198.51.100.9", "50000", parts[0][0], "22"],
+    addresses: ["127.0.0.1", ...parts.map(([address]) => address)],
+    routes: [...routes, "eth0,00000000,00000000"],
+  };
+  return parseNetwork((name) => facts[name]);
+}
+
+it.each([
+  ["a second interface", (n) => `10.0.0.${n} eth1 10.0.0.0/24`, [["10.0.0.1", "10.0.0.2"]]],
+  ["a route to other subnets", (n) => `10.0.${n}.2 eth1 10.0.0.0/16`, [["10.0.1.2", "10.0.2.2"]]],
+  ["separate networks", (n) => `10.0.${n}.2 eth1 10.0.${n}.0/24`, []],
+  ["NAT adapters", () => "10.0.2.15 nat0 10.0.2.0/24", []],
+  ["Docker's bridges", (n) => `172.17.0.${n} docker0 172.17.0.0/16`, []],
+])("finds the shared private networks of servers with %s", (_, link, expected) => {
+  const servers = [1, 2].map((n) => serverWith(`203.0.113.${n} eth0 203.0.113.0/24`, link(n)));
+  expect(sharedNetworks(servers)).toEqual(expected);
+  expect(sharedNetworks(servers.slice(1))).toEqual([]);
 });
 
-it("downloads Node for a CPU only if it matches its checksum", async () => {
-  const sha256 = createHash("sha256").update("good").digest("hex");
-  const names = ["darwin-x64.tar.gz", "linux-x64.tar.xz", "linux-x64.tar.gz", "linux-arm64.tar.gz"];
-  const files = {
-    "/latest-v24.x/SHASUMS256.txt": names
-      .map((name) => `${sha256}  node-v24.1.0-${name}\n`)
-      .join(""),
-    "/v24.1.0/node-v24.1.0-linux-x64.tar.gz": "good",
-    "/v24.1.0/node-v24.1.0-linux-arm64.tar.gz": "damaged",
-  };
-  const server = createServer(({ url = "" }, response) =>
-    response.writeHead(url in files ? 200 : 404).end(files[url]),
-  );
-  await once(server.listen(0, "127.0.0.1"), "listening");
-  onTestFinished(() => void server.close());
-  const mirror = `http://127.0.0.1:${(server.address() as AddressInfo).port}/`;
-  expect(String(await downloadNode(mirror, "x64"))).toBe("good");
-  await expect(downloadNode(mirror, "arm64")).rejects.toThrow("does not match its checksum");
-  await expect(downloadNode(mirror, "s390x")).rejects.toThrow("lists no Node for linux-s390x");
-  await expect(downloadNode(`${mirror}other`, "x64")).rejects.toThrow("HTTP status 404");
+it("prefers the network that SSH has used, and takes no loopback address from a forwarded port", () => {
+  const server = (n) => serverWith(`10.1.0.${n} eth1 10.1.0.0/24`, `10.0.0.${n} eth0 10.0.0.0/24`);
+  const reordered = { ...server(1), privateAddresses: ["10.0.0.1", "10.1.0.1"] };
+  expect(sharedNetworks([reordered, server(2)])[0]).toEqual(["10.1.0.1", "10.1.0.2"]);
+  expect(addressNear(server(2), "10.0.0.1")).toBe("10.0.0.2");
+  expect(addressNear(server(2), "203.0.113.1")).toBeUndefined();
+  expect(reachedAddress(server(2))).toBe("10.1.0.2");
+  expect(reachedAddress(serverWith("127.0.0.1 lo 127.0.0.0/8"))).toBeUndefined();
+});
+
+it("opens in ufw only what is closed, and the cluster's ports only to the peer", () => {
+  const commands = (...rules: string[]) =>
+    ufwCommands(["on", ...rules.map((rule) => `-A ufw-user-input ${rule}`)].join(";"), [
+      ...clusterOpenings("10.0.0.2"),
+      WEB,
+    ]).map((command) => command.replace(/^ufw allow proto | comment flotilla$|to any port /g, ""));
+  const all = ["tcp from 10.0.0.2 2379,2380,49153", "udp from 10.0.0.2 8473,51873", "tcp 80,443"];
+  expect(commands("-p tcp -m tcp --dport 22 -j ACCEPT", "-s 10.0.0.3/32 -j ACCEPT")).toEqual(all);
+  expect(commands("-p tcp -m tcp --dport 80 -j DROP")).toEqual(all);
+  expect(commands("-s 10.0.0.0/24 -j ACCEPT")).toEqual(["tcp 80,443"]);
+  expect(commands("-p tcp -m multiport --dports 80,2000:3000 -j ACCEPT")).toEqual([
+    "tcp from 10.0.0.2 49153",
+    all[1],
+    "tcp 443",
+  ]);
+  expect(ufwCommands(undefined, [WEB])).toEqual([]);
 });

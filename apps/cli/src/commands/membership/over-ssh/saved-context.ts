@@ -1,5 +1,5 @@
 import { existsSync, readFileSync } from "node:fs";
-import { createClient } from "@flotilla/client";
+import { type Client, createClient } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { deleteStoredFiles } from "../../../contexts/context-bundle.js";
 import { type NamedContext, readContexts, writeContexts } from "../../../contexts/contexts-file.js";
@@ -29,21 +29,25 @@ export function contextFor(
   return name === undefined ? undefined : { name, context: contexts[name]! };
 }
 
+/** Returns a client for a context. */
+export function clientOf(context: NamedContext, ssh: SshOptions): Client {
+  const { endpoint, tunnel, sshUsername: username } = context;
+  const { tunnel: _, ...direct } = ssh;
+  return createClient({
+    endpoints: endpointsOf(endpoint),
+    timeoutMs: REQUEST_MS,
+    ...credentials(context),
+    ...throughTunnel({ ...direct, ...(tunnel && { tunnel }), ...(username && { username }) }),
+  });
+}
+
 /** Returns why a context cannot administer its cluster, or undefined if it can. */
 export async function problemOf(
   context: NamedContext,
   ssh: SshOptions,
 ): Promise<string | undefined> {
-  const { endpoint, tunnel, sshUsername: username } = context;
-  const { tunnel: _, ...direct } = ssh;
   try {
-    const client = createClient({
-      endpoints: endpointsOf(endpoint),
-      timeoutMs: REQUEST_MS,
-      ...credentials(context),
-      ...throughTunnel({ ...direct, ...(tunnel && { tunnel }), ...(username && { username }) }),
-    });
-    await client.membership.joinTokens();
+    await clientOf(context, ssh).membership.joinTokens();
     return undefined;
   } catch (error) {
     return messageOf(error);
@@ -92,12 +96,14 @@ export function addEndpoints(
   environment: Environment,
   caFile: string | undefined,
   managers: readonly string[],
+  formerIp: string | undefined,
 ): void {
   const all = readContexts(environment);
   for (const [name, context] of Object.entries(all.contexts)) {
     const known = context.endpoint?.split(",") ?? [];
     if (context.caFile !== caFile || !known.some((url) => managers.includes(url))) continue;
-    const endpoint = [...new Set([...known, ...managers])].join();
+    const kept = known.filter((url) => !url.startsWith(`https://${formerIp}:`));
+    const endpoint = [...new Set([...kept, ...managers])].join();
     const latest = readContexts(environment);
     const contexts = { ...latest.contexts, [name]: { ...context, endpoint } };
     writeContexts(environment, { ...latest, contexts });

@@ -4,7 +4,14 @@ import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
-import { type SshOptions, sshArguments, sshHost, throughGate } from "../../../ssh/ssh-options.js";
+import type { Login } from "../../../ssh/logins.js";
+import {
+  directHost,
+  type SshOptions,
+  sshArguments,
+  sshHost,
+  throughGate,
+} from "../../../ssh/ssh-options.js";
 
 /** A script's output starts after this line. A login shell may print anything before it. */
 const STARTED = "flotilla-script-started";
@@ -13,9 +20,10 @@ const ERROR_LINES_MAX = 30;
 
 /**
  * The script is the first line of standard input, so no secret is in a process list or sudo's log, and
- * no login shell has to parse it. The rest of the input is the script's own.
+ * no login shell has to parse it. The rest of the input is the script's own. sudo would drop
+ * SSH_CONNECTION, so that is the script's argument.
  */
-const REMOTE_COMMAND = `sh -c 's="sudo -n"; [ "$(id -u)" = 0 ] && s=; exec $s sh -ec "$0"' 'read -r s; eval "$(echo "$s" | base64 -d)"'`;
+const REMOTE_COMMAND = `sh -c 's="sudo -n"; [ "$(id -u)" = 0 ] && s=; exec $s sh -ec "$0" sh "$SSH_CONNECTION"' 'read -r s; eval "$(echo "$s" | base64 -d)"'`;
 
 const PROLOGUE = `echo; echo ${STARTED}; umask 022; cd /
 export HOME=~root PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin`;
@@ -47,6 +55,18 @@ export class Server {
     this.#warn = warn;
   }
 
+  /** The settings to save for later logins. */
+  get login(): Login {
+    const { address, username } = this;
+    const { tunnel } = this.#options;
+    return { address, ...(username && { username }), ...(tunnel && { tunnel }) };
+  }
+
+  /** The host name or address at which this computer reaches it. Undefined behind a jump host. */
+  get directHost(): string | undefined {
+    return directHost(this.#options, this.address);
+  }
+
   /** Runs a script, passes its warnings on, and returns its output. `task` completes "cannot …". */
   async run(
     task: string,
@@ -76,19 +96,24 @@ export class Server {
     })) as [number | null];
     const [, result] = output.split(`\n${STARTED}\n`);
     if (code === 0 && result !== undefined) return result;
+    // A forced command, as in a cloud image's key for root, explains itself on standard output.
+    const shown = result === undefined ? output.split("\n").filter((line) => line.trim()) : [];
+    errors.push(...shown.slice(-5).map((line) => printable(line.trim())));
     throw this.#failure(task, code, result !== undefined, errors);
   }
 
   #arguments(): string[] {
-    const { host, port } = sshHost(this.address);
-    const { username } = this;
+    const { address, username } = this;
     return [
-      ...sshArguments({ ...this.#options, ...(username !== undefined && { username }) }),
+      ...sshArguments(
+        { ...this.#options, ...(username !== undefined && { username }) },
+        address,
+        "script",
+      ),
       ...throughGate(this.#options),
-      ...["-o", "ServerAliveInterval=15", "-T"],
       // Without a terminal, nobody could answer a prompt.
       ...(process.stdin.isTTY ? [] : ["-o", "BatchMode=yes"]),
-      ...[...port, "--", host, REMOTE_COMMAND],
+      ...["-T", "--", sshHost(address).host, REMOTE_COMMAND],
     ];
   }
 
@@ -106,6 +131,11 @@ export class Server {
       const hint = /^hint: (.*)/m.exec(text)?.[1] ?? `fix the cause, ${again}`;
       return error(`cannot ${task} on ${label}`, hint);
     }
+    const user = /log ?in as the user "?([\w.-]+)/.exec(text)?.[1];
+    if (user !== undefined) {
+      const hint = `repeat the command with ${user}@${this.address}`;
+      return error(`cannot log in to ${label}: the server asks for another user`, hint);
+    }
     if (code !== SSH_FAILED && /sudo/.test(text)) {
       const rule = `${this.username ?? "USER"} ALL=(ALL) NOPASSWD:ALL`;
       return error(
@@ -119,9 +149,15 @@ export class Server {
         `check the user name, and add the key with ssh-add or in ~/.ssh/config, ${again}`,
       );
     }
+    if (/No \S+ host key is known/.test(text)) {
+      return error(
+        `cannot connect to ${label}: its host key is unknown, and your SSH configuration requires a known one`,
+        `verify the key and add it to your known_hosts file, ${again}`,
+      );
+    }
     if (/Host key verification failed/.test(text)) {
       return error(
-        `cannot connect to ${label}: its host key is not the known one`,
+        `cannot connect to ${label}: its host key was not accepted`,
         `if the server was reinstalled, remove the old key with ssh-keygen -R, ${again}`,
       );
     }

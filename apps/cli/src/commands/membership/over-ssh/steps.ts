@@ -1,7 +1,6 @@
 // The steps that change a server. Each can be repeated after an interruption.
 import { INSTALL_PACKAGES_SCRIPT } from "@flotilla/cloud/host-packages";
 import { quote, type Server } from "./server.js";
-import type { Upload } from "./source.js";
 
 /** A step can outlive its connection, so a repeated one waits for it. */
 const LOCK = `exec 9>/run/flotilla-setup.lock
@@ -9,27 +8,19 @@ if command -v flock >/dev/null && ! flock -w 600 9; then
   echo "an earlier set-up is still running" >&2; exit 1
 fi`;
 
-const UNPACK = "tar --no-same-owner --strip-components=1 -xzf";
-
-/** The same commands as in the archive. */
-const WRITE_COMMANDS = `for name in flotilla flotillad; do
-  printf '%s\\n' '#!/bin/sh' 'library=$(dirname "$(readlink -f "$0")")/../lib/flotilla' \\
-    'exec "$library/node" "$library/bin/'$name'" "$@"' >bin/$name
-done`;
-
 /** Installs the missing system packages. */
 export async function installPackages(server: Server): Promise<void> {
   await server.run("install the packages", `${LOCK}\n${INSTALL_PACKAGES_SCRIPT}`);
 }
 
 /** Installs Flotilla in /usr/local. `bin/flotillad` appears last, and marks a complete installation. */
-export async function installFlotilla(server: Server, upload: Upload): Promise<void> {
+export async function installFlotilla(server: Server, archive: Buffer): Promise<void> {
   const script = `mkdir -p /usr/local/bin /usr/local/lib
 rm -rf /usr/local/lib/.flotilla-upload.*
 stage=$(mktemp -d /usr/local/lib/.flotilla-upload.XXXXXX)
 trap 'rm -rf "$stage"' EXIT
 cd "$stage"
-${unpackScript(upload)}
+tar --no-same-owner --strip-components=1 -xzf -
 if ! sh bin/flotillad --version >/dev/null; then
   echo "hint: the archive must include a Node for this CPU, which needs glibc and libstdc++" >&2
   exit 1
@@ -39,38 +30,47 @@ mv lib/flotilla /usr/local/lib/flotilla
 for name in flotilla flotillad; do install -m 755 bin/$name /usr/local/bin/.$name.new; done
 sync -f /usr/local/lib /usr/local/bin
 for name in flotilla flotillad; do mv /usr/local/bin/.$name.new /usr/local/bin/$name; done`;
-  await server.run("install Flotilla", script, Object.values(upload));
+  await server.run("install Flotilla", script, [archive]);
 }
 
-function unpackScript(upload: Upload): string {
-  if ("archive" in upload) return `${UNPACK} -`;
-  const unpackNode = `${UNPACK} - -C node --wildcards '*/bin/node' --no-wildcards-match-slash '*/LICENSE'
-mv node/bin/node lib/flotilla/node
-mv node/LICENSE lib/flotilla/LICENSE.node`;
-  return `mkdir -p bin lib/flotilla node
-head -c ${upload.package.length} >package.tgz
-${UNPACK} package.tgz -C lib/flotilla
-${upload.node === undefined ? "" : unpackNode}
-${WRITE_COMMANDS}`;
+/** The arguments of `flotillad init` or `join` for one server. */
+export interface Enrolment {
+  readonly flags: readonly string[];
+  readonly dataDirectory: string;
+  /** The machine gets another address, which its running daemon cannot take. */
+  readonly moves: boolean;
+}
+
+function enrolScript(command: string, { flags, dataDirectory, moves }: Enrolment): string {
+  const stop = `unit=flotillad-$(head -c 8 "$data/machine-id").service
+[ -e "/etc/systemd/system/$unit" ] || unit=flotillad.service
+[ ! -e "/etc/systemd/system/$unit" ] || systemctl stop "$unit"`;
+  return `${LOCK}
+data=${quote(dataDirectory)}
+${moves ? stop : ""}
+flotillad ${command} ${flags.map(quote).join(" ")} 9>&-
+echo "machine-id=$(cat "$data/machine-id")"`;
 }
 
 /** Runs `flotillad init`. With `certificateName`, the output also has a context bundle. */
 export function runInit(
   server: Server,
-  flags: readonly string[],
-  dataDirectory: string,
+  enrolment: Enrolment,
   certificateName: string | undefined,
 ): Promise<string> {
-  const endpoint = quote(`unix://${dataDirectory}/api.sock`);
   const issue =
     certificateName &&
-    `flotilla --endpoint ${endpoint} context create ${quote(certificateName)} --role admin`;
-  const script = `${LOCK}\nflotillad init ${flags.map(quote).join(" ")} 9>&-\n${issue ?? ""}`;
-  return server.run("create the cluster", script);
+    `flotilla --endpoint "unix://$data/api.sock" context create ${quote(certificateName)} --role admin`;
+  return server.run("create the cluster", `${enrolScript("init", enrolment)}\n${issue ?? ""}`);
 }
 
 /** Runs `flotillad join`, and returns its output. */
-export function runJoin(server: Server, flags: readonly string[], token: string): Promise<string> {
-  const script = `${LOCK}\nflotillad join - ${flags.map(quote).join(" ")} 9>&-`;
-  return server.run("join the cluster", script, [Buffer.from(token)]);
+export function runJoin(server: Server, enrolment: Enrolment, token: string): Promise<string> {
+  return server.run("join the cluster", enrolScript("join -", enrolment), [Buffer.from(token)]);
+}
+
+/** Tells whether a server can connect to a TCP port. */
+export async function canConnect(server: Server, ip: string, port: string): Promise<boolean> {
+  const attempt = `timeout 5 bash -c ': <>"/dev/tcp/$0/$1"' ${quote(ip)} ${quote(port)} 2>/dev/null`;
+  return (await server.run("test a connection", `! ${attempt} || echo yes`)).includes("yes");
 }

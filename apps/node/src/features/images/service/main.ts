@@ -3,6 +3,7 @@
 import { once } from "node:events";
 import { rmSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
+import { setDefaultAutoSelectFamilyAttemptTimeout } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
 import { ImageError, type ImageStore, openImageStore } from "@flotilla/image";
@@ -17,6 +18,9 @@ import { signatureHandlers } from "./signatures.js";
 import { storeHandlers } from "./store-handlers.js";
 import { Transfers } from "./transfers.js";
 import { writableLayerHandlers } from "./writable-layers.js";
+
+// Node gives each address of a dual-stack host only 250 ms, which one lost packet exceeds.
+setDefaultAutoSelectFamilyAttemptTimeout(2_500);
 
 /** How long to wait for the service of a killed flotillad to release the store. */
 const LOCK_WAIT_MS = 30_000;

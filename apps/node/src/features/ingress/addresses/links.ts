@@ -71,6 +71,11 @@ export async function expireAddress(ip: string, seconds = 0): Promise<void> {
   }
 }
 
+/** Debian's package `arping` is another program, with other options, which announces nothing. */
+export async function hasUsableArping(): Promise<boolean> {
+  return /iputils|BusyBox/.test(await run(["sh", "-c", "arping -V 2>&1 || true"]));
+}
+
 /** Sends three gratuitous ARP requests, a second apart, so that neighbours update their caches. */
 export async function announceAddress(ip: string, link: string): Promise<void> {
   await run(["arping", "-q", "-U", "-c", "3", "-I", link, ip]);

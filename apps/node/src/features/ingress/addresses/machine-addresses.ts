@@ -2,7 +2,6 @@ import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { Config } from "../../../config/options.js";
-import { findProgram } from "../../../find-program.js";
 import { withLimit } from "../../../limited.js";
 import { PassLoop } from "../../../pass-loop.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
@@ -11,7 +10,7 @@ import { encodeRecord, type Records } from "../../../state/records.js";
 import { isTrial } from "../../../state/trial.js";
 import { AddressLease } from "./address-lease.js";
 import { placeAddress, shouldHold } from "./decisions.js";
-import { type Link, readLinks } from "./links.js";
+import { hasUsableArping, type Link, readLinks } from "./links.js";
 import { candidatesOf, type Fitness, holderOf } from "./records.js";
 
 const PASS_MS = 2_000;
@@ -99,7 +98,7 @@ export class MachineAddresses {
   async #observeHost(): Promise<void> {
     const readAt = performance.now();
     if (readAt - this.#host.readAt < LINKS_MS) return;
-    const hasArping = findProgram("arping", process.env["PATH"] ?? "") !== undefined;
+    const hasArping = this.#host.hasArping || (await hasUsableArping());
     this.#host = { links: await readLinks(), hasArping, readAt };
   }
 
@@ -120,7 +119,7 @@ export class MachineAddresses {
     if ("problem" in placement) return unable(placement.problem);
     const { link } = placement;
     if (link?.usesArp && !this.#host.hasArping && settings.command === undefined) {
-      return unable("arping is not on PATH; install the package iputils-arping");
+      return unable("the arping of iputils is not on PATH; install the package iputils-arping");
     }
     for (const option of ["ingress-http", "ingress-https"] as const) {
       if (link === undefined || /^(0\.0\.0\.0|\[::\])?:/.test(config[option])) continue;

@@ -1,11 +1,14 @@
 import { createHash } from "node:crypto";
+import { buffer } from "node:stream/consumers";
+import { createTransport, proxyFromEnvironment } from "@flotilla/image/registry";
 import { messageOf } from "@flotilla/internal";
-import { CliError } from "../../../errors.js";
+import { CliError } from "../errors.js";
 
 /** The release line that Flotilla ships with. */
 export const NODE_MAJOR = 24;
 
 const DOWNLOAD_MS = 600_000;
+const REDIRECTS_MAX = 5;
 const HINT = "give --node-mirror URL, or an --archive that includes Node";
 
 /** Downloads Node's .tar.gz for Linux, and verifies it against the published checksums. */
@@ -25,13 +28,23 @@ export async function downloadNode(mirror: string, architecture: string): Promis
   throw new CliError(`${url} does not match its checksum`, { hint: `try again, or ${HINT}` });
 }
 
+/** Node's `fetch` ignores HTTPS_PROXY. */
 async function download(url: string): Promise<Buffer> {
+  const transport = createTransport({ proxy: proxyFromEnvironment(process.env) });
+  const request = { method: "GET", headers: {}, signal: AbortSignal.timeout(DOWNLOAD_MS) };
   try {
-    const response = await fetch(url, { signal: AbortSignal.timeout(DOWNLOAD_MS) });
-    if (!response.ok) throw new Error(`HTTP status ${response.status}`);
-    return Buffer.from(await response.arrayBuffer());
+    for (let next = new URL(url), redirects = 0; ; redirects++) {
+      const { status, headers, body } = await transport.request({ ...request, url: next });
+      if (status === 200) return await buffer(body);
+      body.destroy();
+      const { location } = headers;
+      if (!location || redirects === REDIRECTS_MAX) throw new Error(`HTTP status ${status}`);
+      next = new URL(location, next);
+    }
   } catch (cause) {
     const reason = messageOf((cause as Error).cause ?? cause);
     throw new CliError(`cannot download ${url}: ${reason}`, { hint: HINT, cause });
+  } finally {
+    await transport.close();
   }
 }

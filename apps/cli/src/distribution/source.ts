@@ -1,25 +1,18 @@
-import { existsSync, readFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { createReadStream, existsSync, readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { basename, dirname, join } from "node:path";
-import { buffer } from "node:stream/consumers";
-import { promisify } from "node:util";
-import { gzip } from "node:zlib";
-import { packPath } from "@flotilla/image/build/context";
-import { CliError } from "../../../errors.js";
+import { CliError } from "../errors.js";
+import { buildArchive, packProgram } from "./archive.js";
 import { downloadNode, NODE_MAJOR } from "./node-download.js";
-
-/** The files for one server. Each is a .tar.gz with one top directory. */
-export type Upload =
-  | { readonly archive: Buffer }
-  /** Without `node`, the package has its own. */
-  | { readonly package: Buffer; readonly node?: Buffer };
 
 /** A way to get Flotilla for one CPU. */
 export interface Source {
   /** For the plan. */
   readonly description: string;
-  load(): Promise<Upload>;
+  /** Returns the archive that includes Node. */
+  load(): Promise<Buffer>;
 }
 
 /** The options that choose a source. */
@@ -34,19 +27,40 @@ const BUILD = "npm run package -- --with-node builds one";
 export function chooseSource(architecture: string, options: SourceOptions): Source {
   if (options.archive !== undefined) return fromArchive(architecture, options.archive);
   const root = ownPackage();
-  const { version } = JSON.parse(readFileSync(join(root, "package.json"), "utf8"));
   const hasNode = architecture === process.arch && existsSync(join(root, "node"));
   const origin = hasNode ? "" : `, with Node ${NODE_MAJOR} from ${options.nodeMirror}`;
   return {
-    description: `Flotilla ${version} from this computer${origin}`,
-    async load() {
-      const omit = ["node_modules", "os", ...(hasNode ? [] : ["node"])];
-      const tar = await buffer(packPath(root, { name: "package", omit, reproducible: true }));
-      const packed = await promisify(gzip)(tar);
-      if (hasNode) return { package: packed };
-      return { package: packed, node: await downloadNode(options.nodeMirror, architecture) };
-    },
+    description: `Flotilla ${versionOf(root)} from this computer${origin}`,
+    load: async () =>
+      buildArchive(
+        root,
+        hasNode ? undefined : await downloadNode(options.nodeMirror, architecture),
+      ),
   };
+}
+
+/**
+ * Returns the version of a release of these sources. Builds of different commits have the same version
+ * number, so it ends with a digest of the files, as semantic versioning's build metadata.
+ */
+export async function releaseVersion({ archive }: SourceOptions): Promise<string> {
+  const names = archive?.map((file) => /^flotilla-([^+]+)-linux-/.exec(basename(file))?.[1]);
+  const [version, other] = new Set(names ?? [versionOf(ownPackage())]);
+  if (version === undefined || other !== undefined || names?.includes(undefined)) {
+    const message =
+      "--archive: all must be named flotilla-VERSION-linux-ARCH.tar.gz, with one version";
+    throw new CliError(message, { hint: BUILD, exitCode: 2 });
+  }
+  const hash = createHash("sha256");
+  for (const file of archive?.toSorted() ?? [undefined]) {
+    const content = file === undefined ? packProgram(ownPackage()) : createReadStream(file);
+    for await (const chunk of content) hash.update(chunk);
+  }
+  return `${version}+${hash.digest("hex").slice(0, 12)}`;
+}
+
+function versionOf(root: string): string {
+  return JSON.parse(readFileSync(join(root, "package.json"), "utf8")).version;
 }
 
 function fromArchive(architecture: string, files: readonly string[]): Source {
@@ -59,7 +73,7 @@ function fromArchive(architecture: string, files: readonly string[]): Source {
   if (!existsSync(file)) {
     throw new CliError(`--archive: ${file} does not exist`, { hint: BUILD, exitCode: 2 });
   }
-  return { description: basename(file), load: async () => ({ archive: await readFile(file) }) };
+  return { description: basename(file), load: () => readFile(file) };
 }
 
 /** The npm package and the archive both have the CLI in `dist/node_modules/@flotilla/cli`. */

@@ -1,0 +1,47 @@
+// Warnings about what keeps traffic from a server. The set-up changes none of it unless it is asked to.
+import { connect } from "node:net";
+import type { Firewall, Plan } from "./plan.js";
+import { WEB } from "./ufw.js";
+
+const PROBE_MS = 3_000;
+
+/** Returns the warning with the commands that each server's ufw needs. */
+export function ufwWarning(firewalls: readonly Firewall[]): string[] {
+  const lines = firewalls.flatMap(({ server, commands }) =>
+    commands.length === 0 ? [] : [`  on ${server.label}:`, ...commands.map((one) => `    ${one}`)],
+  );
+  if (lines.length === 0) return [];
+  const warning = "warning: ufw blocks ports that ingress or the other machines need.";
+  return [`${warning} Add --open-ports, or run these commands as root:`, ...lines];
+}
+
+/** Returns a warning if a web server is there already. */
+export function webServerWarning({ server, facts, servesIngress }: Plan): string[] {
+  if (!servesIngress || facts.ca !== undefined || facts.webPorts.length === 0) return [];
+  return [
+    `${server.label}: warning: another program listens on port ${facts.webPorts.join(" and ")}, which ingress needs; ` +
+      "stop it, or add --set ingress-http=:8080 --set ingress-https=:8443 and let it forward to those",
+  ];
+}
+
+/** Returns a warning if connections from this computer to the ports of ingress are dropped. */
+export async function droppedWarning({ server, servesIngress }: Plan): Promise<string[]> {
+  const host = servesIngress ? server.directHost : undefined;
+  if (host === undefined) return [];
+  const results = await Promise.all(WEB.ports.map((port) => isDropped(host, port)));
+  const dropped = WEB.ports.filter((_, i) => results[i]);
+  if (dropped.length === 0) return [];
+  return [
+    `${server.label}: warning: a firewall drops connections to port ${dropped.join(" and ")}, which ingress needs; ` +
+      "allow them on the server and at your provider",
+  ];
+}
+
+/** Caddy starts with the first route, so an open port refuses the connection. */
+function isDropped(host: string, port: number): Promise<boolean> {
+  const socket = connect({ host, port, timeout: PROBE_MS });
+  return new Promise<boolean>((resolve) => {
+    socket.on("connect", () => resolve(false)).on("error", () => resolve(false));
+    socket.on("timeout", () => resolve(true));
+  }).finally(() => socket.destroy());
+}

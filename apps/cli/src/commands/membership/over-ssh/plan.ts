@@ -1,0 +1,168 @@
+// Decides what the set-up does on each server, before it changes any.
+import type { JoinRole } from "@flotilla/client";
+import { chooseSource, type Source, type SourceOptions } from "../../../distribution/source.js";
+import { CliError } from "../../../errors.js";
+import { addressNear, reachedAddress, sharedNetworks } from "./addresses.js";
+import { inspect, type ServerFacts } from "./inspect.js";
+import type { Server } from "./server.js";
+import { canConnect, type Enrolment } from "./steps.js";
+import { clusterOpenings, ufwCommands, WEB } from "./ufw.js";
+
+/** The options of `machine init` and `machine add`. */
+export interface SetupOptions extends SourceOptions {
+  readonly name?: string;
+  readonly publicIp?: string;
+  readonly set?: readonly string[];
+  readonly role?: JoinRole;
+  readonly openPorts?: boolean;
+  readonly dryRun?: boolean;
+}
+
+/** A machine of the cluster. `server` is absent if this computer has not set it up. */
+export interface Member {
+  readonly ip: string;
+  readonly server: Server | undefined;
+}
+
+/** The ufw commands that a server needs. */
+export interface Firewall {
+  readonly server: Server;
+  readonly commands: readonly string[];
+}
+
+/** What will happen on one server. */
+export interface Plan extends Enrolment, Firewall {
+  readonly facts: ServerFacts;
+  /** Absent if Flotilla is installed. */
+  readonly source: Source | undefined;
+  readonly address: Address;
+  readonly servesIngress: boolean;
+  /** ufw keeps some of the machines apart. */
+  readonly isBlocked?: boolean;
+}
+
+/** Without `ip`, flotillad chooses the address. */
+interface Address {
+  readonly ip: string | undefined;
+  readonly reason: string;
+}
+
+interface Inspected {
+  readonly server: Server;
+  readonly facts: ServerFacts;
+}
+
+/** Returns flotillad's options. Throws if they are malformed, or cannot apply to `count` servers. */
+export function daemonSettings(
+  { name, publicIp, set = [] }: SetupOptions,
+  count: number,
+): string[] {
+  const malformed = set.find((setting) => !/^[a-z][a-z-]*=/.test(setting));
+  if (malformed !== undefined) {
+    const hint = "for example --set metadata=zone=a; docs/reference/options.md lists the options";
+    throw new CliError(`--set: "${malformed}" is not OPTION=VALUE`, { hint, exitCode: 2 });
+  }
+  const settings = [...set];
+  if (name !== undefined) settings.push(`name=${name}`);
+  if (publicIp !== undefined) settings.push(`public-ip=${publicIp}`);
+  const single = settings.find((setting) => /^(name|public-ip)=/.test(setting));
+  if (count === 1 || single === undefined) return settings;
+  const hint = "set the servers up one at a time";
+  throw new CliError(`--${single} cannot apply to several servers`, { hint, exitCode: 2 });
+}
+
+/** Inspects the servers. `members` is empty for a new cluster, and its first entry is a manager. */
+export async function makePlans(
+  servers: readonly Server[],
+  members: readonly Member[],
+  options: SetupOptions,
+): Promise<{ readonly plans: Plan[]; readonly others: Firewall[] }> {
+  const settings = daemonSettings(options, servers.length);
+  const setting = (name: string): string | undefined =>
+    settings.findLast((each) => each.startsWith(`${name}=`))?.slice(name.length + 1);
+  const dataDirectory = setting("data-dir") ?? "/var/lib/flotilla";
+  const inspected: Inspected[] = [];
+  for (const server of servers)
+    inspected.push({ server, facts: await inspect(server, dataDirectory) });
+
+  const given = setting("public-ip");
+  const addresses =
+    (given ?? setting("listen-api")) === undefined
+      ? await chooseAddresses(inspected, members[0]?.ip)
+      : inspected.map(() => ({ ip: given, reason: "as given" }));
+  const all = [...members, ...addresses].flatMap(({ ip }) => ip ?? []);
+  const needs = (own: string | undefined, peers: readonly string[]) =>
+    [...new Set(peers)].filter((ip) => ip !== own).flatMap(clusterOpenings);
+  const servesIngress = !settings.some((each) => /^ingress(=false|-https?=)/.test(each));
+  const plans = inspected.map(({ server, facts }, i): Plan => {
+    const address = addresses[i]!;
+    const { ip } = address;
+    const isChosen = ip !== undefined && given === undefined && facts.ip === undefined;
+    return {
+      ...{ server, facts, address, dataDirectory, servesIngress },
+      flags: [...settings, ...(isChosen ? [`public-ip=${ip}`] : [])].map((each) => `--${each}`),
+      moves: facts.ip !== undefined && given !== undefined && given !== facts.ip,
+      source: facts.installed ? undefined : chooseSource(facts.architecture, options),
+      commands: ufwCommands(facts.ufw, [...needs(ip, all), ...(servesIngress ? [WEB] : [])]),
+    };
+  });
+
+  const others: Firewall[] = [];
+  const added = addresses.flatMap(({ ip }) => ip ?? []);
+  // Each member costs a login, so they are inspected only if ufw is likely.
+  const mayHaveUfw = options.openPorts || inspected.some(({ facts }) => facts.ufw);
+  for (const { ip, server } of mayHaveUfw ? members : []) {
+    if (server === undefined || inspected.some(({ facts }) => facts.ip === ip)) continue;
+    // A member that is down stops no set-up. The port check names the others.
+    const facts = await inspect(server, dataDirectory).catch(() => undefined);
+    others.push({ server, commands: ufwCommands(facts?.ufw, needs(ip, added)) });
+  }
+  return { plans, others };
+}
+
+/** Prefers a private network that is shared with the manager, or by all servers of a new cluster. */
+async function chooseAddresses(
+  inspected: readonly Inspected[],
+  managerIp: string | undefined,
+): Promise<Address[]> {
+  const manager = managerIp ?? inspected[0]?.facts.ip;
+  const shared = manager === undefined ? await workingNetwork(inspected) : undefined;
+  return inspected.map(({ facts: { ip, network } }, i): Address => {
+    if (ip !== undefined) return { ip, reason: "as before" };
+    if (shared) return { ip: shared[i], reason: "on the private network that all servers share" };
+    const near =
+      manager && manager !== addressNear(network, manager) && addressNear(network, manager);
+    if (near) return { ip: near, reason: "on the cluster's private network" };
+    const reached = reachedAddress(network);
+    const [other] = network.privateAddresses.filter((each) => each !== reached);
+    const isAlone = manager === undefined && inspected.length === 1;
+    const offer = other && isAlone ? ` (it also has ${other}; --public-ip chooses another)` : "";
+    return { ip: reached, reason: `at which SSH reached it${offer}` };
+  });
+}
+
+/** Some providers give every server an address in one subnet, which leads nowhere. */
+async function workingNetwork(inspected: readonly Inspected[]): Promise<string[] | undefined> {
+  const [first, ...others] = inspected;
+  for (const addresses of sharedNetworks(inspected.map(({ facts }) => facts.network))) {
+    const [ip = ""] = addresses;
+    let works = true;
+    for (const { server } of others)
+      works &&= await canConnect(server, ip, first!.facts.network.sshPort);
+    if (works) return addresses;
+  }
+  return undefined;
+}
+
+/** Returns a plan's steps, as they are shown. */
+export function stepsOf(plan: Plan, goal: string, opensPorts: boolean): string[] {
+  const { facts, source, address, moves, commands } = plan;
+  return [
+    ...(opensPorts ? commands.map((command) => `run ${command}`) : []),
+    ...(facts.packages.length > 0 ? [`install the packages ${facts.packages.join(" ")}`] : []),
+    source ? `install ${source.description}` : `keep Flotilla ${facts.installed}`,
+    ...(moves ? [`stop flotillad and its units, to give up the address ${facts.ip}`] : []),
+    ...(address.ip === undefined ? [] : [`use the address ${address.ip}, ${address.reason}`]),
+    facts.ca === undefined ? goal : "keep its data, and complete its set-up",
+  ];
+}

@@ -1,0 +1,65 @@
+import { createReadStream } from "node:fs";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { writeRelease } from "@flotilla/update";
+import type { Context } from "../../context.js";
+import { chooseSource, releaseVersion, type SourceOptions } from "../../distribution/source.js";
+import type { Environment } from "../../global-options.js";
+import { type PolicyOptions, policyOf, STORED_FORMAT } from "./policy-options.js";
+import { followUpdate, statusText } from "./progress.js";
+import { trustedKey } from "./trusted-key.js";
+
+/** The options of `flotilla update apply`. */
+export interface ApplyOptions extends PolicyOptions, SourceOptions {
+  readonly signingKey?: string;
+  readonly allowDowngrade: boolean;
+  readonly block: boolean;
+}
+
+/** Signs and publishes this installation for each CPU, and rolls it out. It can be repeated. */
+export async function apply(
+  context: Context,
+  options: ApplyOptions,
+  environment: Environment,
+): Promise<void> {
+  const { api, output } = context;
+  const policy = policyOf(options);
+  const [before, machines] = await Promise.all([api.updates.status(), api.machines()]);
+  const architectures = new Set(machines.flatMap(({ architecture }) => architecture ?? []));
+  const sources = [...architectures].sort().map((architecture) => ({
+    architecture,
+    source: chooseSource(architecture.replace("amd64", "x64"), options),
+  }));
+  const version = await releaseVersion(options);
+  const published = before.releases.filter((release) => release.version === version);
+  let privateKey: string | undefined;
+  for (const { architecture, source } of sources) {
+    if (published.some((release) => release.architecture === architecture)) continue;
+    privateKey ??= await trustedKey(context, before, options.signingKey, environment);
+    await output.say(`Publishing ${version} for ${architecture}: ${source.description}\n`);
+    await publish(context, await source.load(), { version, architecture, privateKey });
+  }
+  const { update } = before;
+  const isRunning = update?.phase === "running" && update.version === version && !update.isRollback;
+  const status = isRunning
+    ? before
+    : await api.updates.start({ ...policy, version, allowDowngrade: options.allowDowngrade });
+  await (options.block ? followUpdate(context, status) : output.show(status, statusText));
+}
+
+async function publish(
+  { api }: Context,
+  archive: Buffer,
+  release: { readonly version: string; readonly architecture: string; readonly privateKey: string },
+): Promise<void> {
+  const directory = await mkdtemp(join(tmpdir(), "flotilla-release-"));
+  const [payload, output] = [join(directory, "archive"), join(directory, "release")];
+  try {
+    await writeFile(payload, archive);
+    await writeRelease({ ...release, kind: "directory", format: STORED_FORMAT, payload, output });
+    await api.updates.publish(createReadStream(output));
+  } finally {
+    await rm(directory, { recursive: true, force: true });
+  }
+}

@@ -1,0 +1,34 @@
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { contextsPath } from "../contexts/contexts-file.js";
+import type { Environment } from "../global-options.js";
+import type { SshOptions } from "./ssh-options.js";
+
+/** The way in which this computer logged in to a machine to set it up. */
+export interface Login extends Pick<SshOptions, "username" | "tunnel"> {
+  /** `HOST[:PORT]` as it was typed, so that the same SSH configuration applies. */
+  readonly address: string;
+}
+
+/** A file of its own, because earlier releases rewrite the contexts without unknown fields. */
+function loginsPath(environment: Environment): string {
+  return join(dirname(contextsPath(environment)), "logins.json");
+}
+
+/** Returns the saved logins by machine ID. They only save typing, so a damaged file counts as empty. */
+export function readLogins(environment: Environment): Readonly<Record<string, Login>> {
+  try {
+    return { ...JSON.parse(readFileSync(loginsPath(environment), "utf8")) };
+  } catch {
+    return {};
+  }
+}
+
+/** Saves the login of a machine. */
+export function saveLogin(environment: Environment, machineId: string, login: Login): void {
+  const path = loginsPath(environment);
+  const logins = { ...readLogins(environment), [machineId]: login };
+  mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
+  writeFileSync(`${path}.${process.pid}`, `${JSON.stringify(logins, null, 2)}\n`, { mode: 0o600 });
+  renameSync(`${path}.${process.pid}`, path);
+}
