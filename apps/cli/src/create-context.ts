@@ -16,6 +16,7 @@ import { formatOf } from "./output/format-option.js";
 import { Output } from "./output/output.js";
 import { forStream } from "./output/printable.js";
 import { clearProgress, painter } from "./output/terminal.js";
+import { otherGates } from "./ssh/logins.js";
 import { throughTunnel } from "./ssh/tunnel.js";
 
 /**
@@ -71,7 +72,11 @@ export function createContext(
     endpoints: endpointsOf(global.endpoint, ssh.tunnel),
     timeoutMs,
     ...credentials(global),
-    ...throughTunnel(ssh),
+    // A context that connects through its first machine must survive the loss of that one.
+    ...throughTunnel(ssh, () => {
+      const given = sshOptions(program.opts<GlobalOptions>());
+      return given.tunnel === undefined ? otherGates(environment, ssh.tunnel, given) : [];
+    }),
   };
   return {
     api: createClient({ ...connection, keepAlive: true }),

@@ -8,6 +8,8 @@ import type { SshOptions } from "./ssh-options.js";
 export interface Login extends Pick<SshOptions, "username" | "tunnel"> {
   /** `HOST[:PORT]` as it was typed, so that the same SSH configuration applies. */
   readonly address: string;
+  /** The ID of the machine's cluster. */
+  readonly cluster?: string;
 }
 
 /** A file of its own, because earlier releases rewrite the contexts without unknown fields. */
@@ -22,6 +24,20 @@ export function readLogins(environment: Environment): Readonly<Record<string, Lo
   } catch {
     return {};
   }
+}
+
+/** Returns the settings of tunnels through up to three other machines of the cluster that `tunnel` is in. */
+export function otherGates(
+  environment: Environment,
+  tunnel: string | undefined,
+  given: SshOptions,
+): SshOptions[] {
+  const logins = Object.values(readLogins(environment)).filter((login) => !login.tunnel);
+  const own = logins.findLast(({ address }) => address === tunnel);
+  return logins
+    .filter(({ address, cluster }) => address !== tunnel && cluster && cluster === own?.cluster)
+    .slice(0, 3)
+    .map(({ address, username }) => ({ ...(username && { username }), ...given, tunnel: address }));
 }
 
 /** Saves the login of a machine. */

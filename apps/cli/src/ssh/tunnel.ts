@@ -12,9 +12,12 @@ const LOOK_MS = 20;
 
 /**
  * Routes every endpoint through `ssh.tunnel`, if it is set. Each gets its own tunnel, opened on
- * first use.
+ * first use. If that host cannot be reached, the `alternatives` are tried in turn.
  */
-export function throughTunnel(ssh: SshOptions): Pick<ConnectionOptions, "reach"> {
+export function throughTunnel(
+  ssh: SshOptions,
+  alternatives: () => readonly SshOptions[] = () => [],
+): Pick<ConnectionOptions, "reach"> {
   const { tunnel } = ssh;
   if (tunnel === undefined) return {};
   if (IS_WINDOWS) {
@@ -24,9 +27,24 @@ export function throughTunnel(ssh: SshOptions): Pick<ConnectionOptions, "reach">
     });
   }
   const ways = new Map<string, Promise<Endpoint>>();
+  let gates: readonly SshOptions[] | undefined;
+  async function open(endpoint: Endpoint): Promise<Endpoint> {
+    gates ??= [ssh, ...alternatives()];
+    let failure: unknown;
+    for (const gate of gates) {
+      try {
+        const near = await openTunnel(gate.tunnel ?? "", endpoint, gate);
+        gates = [gate, ...gates.filter((other) => other !== gate)];
+        return near;
+      } catch (error) {
+        failure ??= error;
+      }
+    }
+    throw failure;
+  }
   return {
     reach(endpoint) {
-      const way = ways.get(endpoint.text) ?? openTunnel(tunnel, endpoint, ssh);
+      const way = ways.get(endpoint.text) ?? open(endpoint);
       ways.set(endpoint.text, way);
       return way;
     },

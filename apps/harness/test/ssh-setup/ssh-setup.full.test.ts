@@ -322,5 +322,7 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
     for (const host of [m1, m2]) await block(host, "ip saddr 10.77.0.1 tcp dport 49153");
     expect((await succeeds(init())).stdout).toContain("It connects through SSH");
     expect(await json("machine", "ls")).toHaveLength(3);
+    await block(m1, "tcp dport 22");
+    expect(await json("machine", "ls")).toHaveLength(3);
   });
 });

@@ -5,6 +5,7 @@ import { printNotices } from "../notices.js";
 import { digestOf, planImages } from "./images.js";
 import type { UpOptions } from "./options.js";
 import { containersText, type ProjectPlan, planText } from "./plan-text.js";
+import { platformRows } from "./platform-rows.js";
 import { deploymentsOf } from "./pods.js";
 import { checkCluster } from "./preflight.js";
 import type { ReadProject } from "./read-project.js";
@@ -61,7 +62,12 @@ export async function review(
     const list = plan.orphans.map(({ service }) => service).join(", ");
     context.warn(`warning: not in the Compose file: ${list}; --remove-orphans removes them`);
   }
-  await output.say(planText(plan, deployments, data.hostPathRows(services)));
+  await output.say(
+    planText(plan, deployments, [
+      ...data.hostPathRows(services),
+      ...platformRows(services, images, machines),
+    ]),
+  );
   const pause = pauseWarning(plan);
   if (pause) context.warn(pause);
   if (!options.dryRun) return;

@@ -215,7 +215,7 @@ async function join(
 function withWayOut(error: unknown, { isBlocked }: Plan): unknown {
   if (!(error instanceof CliError)) return error;
   const { message, details } = error;
-  if (!/cannot reach|does not answer/.test(details.join())) return error;
+  if (!/cannot reach|through the tunnel/.test(details.join())) return error;
   const hint = isBlocked
     ? "repeat the command with --open-ports, or run the ufw commands above"
     : `${error.hint}. To correct a machine's address, repeat its flotilla machine init or add with --public-ip ADDRESS`;
@@ -229,8 +229,8 @@ async function finish(
   output: string,
 ): Promise<SetUpMachine> {
   const { label, login } = plan.server;
-  const [, name, ip = "", role = ""] =
-    /^([\w.-]+) \(([\w.:]+)\) is a (\w+) of cluster /m.exec(output) ?? [];
+  const [, name, ip = "", role = "", cluster = ""] =
+    /^([\w.-]+) \(([\w.:]+)\) is a (\w+) of cluster (\S+)\./m.exec(output) ?? [];
   const [, id] = /^machine-id=(\w+)$/m.exec(output) ?? [];
   if (name === undefined || id === undefined) {
     throw new CliError(`flotillad on ${label} did not report its machine`, {
@@ -238,7 +238,7 @@ async function finish(
       hint: "run flotillad check there",
     });
   }
-  saveLogin(environment, id, login);
+  saveLogin(environment, id, { ...login, cluster });
   // The warning about ufw has said more.
   const isExplained = !options.openPorts && plan.commands.some((one) => !one.includes(" from "));
   if (!isExplained) for (const line of await droppedWarning(plan)) warn(line);
