@@ -9,7 +9,7 @@ import { encodeRecord } from "../../state/records.js";
 import { deleteOp, putOp } from "../../state/registry.js";
 import type { Deployer } from "../deployments/index.js";
 import type { FeatureContext } from "../feature.js";
-import { type ImageTags, imageUsers } from "../images/index.js";
+import type { ImageTags } from "../images/index.js";
 import { deployedGroups, type Ownership, type UnitGroup } from "../projects/index.js";
 import { isDue, judge, type Verdict } from "./decisions.js";
 import { availableNotice, blockedNotice, failedNotice } from "./findings.js";
@@ -189,10 +189,13 @@ export class Updater {
 
   /** `up` deploys what the cluster's tag names, so that must be the version which fits the data. */
   async #pointTag(attempt: Attempt, to: string): Promise<void> {
-    const { view, ownership, tags } = this.#options;
+    const { view, models, ownership, tags } = this.#options;
     const { reference, digest, previous, isConfined } = attempt;
-    const isWanted = [...(imageUsers(view).get(digest) ?? [])].some(
-      (unit) => ownership.ownerOf("unit", unit) !== this.#project,
+    const isWanted = [...view.units].some(
+      ([name, { value }]) =>
+        value.content.includes(`image:${reference} ${digest}`) &&
+        models.get(name, value).compose?.project !== this.#project &&
+        ownership.ownerOf("unit", name) !== this.#project,
     );
     if (to !== digest && (to !== previous || (isWanted && !isConfined))) return;
     await tags.move(reference, to === digest ? previous : digest, to, this.#caller(attempt));

@@ -191,8 +191,9 @@ export class Deployer {
     const warnings = checkDefinitions(this.#options, project, defines).map(
       (one) => `warning: ${one}`,
     );
-    const planned = withCopy(planDeployment(request, state), copy);
-    const program = await withData(planned, { given, request }, state, this.#options);
+    const steps = planDeployment(request, state);
+    const planned = await withData(steps, { given, request }, state, this.#options);
+    const program = withCopy(planned, copy, this.#options);
     return {
       request,
       state,

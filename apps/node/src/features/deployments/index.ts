@@ -14,6 +14,7 @@ import { CHECKPOINT_KINDS, checkpointConstraint, openCheckpoints } from "./check
 import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects } from "./controller/effects.js";
 import { CopyController } from "./copies/controller.js";
+import { copyGrants } from "./copies/plan-copy.js";
 import { COPIES_CAPABILITY, copyResolver } from "./copies/rules.js";
 import { Deployer } from "./deployer.js";
 import { DeploymentLog } from "./deployment-log.js";
@@ -70,6 +71,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
   const { coordinator, ...checkpoints } = openCheckpoints(parts, needs);
   const deployer: Deployments["deployer"] = (resolvers) =>
     new Deployer({ ...parts, resolvers, digestOf: needs.images.digestOf });
+  leftovers.push(copyGrants(parts));
   leftovers.push(deploymentLeftovers(context, parts.deployments));
   return {
     ...checkpoints,

@@ -87,12 +87,11 @@ export function asDeployed(
 }
 
 /** Returns a copy's rows of the plan: verb, object, explanation. */
-export function copyRows({ from, allowEgress, expiresAt, volumes, changes }: CopyPlan): string[][] {
+export function copyRows({ from, allowEgress, expiresAt, changes }: CopyPlan): string[][] {
   const egress = allowEgress
     ? ["allow", "egress", `it can reach whatever ${from} can, with the same credentials`]
     : ["block", "egress", "it reaches only its own services; --allow-egress lifts that"];
   return [
-    ...Object.entries(volumes).map(([source, name]) => ["copy", source, `to ${name}`]),
     ...changes.map((row) => [...row]),
     egress,
     ...(expiresAt ? [["expire", longTime(expiresAt), "the copy and its data are removed"]] : []),

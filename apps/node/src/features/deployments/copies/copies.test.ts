@@ -3,7 +3,9 @@ import { isActiveDeployment } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
 import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { resolveUnit } from "../../../state/unit-resolver.js";
+import { removeProject } from "../../projects/index.js";
 import { CopyController } from "./controller.js";
+import { copyGrants } from "./plan-copy.js";
 import { COPIES_CAPABILITY, copyResolver } from "./rules.js";
 
 const LINES = "PublishPort=8080:80\n[X-Flotilla]\nIngress=shop.example.com 80";
@@ -99,6 +101,10 @@ describe("a copy", () => {
     }
     await world.writer.changeGrants("try", { grant: { copies: ["shop"] } });
     expect((await plan("shop")).copy).toMatchObject({ from: "shop", allowEgress: false });
+    await world.down();
+    await removeProject("shop", { ...world, leftovers: [copyGrants(world)] });
+    await world.writer.create(["shop"]);
+    await expect(plan("shop")).rejects.toMatchObject({ code: "not-allowed" });
   });
 
   it.each([

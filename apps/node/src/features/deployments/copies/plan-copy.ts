@@ -3,7 +3,13 @@ import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import { parseUnit } from "../../../state/unit-models.js";
-import { type CopyRecord, type Projects, readHost } from "../../projects/index.js";
+import {
+  type CopyRecord,
+  type ProjectLeftovers,
+  type Projects,
+  readHost,
+} from "../../projects/index.js";
+import { type Fill, withFill } from "../checkpoints/index.js";
 import { instanceLike } from "../names.js";
 import { ownedVolumes } from "../owned-volumes.js";
 import type { PlanRequest } from "../plan/index.js";
@@ -15,22 +21,13 @@ import { addressesOf, COPIES_CAPABILITY, type CopySource, nameInCopy, rulesOf } 
 /** The parts of the daemon that copies use. */
 export interface CopyOptions extends CopySource, Pick<Projects, "writer" | "revisions"> {}
 
-/** The data that a new copy starts with. */
-export interface CopyFill {
-  readonly source: string;
-  readonly revision?: number;
-  /** The copy's volumes and instances, by those of the source. */
-  readonly volumes: Readonly<Record<string, string>>;
-  readonly units: Readonly<Record<string, string>>;
-}
-
 /** A request, as it applies to a project that may be a copy. */
 export interface CopyChange {
   readonly request: PlanRequest;
   /** The project's record as a copy, once the deployment is accepted. */
   readonly record: CopyRecord | undefined;
   readonly plan?: CopyPlan;
-  readonly fill?: CopyFill;
+  readonly fill?: Fill;
 }
 
 /** The volume of an upload that services share. Its name depends on the project, so it is uploaded again. */
@@ -84,13 +81,17 @@ export async function planCopy(
 }
 
 /** Adds a copy's part to a program. */
-export function withCopy(program: Program, { plan, request }: CopyChange): Program {
+export function withCopy(
+  program: Program,
+  { plan, request, fill }: CopyChange,
+  options: Parameters<typeof withFill>[2],
+): Program {
   if (plan === undefined) return program;
-  if (Object.keys(plan.volumes).length > 0) throw new NodeError("failed", "cannot copy volumes");
   const { files: _, ...copy } = plan;
   // Its settings may be all that changes.
   const settled = program.plan.settled && !("copy" in request);
-  return { ...program, plan: { ...program.plan, copy, settled } };
+  const described = { ...program, plan: { ...program.plan, copy, settled } };
+  return fill ? withFill(described, fill, options) : described;
 }
 
 /** Stores what {@link planCopy} has decided. */
@@ -107,6 +108,18 @@ export async function saveCopy(
   for (const name of Object.values(fill?.volumes ?? {})) {
     await ownership.claim(project, "volume", name);
   }
+}
+
+/** A grant to copy a project ends with it, or it would cover the next project of that name. */
+export function copyGrants({ view, writer }: CopyOptions): ProjectLeftovers {
+  return {
+    async remove(project) {
+      for (const [other, { value }] of [...view.records.project]) {
+        if (other === project || !value.grants.copies?.includes(project)) continue;
+        await writer.changeGrants(other, { revoke: { copies: [project] } });
+      }
+    },
+  };
 }
 
 /** Tells whether a project has neither units nor volumes. */
@@ -235,7 +248,7 @@ function fillOf(
   { from, checkpointOf }: CopyRecord,
   { services }: Target,
   options: CopySource,
-): CopyFill {
+): Fill {
   const named = [...ownedVolumes(from, options)].flatMap(([name, units]) =>
     units.length > 0 || SHARED_UPLOAD.test(name) ? [] : name,
   );

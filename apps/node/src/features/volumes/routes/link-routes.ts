@@ -11,7 +11,9 @@ import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { streamJob } from "../../../api/job-stream.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
+import { isInCopy } from "../../../state/copy-pin.js";
 import { nameOfMachine } from "../../../state/roster.js";
+import { listVolumes } from "../catalog.js";
 import { conflict } from "../context.js";
 import { type CopyName, newCopyId } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
@@ -68,6 +70,13 @@ async function linkVolume(
   signal: AbortSignal,
 ): Promise<MoveResult> {
   const machine = linkingMachine(context, given);
+  const inCopy = listVolumes(context)
+    .flatMap((one) => (one.name === name ? one.units : []))
+    .find((unit) => isInCopy(context.view.units.get(unit)?.value.content ?? ""));
+  if (inCopy !== undefined) {
+    const message = `cannot link volume ${name}: ${inCopy} is a copy, and must not write to ${path}`;
+    throw conflict(message, "deploy the copy with a newer flotilla, which copies the path instead");
+  }
   // Replacing a link loses nothing, whereas other copies have the only data.
   const current = () => {
     const found = replaceable(context, name, { machine: undefined, replace: true });

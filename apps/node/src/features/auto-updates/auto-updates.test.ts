@@ -1,0 +1,192 @@
+import { isActiveDeployment } from "@flotilla/client";
+import { describe, expect, it } from "vitest";
+import { IMAGE, service, startWorld } from "../../../test/support/deployment-world.js";
+import { digestOf } from "../../../test/support/image-state.js";
+import { resolveUnit } from "../../state/unit-resolver.js";
+import { describeDeployment } from "../deployments/progress.js";
+import { isDue, judge } from "./decisions.js";
+import { autoUpdateFindings } from "./findings.js";
+import { Updater } from "./updater.js";
+import { autoUpdateResolver } from "./watches.js";
+
+const TAG = "registry.example/app:1";
+const [SECOND, THIRD] = [digestOf("2"), digestOf("3")];
+const HOUR_MS = 3_600_000;
+
+function app(name: string, setting?: string, more = {}) {
+  const one = service(name, { lines: "HealthCmd=true", ...more });
+  const line = setting ? `AutoUpdate=${setting}\n` : "";
+  return { ...one, content: one.content.replace("localhost/base", TAG) + line };
+}
+
+/** `registry.digest` is the registry's tag, and `tags.base` the cluster's. */
+async function startWatching(services) {
+  const world = await startWorld();
+  for (const digest of [SECOND, THIRD])
+    await world.put("image", digest, { platforms: [], size: 1 });
+  world.resolvers[0] = async ({ pins }) => ({
+    [`image:${TAG}`]: pins[`image:${TAG}`] ?? world.tags.base,
+  });
+  await world.up(services);
+  const registry = { digest: IMAGE, checks: 0, error: undefined };
+  const tags = {
+    async latest() {
+      registry.checks++;
+      if (registry.error) throw registry.error;
+      return registry.digest;
+    },
+    pull: async () => (world.tags.base = registry.digest),
+    async move(_, from, to) {
+      if (world.tags.base === from) world.tags.base = to;
+    },
+  };
+  let nowMs = Date.UTC(2030, 0, 1, 0, 10);
+  const deploymentsOf = (project) =>
+    world.deployments.list(project).map((one) => describeDeployment(one, world));
+  const options = {
+    ...world,
+    tags,
+    deploymentsOf,
+    now: () => nowMs,
+    signal: new AbortController().signal,
+  };
+  const step = () => new Updater(options, "shop", world.leadership()).step();
+  await step();
+  async function nextHour(eachTick = async () => {}) {
+    world.events.length = 0;
+    nowMs += HOUR_MS;
+    do {
+      await step();
+      await eachTick();
+      await world.tick();
+    } while (
+      world.view.records.autoUpdate.get("shop").value.attempt ||
+      deploymentsOf("shop").some(isActiveDeployment)
+    );
+  }
+  const digests = () =>
+    new Set(Object.values(world.files()).map((one) => /sha256:\w+/.exec(one)[0]));
+  /** Fails the first container that starts with this digest, before it is healthy. */
+  const failing = (digest: string) => async () => {
+    const { content, hash } = world.view.units.get("shop-web@1.service").value;
+    const state = world.view.states.get("shop-web@1.service")?.get("m1")?.value;
+    if (!content.includes(digest) || state?.hash !== hash || state.health !== "starting") return;
+    await world.put("state", "shop-web@1.service/m1", { ...state, active: "failed" });
+  };
+  return {
+    ...world,
+    registry,
+    nextHour,
+    digests,
+    failing,
+    findings: () => autoUpdateFindings(world.view),
+  };
+}
+
+describe("automatic updates", () => {
+  it("deploy a moved tag to all of its users in order, and not again after a rollback", async () => {
+    const web = app("web", "hourly", { needs: { migrate: "completed" } });
+    const world = await startWatching([web, app("migrate", undefined, { job: true })]);
+    await world.nextHour();
+    expect([world.registry.checks, world.events]).toEqual([1, []]);
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect(world.events.filter((one) => one.startsWith("start"))).toEqual([
+      "start migrate@1 v1",
+      "start web@1 v1",
+    ]);
+    expect([world.digests(), world.findings()]).toEqual([new Set([SECOND]), []]);
+    await world.deploy({ action: "rollback" });
+    await world.nextHour();
+    expect(world.digests()).toEqual(new Set([IMAGE]));
+  });
+
+  it("undo a version that is never healthy, report it, and try only the next one", async () => {
+    const world = await startWatching([app("web", "hourly")]);
+    world.registry.digest = SECOND;
+    await world.nextHour(world.failing(SECOND));
+    await world.nextHour();
+    expect([world.digests(), world.tags.base, world.events]).toEqual([new Set([IMAGE]), IMAGE, []]);
+    expect(world.findings()).toMatchObject([
+      { severity: "error", where: "project shop", what: expect.stringContaining("was restored") },
+    ]);
+    world.registry.digest = THIRD;
+    await world.nextHour();
+    expect([world.digests(), world.findings()]).toEqual([new Set([THIRD]), []]);
+  });
+
+  it("only report with notify, and report a registry that fails", async () => {
+    const world = await startWatching([app("web", "notify hourly"), app("api", "hourly")]);
+    world.registry.error = new Error("no route");
+    await world.nextHour();
+    expect(world.findings()).toMatchObject([{ code: "auto-update-blocked" }]);
+    Object.assign(world.registry, { error: undefined, digest: SECOND });
+    await world.nextHour();
+    expect([world.digests(), world.tags.base]).toEqual([new Set([IMAGE]), IMAGE]);
+    expect(world.findings()).toMatchObject([{ code: "image-update-available" }]);
+  });
+
+  it("leave the tag alone if the trust policy refuses the image, and try again", async () => {
+    const world = await startWatching([app("web", "hourly")]);
+    world.resolvers.push(() => Promise.reject(new Error("it is not signed")));
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect([world.digests(), world.tags.base]).toEqual([new Set([IMAGE]), IMAGE]);
+    expect(world.findings()).toMatchObject([{ code: "auto-update-blocked" }]);
+    world.resolvers.pop();
+    await world.nextHour();
+    expect(world.digests()).toEqual(new Set([SECOND]));
+  });
+
+  it("do not start a stopped service", async () => {
+    const world = await startWatching([app("web", "hourly")]);
+    await world.deploy({ action: "stop" });
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect([world.digests(), world.events]).toEqual([new Set([IMAGE]), []]);
+  });
+
+  it.each([
+    [app("web", "daily", { lines: "" }), "no health check"],
+    [app("web", "daily", { lines: "HealthCmd=none" }), "no health check"],
+    [app("web", "often"), "not a valid schedule"],
+    [app("web", "notify", { lines: "Image=localhost/a" }), "not a tag in a registry"],
+  ])("are refused for case %#", async ({ unit, content }, cause) => {
+    await expect(resolveUnit([autoUpdateResolver], unit, content)).rejects.toThrow(cause);
+  });
+});
+
+it.each([
+  ["02:59", undefined, false],
+  ["03:00", undefined, true],
+  ["03:59", undefined, true],
+  ["04:01", undefined, false],
+  ["03:09", "03:00", false],
+  ["03:10", "03:00", true],
+  ["04:05", "03:55", false],
+])("a check for 03:00 at %s, after a failure at %s, is due: %s", (now, failed, expected) => {
+  const at = (time: string) => Date.parse(`2030-01-06T${time}Z`);
+  const record = { checkedAt: at("00:00"), tried: [], ...(failed && { failedAt: at(failed) }) };
+  expect(isDue(["Sun 03:00 UTC"], record, at(now))).toBe(expected);
+});
+
+const failed = {
+  id: "a",
+  phase: "failed",
+  services: [{}],
+  failure: { code: "timeout" },
+  checkpointOf: 1,
+};
+
+it.each([
+  [[failed], { type: "restore", data: true }],
+  [[{ ...failed, checkpointOf: undefined }], { type: "restore", data: false }],
+  [[{ ...failed, services: [{}, { wasHealthy: true }] }], { type: "kept" }],
+  [[failed, { id: "b", phase: "done" }], { type: "kept" }],
+  [[failed, { id: "a-undo", phase: "failed" }], { type: "kept" }],
+  [[failed, { id: "a-undo", phase: "running" }], { type: "wait" }],
+  [[{ ...failed, failure: { code: "checkpoint-failed" } }], { type: "unchanged" }],
+  [[], { type: "unchanged" }],
+])("case %# of a failed update has its verdict", (deployments, verdict) => {
+  expect(judge({ id: "a" }, deployments)).toMatchObject(verdict);
+});
