@@ -48,6 +48,8 @@ need mkfs.btrfs btrfs-progs
 need zsh zsh
 need fish fish
 [ "${1:-}" != --full ] || need restic restic
+[ "${1:-}" != --full ] || need lego lego
+[ "${1:-}" != --full ] || need knotd knot
 [ "${1:-}" != --full ] || need sqlite3 sqlite3
 [ -x /usr/sbin/sshd ] || missing="$missing openssh-server"
 if [ "${1:-}" = --list ]; then
@@ -61,6 +63,8 @@ skipped() { echo "could not install $1: the tests that need it are skipped"; }
 conda() { sh "$repository/scripts/conda-install.sh" "$@" || skipped "$1"; }
 conda docker-compose 5.5.1 docker-compose
 conda cosign 3.0.4 cosign
+[ "${1:-}" != --full ] || conda caddy 2.11.2 caddy
+[ "${1:-}" != --full ] || conda oauth2-proxy 7.15.1 oauth2-proxy
 [ "${1:-}" != --full ] || conda rclone 1.73.3 rclone
 [ "${1:-}" != --full ] || conda restic 0.18.1 restic
 [ "${1:-}" != --full ] || conda kubernetes-server 1.34.3 kube-apiserver

@@ -3,6 +3,9 @@ import type {
   IngressAddress,
   IngressAddressSettings,
   IngressInfo,
+  IngressLog,
+  IngressLogQuery,
+  IngressSettings,
 } from "./api/ingress.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
@@ -23,6 +26,19 @@ export class IngressClient {
   /** Replaces the ACME settings. `{}` turns ACME off. */
   async setAcme(settings: AcmeSettings, options: CallOptions = {}): Promise<void> {
     await call(this.connection, "PUT /flotilla/v1/ingress/acme", { ...options, body: settings });
+  }
+
+  /** Replaces the settings of all proxies. */
+  async setSettings(body: IngressSettings, options: CallOptions = {}): Promise<void> {
+    await call(this.connection, "PUT /flotilla/v1/ingress/settings", { ...options, body });
+  }
+
+  /** Reads the access logs of all machines. To follow them, repeat the call with the answer's cursor. */
+  logs(query: IngressLogQuery = {}, options: CallOptions = {}): Promise<IngressLog> {
+    return call(this.connection, "GET /flotilla/v1/ingress/logs", {
+      ...options,
+      query: { ...query },
+    });
   }
 
   /** Lists the floating addresses with their holders. */

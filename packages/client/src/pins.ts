@@ -15,6 +15,7 @@ const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["image", "containers"],
   ["aci", "aci"],
   ["confined", "confinement"],
+  ["ingress", "ingress-options"],
   ["network", "network"],
   ["pods", "pods"],
   ["secret", "secrets"],

@@ -112,6 +112,12 @@ export {
   parseExecLine,
 } from "./values/exec.js";
 export { exitStatusName, parseExitStatus } from "./values/exit-status.js";
+export {
+  type IngressForwardAuth,
+  type IngressOptions,
+  type IngressProblem,
+  readAddressRange,
+} from "./values/ingress-options.js";
 export * from "./values/ingress-rule.js";
 export { compilePattern, pathMatch } from "./values/path-match.js";
 export { parseBoolean, parseMode, parsePercent, parseSize } from "./values/scalars.js";

@@ -127,6 +127,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "GET /services/:name": named("-api", { fails: "not-allowed" }),
   "GET /network": listing(),
   "GET /ingress": listing(),
+  "GET /ingress/logs": listing(),
   "GET /ingress/addresses": listing(),
 
   "POST /images/build": (p, { context }) => ({

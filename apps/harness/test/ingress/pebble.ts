@@ -5,7 +5,7 @@ import { freePorts, waitFor } from "@flotilla/test-support";
 import { RealProcess } from "../../src/index.js";
 import { run } from "../run.js";
 
-const isInstalled = (program: string): boolean =>
+export const isInstalled = (program: string): boolean =>
   spawnSync("sh", ["-c", `command -v ${program}`]).status === 0;
 
 export const canRunIngress =
@@ -23,6 +23,10 @@ export interface PebbleOptions {
   readonly host?: { readonly enter: readonly string[]; readonly ip: string };
   /** The lifetime of its certificates. */
   readonly validitySeconds?: number;
+  /** Another DNS server, `IP:PORT`, for validations. */
+  readonly dnsServer?: string;
+  /** HMAC keys by their ID. With them, accounts need an external binding. */
+  readonly bindings?: Readonly<Record<string, string>>;
 }
 
 /** Let's Encrypt's test CA, with a DNS server of its own. */
@@ -53,7 +57,7 @@ export async function selfSigned(root: string, names: string, days = 30) {
 }
 
 export async function startPebble(options: PebbleOptions): Promise<Pebble> {
-  const { resolveTo, httpPort = 80, validitySeconds } = options;
+  const { resolveTo, httpPort = 80, validitySeconds, dnsServer, bindings } = options;
   const { enter = [], ip = "127.0.0.1" } = options.host ?? {};
   const folder = mkdtempSync(join(options.root, "pebble-"));
   const [acme, management, dns, dnsManagement] = (await freePorts(4)).map(
@@ -68,6 +72,8 @@ export async function startPebble(options: PebbleOptions): Promise<Pebble> {
     privateKey: keyFile,
     httpPort,
     certificateValidityPeriod: validitySeconds,
+    externalAccountBindingRequired: bindings !== undefined,
+    externalAccountMACKeys: bindings,
   };
   writeFileSync(config, JSON.stringify({ pebble }));
 
@@ -80,7 +86,14 @@ export async function startPebble(options: PebbleOptions): Promise<Pebble> {
   const settings = ["PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0"];
   const processes = [
     start("dns", "pebble-challtestsrv", ...unused, ...answers),
-    start("pebble", "env", ...settings, "pebble", `-config=${config}`, `-dnsserver=${dns}`),
+    start(
+      "pebble",
+      "env",
+      ...settings,
+      "pebble",
+      `-config=${config}`,
+      `-dnsserver=${dnsServer ?? dns}`,
+    ),
   ];
   const stop = async (): Promise<void> => {
     await Promise.all(processes.filter(({ running }) => running).map((one) => one.kill()));

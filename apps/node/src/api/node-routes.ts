@@ -54,6 +54,8 @@ export interface NodeRoutesOptions {
   readonly misspelt?: readonly MisspeltVariable[];
   readonly resolvers?: readonly UnitResolver[];
   readonly checks?: readonly Checks[];
+  /** Each returns further lines for `/metrics`. */
+  readonly metrics?: readonly (() => Promise<string>)[];
   readonly events: EventSources;
   readonly eventTimes: EventTimes;
   readonly extensions: readonly UnitExtension[];
@@ -157,7 +159,10 @@ export class NodeRoutes {
       cluster,
       registry,
       storeFiles: storeClientFiles(config),
-      metrics,
+      metrics: async () => {
+        const sources = [metrics, ...(this.#options.metrics ?? [])];
+        return (await Promise.all(sources.map((render) => render()))).join("");
+      },
       serviceNames: () => declaredServices(view, models),
     });
     this.#isUp = true;

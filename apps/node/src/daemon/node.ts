@@ -162,6 +162,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     misspelt,
     resolvers,
     checks: [{ machine: coreFindings }, ...features.flatMap(({ checks }) => checks ?? [])],
+    metrics: features.flatMap(({ metrics }) => metrics ?? []),
     events: Object.assign({}, ...features.map(({ events }) => events)),
     extensions: features.flatMap(({ unitRoutes }) => unitRoutes ?? []),
   });

@@ -75,6 +75,8 @@ export interface Feature {
   readonly advice?: DataAdvice;
   /** Findings for `flotilla doctor`. The checks run only after `start`. */
   readonly checks?: Checks;
+  /** Returns lines for `/metrics`, in Prometheus's text format. */
+  readonly metrics?: (() => Promise<string>) | undefined;
   readonly events?: EventSources;
   readonly unitRoutes?: UnitExtension;
   readonly rolloutGate?: RolloutGate;

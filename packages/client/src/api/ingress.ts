@@ -9,6 +9,80 @@ export interface AcmeSettings {
   readonly email?: string;
   /** PEM certificates that verify the directory's own TLS certificate, instead of the public roots. */
   readonly ca?: string;
+  /** External account binding. In a request, null removes it. Leaving it out keeps it for the same directory. */
+  readonly eab?: AcmeBinding | null;
+  /** The DNS-01 challenge. In a request, null removes it, and leaving it out keeps it. */
+  readonly dns?: AcmeDnsSettings | null;
+}
+
+/** The credentials with which a CA ties the ACME account to a customer. */
+export interface AcmeBinding {
+  readonly keyId: string;
+  /** The name of the secret with the HMAC key, in base64url. */
+  readonly secret: string;
+}
+
+/** How lego publishes the records of the DNS-01 challenge. */
+export interface AcmeDnsSettings {
+  /** lego's code for the DNS provider, such as `rfc2136`. */
+  readonly provider: string;
+  /** The name of the secret with the provider's variables, as `NAME=VALUE` lines. */
+  readonly credentials?: string;
+  /** Only these domains and the names below them use DNS-01. By default, all names do. */
+  readonly domains?: readonly string[];
+  /** `HOST[:PORT]`. By default, those of the leading manager. */
+  readonly resolvers?: readonly string[];
+  /** If false, lego does not wait until the zone's name servers have the record. */
+  readonly propagationCheck?: boolean;
+}
+
+/** The settings of all proxies. */
+export interface IngressSettings {
+  /** The address ranges of the proxies that may report a client's address. */
+  readonly trustedProxies?: readonly string[];
+  /** Trusted proxies may start a connection with a PROXY header. It needs Caddy 2.8. */
+  readonly proxyProtocol?: boolean;
+  /** True by default. The request metrics come from the log. */
+  readonly accessLog?: boolean;
+}
+
+/** An entry of the access log. */
+export interface IngressRequest {
+  /** The end of the response, in milliseconds since the epoch. */
+  readonly time: number;
+  /** The ID of the machine whose proxy answered. */
+  readonly machine: string;
+  /** The client's IP address. */
+  readonly client: string;
+  /** The user who passed `basic-auth`. */
+  readonly user?: string;
+  readonly method: string;
+  readonly host: string;
+  /** Without the query. */
+  readonly path: string;
+  readonly status: number;
+  /** The size of the response's body. */
+  readonly bytes: number;
+  readonly durationMs: number;
+}
+
+/** Selects entries of the access log. */
+export interface IngressLogQuery {
+  /** A host name, or `*.DOMAIN`. */
+  readonly host?: string;
+  /** The number of most recent entries, at most 10,000. Default: 100. */
+  readonly lines?: number;
+  /** The cursor of an earlier answer. Only later entries are returned. */
+  readonly cursor?: string;
+}
+
+/** Entries of the access logs of all machines. */
+export interface IngressLog {
+  /** Oldest first. */
+  readonly requests: readonly IngressRequest[];
+  readonly cursor: string;
+  /** One message for each machine whose entries are missing. */
+  readonly errors: readonly string[];
 }
 
 /** One instance behind a route. */
@@ -49,6 +123,12 @@ export interface IngressRoute {
   readonly backends: readonly IngressBackend[];
   /** Absent for plain HTTP. */
   readonly certificate?: IngressCertificate;
+  /** The URL to which it redirects. It then has no backends. */
+  readonly redirect?: string;
+  /** Its protecting options: `allow`, `basic-auth` and `forward-auth`. */
+  readonly protection?: readonly string[];
+  /** The reason why it refuses all requests. */
+  readonly closed?: string;
 }
 
 /** Caddy on one machine. */
@@ -70,6 +150,8 @@ export interface IngressInfo {
   readonly routes: readonly IngressRoute[];
   readonly proxies: readonly IngressProxy[];
   readonly acme: AcmeSettings;
+  /** Absent on older nodes, and for a caller that is limited to a project. */
+  readonly settings?: IngressSettings;
   /** The root certificate (PEM) of the ingress CA. Absent until a host name has needed it. */
   readonly internalCa?: string;
 }
@@ -110,6 +192,10 @@ export interface IngressRoutes {
   "GET /flotilla/v1/ingress": { role: "read"; gives: IngressInfo };
   /** Replaces the ACME settings. Failed orders are retried at once. */
   "PUT /flotilla/v1/ingress/acme": { role: "admin"; takes: AcmeSettings; gives: null };
+  /** Replaces the settings of all proxies. */
+  "PUT /flotilla/v1/ingress/settings": { role: "admin"; takes: IngressSettings; gives: null };
+  /** Reads the access logs. A caller that is limited to a project sees the requests for its routes. */
+  "GET /flotilla/v1/ingress/logs": { role: "read"; query: IngressLogQuery; gives: IngressLog };
   /** Lists the floating addresses with their holders. */
   "GET /flotilla/v1/ingress/addresses": { role: "read"; gives: IngressAddress[] };
   /** Adds a floating address, or replaces its settings. It does not wait for a holder. */

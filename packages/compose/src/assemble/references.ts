@@ -10,6 +10,8 @@ type Reference = [section: Section, name: string, path: KeyPath];
 export function withUsedResources(project: Project): Project {
   const used = new Set<string>();
   for (const [name, service] of Object.entries(project.services)) {
+    // These may also name a secret of the cluster.
+    for (const key of loginSecretsOf(service)) used.add(`secrets/${key}`);
     for (const [section, key, path] of referencesOf(service)) {
       used.add(`${section}/${key}`);
       if (Object.hasOwn(project[section], key)) continue;
@@ -38,6 +40,19 @@ export function withUsedResources(project: Project): Project {
     configs: prune("configs"),
     models: prune("models"),
   };
+}
+
+/** Returns the values of `basic-auth` in `x-flotilla.ingress`, which has not been validated. */
+function loginSecretsOf(service: Service): unknown[] {
+  const { ingress } = (service["x-flotilla"] ?? {}) as { ingress?: unknown };
+  return [ingress]
+    .flat()
+    .map((entry) =>
+      typeof entry === "string"
+        ? /\sbasic-auth=(\S+)/.exec(entry)?.[1]
+        : (entry as Record<string, unknown> | undefined)?.["basic-auth"],
+    )
+    .filter((name) => name !== undefined);
 }
 
 function* referencesOf(service: Service): Generator<Reference> {

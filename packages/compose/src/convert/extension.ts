@@ -36,7 +36,6 @@ const KEYS = [
   "schedule",
   "store",
 ];
-const INGRESS_OPTIONS = ["tls", "cert", "key", "strip", "shared"];
 
 /** Returns `value` if it is a mapping. Reports other values, and keys that are not in `known`. */
 export function readMapping(
@@ -101,37 +100,4 @@ export function readExtension(service: Service, unit: UnitWriter): Extension {
 /** Converts `x-flotilla.store`. The services of a project share their keys. */
 export function writeStore({ project, extension, unit }: ServiceContext): void {
   if (extension.store) unit.words("X-Flotilla.Store", [project.name], ["x-flotilla", "store"]);
-}
-
-/** Converts `x-flotilla.ingress`: one entry or a list, each a string or a mapping. */
-export function writeIngress({ service, extension: { ingress }, unit }: ServiceContext): void {
-  if (ingress === undefined || ingress === null) return;
-  for (const [index, entry] of [ingress].flat().entries()) {
-    const path = ["x-flotilla", "ingress", ...(Array.isArray(ingress) ? [index] : [])];
-    const [address = "", ...rest] =
-      typeof entry === "string" ? entry.trim().split(/\s+/) : ingressWords(entry, path, unit);
-    const hasPort = rest[0] !== undefined && !rest[0].includes("=");
-    const port = hasPort ? rest.shift() : onlyPort(service);
-    if (port !== undefined) unit.words("X-Flotilla.Ingress", [address, port, ...rest], path);
-    else unit.refuse(path, "the port is missing", `add the container's port: ${address} 8080`);
-  }
-}
-
-function ingressWords(entry: unknown, at: KeyPath, unit: UnitWriter): string[] {
-  const known = ["host", "path", "port", ...INGRESS_OPTIONS];
-  const given = readMapping(entry, known, at, (...problem) => unit.refuse(...problem));
-  const { host, path = "", port } = given;
-  if (host === undefined) unit.refuse(at, "the host is missing", "add host: shop.example.com");
-  const options = INGRESS_OPTIONS.filter((key) => given[key] !== undefined);
-  return [
-    `${host}${`${path}`.replace(/^(?=[^/])/, "/")}`,
-    ...(port === undefined ? [] : [`${port}`]),
-    ...options.map((key) => `${key}=${given[key]}`),
-  ];
-}
-
-function onlyPort({ expose = [], ports = [] }: Service): string | undefined {
-  const all = [...expose, ...ports.map(({ target, protocol }) => `${target}/${protocol}`)];
-  const [port, ...others] = new Set(all.flatMap((one) => /^(\d+)(\/tcp)?$/.exec(one)?.[1] ?? []));
-  return others.length === 0 ? port : undefined;
 }

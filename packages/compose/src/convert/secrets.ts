@@ -8,23 +8,32 @@ const KEYS = { secret: "X-Flotilla.Secret", config: "X-Flotilla.Config" } as con
 
 /** Converts a service's `secrets` and `configs`. The unit gets their names, never their values. */
 export async function writeSecrets(context: ServiceContext): Promise<void> {
-  const { project, service, uploads, needs } = context;
+  const { service } = context;
   for (const kind of ["secret", "config"] as const) {
     for (const [index, use] of (service[`${kind}s`] ?? []).entries()) {
       const { source } = use;
-      const value = await uploads.valueOf(kind, source);
-      let name = project[`${kind}s`][source]?.name ?? source;
-      if (value === "external") {
-        needs.externals.push({ kind, name, location: project.locate([`${kind}s`, source]) });
-      } else {
-        const file = uploads.store(kind, source, `${kind} ${source}`, value);
-        needs.files.push(file);
-        name = file.name;
-      }
+      const name = await storedName(context, kind, source);
       const target = posix.resolve(kind === "secret" ? "/run/secrets" : "/", use.target ?? source);
       writeFileMount(context, { kind, name }, { ...use, target }, [`${kind}s`, index]);
     }
   }
+}
+
+/** Makes the service need a top-level secret or config, and returns its name in the cluster. */
+export async function storedName(
+  { project, uploads, needs }: ServiceContext,
+  kind: StoredFile["kind"],
+  source: string,
+): Promise<string> {
+  const value = await uploads.valueOf(kind, source);
+  if (value === "external") {
+    const name = project[`${kind}s`][source]?.name ?? source;
+    needs.externals.push({ kind, name, location: project.locate([`${kind}s`, source]) });
+    return name;
+  }
+  const file = uploads.store(kind, source, `${kind} ${source}`, value);
+  needs.files.push(file);
+  return file.name;
 }
 
 /** Mounts a stored file. As in Compose, every user of the container can read it by default. */

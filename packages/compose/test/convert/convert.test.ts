@@ -178,6 +178,18 @@ it.each([
     "x-flotilla: { ingress: [{ host: a.test, path: api, port: 1, strip: true }, 'b.test 2 tls=off'] }",
     ["Ingress=a.test/api 1 strip=true", "Ingress=b.test 2 tls=off"],
   ],
+  [
+    "expose: [80]\nx-flotilla: { ingress: [{ host: a.test, redirect: 'https://b.test' }, b.test basic-auth=users] }",
+    ["Ingress=a.test redirect=https://b.test", "Ingress=b.test 80 basic-auth=users"],
+  ],
+  [
+    "x-flotilla: { ingress: { host: a.test, port: 1, allow: ['10.0.0.0/8, ::1', 192.0.2.1], headers: { B: '100% {x}', A: 1 } } }",
+    ['Ingress=a.test 1 allow=10.0.0.0/8,::1,192.0.2.1 header=A:1 "header=B:100%% {x}"'],
+  ],
+  [
+    "x-flotilla: { ingress: { host: a.test, port: 1, forward-auth: { service: web, port: 2, uri: /x, copy-headers: [A, B], sign-in: /in } } }",
+    ["Ingress=a.test 1 forward-auth=shop-web@.service:2/x auth-headers=A,B sign-in=/in"],
+  ],
   ["x-flotilla: { store: true }", ["Store=shop"]],
   ["network_mode: host\nextra_hosts: ['a:10.0.0.1']", ["Network=host", "AddHost=a:10.0.0.1"]],
   [
@@ -188,6 +200,14 @@ it.each([
 ])("converts %j", async (keys, lines) => {
   const { content } = (await convert(web(keys))).of("web");
   expect(content.split("\n")).toEqual(expect.arrayContaining(lines));
+});
+
+it("uploads a top-level secret for basic-auth without mounting it", async () => {
+  const keys = "x-flotilla: { ingress: a.test 80 basic-auth=users }";
+  const { of, model } = await convert(web(keys, "secrets: { users: { environment: TOKEN } }"));
+  expect(of("web").files.map(({ value }) => `${value}`)).toEqual(["from-the-environment"]);
+  expect(model("web").flotilla.ingress[0].basicAuth).toBe(of("web").files[0].name);
+  expect(model("web").flotilla.secrets).toBeUndefined();
 });
 
 it("mounts inline, environment and external files with their owners", async () => {
@@ -230,6 +250,10 @@ describe("keys that are not converted", () => {
     ["x-flotilla:\n  store: shop", /:5: .*expected true or false/],
     ["x-flotilla:\n  ingres: a.test", /:5: .*unknown key/],
     ["x-flotilla:\n  ingress: a.test", /:5: .*the port is missing/],
+    ["x-flotilla:\n  ingress: { host: a.test, port: 1, basic-auth: }", /:5: .*Invalid value/],
+    ["x-flotilla:\n  ingress: { host: a.test, port: 1, allow: [] }", /:5: .*Invalid value/],
+    ["x-flotilla:\n  ingress: { host: a.test, port: 1, forward-auth: }", /:5: .*is missing/],
+    ["x-flotilla:\n  ingress: { host: a.test, port: 1, basic_auth: a }", /:5: .*unknown key/],
     ["x-flotilla:\n  ingress: https://a.test 80", /:5: .*is a URL/],
     ["deploy: { placement: { constraints: [node.role == manager] } }", /:4: .*node\.role/],
     ["deploy: { replicas: 100000000 }", /:4: .*the limit is 1000 replicas/],

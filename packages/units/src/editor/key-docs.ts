@@ -448,7 +448,7 @@ X-Flotilla.Sticky yes keeps the unit on its first machine, also while that is do
 X-Flotilla.Machine Names of the only machines that may run the unit.
 X-Flotilla.Secret A secret of the cluster that the unit receives: NAME[,type=credential|mount|env][,target=…][,uid=…][,gid=…][,mode=…].
 X-Flotilla.Config A config file of the cluster that the unit receives, with the options of Secret=.
-X-Flotilla.Ingress Serves the unit on ports 80 and 443: HOST[/PATH] PORT [tls=auto|acme|internal|off] [cert=SECRET] [key=SECRET] [strip=yes].
+X-Flotilla.Ingress Serves the unit on ports 80 and 443: HOST[/PATH] PORT [tls=auto|acme|internal|off] [cert=SECRET] [key=SECRET] [strip=yes] [redirect=URL] [basic-auth=SECRET] [allow=CIDR,…], and more.
 X-Flotilla.Store Gives the container an etcd endpoint and credentials, in FLOTILLA_STORE_URL, _USER and _PASSWORD. Units with the same name share their keys.
 X-Flotilla.VolumePolicy Protects one volume of the unit: VOLUME [snapshots=yes] [standby=yes] [max-loss=TIME] [backup=none|snapshot|dump|stop|live] [backup-command=…] [backup-schedule=…].
 X-Flotilla.WaitFor Delays the start until another unit, on any machine, meets a condition: UNIT [started|healthy|completed] [optional].

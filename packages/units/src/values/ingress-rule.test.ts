@@ -15,6 +15,27 @@ it.each([
   ["*.a.example 80 tls=internal", { host: "*.a.example", tls: "internal" }],
   ["a.example 80 cert=c key=k", { tls: "secret", secrets: { cert: "c", key: "k" } }],
   ["a.example 80 cert=pem", { tls: "secret", secrets: { cert: "pem", key: "pem" } }],
+  ["*.a.example 80 tls=acme", { host: "*.a.example", tls: "acme" }],
+  ["a.example redirect=https://b.example/", { port: 0, redirect: "https://b.example" }],
+  [
+    "a.example 80 basic-auth=users allow=10.0.0.0/8,192.0.2.1,2001:DB8::/32",
+    { basicAuth: "users", allow: ["10.0.0.0/8", "192.0.2.1/32", "2001:db8::/32"] },
+  ],
+  [
+    "a.example 80 forward-auth=sso@.service:9091/check?a=b auth-headers=A,B sign-in=/in",
+    {
+      forwardAuth: {
+        ...{ unit: "sso@.service", port: 9091, uri: "/check?a=b" },
+        ...{ headers: ["A", "B"], signIn: "/in" },
+      },
+    },
+  ],
+  ['a.example 80 "header=A: b=c; {d}"', { headers: [["A", "b=c; {d}"]] }],
+  [
+    "a.example 80 max-body=1.5MB compress=yes affinity=yes protocol=h2c",
+    { maxBody: 1_572_864, compress: true, affinity: true, protocol: "h2c" },
+  ],
+  ["a.example 80 max-body=100 compress=no protocol=http", { maxBody: 100 }],
 ])("reads Ingress=%s", (text, differences) => {
   const { unit, diagnostics } = load(`Ingress=${text}`);
   expect(diagnostics).toEqual([]);
@@ -50,7 +71,24 @@ it.each([
   ["a.example 80 key=k", "needs cert="],
   ["a.example 80 cert=/etc/a.pem", "Invalid value"],
   ["a.example 80 cert=c tls=off", "cannot be combined"],
-  ["*.a.example 80 tls=acme", "wildcard"],
+  ["a.example basic-auth=users", "has no port"],
+  ["a.example redirect=b.example", "Invalid value"],
+  ["a.example redirect=https://b.example/{env.HOME}", "Invalid value"],
+  ["a.example redirect=https://b.example compress=yes", "cannot be combined"],
+  ["a.example 80 basic-auth=", "Invalid value"],
+  ["a.example 80 basicauth=users", "Unknown option"],
+  ["a.example 80 allow=", "Invalid value"],
+  ["a.example 80 allow=10.0.0.0/33", "Invalid value"],
+  ["a.example 80 allow=010.0.0.1", "Invalid value"],
+  ["a.example 80 allow=10.0.0", "Invalid value"],
+  ["a.example 80 allow=1::2::3", "Invalid value"],
+  ["a.example 80 forward-auth=sso:80/x", "Invalid value"],
+  ["a.example 80 forward-auth=sso.service:80/{env.HOME}", "Invalid value"],
+  ["a.example 80 auth-headers=Remote-User", "needs forward-auth="],
+  ["a.example 80 header=Content-Length:1", "Invalid value"],
+  ['a.example 80 "header=A:b\\nC: d"', "Invalid value"],
+  ["a.example 80 header=A:b header=a:c", "twice"],
+  ["a.example 80 max-body=0", "Invalid value"],
 ])("refuses Ingress=%s", (text, message) => {
   const { unit, diagnostics } = load(`Ingress=${text}`);
   expect(unit).toBeUndefined();

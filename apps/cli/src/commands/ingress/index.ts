@@ -1,24 +1,13 @@
-import { readFile } from "node:fs/promises";
-import type { AcmeSettings, IngressCertificate, IngressRoute } from "@flotilla/client";
-import { messageOf } from "@flotilla/internal";
-import { type Command, Option } from "commander";
+import type { IngressCertificate, IngressRoute } from "@flotilla/client";
+import type { Command } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
+import { addAcme } from "./acme.js";
 import { addAddresses } from "./addresses.js";
-
-const DIRECTORIES: ReadonlyMap<string, string> = new Map([
-  ["letsencrypt", "https://acme-v02.api.letsencrypt.org/directory"],
-  ["letsencrypt-staging", "https://acme-staging-v02.api.letsencrypt.org/directory"],
-]);
-
-interface AcmeOptions {
-  readonly directory?: string;
-  readonly email?: string;
-  readonly directoryCa?: string;
-  readonly off?: true;
-}
+import { addLogs } from "./logs.js";
+import { addSettings } from "./settings.js";
 
 /** Adds `flotilla ingress`. */
 export function addIngress(program: Command, context: ContextOf): void {
@@ -32,7 +21,7 @@ export function addIngress(program: Command, context: ContextOf): void {
     .option(
       "--fields <names>",
       "comma-separated columns",
-      "host,path,units,healthy,backends,certificate",
+      "host,path,units,healthy,backends,certificate,protection",
     )
     .option("--no-legend", "omit the heading")
     .addOption(formatOption())
@@ -40,24 +29,9 @@ export function addIngress(program: Command, context: ContextOf): void {
       list(context(command), fields.split(",")),
     );
   addAddresses(ingress, context);
-  ingress
-    .command("acme")
-    .description("show or change how certificates are ordered")
-    .option(
-      "--directory <url>",
-      `ACME directory, or ${[...DIRECTORIES.keys()].join(" or ")}; accepts the CA's terms of service`,
-    )
-    .option("--email <address>", "contact address of the ACME account; empty removes it")
-    .option("--directory-ca <file>", "PEM file of the CA that signed the directory's certificate")
-    .addOption(
-      new Option("--off", "stop ordering certificates").conflicts([
-        "directory",
-        "email",
-        "directoryCa",
-      ]),
-    )
-    .addOption(formatOption())
-    .action((options: AcmeOptions, command: Command) => acme(context(command), options));
+  addLogs(ingress, context);
+  addSettings(ingress, context);
+  addAcme(ingress, context);
   ingress
     .command("ca")
     .description("print the root certificate of the ingress CA, for clients to trust")
@@ -81,18 +55,23 @@ async function list({ api, output, warn }: Context, fields: string[]): Promise<v
     host: ({ host }) => host,
     path: ({ path }) => path,
     units: ({ owners }) => owners.join(", "),
-    healthy: (route) => `${healthy(route).length}/${route.backends.length}`,
+    healthy: (route) =>
+      route.redirect ? "-" : `${healthy(route).length}/${route.backends.length}`,
     backends: (route) =>
+      (route.redirect && `redirect to ${route.redirect}`) ??
       healthy(route)
         .map(({ address }) => address)
         .join(", "),
     certificate: ({ certificate }) => certificateText(certificate),
+    protection: ({ protection = [], closed }) =>
+      `${protection.join(", ") || "-"}${closed ? " (closed)" : ""}`,
   };
   await output.show(routes, (all) => rowsText(all, columns, fields, output));
   if (output.isData || routes.length === 0) return;
   const problems = [
     ...(proxies.length === 0 ? ["no machine runs Caddy"] : []),
     ...proxies.flatMap(({ error }) => error ?? []),
+    ...routes.flatMap(({ host, path, closed }) => (closed ? `${host}${path}: ${closed}` : [])),
     ...routes.flatMap(({ host, certificate }) =>
       certificate?.error ? `${host}: ${certificate.error}` : [],
     ),
@@ -105,37 +84,4 @@ function certificateText(certificate: IngressCertificate | undefined): string {
   const { state, source, expiresAt } = certificate;
   if (expiresAt === undefined) return state;
   return `${state} (${source}, until ${new Date(expiresAt).toISOString().slice(0, 10)})`;
-}
-
-async function acme({ api, output }: Context, options: AcmeOptions): Promise<void> {
-  const { directory, email, directoryCa, off } = options;
-  let { acme: settings } = await api.ingress.info();
-  if ((directory ?? email ?? directoryCa ?? off) !== undefined) {
-    settings = off ? {} : await changed(settings, options);
-    await api.ingress.setAcme(settings);
-    settings = (await api.ingress.info()).acme;
-  }
-  await output.show(settings, ({ directory: url, email: contact = "none", ca }) => {
-    if (url === undefined) return "ACME is off. Turn it on with --directory.\n";
-    const trust = ca === undefined ? "public roots" : "given CA";
-    return `Directory: ${url}\nE-mail:    ${contact}\nTrust:     ${trust}\n`;
-  });
-}
-
-async function changed(current: AcmeSettings, options: AcmeOptions): Promise<AcmeSettings> {
-  const directory =
-    DIRECTORIES.get(options.directory ?? "") ?? options.directory ?? current.directory;
-  const email = options.email ?? current.email;
-  // A CA belongs to its directory.
-  let ca = directory === current.directory ? current.ca : undefined;
-  if (options.directoryCa !== undefined) {
-    ca = await readFile(options.directoryCa, "utf8").catch((error: unknown) => {
-      throw new CliError(`cannot read --directory-ca: ${messageOf(error)}`);
-    });
-  }
-  return {
-    ...(directory !== undefined && { directory }),
-    ...(email && { email }),
-    ...(ca !== undefined && { ca }),
-  };
 }

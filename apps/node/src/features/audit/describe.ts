@@ -18,6 +18,7 @@ const DETAIL_FIELDS = [
   "force replace copy orphaned all keep keepServers keepTemplate resume skipFailed",
   "allowDowngrade skipVerify requireSignatures fingerprint digest upload",
   "type severity provider channel source.reference network publish volumes interface",
+  "trustedProxies proxyProtocol accessLog dns.provider dns.domains dns.resolvers eab.keyId",
   "schedule verifySchedule",
 ].flatMap((line) => line.split(" "));
 /** The lengths to which lists are shortened, until all details fit. */

@@ -1,12 +1,24 @@
 import type { IngressBackend } from "@flotilla/client";
-import { attachmentOf, type IngressRule, isValidUnitName, parseUnitName } from "@flotilla/units";
+import {
+  attachmentOf,
+  type IngressForwardAuth,
+  type IngressRule,
+  isValidUnitName,
+  parseUnitName,
+  type UnitModel,
+} from "@flotilla/units";
 import { formatAddress } from "../../address.js";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { fileOn } from "../../state/file-on.js";
+import { fileOn, givenIn } from "../../state/file-on.js";
+import { instancesOf } from "../../state/instances.js";
 import { modelOf } from "../../state/ties.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
+import { isProtected } from "./protection.js";
 import { buildRoutes, type Claim, type Route, type RouteTable, routeName } from "./route-table.js";
+
+/** This unit's routes are only for the proxies of older releases. */
+export const GUARD_UNIT = "flotilla-ingress-guard.service";
 
 /** The claims of one unit or template. */
 export function claimsOf(unit: string, rules: readonly IngressRule[]): Claim[] {
@@ -20,6 +32,7 @@ export class ClusterRoutes {
   readonly #models: UnitModels;
   readonly #units: TrackedNames;
   #cached: { readonly version: string; readonly table: RouteTable } | undefined;
+  #instances = { version: -1, byTemplate: new Map<string, string[]>() };
 
   constructor(view: ClusterView, models: UnitModels) {
     this.#view = view;
@@ -37,8 +50,9 @@ export class ClusterRoutes {
 
   /** The current routes. */
   table(): RouteTable {
+    const { units, rollouts } = this.#view;
     const version = [...this.#units.current()]
-      .map((name) => `${name} ${this.#view.units.get(name)?.modRevision}`)
+      .map((name) => `${name} ${units.get(name)?.modRevision} ${rollouts.get(name)?.modRevision}`)
       .join();
     if (this.#cached?.version !== version) {
       this.#cached = { version, table: buildRoutes(this.claims()) };
@@ -48,16 +62,38 @@ export class ClusterRoutes {
 
   /** The instances of a route that are loaded on a live machine. */
   backends(route: Route): IngressBackend[] {
-    const view = this.#view;
     const name = routeName(route.rule);
+    const units = route.rule.redirect === undefined ? route.claims.map(({ unit }) => unit) : [];
+    return this.#backends(units, (model) => {
+      const rule = model?.flotilla.ingress?.find((each) => routeName(each) === name);
+      return rule?.redirect === undefined ? rule?.port : undefined;
+    });
+  }
+
+  /** The instances of an authentication service that are loaded on a live machine. */
+  authBackends({ unit, port }: IngressForwardAuth): IngressBackend[] {
+    const version = this.#view.versionOf("unit");
+    if (this.#instances.version !== version) this.#instances = { version, byTemplate: new Map() };
+    const { byTemplate } = this.#instances;
+    const units =
+      byTemplate.get(unit) ?? (unit.includes("@.") ? instancesOf(unit, this.#view) : [unit]);
+    byTemplate.set(unit, units);
+    return this.#backends(units, (model) => model && port);
+  }
+
+  #backends(
+    units: readonly string[],
+    portOf: (model: UnitModel | undefined) => number | undefined,
+  ): IngressBackend[] {
+    const view = this.#view;
     const backends: IngressBackend[] = [];
-    for (const { unit } of route.claims) {
+    for (const unit of units) {
       for (const [machine, { value: state }] of view.states.get(unit) ?? []) {
         const file = fileOn(view, unit, machine);
         const model = file && this.#models.get(unit, file).model;
-        const rule = model?.flotilla.ingress?.find((each) => routeName(each) === name);
+        const port = portOf(model);
         const machineIp = view.machines.get(machine)?.value.ip;
-        if (rule === undefined || machineIp === undefined) continue;
+        if (port === undefined || machineIp === undefined) continue;
         const owner = model?.container?.pod?.unit ?? unit;
         const network = attachmentOf(owner === unit ? model : modelOf(owner, view, this.#models));
         const isBridged = network !== undefined && network.network !== "host";
@@ -71,7 +107,7 @@ export class ClusterRoutes {
         backends.push({
           unit,
           machine,
-          ...(host !== undefined && { address: formatAddress({ host, port: rule.port }) }),
+          ...(host !== undefined && { address: formatAddress({ host, port }) }),
           healthy: host !== undefined && isUp && stays && isHealthy,
         });
       }
@@ -82,7 +118,16 @@ export class ClusterRoutes {
   #rulesOf(name: string): readonly IngressRule[] {
     const unit = this.#view.units.get(name)?.value;
     if (!unit?.content.includes("Ingress") || !isValidUnitName(name)) return [];
-    if (parseUnitName(name).isTemplate) return [];
-    return this.#models.get(name, unit).model?.flotilla.ingress ?? [];
+    if (parseUnitName(name).isTemplate || name === GUARD_UNIT) return [];
+    const rulesIn = (file: { hash: string; content: string }): readonly IngressRule[] =>
+      this.#models.get(name, file).model?.flotilla.ingress ?? [];
+    const rollout = this.#view.rollouts.get(name)?.value;
+    // The machines of a global unit get its next file before the unit does.
+    const given = [...new Set(Object.values(rollout ? givenIn(rollout, name, this.#view) : {}))]
+      .flatMap((hash) => rulesIn({ hash, content: rollout?.contents[hash] ?? "" }))
+      .filter(isProtected);
+    const own = rulesIn(unit);
+    const rules = new Map([...own, ...given].map((rule) => [routeName(rule), rule]));
+    return given.length === 0 || own.length === 0 ? own : [...rules.values()];
   }
 }

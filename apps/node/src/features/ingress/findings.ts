@@ -1,11 +1,14 @@
 import { type Finding, INGRESS_UNIT, machineDown, unitDown } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { wantedBy } from "./certificates/wanted.js";
+import { dnsFor, wantedBy } from "./certificates/wanted.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
+import { olderMachines, UPGRADE_HINT } from "./older-machines.js";
+import { isReadableByOlder } from "./protection.js";
 import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
-import { type Route, routeName, rulesByHost } from "./route-table.js";
-import { certificateOf } from "./status.js";
+import { PROXY_SETTINGS } from "./records.js";
+import { type Claim, type Route, routeName, rulesByHost } from "./route-table.js";
+import { certificateOf, whyClosed } from "./status.js";
 
 /** A certificate is reported this long before it expires, or for the last quarter of a shorter life. */
 const EXPIRY_WARNING_MS = 21 * 86_400_000;
@@ -17,6 +20,8 @@ export function ingressFindings(view: ClusterView, routes: ClusterRoutes, now: n
   return [
     ...proxyFindings(view),
     ...headerFindings(view),
+    ...versionFindings(view, all),
+    ...all.flatMap((route) => closedFindings(view, routes, route)),
     ...conflicts.map(({ claim, message, hint }): Finding => {
       const what = `Ingress= is ignored: ${message}`;
       return { severity: "error", code: "ingress-conflict", where: claim.unit, what, hint };
@@ -67,11 +72,50 @@ function headerFindings(view: ClusterView): Finding[] {
   }));
 }
 
+function versionFindings(view: ClusterView, routes: readonly Route[]): Finding[] {
+  const settings = view.records.ingressProxySettings.get(PROXY_SETTINGS)?.value;
+  const isNeeded =
+    settings?.trustedProxies?.[0] !== undefined ||
+    routes.some(({ rule }) => !isReadableByOlder(rule));
+  const releases = (isNeeded ? olderMachines(view) : []).map(
+    (where): Finding => ({
+      severity: "warning",
+      code: "ingress-release-too-old",
+      where,
+      what: "its release serves no unit with route options, and knows no trusted proxies",
+      hint: UPGRADE_HINT,
+    }),
+  );
+  const caddies = [...view.records.ingressProxy]
+    .filter(([, { value }]) => settings?.proxyProtocol && value.knowsProxies === false)
+    .map(
+      ([id]): Finding => ({
+        severity: "error",
+        code: "ingress-caddy-too-old",
+        where: view.machines.get(id)?.value.name ?? id,
+        what: "its Caddy refuses all connections that use the PROXY protocol",
+        hint: `install Caddy 2.8 or newer, then run flotilla restart ${INGRESS_UNIT}`,
+      }),
+    );
+  return [...releases, ...caddies];
+}
+
+function closedFindings(view: ClusterView, routes: ClusterRoutes, route: Route): Finding[] {
+  const wanted = launchedClaim(view, route);
+  const reason = wanted && whyClosed(view, routes, route.rule);
+  if (wanted === undefined || reason === undefined) return [];
+  const key = routeName(route.rule);
+  const [where, what] = [wanted.owner, `${key} refuses all requests: ${reason.what}`];
+  return [{ severity: "error", code: "ingress-route-closed", where, key, what, hint: reason.hint }];
+}
+
+function launchedClaim(view: ClusterView, { claims }: Route): Claim | undefined {
+  return claims.find(({ unit }) => view.desired.get(unit)?.value.state === "launched");
+}
+
 function backendFindings(view: ClusterView, routes: ClusterRoutes, route: Route): Finding[] {
   const backends = routes.backends(route);
-  const wanted = route.claims.find(
-    ({ unit }) => view.desired.get(unit)?.value.state === "launched",
-  );
+  const wanted = route.rule.redirect === undefined ? launchedClaim(view, route) : undefined;
   if (wanted === undefined || backends.some(({ healthy }) => healthy)) return [];
   // A container gets its address when it starts.
   const lacksAddress = backends.some(
@@ -90,6 +134,7 @@ function backendFindings(view: ClusterView, routes: ClusterRoutes, route: Route)
 
 const HINTS = {
   acme: "check that the name resolves to a machine with ingress, that port 80 is open, and the settings of flotilla ingress acme; setting them again retries at once",
+  dns: "install lego on every manager, and check --dns and its credentials in flotilla ingress acme; setting them again retries at once",
   internal: "check that a manager has the cluster key",
   secret: "store a valid certificate and key with flotilla secret set",
 };
@@ -98,7 +143,8 @@ function certificateFindings(view: ClusterView, rule: IngressRule, now: number):
   const { host: where } = rule;
   const source = wantedBy(view, rule)?.source;
   if (source === undefined) return [];
-  const hint = HINTS[source];
+  const usesDns = where.startsWith("*") || dnsFor(view, where) !== undefined;
+  const hint = HINTS[source === "acme" && usesDns ? "dns" : source];
   const { error, needsAcme } = certificateOf(view, rule, now) ?? {};
   const issued = view.records.ingressCertificate.get(where)?.value.issued;
   const findings: Finding[] = [];

@@ -1,30 +1,41 @@
-import { resolve } from "node:path";
+import { join, resolve } from "node:path";
+import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
+import { isConfined } from "../../state/confined.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Network, networkFeature } from "../network/index.js";
-import { type Secrets, secretsFeature } from "../secrets/index.js";
+import { type Projects, projectsFeature } from "../projects/index.js";
+import { findTmpfs, type Secrets, secretsFeature } from "../secrets/index.js";
 import { MachineAddresses } from "./addresses/machine-addresses.js";
 import { ADDRESS_KINDS } from "./addresses/records.js";
 import { addressRoutes } from "./addresses/routes.js";
 import { addressEvents, addressFindings } from "./addresses/status.js";
 import { CertificateStore } from "./certificates/certificate-store.js";
 import { Issuer } from "./certificates/issuer.js";
+import { Lego } from "./certificates/lego.js";
+import { ACME_SETTINGS } from "./certificates/wanted.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { CertificateController } from "./controller/certificate-controller.js";
+import { guardUnit } from "./controller/guard-unit.js";
 import { keyStamps } from "./controller/key-stamps.js";
+import { loginController } from "./controller/login-controller.js";
 import { ProxyUnitController } from "./controller/proxy-unit-controller.js";
 import { ingressFindings } from "./findings.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
+import { RequestMetrics } from "./logs/metrics.js";
+import { logRoutes } from "./logs/routes.js";
+import { OPTIONS_CAPABILITY } from "./protection.js";
 import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
+import { loginIdOf } from "./proxy/logins.js";
 import { MachineProxy } from "./proxy/machine-proxy.js";
 import { INGRESS_KINDS } from "./records.js";
 import { ingressResolver } from "./resolver.js";
-import { rulesByHost } from "./route-table.js";
 import { ingressRoutes } from "./routes.js";
 
 interface Needs {
   readonly secrets: Secrets;
   readonly network: Network;
+  readonly projects: Projects;
 }
 
 /** HTTP and HTTPS routes to containers, their certificates, and floating addresses. */
@@ -32,24 +43,42 @@ export const ingressFeature: FeatureDefinition<Feature, Needs> = {
   name: "ingress",
   kinds: { ...INGRESS_KINDS, ...ADDRESS_KINDS },
   followers: INGRESS_FOLLOWERS,
-  needs: { secrets: secretsFeature, network: networkFeature },
+  needs: { secrets: secretsFeature, network: networkFeature, projects: projectsFeature },
   open: openIngress,
 };
 
-async function openIngress(context: FeatureContext, { secrets, network }: Needs): Promise<Feature> {
+async function openIngress(context: FeatureContext, needs: Needs): Promise<Feature> {
+  const {
+    secrets,
+    network,
+    projects: { ownership },
+  } = needs;
   const { config, view, models } = context;
   const log = context.log.child({ part: "ingress" });
   const routes = new ClusterRoutes(view, models);
-  const parts = { ...context, routes, log };
+  const projectOf = (unit: string): string | undefined => ownership.ownerOf("unit", unit);
+  const projectOfSecret = (name: string): string | undefined => ownership.ownerOf("secret", name);
+  const parts = { ...context, routes, log, projectOf, projectOfSecret };
   const closing = new AbortController();
   const { delivery } = secrets;
   delivery.addConsumer((machine) => {
     if (!view.machines.get(machine)?.value.capabilities?.includes(INGRESS_CAPABILITY)) return [];
-    const hosts = [...rulesByHost(routes.table().routes).keys()];
-    return hosts.flatMap((host) => {
-      return view.records.ingressCertificate.get(host)?.value.issued?.key.id ?? [];
+    return routes.table().routes.flatMap(({ rule }) => {
+      const key = view.records.ingressCertificate.get(rule.host)?.value.issued?.key.id;
+      return [key, loginIdOf(view, rule)].flatMap((id) => id ?? []);
     });
   });
+  secrets.vault.guardRemoval((kind, name) => {
+    const { eab, dns } = view.records.ingressSettings.get(ACME_SETTINGS)?.value ?? {};
+    if (kind !== "secret" || (name !== eab?.secret && name !== dns?.credentials)) return;
+    throw new NodeError("unit-differs", `cannot remove secret ${name}: the ACME settings use it`, {
+      hint: "change them with flotilla ingress acme",
+    });
+  });
+  /** A confined unit acts for its project, which can lose a grant. */
+  const mayUse = (unit: string, secret: string): boolean =>
+    !isConfined(view.units.get(unit)?.value.content ?? "") ||
+    ownership.mayUse(projectOf(unit) ?? "", "secret", secret);
 
   const mayServe = config.ingress && process.getuid?.() === 0;
   const program = mayServe ? findProgram("caddy", process.env["PATH"] ?? "") : undefined;
@@ -65,10 +94,13 @@ async function openIngress(context: FeatureContext, { secrets, network }: Needs)
           fetchKey: (id, signal) => delivery.fetch(id, signal),
         });
   if (proxy !== undefined) view.include("ingress", [PROXY_TOPIC]);
+  const directory = (): string => proxy?.logDirectory ?? "";
+  const metrics = proxy && new RequestMetrics({ routes, directory, log });
   let addresses: MachineAddresses | undefined;
 
   return {
-    capabilities: proxy ? [INGRESS_CAPABILITY] : [],
+    capabilities: [OPTIONS_CAPABILITY, ...(proxy ? [INGRESS_CAPABILITY] : [])],
+    metrics: metrics && (() => metrics.render()),
     hooks: proxy ? [proxy.hook] : [],
     resolver: ingressResolver(view, routes),
     checks: {
@@ -77,6 +109,7 @@ async function openIngress(context: FeatureContext, { secrets, network }: Needs)
     events: addressEvents,
     start({ router, engine, presence, units }) {
       ingressRoutes(router, parts);
+      logRoutes(router, { ...parts, directory });
       addressRoutes(router, context);
       if (proxy !== undefined) {
         const lease = (): bigint | undefined => presence.lease;
@@ -86,16 +119,20 @@ async function openIngress(context: FeatureContext, { secrets, network }: Needs)
       if (engine === undefined) return;
       const read = (id: string): Promise<Uint8Array> => delivery.fetch(id, closing.signal);
       const certificates = new CertificateStore({ ...parts, sealer: secrets.sealer, read });
-      const issuer = new Issuer({ view, certificates, read });
+      const tmpfs = findTmpfs();
+      const lego = new Lego(tmpfs && join(tmpfs, `flotilla-lego-${context.machineId}`));
+      const issuer = new Issuer({ ...parts, certificates, read, lego });
       const controller = new CertificateController({ ...parts, certificates, issuer });
       closing.signal.addEventListener("abort", () => controller.close());
+      engine.addController("ingress guard", guardUnit(parts));
+      engine.addController("ingress logins", loginController({ ...parts, read, mayUse }));
       engine.addController("ingress proxy", new ProxyUnitController(parts));
       engine.addController("ingress certificates", controller);
       engine.addController("ingress key stamps", keyStamps(context));
     },
     async close() {
       closing.abort();
-      await Promise.all([proxy?.close(), addresses?.close()]);
+      await Promise.all([proxy?.close(), addresses?.close(), metrics?.close()]);
     },
   };
 }

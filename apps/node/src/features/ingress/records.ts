@@ -2,6 +2,12 @@ import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
 import { proxyFollowers } from "./followers.js";
 
+/** The name of the record with the settings of all proxies. */
+export const PROXY_SETTINGS = "all";
+
+/** The error of a login whose project has lost the right to use its secret. */
+export const NOT_GRANTED = "is not granted to the project";
+
 /** A private key. It is stored encrypted, as the value of a secret is. */
 const storedKey = fields({
   /** The ID of the value, such as `ingress:shop.example.com/9f2c1a7e`. */
@@ -15,6 +21,28 @@ const schemas = {
     directory: v.exactOptional(v.string()),
     email: v.exactOptional(v.string()),
     ca: v.exactOptional(v.string()),
+    eab: v.exactOptional(fields({ keyId: v.string(), secret: v.string() })),
+    dns: v.exactOptional(
+      fields({
+        provider: v.string(),
+        credentials: v.exactOptional(v.string()),
+        domains: v.exactOptional(v.array(v.string())),
+        resolvers: v.exactOptional(v.array(v.string())),
+        propagationCheck: v.exactOptional(v.boolean()),
+      }),
+    ),
+  }),
+  settings: fields({
+    trustedProxies: v.exactOptional(v.array(v.string())),
+    proxyProtocol: v.exactOptional(v.boolean()),
+    accessLog: v.exactOptional(v.boolean()),
+  }),
+  login: fields({
+    secret: v.string(),
+    /** The ID of the secret's value that was checked. */
+    id: v.exactOptional(v.string()),
+    /** The reason why the route is closed, such as "does not exist". */
+    error: v.exactOptional(v.string()),
   }),
   signer: fields({
     key: storedKey,
@@ -67,6 +95,8 @@ const schemas = {
     thumbprint: v.exactOptional(v.string()),
     /** This version of Caddy drops request headers with an underscore in their name. */
     dropsUnderscores: v.exactOptional(v.boolean()),
+    /** This version of Caddy has the PROXY protocol. */
+    knowsProxies: v.exactOptional(v.boolean()),
     problem: v.exactOptional(fields({ code: v.string(), message: v.string(), hint: v.string() })),
   }),
 };
@@ -79,6 +109,20 @@ export const INGRESS_KINDS = {
     schema: schemas.acme,
     writer: "manager",
     followers: "managers",
+  },
+  /** One record, {@link PROXY_SETTINGS}. */
+  ingressProxySettings: {
+    folder: "ingress-proxy-settings",
+    schema: schemas.settings,
+    writer: "manager",
+    followers: proxyFollowers,
+  },
+  /** By route ID, for each route with `basic-auth=`. */
+  ingressLogin: {
+    folder: "ingress-logins",
+    schema: schemas.login,
+    writer: "manager",
+    followers: proxyFollowers,
   },
   /** Two records, each created on first use: `ca` and `account`. */
   ingressSigner: {

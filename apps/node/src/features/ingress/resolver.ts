@@ -1,18 +1,27 @@
-import { INGRESS_UNIT } from "@flotilla/client";
-import type { UnitModel } from "@flotilla/units";
+import { INGRESS_UNIT, type Pins } from "@flotilla/client";
+import type { IngressRule, UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
-import type { UnitResolver } from "../../state/unit-resolver.js";
+import type { ResolveRequest, UnitResolver } from "../../state/unit-resolver.js";
+import { currentVersion, referenceOf } from "../secrets/index.js";
 import { type ClusterRoutes, claimsOf } from "./cluster-routes.js";
-import { buildRoutes } from "./route-table.js";
+import { olderMachines, requireCurrentManagers, UPGRADE_HINT } from "./older-machines.js";
+import { isProtected, isReadableByOlder } from "./protection.js";
+import { buildRoutes, routeName } from "./route-table.js";
 
-/** Refuses a unit whose `Ingress=` lines cannot work or contradict another unit's. It pins nothing. */
+/** Keeps a unit with route options away from machines that cannot read it. */
+const OPTIONS_PIN = "ingress:options";
+
+/** Refuses a unit whose `Ingress=` lines cannot work or contradict another unit's. */
 export function ingressResolver(view: ClusterView, routes: ClusterRoutes): UnitResolver {
-  return async ({ name, model, alongside = new Map<string, undefined>() }) => {
+  return async (request) => {
+    const { name, model, alongside = new Map<string, undefined>() } = request;
     const rules = model.flotilla.ingress;
     if (rules === undefined) return {};
     checkKind(name, model);
-    const secrets = rules.flatMap(({ secrets }) => (secrets ? [secrets.cert, secrets.key] : []));
+    const secrets = rules.flatMap(({ secrets, basicAuth }) =>
+      [secrets?.cert, secrets?.key, basicAuth].flatMap((one) => one ?? []),
+    );
     const missing = (): string | undefined => secrets.find((one) => !view.records.secret.has(one));
     const conflict = () => {
       const staying = routes.claims().filter(({ owner }) => !alongside.has(owner));
@@ -25,9 +34,8 @@ export function ingressResolver(view: ClusterView, routes: ClusterRoutes): UnitR
       const { conflicts } = buildRoutes([...others, ...claimsOf(name, rules)]);
       return conflicts.find(({ claim }) => claim.unit === name);
     };
-    if (missing() === undefined && conflict() === undefined) return {};
     // The cause may have been fixed a moment ago through another machine.
-    await view.refresh();
+    if ((missing() ?? conflict()) !== undefined) await view.refresh();
     const secret = missing();
     if (secret !== undefined) {
       throw new NodeError("bad-unit", `${name}: secret ${secret} does not exist`, {
@@ -35,9 +43,38 @@ export function ingressResolver(view: ClusterView, routes: ClusterRoutes): UnitR
       });
     }
     const found = conflict();
-    if (found === undefined) return {};
+    if (found === undefined) return optionPins(view, routes, request, rules);
     throw new NodeError("bad-unit", `${name}: Ingress= ${found.message}`, { hint: found.hint });
   };
+}
+
+function optionPins(
+  view: ClusterView,
+  routes: ClusterRoutes,
+  { name, pins, warn }: ResolveRequest,
+  rules: readonly IngressRule[],
+): Pins {
+  if (rules.every(isReadableByOlder)) return {};
+  const [older] = olderMachines(view);
+  if (pins[OPTIONS_PIN] === undefined) {
+    requireCurrentManagers(view, "bad-unit", `${name}: cannot use the options of Ingress=`);
+    const closing = rules.filter(isProtected).map(routeName);
+    const open = routes
+      .table()
+      .routes.find(({ rule }) => !isProtected(rule) && closing.includes(routeName(rule)));
+    // That machine would keep sending requests to the instances that are not replaced yet.
+    if (older !== undefined && open !== undefined) {
+      const message = `${name}: cannot protect ${routeName(open.rule)}: ${older} serves it with an older release`;
+      throw new NodeError("bad-unit", message, { hint: UPGRADE_HINT });
+    }
+    if (older) warn?.(`${older} runs an older release, and does not serve the routes of ${name}`);
+  }
+  // Compose removes its uploads unless they are pinned. Other secrets change without a restart.
+  const uploads = rules.flatMap(({ basicAuth = "" }) =>
+    basicAuth.startsWith("compose.") ? referenceOf("secret", basicAuth) : [],
+  );
+  const versions = uploads.map((reference) => [reference, currentVersion(view, reference)]);
+  return { [OPTIONS_PIN]: "required", ...Object.fromEntries(versions) };
 }
 
 function checkKind(name: string, { service, socket, container }: UnitModel): void {

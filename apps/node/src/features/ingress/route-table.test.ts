@@ -31,11 +31,19 @@ it.each([
 });
 
 it.each([
+  [["web@1 x.test 1", "web@2 x.test 1 basic-auth=users"]],
+  [["web@1 x.test 1 basic-auth=users", "web@2 x.test 1"]],
+])("protects a route while any instance asks for it: %j", (lines) => {
+  expect(table(...lines).routes).toMatchObject([{ rule: { basicAuth: "users" } }]);
+});
+
+it.each([
   [["a@1 x.test 1", "b x.test 1"], "already served by a@.service"],
   [["a x.test/API 1", "b x.test/api/ 1"], "x.test/api is already served"],
   [["a x.test 1", "b x.test 1 shared=yes"], "already served"],
   [["a x.test 1", "a x.test 2"], "declared twice"],
   [["a x.test/a 1 shared=yes", "b x.test/a 1 shared=yes strip=yes"], "another strip="],
+  [["a x.test 1 shared=yes", "b x.test 1 shared=yes allow=::1"], "other options"],
   [["a x.test 1", "b x.test/b 1 tls=off"], "serves x.test with tls=auto"],
   [["a x.test 1 cert=c", "a x.test/b 1 cert=d"], "with cert=c key=c"],
 ])("keeps the older of %j", (lines, message) => {

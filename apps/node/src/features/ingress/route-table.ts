@@ -1,4 +1,5 @@
 import type { IngressRule } from "@flotilla/units";
+import { isProtected, optionsOf } from "./protection.js";
 
 /** One `Ingress=` line of one unit. */
 export interface Claim {
@@ -8,7 +9,10 @@ export interface Claim {
   readonly rule: IngressRule;
 }
 
-/** A host name and path prefix, with the accepted claims. `rule` is that of the oldest. */
+/**
+ * A host name and path prefix, with the accepted claims. `rule` is that of the oldest, but
+ * during a rolling update a protected rule takes precedence.
+ */
 export interface Route {
   readonly rule: IngressRule;
   readonly claims: readonly Claim[];
@@ -48,6 +52,7 @@ export function buildRoutes(claims: readonly Claim[]): RouteTable {
       continue;
     }
     route.claims.push(claim);
+    if (isProtected(rule) && !isProtected(route.rule)) route.rule = rule;
     routes.set(routeName(rule), route);
     if (!firstOfHost.has(rule.host)) firstOfHost.set(rule.host, claim);
   }
@@ -69,8 +74,10 @@ function routeConflict(claim: Claim, accepted: readonly Claim[]): Reason | undef
       hint: `use another host or path, destroy ${other.owner}, or add shared=yes to both to balance over them`,
     };
   }
-  if (other.rule.strip === claim.rule.strip) return undefined;
-  return { message: `${other.owner} serves ${name} with another strip=`, hint: "make them equal" };
+  const [own, others] = [claim, other].map(({ rule }) => JSON.stringify(optionsOf(rule)));
+  if (other.rule.strip === claim.rule.strip && own === others) return undefined;
+  const difference = own === others ? "another strip=" : "other options";
+  return { message: `${other.owner} serves ${name} with ${difference}`, hint: "make them equal" };
 }
 
 /** Instances of one template may differ, as they do during a rolling update. */
@@ -83,7 +90,8 @@ function hostConflict(claim: Claim, first: Claim | undefined): Reason | undefine
   };
 }
 
-function tlsText({ tls, secrets }: IngressRule): string {
+/** Returns the TLS options of a rule, as they are written. */
+export function tlsText({ tls, secrets }: IngressRule): string {
   return secrets === undefined ? `tls=${tls}` : `cert=${secrets.cert} key=${secrets.key}`;
 }
 

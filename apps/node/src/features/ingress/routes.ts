@@ -1,5 +1,6 @@
 import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
+import { readAddressRange } from "@flotilla/units";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
@@ -7,10 +8,12 @@ import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import { encodeRecord } from "../../state/records.js";
+import { encodeRecord, type Records } from "../../state/records.js";
 import { parseChain } from "./certificates/key-pair.js";
-import { ACME_SETTINGS } from "./certificates/wanted.js";
+import { ACME_SETTINGS, secretProblem } from "./certificates/wanted.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
+import { requireCurrentManagers } from "./older-machines.js";
+import { PROXY_SETTINGS } from "./records.js";
 import { ingressInfo } from "./status.js";
 
 /** The parts of the daemon that the routes use. */
@@ -19,6 +22,8 @@ export interface IngressRoutesOptions {
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
   readonly routes: ClusterRoutes;
+  /** Returns the project that owns a secret. */
+  readonly projectOfSecret: (secret: string) => string | undefined;
 }
 
 const Settings = v.strictObject({
@@ -36,7 +41,50 @@ const Settings = v.strictObject({
     v.pipe(v.string(), v.maxLength(254), v.rfcEmail("must be an e-mail address")),
   ),
   ca: v.exactOptional(v.string()),
+  eab: v.exactOptional(
+    v.nullable(v.strictObject({ keyId: text(/^[!-~]+$/, "must be a key ID"), secret: v.string() })),
+  ),
+  dns: v.exactOptional(
+    v.nullable(
+      v.strictObject({
+        // The provider `manual` waits for a person at a terminal.
+        provider: text(/^(?!manual$)[a-z\d-]+$/, "must be a code that lego dnshelp lists"),
+        credentials: v.exactOptional(v.string()),
+        domains: v.exactOptional(
+          list(v.pipe(text(/^[a-z\d-]+(\.[a-z\d-]+)*$/i, "must be a domain"), v.toLowerCase())),
+        ),
+        resolvers: v.exactOptional(list(text(/^[\w.:[\]-]+$/, "must be HOST or HOST:PORT"))),
+        propagationCheck: v.exactOptional(v.boolean()),
+      }),
+    ),
+  ),
 });
+
+const AddressRange = v.pipe(
+  v.string(),
+  v.transform(readAddressRange),
+  v.string("must be an IP address or a CIDR range, such as 10.0.0.0/8"),
+);
+
+const ProxySettings = v.pipe(
+  v.strictObject({
+    trustedProxies: v.exactOptional(list(AddressRange)),
+    proxyProtocol: v.exactOptional(v.boolean()),
+    accessLog: v.exactOptional(v.boolean()),
+  }),
+  v.check(
+    ({ proxyProtocol, trustedProxies = [] }) => !proxyProtocol || trustedProxies.length > 0,
+    "the PROXY protocol needs trusted proxies, or every client could claim any address",
+  ),
+);
+
+function text(pattern: RegExp, message: string): v.GenericSchema<string> {
+  return v.pipe(v.string(), v.maxLength(1_000), v.regex(pattern, message));
+}
+
+function list(item: v.GenericSchema<string>): v.GenericSchema<string[]> {
+  return v.pipe(v.array(item), v.maxLength(1_000));
+}
 
 /** Adds the routes of ingress. */
 export function ingressRoutes(router: Router, options: IngressRoutesOptions): void {
@@ -46,13 +94,48 @@ export function ingressRoutes(router: Router, options: IngressRoutesOptions): vo
       sendJson(response, 200, ingressInfo(view, routes, Date.now()));
     })
     .on("PUT /flotilla/v1/ingress/acme", async ({ request, response }) => {
-      const { ca, ...settings } = checked(Settings, await readJson(request));
-      const record = { ...settings, ...(ca !== undefined && { ca: onlyCertificates(ca) }) };
+      const record = await acmeRecord(options, checked(Settings, await readJson(request)));
       const key = keys.of("ingressSettings", ACME_SETTINGS);
       const { revision } = await store.put(key, encodeRecord("ingressSettings", record));
       await view.reaches(revision);
       response.writeHead(204).end();
+    })
+    .on("PUT /flotilla/v1/ingress/settings", async ({ request, response }) => {
+      const settings = checked(ProxySettings, await readJson(request));
+      const key = keys.of("ingressProxySettings", PROXY_SETTINGS);
+      const { revision } = await store.put(key, encodeRecord("ingressProxySettings", settings));
+      await view.reaches(revision);
+      response.writeHead(204).end();
     });
+}
+
+/** Older clients do not know `eab` and `dns`, so these stay unless they are null. */
+async function acmeRecord(
+  { view, projectOfSecret }: IngressRoutesOptions,
+  given: v.InferOutput<typeof Settings>,
+): Promise<Records["ingressSettings"]> {
+  await view.refresh();
+  const known = given.directory ? view.records.ingressSettings.get(ACME_SETTINGS)?.value : {};
+  // A binding belongs to its directory.
+  const bound = known?.directory === given.directory ? known?.eab : undefined;
+  const { ca, eab = bound, dns = known?.dns, ...rest } = given;
+  if (eab || dns) {
+    const what = `cannot use ${dns ? "DNS-01" : "external account binding"}`;
+    if (given.directory === undefined) {
+      throw new NodeError("bad-request", `${what}: no ACME directory is configured`, {
+        hint: "add --directory",
+      });
+    }
+    requireCurrentManagers(view, "bad-request", what);
+  }
+  for (const secret of [eab?.secret, dns?.credentials].flatMap((one) => one ?? [])) {
+    const problem = secretProblem(view, secret, projectOfSecret);
+    if (problem === undefined) continue;
+    const hint = "store it under a name outside all projects: flotilla secret set NAME FILE";
+    throw new NodeError("bad-request", problem, { hint });
+  }
+  const trust = ca === undefined ? {} : { ca: onlyCertificates(ca) };
+  return { ...rest, ...trust, ...(eab && { eab }), ...(dns && { dns }) };
 }
 
 /** Every reader sees the settings, so a private key in the same file must not be stored. */

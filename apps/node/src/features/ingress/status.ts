@@ -4,7 +4,9 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { canBePublic } from "./certificates/next-action.js";
 import { ACME_SETTINGS, wantedBy } from "./certificates/wanted.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
-import { rulesByHost } from "./route-table.js";
+import { routeId } from "./proxy/backend-files.js";
+import { NOT_GRANTED, PROXY_SETTINGS } from "./records.js";
+import { routeName, rulesByHost } from "./route-table.js";
 
 /** Describes the cluster's ingress. `now` is in milliseconds since the epoch. */
 export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: number): IngressInfo {
@@ -13,11 +15,18 @@ export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: numbe
   const internalCa = view.records.ingressSigner.get("ca")?.value.public;
   return {
     routes: all.map((route) => {
-      const { host, path } = route.rule;
+      const { host, path, redirect } = route.rule;
+      const protection = protectionOf(route.rule);
+      const closed = whyClosed(view, routes, route.rule)?.what;
       const certificate = certificateOf(view, rules.get(host) ?? route.rule, now);
       const owners = [...new Set(route.claims.map(({ owner }) => owner))];
       const backends = routes.backends(route);
-      return { host, path, owners, backends, ...(certificate && { certificate }) };
+      const options = {
+        ...(redirect && { redirect }),
+        ...(protection.length > 0 && { protection }),
+        ...(closed && { closed }),
+      };
+      return { host, path, owners, backends, ...(certificate && { certificate }), ...options };
     }),
     proxies: [...view.records.ingressProxy].map(([machine, { value }]) => {
       const { http, https, problem } = value;
@@ -29,8 +38,34 @@ export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: numbe
       };
     }),
     acme: view.records.ingressSettings.get(ACME_SETTINGS)?.value ?? {},
+    settings: view.records.ingressProxySettings.get(PROXY_SETTINGS)?.value ?? {},
     ...(internalCa && { internalCa }),
   };
+}
+
+function protectionOf({ allow, basicAuth, forwardAuth }: IngressRule): string[] {
+  const options = { allow, "basic-auth": basicAuth, "forward-auth": forwardAuth };
+  return Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : name));
+}
+
+/** Returns the reason why a protected route refuses all requests, and the fix. */
+export function whyClosed(
+  view: ClusterView,
+  routes: ClusterRoutes,
+  rule: IngressRule,
+): { readonly what: string; readonly hint: string } | undefined {
+  const { basicAuth: secret, forwardAuth } = rule;
+  const login = view.records.ingressLogin.get(routeId(routeName(rule)))?.value;
+  if (login?.error !== undefined && login.secret === secret) {
+    const hint =
+      login.error === NOT_GRANTED
+        ? `deploy it with a secret of its own, or ask an admin to grant ${secret}`
+        : `store the lines that htpasswd -nB USER prints: flotilla secret set ${secret} FILE`;
+    return { what: `secret ${secret} ${login.error}`, hint };
+  }
+  if (!forwardAuth || routes.authBackends(forwardAuth).some(({ healthy }) => healthy)) return;
+  const what = `the authentication service ${forwardAuth.unit} has no healthy instance`;
+  return { what, hint: "start that service, or correct its name in forward-auth" };
 }
 
 /** The state of a host's certificate; undefined for plain HTTP. */

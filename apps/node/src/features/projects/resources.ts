@@ -70,9 +70,10 @@ export function resourcesOf(model: UnitModel): Resource[] {
     ...named("image", [container?.image]),
     ...named("volume", container?.volumes.map(({ name }) => name) ?? []),
     ...named("network", attachmentOf(model)?.networks.map(({ name }) => name) ?? []),
-    ...rules.flatMap(({ host, secrets }) => [
+    ...rules.flatMap(({ host, secrets, basicAuth, forwardAuth }) => [
       ...named("host", [host]),
-      ...named("secret", [secrets?.cert, secrets?.key]),
+      ...named("secret", [secrets?.cert, secrets?.key, basicAuth]),
+      ...named("unit", [forwardAuth?.unit]),
     ]),
     ...stored("secret", [...(container?.secrets ?? []), ...(flotilla.secrets ?? [])]),
     ...stored("config", flotilla.configs),

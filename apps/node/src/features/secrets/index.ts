@@ -19,6 +19,7 @@ import { Vault } from "./vault.js";
 export { type ClusterKey, clusterKeyPath, readClusterKeys } from "./cluster-key.js";
 export { KeyFiles } from "./key-files.js";
 export { currentKeyId, keyHolders, retiredKeyIds } from "./managers.js";
+export { findTmpfs } from "./memory-directory.js";
 export { referencesOf } from "./references.js";
 export { type Sealer, unsealWith } from "./sealer.js";
 export { currentVersion, referenceOf, usesOf, valueId } from "./usage.js";

@@ -71,13 +71,18 @@ const publishedPort: Edit = ({ value, rules, model, note }) => {
   return value;
 };
 
+/** Splits a value into words, with their quotes. */
+const wordsOf = (value: string): string[] => value.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) ?? [];
+
 const ingress: Edit = ({ value, rules, model, note }) => {
   const [{ host = "" } = {}] = model().flotilla.ingress ?? [];
   if (Object.values(rules.hosts).includes(host)) return value;
   if (Object.hasOwn(rules.hosts, host)) {
     note("replace", `host ${host}`, `the copy is served as ${rules.hosts[host]}`);
     // The source's certificate is not valid for the new name.
-    const rest = value.replace(/\s+"?(?:cert|key)=\S+/g, "");
+    const rest = wordsOf(value)
+      .filter((word) => !/^["']?(cert|key)=/.test(word))
+      .join(" ");
     return rest.replace(/^("?)[^\s/"]+/, `$1${rules.hosts[host]}`);
   }
   if (!rules.withheld.hosts.includes(host)) return value;
@@ -109,7 +114,7 @@ const volumePolicy: Edit = ({ value, rules, model, note }) => {
   const own = policy && !policy.volume.startsWith("/") && rules.volumeFor(policy.volume);
   if (!own) return undefined;
   if (policy.standby) note("omit", `standby of ${own}`, "a copy has none");
-  const words = value.match(/(?:"(?:\\.|[^"\\])*"|\S)+/g) ?? [];
+  const words = wordsOf(value);
   const kept = words.slice(1).filter((one) => !/^"?(snapshots|standby|max-loss|backup)/.test(one));
   const options = [...(policy.snapshots ? ["snapshots=true"] : []), ...kept];
   return options.length === 0 ? undefined : [own, ...options].join(" ");

@@ -1,4 +1,5 @@
 import { createPublicKey } from "node:crypto";
+import type { AcmeDnsSettings } from "@flotilla/client";
 import { messageOf, sleep } from "@flotilla/internal";
 import type { IngressRule } from "@flotilla/units";
 import { createAuthority, generateKey, issueCertificate } from "../../../pki/authority.js";
@@ -11,10 +12,11 @@ import {
   runTask,
   thumbprintOf,
 } from "./acme/task.js";
-import type { CertificateStore } from "./certificate-store.js";
+import type { CertificateStore, Signer } from "./certificate-store.js";
 import { type CheckedPair, checkKeyPair, type KeyPair } from "./key-pair.js";
+import type { Lego } from "./lego.js";
 import type { Issued, Order, Source } from "./next-action.js";
-import { ACME_SETTINGS, currentValueId } from "./wanted.js";
+import { ACME_SETTINGS, currentValueId, secretProblem } from "./wanted.js";
 
 /** The parts of the daemon that {@link Issuer} uses. */
 export interface IssuerOptions {
@@ -22,6 +24,9 @@ export interface IssuerOptions {
   readonly certificates: CertificateStore;
   /** Decrypts a stored value. */
   readonly read: (id: string) => Promise<Uint8Array>;
+  readonly lego: Lego;
+  /** Returns the project that owns a secret. */
+  readonly projectOfSecret: (secret: string) => string | undefined;
 }
 
 type Obtained = KeyPair & Pick<Issued, "origin">;
@@ -52,7 +57,8 @@ export class Issuer {
     current: Issued | undefined,
     signal: AbortSignal,
   ): Promise<Omit<Order, "key"> & { key: string }> {
-    const server = this.#server();
+    if (host.startsWith("*")) throw new Error("a wildcard needs the DNS-01 challenge");
+    const server = await this.#server();
     const { directory } = server;
     const accountKey = await this.#account(signal);
     const replaces = current?.origin === directory ? current.chain : undefined;
@@ -64,7 +70,7 @@ export class Issuer {
   async complete(host: string, order: Order, signal: AbortSignal): Promise<Made> {
     const accountKey = await this.#account(signal);
     const key = Buffer.from(await this.#options.read(order.key.id)).toString("utf8");
-    const task = { server: this.#server(), accountKey, host, url: order.url, key };
+    const task = { server: await this.#server(), accountKey, host, url: order.url, key };
     const chain = await runTask({ type: "complete", ...task }, signal);
     try {
       const pair = checkKeyPair(host, { chain, key }, Date.now());
@@ -74,9 +80,20 @@ export class Issuer {
     }
   }
 
+  /** Orders a certificate with the DNS-01 challenge. A new leader starts again. */
+  async obtainByDns(host: string, dns: AcmeDnsSettings, signal: AbortSignal): Promise<Made> {
+    const server = await this.#server();
+    const credentials = dns.credentials === undefined ? "" : await this.#setting(dns.credentials);
+    const { key } = await this.#signer();
+    const url = await runTask({ type: "account", server, accountKey: key }, signal);
+    const order = { host, server, dns, credentials, account: { key, url } };
+    const pair = checkKeyPair(host, await this.#options.lego.obtain(order, signal), Date.now());
+    return { ...pair, source: "acme", origin: server.directory };
+  }
+
   /** Asks the CA when to renew a certificate. */
-  advice({ chain }: Issued, signal: AbortSignal): Promise<RenewalAdvice | undefined> {
-    return runTask({ type: "advice", server: this.#server(), chain }, signal);
+  async advice({ chain }: Issued, signal: AbortSignal): Promise<RenewalAdvice | undefined> {
+    return await runTask({ type: "advice", server: await this.#server(), chain }, signal);
   }
 
   /** The ingress CA is not the cluster's: whoever may deploy can get its certificates for any name. */
@@ -113,18 +130,32 @@ export class Issuer {
     return { chain, key, origin: ids.join(" ") };
   }
 
-  #server(): AcmeServer {
+  async #server(): Promise<AcmeServer> {
     const settings = this.#options.view.records.ingressSettings.get(ACME_SETTINGS)?.value;
     if (settings?.directory === undefined) throw new Error("no ACME directory is configured");
-    return { ...settings, directory: settings.directory };
+    const { directory, email, ca, eab } = settings;
+    const binding = eab && { kid: eab.keyId, hmacKey: (await this.#setting(eab.secret)).trim() };
+    return { directory, email, ca, binding };
+  }
+
+  /** Reads a secret that the ACME settings name. */
+  async #setting(secret: string): Promise<string> {
+    const { view, read, projectOfSecret } = this.#options;
+    const problem = secretProblem(view, secret, projectOfSecret);
+    if (problem !== undefined) throw new Error(problem);
+    return new TextDecoder().decode(await read(currentValueId(view, secret) ?? ""));
+  }
+
+  #signer(): Promise<Signer> {
+    return this.#options.certificates.signer("account", async () => {
+      const key = generateKey();
+      return { key, public: thumbprintOf(key) };
+    });
   }
 
   /** Returns the account's key, once the proxies answer its challenges. */
   async #account(signal: AbortSignal): Promise<string> {
-    const account = await this.#options.certificates.signer("account", async () => {
-      const key = generateKey();
-      return { key, public: thumbprintOf(key) };
-    });
+    const account = await this.#signer();
     await this.#proxiesAnswer(account.public, signal);
     return account.key;
   }

@@ -49,10 +49,14 @@ export function canBePublic(host: string): boolean {
   return host.includes(".") && !host.startsWith("*") && !PRIVATE_NAME.test(host);
 }
 
-/** Resolves `tls=auto`. Returns undefined for plain HTTP. */
-export function sourceOf({ host, tls }: IngressRule, hasDirectory: boolean): Source | undefined {
+/** Resolves `tls=auto`. Returns undefined for plain HTTP. Only DNS-01 can validate a wildcard. */
+export function sourceOf(
+  { host, tls }: IngressRule,
+  hasDirectory: boolean,
+  hasDns = false,
+): Source | undefined {
   if (tls !== "auto") return tls === "off" ? undefined : tls;
-  return hasDirectory && canBePublic(host) ? "acme" : "internal";
+  return hasDirectory && canBePublic(hasDns ? host.replace("*.", "") : host) ? "acme" : "internal";
 }
 
 /**

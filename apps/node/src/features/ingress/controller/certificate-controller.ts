@@ -19,7 +19,7 @@ import {
   type Source,
   type Wanted,
 } from "../certificates/next-action.js";
-import { wantedBy } from "../certificates/wanted.js";
+import { dnsFor, wantedBy } from "../certificates/wanted.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { rulesByHost } from "../route-table.js";
 
@@ -127,8 +127,9 @@ export class CertificateController implements Controller {
     order: Order | undefined,
     signal: AbortSignal,
   ): Promise<void> {
-    const { certificates, issuer, log } = this.#options;
+    const { view, certificates, issuer, log } = this.#options;
     const { host, known } = state;
+    const dns = dnsFor(view, host);
     const failed = (reason: string, retryAfterMs = 0): Failure => {
       const error = `${FAILED[source]}: ${reason}`.slice(0, ERROR_LENGTH_MAX);
       log.warn({ host, reason: error }, "cannot obtain a certificate");
@@ -138,6 +139,7 @@ export class CertificateController implements Controller {
     try {
       let made: Made;
       if (source !== "acme") made = await issuer.obtain(source, rule);
+      else if (dns !== undefined) made = await issuer.obtainByDns(host, dns, signal);
       else if (order !== undefined) made = await issuer.complete(host, order, signal);
       else {
         const created = await issuer.order(host, known?.value.issued, signal);

@@ -2,6 +2,9 @@ import { createHash } from "node:crypto";
 import { chmod, mkdir, readdir, rename, rm, writeFile } from "node:fs/promises";
 import { isIP } from "node:net";
 import { join } from "node:path";
+import type { IngressForwardAuth, IngressRule } from "@flotilla/units";
+import { isProtected } from "../protection.js";
+import { routeName } from "../route-table.js";
 
 /** The number of addresses in one file name. Four IPv6 addresses with ports fit in 255 bytes. */
 export const SLOTS = 4;
@@ -9,9 +12,34 @@ export const SLOTS = 4;
 /** A request picks a bucket by one random hex digit. */
 const BUCKETS = [..."0123456789abcdef"];
 
-/** The name of a route's folder. */
+/** The start of the folder names of routes with affinity. */
+const STICKY = "sticky-";
+
+/** Reduces a route's name to 16 hex digits. */
 export function routeId(routeName: string): string {
   return createHash("sha256").update(routeName).digest("hex").slice(0, 16);
+}
+
+/**
+ * The name of a route's folder. It changes with the protection, so that a configuration that lacks
+ * the current one finds no backends.
+ */
+export function routeFolder(rule: IngressRule): string {
+  const { basicAuth, forwardAuth, allow, affinity } = rule;
+  const protection = isProtected(rule) ? JSON.stringify([basicAuth, forwardAuth, allow]) : "";
+  return `${affinity ? STICKY : ""}${routeId(routeName(rule) + protection)}`;
+}
+
+/** The name of the folder with the instances of an authentication service. */
+export function authFolder({ unit, port }: IngressForwardAuth): string {
+  return `auth-${routeId(`${unit}:${port}`)}`;
+}
+
+/** With affinity, each backend has a file `TOKEN,ADDRESS` for its cookie, and a bucket names one backend. */
+function stickyNames(addresses: readonly string[], offset: number): string[] {
+  if (addresses.length === 0) return [];
+  const pins = addresses.map((address) => `${routeId(address)},${address}`);
+  return [...pins, ...BUCKETS.map((digit, i) => `${digit},${pins[(offset + i) % pins.length]}`)];
 }
 
 /**
@@ -50,12 +78,13 @@ export class BackendFiles {
     this.#offset = offset;
   }
 
-  /** Makes the files match the addresses by route ID. Calls must not overlap. */
+  /** Makes the files match the addresses by folder name. Calls must not overlap. */
   async update(routes: ReadonlyMap<string, readonly string[]>): Promise<void> {
     const written = this.#written ?? (await this.#existing());
     this.#written = undefined;
     for (const [id, addresses] of routes) {
-      const names = bucketNames([...new Set(addresses)].filter(isDialable).sort(), this.#offset);
+      const valid = [...new Set(addresses)].filter(isDialable).sort();
+      const names = (id.startsWith(STICKY) ? stickyNames : bucketNames)(valid, this.#offset);
       if (written.get(id) !== names.join("/")) await this.#write(id, names);
       written.set(id, names.join("/"));
     }
@@ -80,11 +109,10 @@ export class BackendFiles {
   async #write(id: string, names: readonly string[]): Promise<void> {
     const folder = join(this.#directory, id);
     await makeReadable(folder);
-    const present = await readdir(folder);
+    const [present, wanted] = [byFirstField(await readdir(folder)), byFirstField(names)];
     await Promise.all(
-      BUCKETS.map(async (digit, bucket) => {
-        const old = present.find((name) => name.startsWith(digit));
-        const name = names[bucket];
+      [...new Set([...present.keys(), ...wanted.keys()])].map(async (key) => {
+        const [old, name] = [present.get(key), wanted.get(key)];
         if (old === name) return;
         if (name === undefined) await rm(join(folder, old ?? ""));
         else if (old === undefined) await writeFile(join(folder, name), "");
@@ -92,6 +120,10 @@ export class BackendFiles {
       }),
     );
   }
+}
+
+function byFirstField(names: readonly string[]): Map<string, string> {
+  return new Map(names.map((name) => [name.slice(0, name.indexOf(",")), name]));
 }
 
 /** Creates a directory that Caddy's user can list, whatever the umask is. */

@@ -26,6 +26,8 @@ export async function loadConfig(
 export interface CaddyTraits {
   /** It has `stream_close_delay`. */
   readonly keepsStreams: boolean;
+  /** It has strict `trusted_proxies` and the PROXY protocol, and lacks `remote_ip forwarded`. */
+  readonly knowsProxies: boolean;
   /** It drops request headers with an underscore in their name. No setting turns that off. */
   readonly dropsUnderscores: boolean;
 }
@@ -36,7 +38,11 @@ export async function traitsOf(program: string): Promise<CaddyTraits> {
   const [version = "0"] = /\d+\.\d+(\.\d+)?/.exec(stdout) ?? [];
   const isAtLeast = (other: string): boolean =>
     version.localeCompare(other, "en", { numeric: true }) >= 0;
-  return { keepsStreams: isAtLeast("2.7"), dropsUnderscores: isAtLeast("2.11.4") };
+  return {
+    keepsStreams: isAtLeast("2.7"),
+    knowsProxies: isAtLeast("2.8"),
+    dropsUnderscores: isAtLeast("2.11.4"),
+  };
 }
 
 async function send(

@@ -1,9 +1,14 @@
 import { createHash } from "node:crypto";
+import type { IngressSettings } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import type { KeyPair } from "../certificates/key-pair.js";
-import { routeName } from "../route-table.js";
-import { routeId, SLOTS } from "./backend-files.js";
+import { isProtected } from "../protection.js";
+import type { CaddyTraits } from "./caddy-admin.js";
 import type { ProxyPaths } from "./caddy-unit.js";
+import { clientAddress } from "./client-address.js";
+import { forward, redirectTo, respond } from "./forwarding.js";
+import type { Login } from "./logins.js";
+import { type RouteContext, routeHandlers } from "./route-handlers.js";
 
 /** Everything that Caddy's configuration depends on. Backends are not part of it. */
 export interface CaddyInput {
@@ -17,8 +22,12 @@ export interface CaddyInput {
   readonly certificates: ReadonlyMap<string, KeyPair>;
   /** The JWK thumbprint of the ACME account key. */
   readonly thumbprint: string | undefined;
-  /** Caddy is 2.7 or newer, and can keep WebSockets open across a reload. */
-  readonly keepsStreams: boolean;
+  /** By route name. */
+  readonly logins: ReadonlyMap<string, Login>;
+  readonly settings: IngressSettings;
+  /** The path of the access log. */
+  readonly logFile: string;
+  readonly traits: CaddyTraits;
 }
 
 /** The parts of a configuration that flotillad reads back from a running Caddy. */
@@ -36,6 +45,9 @@ export interface CaddyConfig {
 /** The Host header of requests to the admin endpoint. */
 export const ADMIN_HOST = "localhost";
 
+const ACCESS_LOGGER = "http.log.access";
+const LOG_FILE_MB = 10;
+
 /** The configuration with which Caddy starts. `persist` would write the private keys to a file. */
 export function bootstrapConfig({ adminSocket }: ProxyPaths): object {
   return {
@@ -49,19 +61,32 @@ export function bootstrapConfig({ adminSocket }: ProxyPaths): object {
  * Hosts and paths cannot contain placeholders or wildcards: `readIngressRule` refuses them.
  */
 export function caddyConfig(input: CaddyInput): CaddyConfig {
-  const { paths, rules, certificates, thumbprint } = input;
+  const { paths, rules, certificates, thumbprint, settings, traits } = input;
+  const context: RouteContext = {
+    backends: paths.backends,
+    client: clientAddress(settings, traits.knowsProxies),
+    keepsStreams: traits.keepsStreams,
+    guarded: rules.filter(isProtected),
+    logins: input.logins,
+  };
+  const select = (rule: IngressRule): object[] => routeHandlers(rule, context);
+  const logFile = settings.accessLog === false ? undefined : input.logFile;
   const plain = rules.filter(({ tls }) => tls === "off");
   const common = {
     automatic_https: { disable: true },
     protocols: ["h1", "h2"],
     read_header_timeout: "30s",
+    ...(logFile !== undefined && { logs: {} }),
+    ...context.client.server,
   };
   const http = {
     ...common,
     listen: [input.http],
+    // A gRPC client without TLS starts with HTTP/2.
+    ...(plain.some(({ protocol }) => protocol === "h2c") && { protocols: ["h1", "h2", "h2c"] }),
     routes: [
       ...(thumbprint === undefined ? [] : [challengeRoute(thumbprint, plain)]),
-      ...proxyRoutes(rules, input, (rule) =>
+      ...proxyRoutes(rules, context, (rule) =>
         rule.tls === "off" ? select(rule) : [redirect(input.https)],
       ),
     ],
@@ -69,7 +94,9 @@ export function caddyConfig(input: CaddyInput): CaddyConfig {
   const https = {
     ...common,
     listen: [input.https],
-    routes: proxyRoutes(rules, input, (rule) => (rule.tls === "off" ? [notFound()] : select(rule))),
+    routes: proxyRoutes(rules, context, (rule) =>
+      rule.tls === "off" ? [notFound()] : select(rule),
+    ),
     tls_connection_policies: connectionPolicies(certificates),
   };
   const pairs = new Map([...certificates.values()].map((pair) => [tagOf(pair), pair]));
@@ -84,13 +111,14 @@ export function caddyConfig(input: CaddyInput): CaddyConfig {
     },
   };
   const servers = { http, ...(certificates.size > 0 && { https }) };
-  return { ...bootstrapConfig(paths), apps: { http: { servers }, tls } };
+  const base: object = { ...bootstrapConfig(paths), logging: logging(logFile) };
+  return { ...base, apps: { http: { servers }, tls } };
 }
 
 /** Only the first matching route of a group runs. Its handlers answer, or name the backends' folder. */
 function proxyRoutes(
   rules: readonly IngressRule[],
-  input: CaddyInput,
+  context: RouteContext,
   handlers: (rule: IngressRule) => object[],
 ): object[] {
   const routes = rules.map((rule) => ({
@@ -100,70 +128,27 @@ function proxyRoutes(
     ],
     handle: handlers(rule),
   }));
-  return [...routes, { group: "routes", handle: [notFound()] }, ...forward(input)];
+  const last = { group: "routes", handle: [notFound()] };
+  return [...context.client.routes, ...routes, last, ...forward(context)];
 }
 
-function select(rule: IngressRule): object[] {
-  const strips = rule.strip && rule.path !== "/";
-  return [
-    { handler: "vars", route: routeId(routeName(rule)) },
-    ...(strips ? [{ handler: "rewrite", strip_path_prefix: rule.path }] : []),
-  ];
-}
-
-/** Finds the backends as `BackendFiles` describes, and proxies to them. */
-function forward({ paths, keepsStreams }: CaddyInput): object[] {
-  const glob = "/{http.vars.route}/{http.regexp.bucket.1},*";
-  const slots = Array.from({ length: SLOTS }, (_, slot) => slot + 1);
-  const proxy = {
-    handler: "reverse_proxy",
-    upstreams: slots.map((slot) => ({ dial: `{http.regexp.backends.${slot}}` })),
-    // Caddy retries every request whose connection failed, and a GET after any transport error.
-    load_balancing: {
-      selection_policy: { policy: "round_robin" },
-      retries: 15,
-      try_duration: "10s",
-      try_interval: "50ms",
-    },
-    transport: {
-      protocol: "http",
-      dial_timeout: "500ms",
-      // A request on a pooled connection to a dead machine hangs, whereas a dial times out and is
-      // retried. So connections are reused only under load, where new ones would exhaust the ports.
-      keep_alive: { idle_timeout: "25ms", probe_interval: "1s", max_idle_conns_per_host: 256 },
-      compression: false,
-    },
-    // Caddy itself overwrites X-Forwarded-For, -Host and -Proto, as it trusts no client.
-    headers: {
-      request: {
-        set: { "X-Real-Ip": ["{http.request.remote.host}"] },
-        // CGI and WSGI servers read an underscore as a dash.
-        delete: ["Forwarded", "X_Forwarded_For", "X_Real_Ip"],
-      },
-    },
-    ...(keepsStreams && { stream_close_delay: "24h" }),
+/** Neither the access log nor the journal gets headers or a query, which may have credentials. */
+function logging(file: string | undefined): object {
+  const fields = {
+    "request>headers": { filter: "delete" },
+    "request>tls": { filter: "delete" },
+    "request>uri": { filter: "regexp", regexp: "^[a-zA-Z]+://[^/?]*|\\?.*" },
+    resp_headers: { filter: "delete" },
   };
-  // Caddy 2.6 applies vars_regexp only to variables, so each placeholder is copied into one.
-  const capture = (name: string, pattern: string): object => ({
-    vars_regexp: { [name]: { name, pattern } },
-  });
-  return [
-    { handle: [{ handler: "vars", bucket: "{http.request.uuid}" }] },
-    { match: [capture("bucket", "^(.)")] },
-    {
-      // A rename between Caddy's listing and its stat hides the file from one attempt.
-      match: [{ file: { root: paths.backends, try_files: [glob, glob, glob] } }],
-      handle: [{ handler: "vars", backends: "{http.matchers.file.relative}" }],
-    },
-    {
-      // Older versions close the body after a failed dial, so the retry fails. This placeholder
-      // replaces it with a copy in memory, here for bodies below 100 kB.
-      match: [{ header_regexp: { "Content-Length": { pattern: "^[1-9][0-9]{0,4}$" } } }],
-      handle: [{ handler: "vars", body: "{http.request.body}" }],
-    },
-    { match: [capture("backends", `${",([^,]+)".repeat(SLOTS)}$`)], handle: [proxy] },
-    { handle: [respond(503, "No healthy backend serves this route.\n")] },
-  ];
+  const encoder = { format: "filter", wrap: { format: "json" }, fields };
+  const rolling = { roll_size_mb: LOG_FILE_MB, roll_keep: 1, roll_gzip: false };
+  const access = {
+    include: [ACCESS_LOGGER],
+    writer: { output: "file", filename: file, ...rolling },
+    encoder,
+  };
+  const journal = { level: "WARN", exclude: [ACCESS_LOGGER], encoder };
+  return { logs: { default: journal, ...(file !== undefined && { access }) } };
 }
 
 /**
@@ -187,16 +172,11 @@ function challengeRoute(thumbprint: string, plain: readonly IngressRule[]): obje
 function redirect(https: string): object {
   const port = https.slice(https.lastIndexOf(":"));
   const location = `https://{http.request.host}${port === ":443" ? "" : port}{http.request.uri}`;
-  return { handler: "static_response", status_code: 308, headers: { Location: [location] } };
+  return redirectTo(location);
 }
 
 function notFound(): object {
   return respond(404, "No route matches this request.\n");
-}
-
-function respond(status: number, body: string): object {
-  const headers = { "Content-Type": ["text/plain; charset=utf-8"] };
-  return { handler: "static_response", status_code: status, headers, body };
 }
 
 /** Without them, a supplied certificate would also be used for the other names that it covers. */

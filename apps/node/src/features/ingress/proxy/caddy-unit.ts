@@ -1,7 +1,7 @@
 /** Machines that can run Caddy advertise this capability. */
 export const INGRESS_CAPABILITY = "ingress";
 
-/** The files of a machine's proxy. All are on tmpfs. */
+/** The files of a machine's proxy. All but the log are on tmpfs. */
 export interface ProxyPaths {
   /** Written by flotillad and readable by Caddy. It holds no keys. */
   readonly shared: string;
@@ -13,6 +13,8 @@ export interface ProxyPaths {
   /** Caddy's own directory, mode 0700. */
   readonly home: string;
   readonly adminSocket: string;
+  /** The directory of the access log, if the unit has `LogsDirectory=`. */
+  readonly logs: string;
 }
 
 /** The paths for a machine ID. */
@@ -26,12 +28,13 @@ export function proxyPaths(machineId: string): ProxyPaths {
     backends: `${shared}/backends`,
     home,
     adminSocket: `${home}/admin.sock`,
+    logs: `/var/log/flotilla-caddy-${machineId}`,
   };
 }
 
 /** The file of the global unit that runs Caddy. */
 export function caddyUnit(): string {
-  const { program, bootstrap, home } = proxyPaths("%m");
+  const { program, bootstrap, home, logs } = proxyPaths("%m");
   return `# Flotilla creates this unit while another one declares Ingress=, and removes it afterwards.
 [Unit]
 Description=Ingress proxy (Caddy)
@@ -43,6 +46,8 @@ ExecStart=${program} run --config ${bootstrap}
 Environment=HOME=${home} XDG_CONFIG_HOME=${home} XDG_DATA_HOME=${home}
 RuntimeDirectory=${home.slice("/run/".length)}
 RuntimeDirectoryMode=0700
+LogsDirectory=${logs.slice("/var/log/".length)}
+LogsDirectoryMode=0700
 DynamicUser=yes
 AmbientCapabilities=CAP_NET_BIND_SERVICE
 CapabilityBoundingSet=CAP_NET_BIND_SERVICE

@@ -9,7 +9,8 @@ it("keeps the keys of an adopted Caddy while no manager answers", async () => {
     ["b.test", { chain: "chain b", key: "key b" }],
   ]);
   const cache = new KeyCache(() => Promise.reject(new Error("unreachable")));
-  cache.adopt(caddyConfig({ paths: proxyPaths("m"), https: ":443", rules: [], certificates }));
+  const input = { paths: proxyPaths("m"), https: ":443", rules: [], settings: {}, traits: {} };
+  cache.adopt(caddyConfig({ ...input, certificates }));
   const result = await cache.resolve([
     ["a.test", { chain: "chain a", key: { id: "a" } }],
     ["b.test", { chain: "renewed", key: { id: "b" } }],

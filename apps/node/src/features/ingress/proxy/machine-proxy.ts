@@ -1,7 +1,8 @@
 import { once } from "node:events";
 import { chmod, rm, symlink, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
-import { INGRESS_UNIT } from "@flotilla/client";
+import { join } from "node:path";
+import { INGRESS_UNIT, type IngressBackend } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { PreparationHook, Supervisor } from "@flotilla/supervisor";
@@ -12,12 +13,16 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
+import { ACCESS_LOG } from "../logs/log-files.js";
+import { covers, isProtected } from "../protection.js";
+import { PROXY_SETTINGS } from "../records.js";
 import { routeName, rulesByHost } from "../route-table.js";
-import { BackendFiles, makeReadable, routeId } from "./backend-files.js";
+import { authFolder, BackendFiles, makeReadable, routeFolder } from "./backend-files.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
 import { bootstrapConfig, caddyConfig } from "./caddy-config.js";
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
 import { KeyCache } from "./key-cache.js";
+import { LoginCache, loginIdOf } from "./logins.js";
 
 /** The parts of the daemon that {@link MachineProxy} uses. */
 export interface MachineProxyOptions {
@@ -31,7 +36,7 @@ export interface MachineProxyOptions {
   /** Listen addresses, `[IP]:PORT`. */
   readonly http: string;
   readonly https: string;
-  /** Decrypts a private key, or gets it from a manager. */
+  /** Decrypts a private key or a secret, or gets it from a manager. */
   readonly fetchKey: (id: string, signal: AbortSignal) => Promise<Uint8Array>;
   /** Notices a dead machine before its lease expires. Absent if container networks are off. */
   readonly network: Reachability | undefined;
@@ -50,7 +55,8 @@ type Problem = NonNullable<Records["ingressProxy"]["problem"]>;
 interface Session extends CaddyTraits {
   readonly pid: number;
   listening: readonly string[];
-  loaded?: string;
+  /** The text of its configuration. */
+  loaded: string;
   thumbprint?: string | undefined;
 }
 
@@ -68,6 +74,7 @@ export class MachineProxy {
   readonly #paths: ProxyPaths;
   readonly #files: BackendFiles;
   readonly #keyCache: KeyCache;
+  readonly #logins: LoginCache;
   readonly #closing = new AbortController();
   #loops: PassLoop[] = [];
   /** Caddy's process ID while its unit is active, otherwise 0. */
@@ -82,6 +89,7 @@ export class MachineProxy {
     const offset = Number.parseInt(options.machineId.slice(0, 6), 16) || 0;
     this.#files = new BackendFiles(this.#paths.backends, offset);
     this.#keyCache = new KeyCache((id) => options.fetchKey(id, this.#closing.signal));
+    this.#logins = new LoginCache((id) => options.fetchKey(id, this.#closing.signal));
     this.hook = {
       name: "ingress",
       applies: ({ name }) => name.name === INGRESS_UNIT,
@@ -117,6 +125,12 @@ export class MachineProxy {
     return this.#pid === 0 ? "Caddy is not running" : this.#problem?.message;
   }
 
+  /** The directory of the access log. A unit that an older release created can write only to tmpfs. */
+  get logDirectory(): string {
+    const content = this.#options.view.units.get(INGRESS_UNIT)?.value.content;
+    return content?.includes("\nLogsDirectory=") === false ? this.#paths.home : this.#paths.logs;
+  }
+
   /** Leaves Caddy and its files as they are. */
   async close(): Promise<void> {
     this.#closing.abort();
@@ -135,15 +149,33 @@ export class MachineProxy {
 
   async #updateBackends(): Promise<void> {
     if (this.#pid === 0) return;
-    const { routes, network } = this.#options;
-    const addresses = routes.table().routes.map((route): [string, string[]] => {
-      const healthy = routes.backends(route).filter((backend) => backend.healthy);
+    const { view, routes, network } = this.#options;
+    const usable = (backends: readonly IngressBackend[]): string[] => {
+      const healthy = backends.filter((backend) => backend.healthy);
       const reachable = healthy.filter(({ machine }) => !network?.unreachable.has(machine));
       // If none seems reachable, the probes may be wrong.
-      const used = reachable.length > 0 ? reachable : healthy;
-      return [routeId(routeName(route.rule)), used.flatMap(({ address }) => address ?? [])];
-    });
-    await this.#files.update(new Map(addresses));
+      return (reachable.length > 0 ? reachable : healthy).flatMap(({ address }) => address ?? []);
+    };
+    const all = routes.table().routes;
+    // While Caddy cannot be configured, it would accept replaced passwords, and give a new protected
+    // route's requests to a wider route.
+    const loaded = this.#problem && this.#session?.loaded;
+    const missing = all.filter(
+      ({ rule }) => isProtected(rule) && loaded?.includes(routeFolder(rule)) === false,
+    );
+    const folders = new Map<string, string[]>();
+    for (const route of all) {
+      const { rule } = route;
+      const login = loginIdOf(view, rule);
+      const lacksUsers = login === undefined || loaded?.includes(login) === false;
+      const isClosed =
+        (rule.basicAuth !== undefined && lacksUsers) ||
+        missing.some((other) => covers(rule, other.rule));
+      folders.set(routeFolder(rule), isClosed ? [] : usable(routes.backends(route)));
+      const auth = rule.forwardAuth;
+      if (auth) folders.set(authFolder(auth), usable(routes.authBackends(auth)));
+    }
+    await this.#files.update(folders);
   }
 
   async #configure(lease: () => bigint | undefined): Promise<void> {
@@ -159,7 +191,10 @@ export class MachineProxy {
       if (problem !== undefined && problem.message !== this.#problem?.message) {
         this.#options.log.warn({ reason: problem.message }, "ingress is not up to date");
       }
+      const hadProblem = this.#problem !== undefined;
       this.#problem = problem;
+      // The backends depend on it.
+      if (hadProblem || problem !== undefined) this.#loops[0]?.wake();
       if (problem !== undefined) this.#retryAt = performance.now() + RETRY_MS / 2;
     }
     await this.#publish(pid, lease());
@@ -176,18 +211,29 @@ export class MachineProxy {
     const { pairs, error } = await this.#keyCache.resolve(
       secure.map(([host]) => [host, view.records.ingressCertificate.get(host)?.value.issued]),
     );
+    const ids = all.map(({ rule }) => [routeName(rule), loginIdOf(view, rule)] as const);
+    const { logins, error: loginError } = await this.#logins.resolve(
+      ids.flatMap(([, id]) => id ?? []),
+    );
+    const settings = view.records.ingressProxySettings.get(PROXY_SETTINGS)?.value ?? {};
     const thumbprint = view.records.ingressSigner.get("account")?.value.public;
     const config = caddyConfig({
       paths: this.#paths,
       http,
       https,
-      // A new host is added together with its certificate, which saves a reload.
+      // A new host is added together with its certificate, which saves a reload. A protected one
+      // cannot wait, because a wildcard would get its requests meanwhile.
       rules: all
         .map(({ rule }) => rule)
-        .filter(({ host, tls }) => tls === "off" || pairs.has(host)),
+        .filter((rule) => rule.tls === "off" || pairs.has(rule.host) || isProtected(rule)),
       certificates: pairs,
       thumbprint,
-      keepsStreams: session.keepsStreams,
+      logins: new Map(
+        ids.flatMap(([name, id = ""]) => (logins.has(id) ? [[name, logins.get(id)!]] : [])),
+      ),
+      settings,
+      logFile: join(this.logDirectory, ACCESS_LOG),
+      traits: session,
     });
     const json = JSON.stringify(config);
     if (json !== session.loaded) {
@@ -199,9 +245,10 @@ export class MachineProxy {
       await loadConfig(this.#paths.adminSocket, json, this.#closing.signal);
       Object.assign(session, { loaded: json, listening, thumbprint });
     }
-    if (error === undefined) return undefined;
+    const message = error ?? loginError;
+    if (message === undefined) return undefined;
     const hint = "check that a manager with the cluster key is reachable";
-    return { code: "ingress-key-missing", message: error, hint };
+    return { code: "ingress-key-missing", message, hint };
   }
 
   /** An adopted Caddy already has a configuration, and its keys may not be available elsewhere. */
@@ -211,7 +258,8 @@ export class MachineProxy {
       traitsOf(this.#options.program),
     ]);
     this.#keyCache.adopt(running);
-    return { pid, ...traits, listening: addressesOf(running) };
+    this.#logins.adopt(running);
+    return { pid, ...traits, listening: addressesOf(running), loaded: JSON.stringify(running) };
   }
 
   async #publish(pid: number, lease: bigint | undefined): Promise<void> {
@@ -230,7 +278,10 @@ export class MachineProxy {
       https,
       ...(thumbprint && { thumbprint }),
       ...(problem && { problem }),
-      ...(this.#session && { dropsUnderscores: this.#session.dropsUnderscores }),
+      ...(this.#session && {
+        dropsUnderscores: this.#session.dropsUnderscores,
+        knowsProxies: this.#session.knowsProxies,
+      }),
     });
     if (known !== undefined && encodeRecord("ingressProxy", known) === record) return;
     const signal = this.#limit();

@@ -132,6 +132,8 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/services/:name": { check: check.ownService },
   "GET /flotilla/v1/network": { show: show.network },
   "GET /flotilla/v1/ingress": { show: show.ingress },
+  // The handler selects the requests of the routes of `caller.project`.
+  "GET /flotilla/v1/ingress/logs": {},
   "GET /flotilla/v1/ingress/addresses": { show: show.addresses },
 
   "GET /flotilla/v1/secrets": { show: show.secrets("secret") },

@@ -141,8 +141,10 @@ const storedFiles = literal(({ model, refer }) => {
 });
 
 const ingress = literal(({ model, refer }) => {
-  for (const { host, secrets } of model().flotilla.ingress ?? []) {
+  for (const { host, secrets, basicAuth, forwardAuth } of model().flotilla.ingress ?? []) {
     refer({ kind: "host", name: host });
+    if (basicAuth !== undefined) refer({ kind: "secret", name: basicAuth });
+    if (forwardAuth !== undefined) refer({ kind: "unit", name: forwardAuth.unit });
     for (const name of secrets ? [secrets.cert, secrets.key] : []) refer({ kind: "secret", name });
   }
   return undefined;

@@ -145,6 +145,8 @@ it("refuses the values that reach the machine or another project, at their line"
       ...["Ingress=blog.test/shop 80", "Ingress=a.preview.test 80", "Ingress=%i.preview.test 80"],
       ...[
         "Ingress=shop.test 80 cert=blog_tls",
+        "Ingress=shop.test 80 basic-auth=blog_users",
+        "Ingress=shop.test 80 forward-auth=blog-sso@.service:80/check",
         "VolumePolicy=blog_shared backup=none",
         "VolumePolicy=/etc",
       ],

@@ -21,6 +21,7 @@ const PAUSE_MS_MAX = 30_000;
 export async function performTask(task: AcmeTask): Promise<Outcome<unknown>> {
   const session = new Session(task.server);
   try {
+    if (task.type === "account") return { result: await session.account(task) };
     if (task.type === "order") return { result: await session.order(task) };
     if (task.type === "complete") return { result: await session.complete(task) };
     return { result: await session.advice(task) };
@@ -64,6 +65,10 @@ class Session {
   get #isRefused(): boolean {
     const { status = 0 } = this.#last ?? {};
     return status >= 400 && status < 500 && status !== 408 && status !== 429;
+  }
+
+  async account({ accountKey }: AcmeTask<"account">): Promise<string> {
+    return (await this.#logIn(accountKey)).getAccountUrl();
   }
 
   async order({ accountKey, host, replaces }: AcmeTask<"order">): Promise<string> {
@@ -122,14 +127,20 @@ class Session {
   }
 
   async #logIn(accountKey: string): Promise<acme.Client> {
-    const { directory, email } = this.#server;
-    const client = new acme.Client({ directoryUrl: directory, accountKey });
+    const { directory: directoryUrl, email, binding } = this.#server;
     // For an existing account this becomes an update, which CAs may refuse without a `contact` field.
-    await client.createAccount({
-      termsOfServiceAgreed: true,
-      contact: email === undefined ? [] : [`mailto:${email}`],
-    });
-    return client;
+    const account = { termsOfServiceAgreed: true, contact: email ? [`mailto:${email}`] : [] };
+    const client = new acme.Client({ directoryUrl, accountKey });
+    try {
+      // Some CAs accept a binding only once, so it is sent only for a new account.
+      await client.createAccount({ ...account, ...(binding && { onlyReturnExisting: true }) });
+      return client;
+    } catch (error) {
+      if (binding === undefined || !this.#isRefused) throw error;
+    }
+    const bound = new acme.Client({ directoryUrl, accountKey, externalAccountBinding: binding });
+    await bound.createAccount(account);
+    return bound;
   }
 
   async #renewalInfo(): Promise<string | undefined> {

@@ -7,6 +7,8 @@ import { limited } from "../../../../limited.js";
 
 /** The arguments and the result of each task. Keys and chains are PEM. */
 export interface Tasks {
+  /** Registers the account unless it exists, and returns its URL. */
+  account: [{ accountKey: string }, string];
   /** Creates an order, and returns its URL. `replaces` is the chain that it renews. */
   order: [{ accountKey: string; host: string; replaces: string | undefined }, string];
   /** Continues an order from its present state, and returns the chain for `key`. */
@@ -27,6 +29,8 @@ export interface AcmeServer {
   readonly directory: string;
   readonly email?: string | undefined;
   readonly ca?: string | undefined;
+  /** External account binding. The key is base64url. */
+  readonly binding?: { readonly kid: string; readonly hmacKey: string } | undefined;
 }
 
 export type AcmeTask<Type extends keyof Tasks = keyof Tasks> = {

@@ -1,0 +1,143 @@
+import { readFile } from "node:fs/promises";
+import type { AcmeDnsSettings, AcmeSettings } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
+import { type Command, Option } from "commander";
+import type { Context, ContextOf } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { withFormat } from "../../output/format-option.js";
+import { collectList, switchOption } from "./settings.js";
+
+const DIRECTORIES: ReadonlyMap<string, string> = new Map([
+  ["letsencrypt", "https://acme-v02.api.letsencrypt.org/directory"],
+  ["letsencrypt-staging", "https://acme-staging-v02.api.letsencrypt.org/directory"],
+]);
+
+interface AcmeFlags {
+  readonly directory?: string;
+  readonly email?: string;
+  readonly directoryCa?: string;
+  readonly eabKeyId?: string;
+  readonly eabSecret?: string;
+  readonly dns?: string;
+  readonly dnsCredentials?: string;
+  readonly dnsDomains?: string[];
+  readonly dnsResolvers?: string[];
+  readonly dnsPropagationCheck?: "on" | "off";
+  readonly off?: true;
+}
+
+const DNS_FLAGS = ["dnsCredentials", "dnsDomains", "dnsResolvers", "dnsPropagationCheck"] as const;
+const FLAGS = [
+  ...(["directory", "email", "directoryCa", "eabKeyId", "eabSecret", "dns"] as const),
+  ...DNS_FLAGS,
+];
+
+/** Adds `flotilla ingress acme`. */
+export function addAcme(ingress: Command, context: ContextOf): void {
+  withFormat(ingress.command("acme"))
+    .description("show or change how certificates are ordered")
+    .option(
+      "--directory <url>",
+      `ACME directory, or ${[...DIRECTORIES.keys()].join(" or ")}; accepts the CA's terms of service`,
+    )
+    .option("--email <address>", "contact address of the ACME account; empty removes it")
+    .option("--directory-ca <file>", "PEM file of the CA that signed the directory's certificate")
+    .option("--eab-key-id <id>", "key ID for external account binding; empty removes the binding")
+    .option("--eab-secret <secret>", "name of the secret with the binding's HMAC key")
+    .option("--dns <provider>", "use DNS-01 with this provider of lego; empty turns it off")
+    .option("--dns-credentials <secret>", "name of the secret with the provider's NAME=VALUE lines")
+    .option(
+      "--dns-domains <domains>",
+      "comma-separated domains that use DNS-01; empty means all",
+      collectList,
+    )
+    .option(
+      "--dns-resolvers <addresses>",
+      "comma-separated HOST[:PORT] for lego's queries; empty means the machine's",
+      collectList,
+    )
+    .addOption(
+      switchOption("--dns-propagation-check", "wait until the zone's name servers have the record"),
+    )
+    .addOption(new Option("--off", "stop ordering certificates").conflicts(FLAGS))
+    .action((flags: AcmeFlags, command: Command) => acme(context(command), flags));
+}
+
+async function acme({ api, output }: Context, flags: AcmeFlags): Promise<void> {
+  let { acme: settings } = await api.ingress.info();
+  if (flags.off || FLAGS.some((name) => flags[name] !== undefined)) {
+    await api.ingress.setAcme(flags.off ? {} : await changed(settings, flags));
+    settings = (await api.ingress.info()).acme;
+  }
+  await output.show(settings, ({ directory, email = "none", ca, eab, dns }) => {
+    if (directory === undefined) return "ACME is off. Turn it on with --directory.\n";
+    return [
+      `Directory: ${directory}\nE-mail:    ${email}\n`,
+      `Trust:     ${ca === undefined ? "public roots" : "given CA"}\n`,
+      eab ? `Binding:   key ID ${eab.keyId}, secret ${eab.secret}\n` : "",
+      dns ? `DNS-01:    ${dnsText(dns)}\n` : "",
+    ].join("");
+  });
+}
+
+function dnsText(dns: AcmeDnsSettings): string {
+  const { provider, domains, credentials, resolvers, propagationCheck } = dns;
+  const parts = [
+    `${provider} for ${domains?.join(", ") || "all names"}`,
+    credentials && `secret ${credentials}`,
+    resolvers?.length && `resolvers ${resolvers.join(", ")}`,
+    propagationCheck === false && "no propagation check",
+  ];
+  return parts.filter(Boolean).join("; ");
+}
+
+/** The server keeps `eab` and `dns` if they are left out. Older servers refuse these fields. */
+async function changed(current: AcmeSettings, flags: AcmeFlags): Promise<AcmeSettings> {
+  const directory = DIRECTORIES.get(flags.directory ?? "") ?? flags.directory ?? current.directory;
+  const email = flags.email ?? current.email;
+  // A CA and a binding belong to their directory.
+  const kept = directory === current.directory ? current : {};
+  let { ca } = kept;
+  if (flags.directoryCa !== undefined) {
+    ca = await readFile(flags.directoryCa, "utf8").catch((error: unknown) => {
+      throw new CliError(`cannot read --directory-ca: ${messageOf(error)}`);
+    });
+  }
+  return {
+    ...(directory !== undefined && { directory }),
+    ...(email && { email }),
+    ...(ca !== undefined && { ca }),
+    ...changedBinding(kept, flags),
+    ...changedDns(current, flags),
+  };
+}
+
+function changedBinding({ eab }: AcmeSettings, flags: AcmeFlags): AcmeSettings {
+  if ((flags.eabKeyId ?? flags.eabSecret) === undefined) return {};
+  const { eabKeyId: keyId = eab?.keyId, eabSecret: secret = eab?.secret } = flags;
+  if (keyId === "") return { eab: null };
+  if (keyId && secret) return { eab: { keyId, secret } };
+  throw new CliError("a binding needs both --eab-key-id and --eab-secret", { exitCode: 2 });
+}
+
+function changedDns({ dns }: AcmeSettings, flags: AcmeFlags): AcmeSettings {
+  if (flags.dns === undefined && DNS_FLAGS.every((name) => flags[name] === undefined)) return {};
+  const { dns: provider = dns?.provider, dnsDomains, dnsResolvers, dnsPropagationCheck } = flags;
+  if (provider === "") return { dns: null };
+  if (provider === undefined) {
+    const hint = "add --dns PROVIDER; lego dnshelp lists the providers";
+    throw new CliError("DNS-01 is not configured", { hint, exitCode: 2 });
+  }
+  const { credentials: known, ...rest } = dns ?? { provider };
+  const credentials = flags.dnsCredentials ?? known;
+  return {
+    dns: {
+      ...rest,
+      provider,
+      ...(credentials && { credentials }),
+      ...(dnsDomains && { domains: dnsDomains }),
+      ...(dnsResolvers && { resolvers: dnsResolvers }),
+      ...(dnsPropagationCheck && { propagationCheck: dnsPropagationCheck === "on" }),
+    },
+  };
+}

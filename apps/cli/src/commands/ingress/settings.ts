@@ -1,0 +1,66 @@
+import type { IngressSettings } from "@flotilla/client";
+import { type Command, Option } from "commander";
+import type { Context, ContextOf } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { withFormat } from "../../output/format-option.js";
+
+interface SettingsFlags {
+  readonly trustedProxies?: string[];
+  readonly proxyProtocol?: "on" | "off";
+  readonly accessLog?: "on" | "off";
+}
+
+/** Returns an option whose value is `on` or `off`. */
+export function switchOption(name: string, description: string): Option {
+  return new Option(`${name} <state>`, description).choices(["on", "off"]);
+}
+
+/** Collects the values of a repeatable option. Each may be a list, or empty. */
+export function collectList(value: string, previous: readonly string[] = []): string[] {
+  return [...previous, ...value.split(/[\s,]+/).filter((one) => one !== "")];
+}
+
+/** Adds `flotilla ingress settings`. */
+export function addSettings(ingress: Command, context: ContextOf): void {
+  withFormat(ingress.command("settings"))
+    .description("show or change the settings of all proxies")
+    .option(
+      "--trusted-proxies <ranges>",
+      "comma-separated CIDR ranges of the proxies in front of the cluster; empty removes them",
+      collectList,
+    )
+    .addOption(switchOption("--proxy-protocol", "accept the PROXY protocol from trusted proxies"))
+    .addOption(switchOption("--access-log", "log requests, and count them in /metrics"))
+    .action((flags: SettingsFlags, command: Command) => settings(context(command), flags));
+}
+
+async function settings({ api, output, warn }: Context, flags: SettingsFlags): Promise<void> {
+  const { trustedProxies, proxyProtocol, accessLog } = flags;
+  const read = async (): Promise<IngressSettings> => {
+    const { settings: stored } = await api.ingress.info();
+    if (stored !== undefined) return stored;
+    throw new CliError("cannot read the settings of ingress", {
+      hint: "they need a credential without a project, and an upgraded manager",
+    });
+  };
+  if ((trustedProxies ?? proxyProtocol ?? accessLog) !== undefined) {
+    await api.ingress.setSettings({
+      ...(await read()),
+      ...(trustedProxies && { trustedProxies }),
+      ...(proxyProtocol && { proxyProtocol: proxyProtocol === "on" }),
+      ...(accessLog && { accessLog: accessLog === "on" }),
+    });
+  }
+  const current = await read();
+  await output.show(current, () =>
+    [
+      `Trusted proxies: ${current.trustedProxies?.join(", ") || "none"}\n`,
+      `PROXY protocol:  ${current.proxyProtocol ? "on" : "off"}\n`,
+      `Access log:      ${current.accessLog === false ? "off" : "on"}\n`,
+    ].join(""),
+  );
+  if (proxyProtocol !== "on") return;
+  for (const { code, where, what, hint } of (await api.doctor()).findings) {
+    if (/^ingress-\w+-too-old$/.test(code)) warn(`${where}: ${what}; ${hint}`);
+  }
+}

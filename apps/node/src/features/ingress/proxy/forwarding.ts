@@ -1,0 +1,151 @@
+import type { IngressRule } from "@flotilla/units";
+import { routeName } from "../route-table.js";
+import { routeId, SLOTS } from "./backend-files.js";
+import type { ClientAddress } from "./client-address.js";
+
+/** The inputs that all of a machine's routes share. */
+export interface Forwarding {
+  /** The directory of `BackendFiles`. */
+  readonly backends: string;
+  readonly client: ClientAddress;
+  /** Caddy is 2.7 or newer, and can keep WebSockets open across a reload. */
+  readonly keepsStreams: boolean;
+}
+
+/** Additions to a `reverse_proxy` handler. */
+interface ProxyOptions {
+  readonly transport?: object;
+  readonly set?: Readonly<Record<string, readonly string[]>>;
+  readonly remove?: readonly string[];
+}
+
+/**
+ * Older versions close the body after a failed dial, so the retry fails. This placeholder replaces it
+ * with a copy in memory, here for bodies below 100 kB. After forward authentication it would destroy
+ * the body, because Caddy continues with a copy of the request.
+ */
+export const BUFFER_BODY: object = {
+  match: [{ header_regexp: { "Content-Length": { pattern: "^[1-9][0-9]{0,4}$" } } }],
+  handle: [{ handler: "vars", body: "{http.request.body}" }],
+};
+
+/** Returns a handler that answers with a text. */
+export function respond(status: number, body: string): object {
+  const headers = { "Content-Type": ["text/plain; charset=utf-8"] };
+  return { handler: "static_response", status_code: status, headers, body };
+}
+
+/** Returns a handler that redirects. `location` may have placeholders. */
+export function redirectTo(location: string, status = 308): object {
+  return { handler: "static_response", status_code: status, headers: { Location: [location] } };
+}
+
+/** Returns routes that proxy to the backends in the folder that the variable `route` names. */
+export function forward(shared: Forwarding, rule?: IngressRule): object[] {
+  const folder = "{http.vars.route}";
+  return [
+    ...(rule?.affinity ? stickyLookUp(shared, folder, rule) : lookUp(shared, folder, "backends")),
+    ...(rule?.forwardAuth ? [] : [BUFFER_BODY]),
+    { match: [found("backends")], handle: [proxy(shared, "backends", protocolOf(rule))] },
+    { handle: [respond(503, "No healthy backend serves this route.\n")] },
+  ];
+}
+
+/** Returns routes that find backends as `BackendFiles` describes, and store them in a variable. */
+export function lookUp(
+  { backends }: Forwarding,
+  folder: string,
+  variable: string,
+  preferred: readonly string[] = [],
+): object[] {
+  const glob = `/${folder}/{http.regexp.bucket.1},*`;
+  return [
+    { handle: [{ handler: "vars", bucket: "{http.request.uuid}" }] },
+    { match: [capture("bucket", "^(.)")] },
+    {
+      // A rename between Caddy's listing and its stat hides the file from one attempt.
+      match: [{ file: { root: backends, try_files: [...preferred, glob, glob, glob] } }],
+      handle: [{ handler: "vars", [variable]: "{http.matchers.file.relative}" }],
+    },
+  ];
+}
+
+/** Returns a matcher that holds if {@link lookUp} found backends. It must precede {@link proxy}. */
+export function found(variable: string): object {
+  return capture(variable, `${",([^,]+)".repeat(SLOTS)}$`);
+}
+
+/** Returns a `reverse_proxy` handler for the backends in a variable. */
+export function proxy(
+  { client, keepsStreams }: Forwarding,
+  variable: string,
+  { transport, set, remove = [] }: ProxyOptions,
+): object {
+  const slots = Array.from({ length: SLOTS }, (_, slot) => slot + 1);
+  return {
+    handler: "reverse_proxy",
+    upstreams: slots.map((slot) => ({ dial: `{http.regexp.${variable}.${slot}}` })),
+    // Caddy retries every request whose connection failed, and a GET after any transport error.
+    load_balancing: {
+      selection_policy: { policy: "round_robin" },
+      retries: 15,
+      try_duration: "10s",
+      try_interval: "50ms",
+    },
+    transport: {
+      protocol: "http",
+      dial_timeout: "500ms",
+      // A request on a pooled connection to a dead machine hangs, whereas a dial times out and is
+      // retried. So connections are reused only under load, where new ones would exhaust the ports.
+      keep_alive: { idle_timeout: "25ms", probe_interval: "1s", max_idle_conns_per_host: 256 },
+      compression: false,
+      ...transport,
+    },
+    headers: {
+      request: {
+        set: { ...client.headers, ...set },
+        // CGI and WSGI servers read an underscore as a dash.
+        delete: ["Forwarded", "X_Forwarded_For", "X_Real_Ip", ...remove],
+      },
+    },
+    ...client.proxy,
+    ...(keepsStreams && { stream_close_delay: "24h" }),
+  };
+}
+
+function protocolOf(rule: IngressRule | undefined): ProxyOptions {
+  if (rule?.protocol === undefined) return {};
+  if (rule.protocol === "h2c") return { transport: { versions: ["h2c", "2"] } };
+  // Backends are reached by address, and mostly have self-signed certificates.
+  const tls = { insecure_skip_verify: true, server_name: rule.host.replace("*.", "") };
+  // Caddy 2.11 would send the backend's address instead.
+  return { transport: { tls }, set: { Host: ["{http.request.hostport}"] } };
+}
+
+/** Caddy's own cookie policy hashes the text of `dial`, which here is only a placeholder. */
+function stickyLookUp(shared: Forwarding, folder: string, rule: IngressRule): object[] {
+  const name = `flotilla-${routeId(routeName(rule)).slice(0, 8)}`;
+  const flags = `Path=/; HttpOnly; SameSite=Lax${rule.tls === "off" ? "" : "; Secure"}`;
+  const pattern = `(?:^|; *)${name}=([0-9a-f]{16})(?:;|$)`;
+  const cookie = { "Set-Cookie": [`${name}={http.regexp.pin.1}; ${flags}`] };
+  return [
+    { match: [{ header_regexp: { Cookie: { name: "cookie", pattern } } }] },
+    ...lookUp(shared, folder, "pin", [`/${folder}/{http.regexp.cookie.1},*`]),
+    {
+      match: [capture("pin", "([0-9a-f]{16}),([^,]+)$")],
+      handle: [
+        { handler: "vars", backends: ",{http.regexp.pin.2}".repeat(SLOTS) },
+        { handler: "vars", token: "{http.regexp.pin.1}" },
+      ],
+    },
+    {
+      match: [{ ...found("backends"), not: [{ vars: { token: ["{http.regexp.cookie.1}"] } }] }],
+      handle: [{ handler: "headers", response: { add: cookie } }],
+    },
+  ];
+}
+
+/** Caddy 2.6 applies vars_regexp only to variables, so each placeholder is copied into one. */
+function capture(name: string, pattern: string): object {
+  return { vars_regexp: { [name]: { name, pattern } } };
+}

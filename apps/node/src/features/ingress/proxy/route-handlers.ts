@@ -1,0 +1,159 @@
+import type { IngressForwardAuth, IngressRule } from "@flotilla/units";
+import { routeName } from "../route-table.js";
+import { authFolder, routeFolder } from "./backend-files.js";
+import {
+  BUFFER_BODY,
+  type Forwarding,
+  forward,
+  found,
+  lookUp,
+  proxy,
+  redirectTo,
+  respond,
+} from "./forwarding.js";
+import { type Login, loginHandlers } from "./logins.js";
+import { pathGuards } from "./path-guards.js";
+
+/** The inputs of {@link routeHandlers} besides the rule. */
+export interface RouteContext extends Forwarding {
+  /** The rules of the protected routes. */
+  readonly guarded: readonly IngressRule[];
+  /** By route name. A route with `basic-auth=` that has none is closed. */
+  readonly logins: ReadonlyMap<string, Login>;
+}
+
+/** Event streams are left out, because Caddy 2.6 would buffer them. */
+const COMPRESSIBLE = [
+  ..."html plain css csv javascript markdown xml".split(" ").map((one) => `text/${one}*`),
+  ..."javascript json wasm xml".split(" ").map((one) => `application/${one}*`),
+  ...["*+json*", "*+xml*"],
+];
+
+/**
+ * Returns the handlers of a route. They answer the request, or leave it to the `forward` routes that
+ * follow all others. A route without options has one handler.
+ */
+export function routeHandlers(rule: IngressRule, context: RouteContext): object[] {
+  const { redirect, path } = rule;
+  const strip = rule.strip && path !== "/" ? [{ handler: "rewrite", strip_path_prefix: path }] : [];
+  const select = [{ handler: "vars", route: routeFolder(rule) }, ...strip];
+  const before = [
+    ...responseHeaders(rule),
+    ...(redirect === undefined ? pathGuards(rule, context.guarded) : []),
+    ...protection(rule, context),
+    ...bodyLimit(rule),
+    ...(rule.compress ? [{ handle: [encode()] }] : []),
+  ];
+  const after = redirect ? [{ handle: [redirectTo(`${redirect}{http.request.uri}`)] }] : [];
+  const isSpecial = !redirect && (rule.protocol ?? rule.affinity ?? rule.forwardAuth);
+  const own = isSpecial ? forward(context, rule) : after;
+  if (before.length + own.length === 0) return select;
+  return [{ handler: "subroute", routes: [...before, { handle: select }, ...own] }];
+}
+
+function protection(rule: IngressRule, context: RouteContext): object[] {
+  const { allow, basicAuth, forwardAuth, host } = rule;
+  const routes: object[] = [];
+  if (allow !== undefined) {
+    const handle = [respond(403, "Your address may not use this route.\n")];
+    routes.push({ match: [{ not: [context.client.within(allow)] }], handle });
+  }
+  if (basicAuth !== undefined) {
+    const login = context.logins.get(routeName(rule));
+    const closed = respond(503, "The users of this route are not available.\n");
+    routes.push({ handle: login ? loginHandlers(login, host) : [closed] });
+  }
+  // The host's other routes may lead to the same backend, which trusts these headers.
+  const trusted = context.guarded
+    .filter((other) => other.host === host)
+    .flatMap((other) => other.forwardAuth?.headers ?? [])
+    .filter((name) => !/^(authorization|cookie)$/i.test(name));
+  // CGI and WSGI servers read an underscore as a dash.
+  if (trusted.length > 0) routes.push(removeHeaders([...trusted, "*_*"]));
+  return forwardAuth ? [...routes, ...askService(forwardAuth, context)] : routes;
+}
+
+/** Follows Caddy's `forward_auth` directive. Any answer but 2xx goes to the client. */
+function askService(auth: IngressForwardAuth, context: RouteContext): object[] {
+  const { uri, headers, signIn } = auth;
+  const copies = headers.flatMap((name) => [
+    removeHeaders([name]),
+    { handle: [{ handler: "vars", copied: `{http.reverse_proxy.header.${canonical(name)}}` }] },
+    {
+      match: [{ not: [{ vars: { copied: [""] } }] }],
+      handle: [{ handler: "headers", request: { set: { [name]: ["{http.vars.copied}"] } } }],
+    },
+  ]);
+  const origin = signIn?.startsWith("/") ? "" : "{http.request.scheme}://{http.request.hostport}";
+  const toSignIn = {
+    match: { status_code: [401] },
+    routes: [{ handle: [redirectTo(`${signIn}?rd=${origin}{http.request.uri}`, 302)] }],
+  };
+  const ask = {
+    ...proxy(context, "auth", {
+      set: {
+        "X-Forwarded-Method": ["{http.request.method}"],
+        "X-Forwarded-Uri": ["{http.request.uri}"],
+      },
+      // Services that also work with nginx may prefer these.
+      remove: ["X-Original-Url", "X-Original-Uri", "X-Original-Method"],
+    }),
+    // Without a question mark, Caddy would keep the client's query.
+    rewrite: { method: "GET", uri: uri.includes("?") ? uri : `${uri}?` },
+    handle_response: [
+      // Caddy skips an entry without routes.
+      { match: { status_code: [2] }, routes: [{ handle: [{ handler: "vars" }] }, ...copies] },
+      ...(signIn === undefined ? [] : [toSignIn]),
+    ],
+  };
+  const down = respond(503, "The authentication service is not available.\n");
+  return [
+    ...lookUp(context, authFolder(auth), "auth"),
+    { match: [{ not: [found("auth")] }], handle: [down] },
+    BUFFER_BODY,
+    { handle: [ask] },
+  ];
+}
+
+function responseHeaders({ headers = [] }: IngressRule): object[] {
+  if (headers.length === 0) return [];
+  // Caddy expands placeholders such as {env.X} and {file.X}, unless the brace is escaped.
+  const values = headers.map(([name, value]) => [name, [value.replaceAll("{", "\\{")]]);
+  const response = {
+    set: Object.fromEntries(values),
+    delete: headers.flatMap(([name, value]) => (value === "" ? name : [])),
+  };
+  // The first applies to Caddy's own errors, and the second replaces the backend's values.
+  const handle = [response, { ...response, deferred: true }];
+  return [{ handle: handle.map((one) => ({ handler: "headers", response: one })) }];
+}
+
+function bodyLimit({ maxBody }: IngressRule): object[] {
+  if (maxBody === undefined) return [];
+  const length = "{http.request.header.Content-Length}";
+  return [
+    {
+      match: [{ expression: `${length}.matches('^[0-9]+$') && double(${length}) > ${maxBody}.0` }],
+      handle: [respond(413, "The request body is too large.\n")],
+    },
+    { handle: [{ handler: "request_body", max_size: maxBody }] },
+  ];
+}
+
+function encode(): object {
+  return {
+    handler: "encode",
+    encodings: { zstd: {}, gzip: {} },
+    prefer: ["zstd", "gzip"],
+    match: { headers: { "Content-Type": COMPRESSIBLE } },
+  };
+}
+
+function removeHeaders(names: readonly string[]): object {
+  return { handle: [{ handler: "headers", request: { delete: names } }] };
+}
+
+/** Go's spelling of a header name, which placeholders need. */
+function canonical(name: string): string {
+  return name.toLowerCase().replace(/(?:^|-)[a-z]/g, (start) => start.toUpperCase());
+}

@@ -1,0 +1,102 @@
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { INGRESS_UNIT } from "@flotilla/client";
+import { freePorts, waitFor } from "@flotilla/test-support";
+import { pino } from "pino";
+import { expect, it, onTestFinished } from "vitest";
+import { ClusterRoutes } from "../../src/features/ingress/cluster-routes.js";
+import { routeFolder, routeId } from "../../src/features/ingress/proxy/backend-files.js";
+import { proxyPaths } from "../../src/features/ingress/proxy/caddy-unit.js";
+import { MachineProxy } from "../../src/features/ingress/proxy/machine-proxy.js";
+import { ingressResolver } from "../../src/features/ingress/resolver.js";
+import { resolveUnit } from "../../src/state/unit-resolver.js";
+import { startImageState } from "../support/image-state.js";
+import { HTPASSWD } from "./caddy.js";
+
+const file = (...rules: string[]) =>
+  `[Service]\nExecStart=/bin/true\n[X-Flotilla]\n${rules.map((rule) => `Ingress=${rule} tls=off\n`).join("")}`;
+
+async function cluster() {
+  const state = await startImageState("m1");
+  return { ...state, routes: new ClusterRoutes(state.view, state.models) };
+}
+
+it("refuses options while a manager has an older release, and keeps them off older workers", async () => {
+  const { view, routes, put } = await cluster();
+  const submit = (rule) => resolveUnit([ingressResolver(view, routes)], "a.service", file(rule));
+  expect(await submit("a.test 1 allow=::1")).toContain("flotilla.ingress-options=yes");
+  await put("secretManager", "m1", { publicKey: "", embedded: true });
+  await expect(submit("a.test 1 allow=::1")).rejects.toThrow("manager m1 runs an older release");
+  expect(await submit("a.test 1")).toBe(file("a.test 1"));
+});
+
+it("protects a global unit's route as soon as one machine gets the protected file", async () => {
+  const { view, routes, put } = await cluster();
+  await put("unit", "a.service", { content: file("a.test 1"), hash: "old" });
+  expect(routes.table().routes[0].rule.allow).toBeUndefined();
+  await put("rollout", "a.service", {
+    ...{ hash: "new", units: ["a.service"], before: {}, phase: "running", reason: "" },
+    contents: { new: file("a.test 1 allow=::1") },
+    strategy: { atOnce: 1, healthyMs: 0, deadlineMs: 1, canaries: 0, revert: true },
+    given: { over: view.units.get("a.service").modRevision, files: { m1: "new" } },
+  });
+  expect(routes.table().routes[0].rule.allow).toEqual(["::1/128"]);
+});
+
+it.runIf(process.getuid?.() === 0)(
+  "takes the backends from a Caddy that does not accept a new protection",
+  async () => {
+    const state = await cluster();
+    const { routes, put } = state;
+    const machineId = randomBytes(16).toString("hex");
+    const paths = proxyPaths(machineId);
+    mkdirSync(paths.home);
+    let accepts = true;
+    const admin = createServer((request, response) => {
+      response.statusCode = accepts ? 200 : 400;
+      request.resume().on("end", () => response.end("null"));
+    });
+    await once(admin.listen(paths.adminSocket), "listening");
+    routes.backends = () => [
+      { unit: "a.service", machine: "m1", address: "127.0.0.1:1", healthy: true },
+    ];
+    const [http] = await freePorts(1);
+    const proxy = new MachineProxy({
+      ...{ ...state, machineId, program: "/bin/true", http: `127.0.0.1:${http}`, https: ":443" },
+      ...{ fetchKey: async () => Buffer.from(HTPASSWD), log: pino({ level: "silent" }) },
+    });
+    onTestFinished(async () => {
+      await proxy.close();
+      admin.close();
+      for (const path of [paths.home, paths.shared]) rmSync(path, { recursive: true });
+    });
+    const deploy = (...rules) =>
+      put("unit", "a.service", { content: file(...rules), hash: `${rules}` });
+    const setUsers = (id) => put("ingressLogin", routeId("b.test"), { secret: "users", id });
+    const served = (...expected: string[]) =>
+      waitFor(`backends for ${expected}`, () => {
+        const all = routes.table().routes.map(({ rule }) => rule);
+        const open = all.filter((rule) => readdirSync(join(paths.backends, routeFolder(rule)))[0]);
+        expect(open.map(({ host, path }) => host + path)).toEqual(expected);
+        return true;
+      });
+    const rules = ["a.test 1", "b.test 1 basic-auth=users", "c.test 1"];
+    await Promise.all([deploy(...rules), setUsers("secret:users/1")]);
+    const loaded = new Promise((resolve) =>
+      admin.on("request", ({ method }) => method === "POST" && resolve()),
+    );
+    const status = { name: INGRESS_UNIT, active: "active", mainPid: 1 };
+    proxy.start({ onChange: () => () => undefined, list: () => [status] }, () => undefined);
+    await loaded;
+    await served("a.test/", "b.test/", "c.test/");
+
+    accepts = false;
+    await Promise.all([deploy(...rules, "a.test/admin 1 allow=::1"), setUsers("secret:users/2")]);
+    await served("a.test/admin", "c.test/");
+    accepts = true;
+    await served("a.test/admin", "a.test/", "b.test/", "c.test/");
+  },
+);
