@@ -4,6 +4,7 @@ import type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 import type { Diagnosis } from "./api/doctor.js";
 import type { ClusterEvent, EventsQuery } from "./api/events.js";
 import { EXEC_SILENCE_MS, type ExecInput, type ExecOutput, type PostExec } from "./api/exec.js";
+import type { History, HistoryQuery } from "./api/history.js";
 import type {
   DownMachine,
   MachineInfo,
@@ -332,6 +333,11 @@ export class Client {
   /** Returns each machine's status and the resource usage of its units. */
   reports(options?: CallOptions): Promise<Reports> {
     return this.#call("GET /flotilla/v1/reports", options);
+  }
+
+  /** Returns resource use over time, for up to 7 days. Older nodes reject with `not-found`. */
+  history(query: HistoryQuery = {}, options?: CallOptions): Promise<History> {
+    return this.#call("GET /flotilla/v1/history", { ...options, query: { ...query } });
   }
 
   /** Lists entries of the audit trail, oldest first. Older nodes reject with `not-found`. */

@@ -12,6 +12,7 @@ export type { Diagnosis, Finding, FindingMatch } from "./api/doctor.js";
 export type { ErrorBody } from "./api/errors.js";
 export type * from "./api/events.js";
 export * from "./api/exec.js";
+export type * from "./api/history.js";
 export * from "./api/images.js";
 export * from "./api/ingress.js";
 export type {

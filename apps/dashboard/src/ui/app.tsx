@@ -3,6 +3,8 @@ import { useEffect, useRef } from "preact/hooks";
 import { ActionDialog } from "./actions/dialog.js";
 import { logOut, token } from "./api/session.js";
 import { Badge, Loading } from "./components/basics.js";
+import { AlertsPage } from "./pages/alerts.js";
+import { BackupsPage } from "./pages/backups.js";
 import { AuditPage, EventsPage, ProjectsPage, UnitsPage } from "./pages/lists.js";
 import { Login } from "./pages/login.js";
 import { MachinePage } from "./pages/machine.js";
@@ -31,7 +33,9 @@ const PAGES: ReadonlyMap<string, { readonly label: string; readonly Page: () => 
   ["machines", { label: "Machines", Page: MachinesPage }],
   ["images", { label: "Images", Page: ImagesPage }],
   ["volumes", { label: "Volumes", Page: VolumesPage }],
+  ["backups", { label: "Backups", Page: BackupsPage }],
   ["secrets", { label: "Secrets", Page: SecretsPage }],
+  ["alerts", { label: "Alerts", Page: AlertsPage }],
   ["events", { label: "Events", Page: EventsPage }],
   ["audit", { label: "Audit", Page: AuditPage }],
 ]);

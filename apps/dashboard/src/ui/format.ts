@@ -1,5 +1,10 @@
 const BYTE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB"];
 const clock = new Intl.DateTimeFormat(undefined, { timeStyle: "medium", hourCycle: "h23" });
+const minute = { hour: "2-digit", minute: "2-digit", hourCycle: "h23" } as const;
+const day = { month: "short", day: "numeric" } as const;
+const minutes = new Intl.DateTimeFormat(undefined, minute);
+const days = new Intl.DateTimeFormat(undefined, day);
+const daysAndMinutes = new Intl.DateTimeFormat(undefined, { ...day, ...minute });
 
 export function bytes(count: number): string {
   const power = Math.min(BYTE_UNITS.length - 1, Math.floor(Math.log2(Math.max(1, count)) / 10));
@@ -18,6 +23,25 @@ export function ago(timeMs: number, nowMs: number): string {
 
 export function timeOfDay(timeMs: number): string {
   return clock.format(timeMs);
+}
+
+export function dateAndTime(timeMs: number): string {
+  return daysAndMinutes.format(timeMs);
+}
+
+/** The label of a tick on a time axis whose ticks are `stepMs` apart. Midnight has its date. */
+export function tickTime(timeMs: number, stepMs: number): string {
+  if (stepMs < 60_000) return timeOfDay(timeMs);
+  const date = new Date(timeMs);
+  return (date.getHours() + date.getMinutes() === 0 ? days : minutes).format(date);
+}
+
+/** A span of time, rounded up: it often stands for a loss. */
+export function duration(ms: number): string {
+  if (ms < 60_000) return `${Math.max(1, Math.ceil(ms / 1_000))} s`;
+  if (ms <= 7_200_000) return `${Math.ceil(ms / 60_000)} min`;
+  if (ms <= 172_800_000) return `${Math.ceil(ms / 3_600_000)} h`;
+  return `${Math.ceil(ms / 86_400_000)} days`;
 }
 
 /** Such as "1 unit" or "5,000 units". */

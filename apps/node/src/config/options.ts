@@ -380,6 +380,11 @@ export const OPTIONS = {
     default: "120",
     help: "seconds that a machine must have been up before replicas are spread to it automatically",
   },
+  "history-interval": {
+    schema: v.pipe(number(0, 3_600), v.integer("must be a whole number")),
+    default: "60",
+    help: "seconds between the samples of resource use that the dashboard's charts show; 0 records none",
+  },
   "offline-start": {
     schema: number(0, 86_400),
     default: "15",

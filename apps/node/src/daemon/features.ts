@@ -6,6 +6,7 @@ import { backupsFeature } from "../features/backups/index.js";
 import { containerStoreFeature } from "../features/container-store/index.js";
 import { deploymentsFeature } from "../features/deployments/index.js";
 import type { FeatureDefinition } from "../features/feature.js";
+import { historyFeature } from "../features/history/index.js";
 import { imagesFeature } from "../features/images/index.js";
 import { ingressFeature } from "../features/ingress/index.js";
 import { membershipFeature } from "../features/membership/index.js";
@@ -49,6 +50,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   deploymentsFeature,
   backupsFeature,
   autoUpdatesFeature,
+  historyFeature,
 ];
 
 /** The kinds of records that the features add. */

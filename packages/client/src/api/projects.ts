@@ -125,6 +125,38 @@ export interface ProjectRevision {
   readonly checkpoint?: CheckpointInfo;
 }
 
+/** Selects two revisions to compare. */
+export interface ChangesQuery {
+  /** Default: the revision before `to`, or an empty project if that is not kept. */
+  readonly from?: number;
+  /** Default: the newest. */
+  readonly to?: number;
+}
+
+/** A setting that differs between two revisions. Credentials are replaced by `[hidden]`. */
+export interface SettingChange {
+  /** A key of the unit file, or such as `Environment NAME`, `Image digest` or `Replicas`. */
+  readonly key: string;
+  /** The values that only the one revision has. */
+  readonly before: readonly string[];
+  readonly after: readonly string[];
+}
+
+/** A service that differs between two revisions. */
+export interface ServiceChange {
+  readonly service: string;
+  readonly change: "added" | "removed" | "changed";
+  readonly settings: readonly SettingChange[];
+}
+
+/** The difference between two revisions. */
+export interface RevisionChanges {
+  /** 0 stands for an empty project. */
+  readonly from: number;
+  readonly to: number;
+  readonly services: readonly ServiceChange[];
+}
+
 /** Selects the revision to restore. */
 export interface PostProjectRollback {
   /** Default: the newest revision that differs from the deployed state. */
@@ -219,6 +251,12 @@ export interface ProjectRoutes {
   };
   /** Lists the kept revisions, oldest first. */
   "GET /flotilla/v1/projects/:name/revisions": { role: "read"; gives: ProjectRevision[] };
+  /** Compares two kept revisions, without the values of secrets. */
+  "GET /flotilla/v1/projects/:name/changes": {
+    role: "read";
+    query: ChangesQuery;
+    gives: RevisionChanges;
+  };
   /** Ends a deployment: records the deployed state as a revision, unless the newest one has it. */
   "POST /flotilla/v1/projects/:name/revisions": { role: "deploy"; gives: null };
   /** Restores all services of a revision. Volumes are not changed. */

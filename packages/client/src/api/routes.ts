@@ -8,6 +8,7 @@ import type { DeploymentRoutes } from "./deployments.js";
 import type { Diagnosis } from "./doctor.js";
 import type { ClusterEvent, EventsQuery } from "./events.js";
 import type { ExecInput, ExecOutput, PostExec } from "./exec.js";
+import type { HistoryRoutes } from "./history.js";
 import type { ImageRoutes } from "./images.js";
 import type { IngressRoutes } from "./ingress.js";
 import type {
@@ -81,6 +82,7 @@ export interface Routes
     ContainerRoutes,
     BackupRoutes,
     DeploymentRoutes,
+    HistoryRoutes,
     IngressRoutes,
     TrustRoutes,
     AlertRoutes,

@@ -9,6 +9,8 @@ export interface Action {
   readonly role: Role;
   readonly explanation: string;
   readonly isDisruptive?: boolean;
+  /** The label of the button that closes the dialog. Default: "Cancel". */
+  readonly dismissal?: string;
   /** Asks for a number, which `prepare` receives. */
   readonly amount?: { readonly label: string; readonly initial: number; readonly max: number };
   /** Works out the change without making it. */

@@ -1,4 +1,9 @@
-import type { DeploymentPlan, DeploymentRequest, ProjectRevision } from "@flotilla/client";
+import type {
+  DeploymentInfo,
+  DeploymentPlan,
+  DeploymentRequest,
+  ProjectRevision,
+} from "@flotilla/client";
 import { ApiError, call, callForLines } from "../api/http.js";
 import { count } from "../format.js";
 import type { Unit } from "../state/model.js";
@@ -59,6 +64,25 @@ export function projectRollback(project: string, { revision, services }: Project
       `The project returns to this revision's ${count(services.length, "service")} (${names}) in ` +
       "rolling updates, and other services are removed. The data in volumes is not rolled back.",
     prepare: deployment(project, { action: "rollback", revision }),
+  };
+}
+
+/** As `flotilla compose cancel`. */
+export function cancelAction({ project, id, services }: DeploymentInfo): Action {
+  const waiting = services.filter(({ state, action }) => state === "waiting" && action !== "none");
+  const parameters = { name: project, id };
+  return {
+    verb: "Cancel deployment",
+    subject: `of ${project}`,
+    role: "deploy",
+    isDisruptive: true,
+    dismissal: "Let it run",
+    explanation:
+      "No further step starts. Rolling updates that have begun continue, and nothing is undone.",
+    prepare: async () => ({
+      ...(waiting.length > 0 && { steps: waiting.map(({ service }) => `Skip ${service}`) }),
+      apply: () => call("POST /flotilla/v1/deployments/:name/:id/cancel", { parameters }),
+    }),
   };
 }
 

@@ -113,7 +113,7 @@ function Confirmation({ action }: { readonly action: Action }): VNode {
         {error && <ErrorNote error={error} />}
         <div class="buttons">
           <button type="button" onClick={() => dialog.current?.close()}>
-            {isBusy ? "Close" : "Cancel"}
+            {isBusy ? "Close" : (action.dismissal ?? "Cancel")}
           </button>
           <button
             type="submit"

@@ -4,7 +4,7 @@ import { ApiError } from "../api/http.js";
 import { ago } from "../format.js";
 import { now } from "../state/browser.js";
 import { failure, machineName, nameOf } from "../state/cluster.js";
-import { type Condition, compareNames } from "../state/model.js";
+import { type Condition, compareNames, type Tone } from "../state/model.js";
 import { qualified } from "../state/names.js";
 import { href } from "../state/route.js";
 import type { Query } from "../state/use-query.js";
@@ -162,6 +162,22 @@ export function Meter(props: {
         <span style={{ width: `${Math.min(100, 100 * fraction)}%` }} />
       </span>
       <span>{text}</span>
+    </div>
+  );
+}
+
+export interface Figure {
+  readonly value: string;
+  readonly note: string;
+  readonly tone?: Tone | undefined;
+}
+
+export function Tile({ label, value, note, tone }: Figure & { readonly label: string }): VNode {
+  return (
+    <div class={`card tile ${tone ?? ""}`}>
+      <div class="muted">{label}</div>
+      <strong>{value}</strong>
+      <div class="muted">{note}</div>
     </div>
   );
 }

@@ -15,6 +15,7 @@ import {
 import type { Unit } from "../state/model.js";
 import { useQuery } from "../state/use-query.js";
 import { Empty, ErrorNote, Loading } from "./basics.js";
+import { LogDownload } from "./log-download.js";
 import { SearchBox, searchText } from "./table.js";
 
 const UNITS_MAX = 12;
@@ -47,7 +48,14 @@ async function fetchLines(
   return buffer;
 }
 
-export function Logs({ units }: { readonly units: readonly Unit[] }): VNode {
+/** `name` is for the downloaded file. */
+export function Logs({
+  name,
+  units,
+}: {
+  readonly name: string;
+  readonly units: readonly Unit[];
+}): VNode {
   const [isPaused, setPaused] = useState(false);
   const names = units.slice(0, UNITS_MAX).map(({ name }) => name);
   const { data, error } = useQuery<LogBuffer>(
@@ -71,6 +79,7 @@ export function Logs({ units }: { readonly units: readonly Unit[] }): VNode {
         <button type="button" onClick={() => setPaused(!isPaused)}>
           {isPaused ? "Resume" : "Pause"}
         </button>
+        <LogDownload name={name} units={units} />
         <span class="muted">
           {count(shown.length, "line")}. The search covers the last {count(LINES_MAX, "line")}
           {units.length > UNITS_MAX && ` of the first ${UNITS_MAX} units`}.

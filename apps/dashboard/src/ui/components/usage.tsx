@@ -1,17 +1,12 @@
 import type { VNode } from "preact";
 import { call } from "../api/http.js";
-import { bytes } from "../format.js";
 import type { Unit } from "../state/model.js";
 import { addSample, type Reading, type UsageHistory } from "../state/usage.js";
 import { useQuery } from "../state/use-query.js";
-import { Section } from "./basics.js";
-import { Chart } from "./chart.js";
+import { Chart, CPU, MEMORY } from "./chart.js";
 
 /** Beyond this many units, one report of all machines is cheaper than a request for each. */
 const SINGLE_REQUESTS_MAX = 8;
-const BYTE_STEPS = Array.from({ length: 28 }, (_, i) => 2 ** (i + 16));
-
-const percent = (value: number): string => `${Number(value.toFixed(1))}%`;
 
 async function read(units: readonly Unit[], signal: AbortSignal): Promise<Reading[]> {
   const names = new Set(units.filter(({ states }) => states.length > 0).map(({ name }) => name));
@@ -34,34 +29,19 @@ async function read(units: readonly Unit[], signal: AbortSignal): Promise<Readin
 }
 
 /** CPU and memory of units together, since the page was opened. */
-export function Usage({ units }: { readonly units: readonly Unit[] }): VNode | null {
+export function Usage({ units }: { readonly units: readonly Unit[] }): VNode {
   const { data } = useQuery<UsageHistory>(
     async (signal, history) => addSample(history, await read(units, signal), Date.now()),
     { intervalMs: units.length > SINGLE_REQUESTS_MAX ? 5_000 : 2_000, onChange: false },
   );
   const samples = data?.samples ?? [];
-  const isRunning = units.some(({ states }) => states.some(({ mainPid }) => mainPid > 0));
-  if (!isRunning && samples.every(({ memoryBytes }) => !memoryBytes)) return null;
   const timesMs = samples.map(({ timeMs }) => timeMs);
+  const cpu = samples.map(({ cpuPercent }) => cpuPercent && 10 * cpuPercent);
+  const memory = samples.map(({ memoryBytes }) => memoryBytes);
   return (
-    <Section title="Resource use" aside={<span class="muted">since you opened this page</span>}>
-      <div class="columns">
-        <Chart
-          title="CPU (100% is one core)"
-          timesMs={timesMs}
-          values={samples.map(({ cpuPercent }) => cpuPercent)}
-          format={percent}
-          floor={10}
-        />
-        <Chart
-          title="Memory"
-          timesMs={timesMs}
-          values={samples.map(({ memoryBytes }) => memoryBytes)}
-          format={bytes}
-          floor={2 ** 20}
-          steps={BYTE_STEPS}
-        />
-      </div>
-    </Section>
+    <div class="charts">
+      <Chart measure={CPU} timesMs={timesMs} lines={[{ label: "total", values: cpu }]} />
+      <Chart measure={MEMORY} timesMs={timesMs} lines={[{ label: "total", values: memory }]} />
+    </div>
   );
 }

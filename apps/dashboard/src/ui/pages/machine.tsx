@@ -4,6 +4,7 @@ import { machineActions } from "../actions/machines.js";
 import { call } from "../api/http.js";
 import { Ago, Facts, Loading, PageHead, Section } from "../components/basics.js";
 import { EventTable } from "../components/event-table.js";
+import { ResourceUse } from "../components/history.js";
 import { MachineMeters } from "../components/machine-meters.js";
 import { machinesOf, UnitTable } from "../components/unit-table.js";
 import { caller, shownEvents, units } from "../state/cluster.js";
@@ -60,6 +61,7 @@ export function MachinePage({ id }: { readonly id: string }): VNode {
           </div>
         )}
       </div>
+      <ResourceUse of={{ machine: machine.id }} />
       <Section title={project === undefined ? "Containers and units" : `Containers of ${project}`}>
         <UnitTable label="Units" units={here} empty="Nothing is placed on this machine." />
       </Section>

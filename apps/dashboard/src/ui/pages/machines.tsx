@@ -2,6 +2,7 @@ import type { VNode } from "preact";
 import { ActionButtons } from "../actions/dialog.js";
 import { machineActions } from "../actions/machines.js";
 import { Badge, MachineLink, PageHead } from "../components/basics.js";
+import { ResourceUse } from "../components/history.js";
 import { PoolList } from "../components/pool-list.js";
 import { Table } from "../components/table.js";
 import { machinesOf } from "../components/unit-table.js";
@@ -41,6 +42,7 @@ export function MachinesPage(): VNode {
           }),
         }}
       />
+      {!isLimited() && <ResourceUse of={{}} />}
       {!isLimited() && <PoolList />}
       {!isLimited() && <UpdateProgress />}
     </>

@@ -6,7 +6,6 @@ import { LastBackup } from "../components/last-backup.js";
 import { Standby } from "../components/standby.js";
 import { Table } from "../components/table.js";
 import { bytes, shortDigest } from "../format.js";
-import { isLimited } from "../state/cluster.js";
 import { type Condition, templateOf } from "../state/model.js";
 import { href } from "../state/route.js";
 import { useQuery } from "../state/use-query.js";
@@ -66,9 +65,7 @@ export function VolumeTable(props: {
   readonly filter?: boolean;
 }): VNode {
   const { volumes, filter } = props;
-  const backups = useQuery(async (signal) =>
-    isLimited() ? undefined : call("GET /flotilla/v1/backup-status", { signal }),
-  ).data;
+  const backups = useQuery((signal) => call("GET /flotilla/v1/backup-status", { signal })).data;
   const textOf = ({ name, machineName, state, units }: VolumeInfo): string =>
     [name, machineName, state, ...units].join(" ");
   return (
@@ -90,9 +87,7 @@ export function VolumeTable(props: {
           <a href={href("machines", machine)}>{machineName}</a>
         ),
         Standby: ({ standby }) => (standby ? <Standby standby={standby} /> : "None"),
-        ...(!isLimited() && {
-          "Last backup": (volume: VolumeInfo) => <LastBackup volume={volume} status={backups} />,
-        }),
+        "Last backup": (volume) => <LastBackup volume={volume} status={backups} />,
         "Used by": ({ units }) => <Users units={units} />,
       }}
     />

@@ -66,3 +66,17 @@ function shorten(message: string): string {
   // A slice would keep the whole string in memory.
   return `${[...message.slice(0, MESSAGE_CHARACTERS_MAX)].join("")}…`;
 }
+
+/** Formats lines for a file, in the order of time. No control character is left for a terminal to obey. */
+export function logText(
+  lines: readonly JournalLine[],
+  originOf: (line: JournalLine) => string,
+): string {
+  return lines
+    .toSorted((a, b) => a.timestamp - b.timestamp)
+    .map((line) => {
+      const text = `${originOf(line)} | ${line.message.replace(COLOUR_CODES, "")}`;
+      return `${new Date(line.timestamp).toISOString()} ${text.replace(/(?!\t)\p{Cc}/gu, "\uFFFD")}\n`;
+    })
+    .join("");
+}

@@ -37,7 +37,7 @@ export interface Service {
 
 const SEVERITY: Readonly<Record<Tone, number>> = { bad: 0, busy: 1, good: 2, idle: 3 };
 
-const TONES: Readonly<Record<ContainerStatus, Tone>> = {
+export const TONES: Readonly<Record<ContainerStatus, Tone>> = {
   ...{ running: "good", healthy: "good" },
   ...{ pending: "busy", starting: "busy", stopping: "busy" },
   ...{ unplaced: "bad", unhealthy: "bad", restarting: "bad", failed: "bad" },

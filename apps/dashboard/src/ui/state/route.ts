@@ -38,3 +38,9 @@ export function setQuery(name: string, value: string): void {
   history.replaceState(null, "", href(...route.value.path) + (query.size > 0 ? `?${query}` : ""));
   route.value = read();
 }
+
+/** The address of the present view, with these values in its query. */
+export function hrefWith(values: Readonly<Record<string, string>>): string {
+  const { path, query } = route.value;
+  return `${href(...path)}?${new URLSearchParams({ ...Object.fromEntries(query), ...values })}`;
+}

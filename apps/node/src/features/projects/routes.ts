@@ -8,12 +8,14 @@ import {
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
+import { numberOption } from "../../api/query.js";
 import { type Call, type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import { GRANT_KINDS } from "./grants.js";
 import { unknownProject } from "./project-writer.js";
 import { isProjectName } from "./records.js";
 import { type RemovalOptions, removeProject } from "./removal.js";
+import { compareRevisions } from "./revisions/changes.js";
 import type { Revocations } from "./revocations.js";
 
 type RoutesOptions = RemovalOptions & { readonly revocations: Revocations };
@@ -80,6 +82,15 @@ export function projectRoutes(router: Router, options: RoutesOptions): void {
     .on(
       "GET /flotilla/v1/projects/:name/revisions",
       async (call) => sendJson(call.response, 200, await revisions.list(nameOf(call))),
+      MANAGER,
+    )
+    .on(
+      "GET /flotilla/v1/projects/:name/changes",
+      async (call) => {
+        const [from, to] = [numberOption(call.query, "from"), numberOption(call.query, "to")];
+        const name = nameOf(call);
+        sendJson(call.response, 200, compareRevisions(name, await revisions.known(name), from, to));
+      },
       MANAGER,
     )
     .on("POST /flotilla/v1/projects/:name/revisions", async (call) => {

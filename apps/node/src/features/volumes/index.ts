@@ -71,6 +71,7 @@ export type { Frozen, LocalVolumes };
 export interface Volumes extends Feature {
   readonly local: LocalVolumes;
   readonly pool: SnapshotPool;
+  readonly sizes: VolumeSizes;
   /** Other features add theirs when they open. */
   readonly annotations: VolumeAnnotation[];
   /** Returns the hint for units whose data is on a machine that is down. */
@@ -113,12 +114,14 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
   const hook = new VolumeHook(context, local, directory.directoryId);
   let emptyCopies: AsyncDisposable | undefined;
   const binder = new Binder(context);
+  const sizes = new VolumeSizes(disk, closing.signal);
   const annotations: VolumeAnnotation[] = [];
   return {
     annotations,
     wayOut: (group) => wayOut(context, group),
     local,
     pool,
+    sizes,
     capture: (copies, group, freeBytes) => capturer.capture(copies, group, freeBytes),
     freeze: (units) => capturer.freeze(units),
     beforePlan: (leadership) => binder.run(leadership),
@@ -160,7 +163,7 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
       volumeRoutes(router, parts, annotations);
       linkRoutes(router, parts);
       snapshotRoutes(router, parts, new UserSnapshots(context, local, capturer));
-      new VolumeSizes(disk, closing.signal).serve(router);
+      sizes.serve(router);
       running.engine?.addController("moves", new MoveController(context));
       running.engine?.addController("conversions", new Converter(context));
       local.start();

@@ -3,6 +3,7 @@ import type { VolumeInfo } from "@flotilla/client";
 import { sleep } from "@flotilla/internal";
 import { sendJson } from "../../api/http-errors.js";
 import type { Router } from "../../api/router.js";
+import type { CopyName } from "./copies.js";
 import type { PeerContext } from "./routes/peer-routes.js";
 import { startProgram } from "./run-program.js";
 import type { VolumeDisk } from "./volume-disk.js";
@@ -12,8 +13,11 @@ const ROUTE = "GET /flotilla/v1/local/volume-sizes";
 const WAIT_MS = 1_000;
 /** A slow measurement is repeated only after this many times its duration. */
 const PAUSE_FACTOR = 20;
+/** The time that all copies share in one round in the background. One that exceeds its part skips rounds. */
+const BUDGET_MS = 300;
+const STALE_MS_MAX = 6 * 3_600_000;
 
-/** The disk usage of this machine's copies. It is measured only on request, one copy at a time. */
+/** The disk usage of this machine's copies. It is measured one copy at a time. */
 export class VolumeSizes {
   readonly #disk: VolumeDisk;
   readonly #signal: AbortSignal;
@@ -21,6 +25,8 @@ export class VolumeSizes {
   #sizes: Record<string, number> = {};
   #running: Promise<void> | undefined;
   #nextAt = 0;
+  readonly #staleAt = new Map<string, number>();
+  #refreshing: Promise<void> | undefined;
 
   constructor(disk: VolumeDisk, signal: AbortSignal) {
     this.#disk = disk;
@@ -42,17 +48,45 @@ export class VolumeSizes {
     });
   }
 
+  /** Returns a copy's size at its last measurement, in bytes. */
+  of({ name, id }: CopyName): number | undefined {
+    return this.#sizes[`${name}@${id}`];
+  }
+
+  /** Measures in the background those copies whose figure is older than `ageMs`. Slow ones wait longer. */
+  keepFresh(copies: readonly CopyName[], ageMs: number): void {
+    const byKey = new Map(copies.map((copy) => [`${copy.name}@${copy.id}`, copy]));
+    const refresh = async (): Promise<void> => {
+      for (const [key, copy] of byKey) {
+        const startedAt = performance.now();
+        if (startedAt < (this.#staleAt.get(key) ?? 0)) continue;
+        await this.#measureCopy(copy).catch(() => undefined);
+        const pauseMs = (ageMs * (performance.now() - startedAt)) / (BUDGET_MS / byKey.size);
+        this.#staleAt.set(key, startedAt + Math.max(ageMs, Math.min(pauseMs, STALE_MS_MAX)));
+      }
+    };
+    for (const [key, at] of this.#staleAt) if (at < performance.now()) this.#staleAt.delete(key);
+    this.#refreshing ??= refresh().finally(() => {
+      this.#refreshing = undefined;
+    });
+  }
+
   async #measure(): Promise<void> {
     const startedAt = performance.now();
     const sizes: Record<string, number> = {};
     for (const copy of await this.#disk.list()) {
-      const bytes = await diskUsage(this.#disk.pathOf(copy), this.#signal);
-      const key = `${copy.name}@${copy.id}`;
-      if (bytes >= 0) this.#sizes[key] = sizes[key] = bytes;
+      const bytes = await this.#measureCopy(copy);
+      if (bytes >= 0) sizes[`${copy.name}@${copy.id}`] = bytes;
     }
     this.#sizes = sizes;
     const tookMs = performance.now() - startedAt;
     this.#nextAt = tookMs > WAIT_MS ? performance.now() + PAUSE_FACTOR * tookMs : 0;
+  }
+
+  async #measureCopy(copy: CopyName): Promise<number> {
+    const bytes = await diskUsage(this.#disk.pathOf(copy), this.#signal);
+    if (bytes >= 0) this.#sizes[`${copy.name}@${copy.id}`] = bytes;
+    return bytes;
   }
 }
 

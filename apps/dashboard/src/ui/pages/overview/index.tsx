@@ -2,13 +2,13 @@ import type { ClusterInfo } from "@flotilla/client";
 import type { VNode } from "preact";
 import { call } from "../../api/http.js";
 import { OtherUnitTable, ProjectTable } from "../../components/application-table.js";
-import { PageHead, Section } from "../../components/basics.js";
+import { type Figure, PageHead, Section, Tile } from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
 import { machinesOf } from "../../components/unit-table.js";
 import { count } from "../../format.js";
 import { applications, isLimited, shownEvents, units } from "../../state/cluster.js";
 import { type Machine, useMachines } from "../../state/machines.js";
-import { byCondition, isTemplate, summarize, type Tone, type Unit } from "../../state/model.js";
+import { byCondition, isTemplate, summarize, type Unit } from "../../state/model.js";
 import { href } from "../../state/route.js";
 import { useQuery } from "../../state/use-query.js";
 import { MachineCard } from "./machine-card.js";
@@ -84,22 +84,6 @@ export function Overview(): VNode {
         <EventTable events={shownEvents.value.slice(0, ROWS_MAX)} />
       </Section>
     </>
-  );
-}
-
-interface Figure {
-  readonly value: string;
-  readonly note: string;
-  readonly tone?: Tone | undefined;
-}
-
-function Tile({ label, value, note, tone }: Figure & { readonly label: string }): VNode {
-  return (
-    <div class={`card tile ${tone ?? ""}`}>
-      <div class="muted">{label}</div>
-      <strong>{value}</strong>
-      <div class="muted">{note}</div>
-    </div>
   );
 }
 

@@ -4,15 +4,16 @@ import { ActionButtons } from "../../actions/dialog.js";
 import { AuditTable } from "../../components/audit-table.js";
 import { PageHead, Section } from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
+import { ResourceUse } from "../../components/history.js";
 import { Logs } from "../../components/logs.js";
 import { Tabs } from "../../components/tabs.js";
 import { UnitTable } from "../../components/unit-table.js";
-import { Usage } from "../../components/usage.js";
 import { nameOf, projects, shownEvents, units } from "../../state/cluster.js";
 import { isTemplate, summarize } from "../../state/model.js";
 import { NotFound } from "../not-found.js";
 import { AutoscaleNote } from "../workload/autoscale.js";
 import { Endpoints } from "../workload/endpoints.js";
+import { CurrentDeployment, Deployments, useDeployments } from "./deployments.js";
 import { ProjectRevisions } from "./revisions.js";
 import { ServiceTable } from "./services.js";
 
@@ -20,6 +21,7 @@ import { ServiceTable } from "./services.js";
 export function ProjectPage({ name }: { readonly name: string }): VNode {
   const members = (units.value ?? []).filter(({ compose }) => compose?.project === name);
   const record = projects.value.find((project) => project.name === name);
+  const deployments = useDeployments(name);
   if (members.length === 0 && record === undefined)
     return <NotFound what={`The project ${name}`} />;
   const containers = members.filter((unit) => !isTemplate(unit.name));
@@ -40,21 +42,23 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
         tabs={{
           Summary: (
             <>
+              <CurrentDeployment query={deployments} />
               <Section title="Services">
                 <ServiceTable project={name} members={members} />
               </Section>
+              <ResourceUse of={{ project: name }} live={containers} />
               {containers.length > 0 && (
                 <>
                   <Section title="Containers">
                     <UnitTable label="Containers" units={containers} within={name} empty="" />
                   </Section>
                   <Endpoints units={containers} />
-                  <Usage units={containers} />
                 </>
               )}
             </>
           ),
-          Logs: <Logs units={containers} />,
+          Logs: <Logs name={name} units={containers} />,
+          Deployments: <Deployments query={deployments} />,
           Revisions: <ProjectRevisions project={name} />,
           Events: <EventTable events={events} filter />,
           Audit: <AuditTable project={name} />,

@@ -8,6 +8,7 @@ import { Table } from "../../components/table.js";
 import { count, shortDigest } from "../../format.js";
 import { hasRole } from "../../state/cluster.js";
 import { useQuery } from "../../state/use-query.js";
+import { RevisionChanges } from "./changes.js";
 
 function causeOf({ cause, restores }: ProjectRevision): string {
   if (restores !== undefined) return `Rollback to ${restores}`;
@@ -46,32 +47,40 @@ export function ProjectRevisions(props: {
   return (
     <Loaded query={query}>
       {(all) => (
-        <Table
-          label="Revisions"
-          rows={all.filter(({ changed }) => !service || changed.includes(service)).reverse()}
-          keyOf={({ revision }) => revision}
-          empty={
-            <>
-              There are no revisions yet. <code>flotilla compose up</code> adds one.
-            </>
-          }
-          columns={{
-            Revision: (one) => (
+        <>
+          {all.length > 0 && <RevisionChanges {...{ project, service }} revisions={all} />}
+          <Table
+            label="Revisions"
+            rows={all.filter(({ changed }) => !service || changed.includes(service)).reverse()}
+            keyOf={({ revision }) => revision}
+            empty={
               <>
-                {one.revision} {one === all.at(-1) && <Badge tone="good" label="latest" />}
+                There are no revisions yet. <code>flotilla compose up</code> adds one.
               </>
-            ),
-            Time: ({ at }) => <Ago time={at} />,
-            Author: ({ author }) => author ?? <span class="muted">unknown</span>,
-            Cause: causeOf,
-            Changes: (one) => <Changes revision={one} only={service} />,
-            ...(service === undefined &&
-              hasRole("deploy") && {
-                Actions: (one: ProjectRevision) =>
-                  one !== all.at(-1) && <ActionButtons actions={[projectRollback(project, one)]} />,
-              }),
-          }}
-        />
+            }
+            columns={{
+              Revision: (one) => (
+                <>
+                  {one.revision} {one === all.at(-1) && <Badge tone="good" label="latest" />}{" "}
+                  {one.outcome && (
+                    <Badge tone={one.outcome === "failed" ? "bad" : "idle"} label={one.outcome} />
+                  )}
+                </>
+              ),
+              Time: ({ at }) => <Ago time={at} />,
+              Author: ({ author }) => author ?? <span class="muted">unknown</span>,
+              Cause: causeOf,
+              Changes: (one) => <Changes revision={one} only={service} />,
+              ...(service === undefined &&
+                hasRole("deploy") && {
+                  Actions: (one: ProjectRevision) =>
+                    one !== all.at(-1) && (
+                      <ActionButtons actions={[projectRollback(project, one)]} />
+                    ),
+                }),
+            }}
+          />
+        </>
       )}
     </Loaded>
   );

@@ -13,11 +13,11 @@ import {
   UnitLink,
 } from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
+import { ResourceUse } from "../../components/history.js";
 import { Logs } from "../../components/logs.js";
 import { Tabs } from "../../components/tabs.js";
 import { UnitFile } from "../../components/unit-file.js";
 import { UnitTable } from "../../components/unit-table.js";
-import { Usage } from "../../components/usage.js";
 import { nameOf, shownEvents, units, unitsByName } from "../../state/cluster.js";
 import { isTemplate, summarize, templateOf, type Unit } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
@@ -40,6 +40,11 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
   const example = own ?? instances[0];
   if (example === undefined) return <NotFound what={`The unit ${name}`} />;
   const { compose } = example;
+  const isService = compose?.service === nameOf(name).text;
+  const of = isService
+    ? { project: compose.project, service: compose.service }
+    : { unit: name, ...(compose && { project: compose.project }) };
+  const use = <ResourceUse of={of} live={instances} />;
   const actions = [
     ...(isGroup ? [scaleAction(name, instances)] : []),
     ...(rollout.data?.info ? rolloutActions(rollout.data.info, rollout.data.history) : []),
@@ -59,16 +64,19 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
       <Tabs
         tabs={{
           Summary: isGroup ? (
-            <Instances instances={instances} project={compose?.project} />
+            <>
+              <Instances instances={instances} project={compose?.project} />
+              {use}
+            </>
           ) : (
             <>
               <Status unit={example} />
               <Endpoints units={instances} />
-              <Usage units={instances} />
+              {use}
               <Placement name={name} />
             </>
           ),
-          Logs: <Logs units={instances} />,
+          Logs: <Logs name={nameOf(name).text} units={instances} />,
           Revisions: compose ? (
             <ProjectRevisions {...compose} />
           ) : (
@@ -145,7 +153,6 @@ function Instances(props: {
         />
       </Section>
       <Endpoints units={instances} />
-      <Usage units={instances} />
     </>
   );
 }

@@ -1,4 +1,5 @@
 import type {
+  BackupStatus,
   ClusterEvent,
   ClusterInfo,
   DeploymentFailure,
@@ -149,6 +150,32 @@ export function volumes(all: VolumeInfo[], scope: Scope): VolumeInfo[] {
       anonymous ? units.every(scope.hasUnit) : scope.mayUse("volume", name),
     )
     .map((volume) => ({ ...volume, units: volume.units.filter(scope.hasUnit) }));
+}
+
+/** Keeps the schedule and the project's own data. restic's errors can name the repository or other data. */
+export function backups(
+  { settings, trial, items, running }: BackupStatus,
+  scope: Scope,
+): BackupStatus {
+  const own = items.flatMap(({ lastBackupAt, bytes, error, ...item }) => {
+    const { type, name, units } = item;
+    const isNamed = type === "volume" && scope.owns("volume", name);
+    if (!isNamed && !(units.some(scope.hasUnit) && scope.hasAnonymousVolume(name))) return [];
+    // Results are kept by name, so an older one is of another owner's volume.
+    const since = isNamed
+      ? scope.ownedSince("volume", name)
+      : scope.ownedSince("unit", units[0] ?? "");
+    const isOwn = lastBackupAt !== undefined && lastBackupAt >= since.time;
+    return {
+      ...item,
+      units: units.filter(scope.hasUnit),
+      ...(isOwn && { lastBackupAt, bytes: bytes ?? 0 }),
+      ...(error !== undefined && { error: "an admin can see the cause" }),
+    };
+  });
+  const shown = settings && { settings: { ...settings, repository: "(hidden)" } };
+  const ongoing = running.filter(({ type }) => type === "backup");
+  return { ...shown, ...(trial && { trial }), items: own, running: ongoing, verification: {} };
 }
 
 export function move(result: MoveResult, scope: Scope): MoveResult {

@@ -46,6 +46,8 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/events": { show: show.event },
   // The handler selects the entries of `caller.project`.
   "GET /flotilla/v1/audit": {},
+  // The handler selects the units of `caller.project`.
+  "GET /flotilla/v1/history": {},
   "GET /flotilla/v1/alerts": "refused",
   "GET /flotilla/v1/pools": "refused",
   "GET /flotilla/v1/updates": "refused",
@@ -59,6 +61,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "POST /flotilla/v1/projects/:name/resources": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/deployments": OWN_PROJECT,
   "GET /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
+  "GET /flotilla/v1/projects/:name/changes": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/rollback": OWN_PROJECT,
   "DELETE /flotilla/v1/projects/:name/checkpoints/:revision": OWN_PROJECT,
@@ -158,7 +161,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/volume-snapshots": "refused",
   "POST /flotilla/v1/volume-snapshots/:id/restore": "refused",
   "DELETE /flotilla/v1/volume-snapshots/:id": "refused",
-  "GET /flotilla/v1/backup-status": "refused",
+  "GET /flotilla/v1/backup-status": { show: show.backups },
   "GET /flotilla/v1/backups": "refused",
   "POST /flotilla/v1/backups": "refused",
   "POST /flotilla/v1/backups/verify": "refused",

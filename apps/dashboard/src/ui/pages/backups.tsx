@@ -1,0 +1,189 @@
+import type { BackupStatus, VolumeInfo } from "@flotilla/client";
+import type { VNode } from "preact";
+import { ActionButtons } from "../actions/dialog.js";
+import { backupAction } from "../actions/operations.js";
+import { call } from "../api/http.js";
+import { Ago, Badge, Facts, Loaded, PageHead, Section, Tile } from "../components/basics.js";
+import { Standby } from "../components/standby.js";
+import { Table } from "../components/table.js";
+import { bytes, count, dateAndTime, duration } from "../format.js";
+import { now } from "../state/browser.js";
+import { isLimited, nameOf } from "../state/cluster.js";
+import { type Exposure, exposuresOf } from "../state/exposure.js";
+import { qualified } from "../state/names.js";
+import { useQuery } from "../state/use-query.js";
+
+const METHODS = {
+  snapshot: "from a snapshot",
+  stop: "with a short stop",
+  dump: "as a dump",
+  live: "while in use; may be inconsistent",
+};
+
+export function BackupsPage(): VNode {
+  const query = useQuery((signal) =>
+    Promise.all([
+      call("GET /flotilla/v1/backup-status", { signal }),
+      call("GET /flotilla/v1/volumes", { signal }),
+    ]),
+  );
+  const [status] = query.data ?? [];
+  const canRun = status?.settings?.paused === false && !isLimited();
+  return (
+    <>
+      <PageHead title="Backups" subtitle="The writes that you would lose if a machine failed now">
+        {canRun && <ActionButtons actions={[backupAction(status)]} />}
+      </PageHead>
+      <Loaded query={query}>
+        {([status, volumes]) => <Backups status={status} volumes={volumes} />}
+      </Loaded>
+    </>
+  );
+}
+
+function Backups(props: { readonly status: BackupStatus; readonly volumes: VolumeInfo[] }): VNode {
+  const { status, volumes } = props;
+  const { settings, running, verification, items } = status;
+  const all = exposuresOf(status, volumes, now.value);
+  const cluster = items.find(({ type }) => type === "cluster");
+  return (
+    <>
+      {settings === undefined && (
+        <p class="note busy">
+          <strong>Backups are off.</strong> An admin turns them on with{" "}
+          <code>flotilla backup configure</code>.
+        </p>
+      )}
+      {settings?.paused && (
+        <p class="note busy">
+          <strong>Backups are paused after a restore.</strong> An admin resumes them with{" "}
+          <code>flotilla backup resume</code>.
+        </p>
+      )}
+      {running.map(({ type, machineName, startedAt }) => (
+        <p key={`${type} ${startedAt}`} class="note busy" role="status">
+          <strong>In progress: {type}.</strong> It began <Ago time={startedAt} /> on {machineName}.
+        </p>
+      ))}
+      {Object.entries({ "backup of the cluster's state": cluster, verification }).map(
+        ([what, result]) =>
+          result?.error && (
+            <p key={what} class="note bad">
+              <strong>The last {what} failed:</strong> {result.error}
+            </p>
+          ),
+      )}
+      {all.length > 0 && <Summary all={all} status={status} />}
+      <Table
+        label="Data"
+        rows={all}
+        keyOf={({ item }) => `${item.machineName} ${item.name}`}
+        textOf={({ item }) => [item.name, item.machineName, ...item.units].join(" ")}
+        empty="No volume has data yet."
+        columns={{
+          Data: Name,
+          "Would lose": Loss,
+          "Last good backup": LastGood,
+          Standby: ({ volume }) =>
+            volume?.standby ? (
+              <Standby standby={volume.standby} />
+            ) : (
+              <span class="muted">none</span>
+            ),
+        }}
+      />
+      {settings && !isLimited() && (
+        <Section title="Repository">
+          <Facts
+            facts={{
+              Location: settings.repository,
+              Keeps: Object.entries(settings.keep)
+                .map(([rule, kept]) => (rule === "last" ? `the last ${kept}` : `${kept} ${rule}`))
+                .join(", "),
+              "Cluster's state saved": <AgoOrNever time={cluster?.lastBackupAt} />,
+              "Last verified": <AgoOrNever time={verification.lastVerifiedAt} />,
+            }}
+          />
+        </Section>
+      )}
+    </>
+  );
+}
+
+function Summary({ all, status }: { readonly all: Exposure[]; readonly status: BackupStatus }) {
+  const bare = all.filter(({ tone }) => tone === "bad").length;
+  const excluded = all.filter(({ tone }) => tone === "idle").length;
+  const worst = all.find(({ source }) => source !== undefined);
+  const next = Math.min(...status.items.flatMap(({ nextBackupAt }) => nextBackupAt ?? []));
+  const isScheduled = next !== Infinity;
+  return (
+    <div class="tiles">
+      <Tile
+        label="Without a copy"
+        value={bare === 0 ? "None" : `${bare} of ${all.length - excluded}`}
+        tone={bare === 0 ? undefined : "bad"}
+        note={count(all.length, "volume") + (excluded > 0 ? `, ${excluded} excluded` : "")}
+      />
+      <Tile
+        label="Oldest copy"
+        value={worst ? duration(worst.lossMs) : "–"}
+        tone={worst?.tone === "busy" ? "busy" : undefined}
+        note={worst?.item.name ?? "There is no copy"}
+      />
+      <Tile
+        label="Next backup"
+        value={
+          !isScheduled ? "None" : next > now.value ? `in ${duration(next - now.value)}` : "Due"
+        }
+        note={isScheduled ? `${dateAndTime(next)}; ${status.settings?.schedule}` : "Not scheduled"}
+      />
+    </div>
+  );
+}
+
+function Name({ item: { name, machineName, units }, volume }: Exposure): VNode {
+  const owner = volume?.anonymous && qualified(nameOf(units[0] ?? ""));
+  return (
+    <>
+      {owner ? `${volume.destination} of ${owner}` : name}
+      <div class="muted">
+        on {machineName || "every machine"}{" "}
+        {volume?.machineUp === false && <Badge tone="bad" label="down" />}
+      </div>
+    </>
+  );
+}
+
+function Loss({ source, lossMs, tone, item }: Exposure): VNode {
+  return (
+    <>
+      <Badge tone={tone} label={source ? `the last ${duration(lossMs)}` : "everything"} />
+      <div class="muted">
+        {source === "backup" && "after a restore"}
+        {source === "standby" && "after a failover"}
+        {source === "standby" && item.lastBackupAt === undefined && "; everything if it is deleted"}
+        {source === undefined && "it has no other copy"}
+      </div>
+    </>
+  );
+}
+
+function LastGood({ item, isOverdue }: Exposure): VNode {
+  const { lastBackupAt, method, reason, error } = item;
+  return (
+    <>
+      <AgoOrNever time={lastBackupAt} />
+      {item.bytes !== undefined && `, ${bytes(item.bytes)}`}{" "}
+      {(error !== undefined || isOverdue) && (
+        <Badge tone="bad" label={error === undefined ? "overdue" : "last attempt failed"} />
+      )}
+      <div class="muted">
+        {error ?? (method === "none" ? `excluded: ${reason}` : lastBackupAt && METHODS[method])}
+      </div>
+    </>
+  );
+}
+
+function AgoOrNever({ time }: { readonly time: number | undefined }): VNode {
+  return time === undefined ? <span>never</span> : <Ago time={time} />;
+}
