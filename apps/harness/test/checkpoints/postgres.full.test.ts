@@ -18,7 +18,7 @@ const VERSION_1 = `until ${PSQL} "${SCHEMA}"; do busybox sleep 0.2; done
     until ${PSQL} "INSERT INTO posts VALUES ('$run.$i', 'hello') ON CONFLICT DO NOTHING"; do busybox sleep 0.2; done
   done`;
 const VERSION_2 = `${PSQL} "ALTER TABLE posts DROP COLUMN IF EXISTS title" &&
-  busybox find /uploads -type f -delete && echo >/uploads/migrated; exit 1`;
+  busybox rm -f /uploads/* && echo >/uploads/migrated; exit 1`;
 
 describe.runIf(canRunStandby && hasServers)(
   "an upgrade that drops a column",
@@ -94,8 +94,8 @@ describe.runIf(canRunStandby && hasServers)(
       expect(upgrade.stderr).toContain(`-p ${name} rollback --data 1`);
       await expect(query("SELECT title FROM posts")).rejects.toThrow(/does not exist/);
       const history = await project.ok("flotilla compose history");
-      expect(history).toMatch(/^1 .* up +[\d.]+ ?M\w* at /m);
-      expect(history).toMatch(/^2 .* up \(failed\)/m);
+      expect(history).toMatch(/^1\s.*\sup\s+[\d.]+M at /m);
+      expect(history).toMatch(/^2\s.*\sup \(failed\)/m);
       console.log(history, (await cluster.api.projects.revisions(name))[0].checkpoint);
 
       const unconfirmed = await project.run("flotilla compose rollback --data");

@@ -303,6 +303,22 @@ describe("stop, start, restart and down", () => {
     expect((await world.deploy({ action: "down", volumes })).plan.volumes).toEqual(["shop_data"]);
     expect(world.cleanups.at(-1).volumes).toEqual(["shop_data"]);
   });
+
+  it("list the anonymous volumes of one-off containers that they delete", async () => {
+    const world = await startWorld();
+    await world.up([service("web")]);
+    const unit = "shop-web-run-1.service";
+    const content =
+      "[Unit]\nDescription=One-off of Compose service web of project shop\n[Container]\nImage=localhost/base\n";
+    await world.put("unit", unit, { content, hash: "run" });
+    await world.put("owner", "unit/shop-web-run-1", { project: "shop" });
+    await world.put("volumeCopy", `anon-run@${"0".repeat(16)}/m1`, { unit, destination: "/data" });
+    expect((await world.plan({ action: "down" })).volumes).toEqual([]);
+    expect((await world.deploy({ action: "down", volumes: [] })).plan.volumes).toEqual([
+      "anon-run",
+    ]);
+    expect(world.cleanups.at(-1).volumes).toEqual(["anon-run"]);
+  });
 });
 
 describe("rollback", () => {

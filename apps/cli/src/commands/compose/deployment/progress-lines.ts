@@ -32,6 +32,8 @@ export class ProgressLines {
   }
 
   next(info: DeploymentInfo): ProgressLine[] {
+    // The containers that are paused for their data would seem to fail.
+    if (info.data === "applying" || info.data === "failed") return this.#dataLines(info);
     return [
       ...this.#dataLines(info),
       ...this.#containerLines(info),
@@ -40,11 +42,14 @@ export class ProgressLines {
   }
 
   #dataLines({ action, data, checkpointOf }: DeploymentInfo): ProgressLine[] {
-    if (data !== "done") return [];
-    if (action === "rollback") return this.#once("data: restored");
-    return this.#once(
-      checkpointOf ? `checkpoint of revision ${checkpointOf}: taken` : "data: copied",
-    );
+    if (data === undefined || data === "failed") return [];
+    const [subject, during, after] =
+      action === "rollback"
+        ? ["data", "restoring", "restored"]
+        : checkpointOf
+          ? [`checkpoint of revision ${checkpointOf}`, "taking", "taken"]
+          : ["data", "copying", "copied"];
+    return this.#once(`${subject}: ${data === "done" ? after : during}`);
   }
 
   #containerLines({ containers, services }: DeploymentInfo): ProgressLine[] {

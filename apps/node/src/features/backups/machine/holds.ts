@@ -79,6 +79,11 @@ export class Holds implements PreparationHook {
     });
   }
 
+  /** Resolves once the cluster knows the present state of this machine's units. */
+  published(): Promise<void> {
+    return this.#units!.published();
+  }
+
   /** Keeps the matching units from starting until the result is disposed of. */
   block(matches: UnitFilter): Disposable {
     const own: UnitFilter = (model) => matches(model);

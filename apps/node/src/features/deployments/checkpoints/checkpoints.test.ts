@@ -209,6 +209,23 @@ describe("a rollback with data", () => {
     expect(await world.history()).toEqual(["1 checkpoint", "2 cancelled checkpoint", "3"]);
   });
 
+  it("leaves the data of an attempt alone if the store was restored from during it", async () => {
+    const world = await upgraded();
+    await world.deploy(ROLLBACK);
+    const [id, { value }] = [...world.view.records.checkpoint].at(-1);
+    const targets = value.parts.map((source) => ({ source, name: source.name }));
+    const term = world.leadership() + 1_000;
+    await world.put("checkpoint", id, {
+      ...value,
+      state: "taking",
+      term,
+      staged: { from: id, targets },
+    });
+    await world.tick();
+    await world.tick();
+    expect([world.view.records.checkpoint.has(id), world.data()]).toEqual([false, thrice("one")]);
+  });
+
   it("never goes back further than the previous revision unasked", async () => {
     const world = await upgraded();
     await world.up(shop(3));

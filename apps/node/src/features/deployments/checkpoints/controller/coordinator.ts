@@ -8,6 +8,7 @@ import { toJobError } from "../../../../job-error.js";
 import { encodeRecord } from "../../../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../../../state/registry.js";
 import { downMachines, nameOfMachine } from "../../../../state/roster.js";
+import { isRestoredBetween } from "../../../../store/restore-store.js";
 import type { FeatureContext } from "../../../feature.js";
 import { newCopyId } from "../../../volumes/index.js";
 import type { DataJob } from "../../program.js";
@@ -237,8 +238,11 @@ export class Coordinator implements Controller {
   /** It fails if the checkpoint has become `ready` meanwhile. */
   async #discard(id: string, term: number): Promise<void> {
     const known = this.#options.view.records.checkpoint.get(id);
-    if (known)
-      await this.#write(id, { ...known.value, state: "discarded" }, known.modRevision, term);
+    if (known === undefined) return;
+    // A restored store cannot tell whether the attempt was committed, and its data is in use.
+    const isUnknown = known.value.state === "taking" && isRestoredBetween(known.value.term, term);
+    const record = isUnknown ? undefined : ({ ...known.value, state: "discarded" } as const);
+    await this.#write(id, record, known.modRevision, term);
   }
 
   async #update(

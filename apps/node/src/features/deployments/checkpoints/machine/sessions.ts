@@ -14,7 +14,7 @@ export interface SessionOptions
   extends Pick<FeatureContext, "view" | "models" | "machineId">,
     Pick<Volumes, "freeze"> {
   readonly disk: CheckpointDisk;
-  readonly holds: Pick<Holds, "hold" | "block" | "running">;
+  readonly holds: Pick<Holds, "hold" | "block" | "running" | "published">;
   /** Aborts when the daemon ends. */
   readonly closing: AbortSignal;
 }
@@ -94,7 +94,8 @@ export class Sessions {
             signal,
           );
         }
-        return void (await disk.flush(parts));
+        // The next steps would take a stopped writer for one that has failed, or that is ready.
+        return void (await Promise.all([disk.flush(parts), session.hold && holds.published()]));
       case "freeze": {
         if (!parts.some(({ pause }) => pause === "freeze")) return;
         const writers = () => holds.running(those(() => true)).map(({ name }) => name.name);
@@ -155,11 +156,9 @@ export class Sessions {
   /** The store has this fact, so that it also holds after a reboot. */
   #awaitsData(model: UnitModel): boolean {
     return [...this.#options.view.records.checkpoint.values()].some(({ value }) => {
-      const { state, staged } = this.#ownShare(value);
-      const places = staged?.targets.map((target) => target.inPlace ?? target) ?? [];
-      return (
-        (state === "taking" || staged?.committed === true) && this.#writes(model, places, true)
-      );
+      if (value.state !== "taking" && !value.staged?.committed) return false;
+      const places = this.#ownShare(value).staged?.targets.map((one) => one.inPlace ?? one);
+      return this.#writes(model, places ?? [], true);
     });
   }
 

@@ -3,7 +3,7 @@ import { NodeError } from "../../../../errors.js";
 import { isFinished } from "../../../../state/launch.js";
 import { withContainers } from "../../../../state/pods.js";
 import type { Desired } from "../../../../state/records.js";
-import { nameOfMachine } from "../../../../state/roster.js";
+import { downMachines, nameOfMachine } from "../../../../state/roster.js";
 import { listVolumes } from "../../../volumes/index.js";
 import { instanceLike, templateOf } from "../../names.js";
 import { readAll, type Target as Services } from "../../plan/plan-up.js";
@@ -128,10 +128,15 @@ function matchParts(
       refuse(`the project no longer has the volume ${name}`);
     }
     const machineName = nameOfMachine(view, machine);
+    if (!view.machines.has(machine) && !downMachines(view).some((one) => one.id === machine)) {
+      refuse(
+        `the checkpoint of ${name} was on a machine that has left the cluster`,
+        "flotilla backup ls shows the backups",
+      );
+    }
     if (volume && volume.machine !== machine) {
-      const hint = view.machines.has(machine)
-        ? `run flotilla volume move ${name} ${machineName} first`
-        : `start ${machineName} first`;
+      const start = view.machines.has(machine) ? "" : `once ${machineName} is up, `;
+      const hint = `${start}run flotilla volume move ${name} ${machineName} first`;
       refuse(
         `the checkpoint of ${name} is on ${machineName}, but the volume is on ${volume.machineName}`,
         hint,
