@@ -56,7 +56,7 @@ export async function withCheckpoint(
   const extended = withDataFirst(program, {
     data: [{ type: "data", job: { project, verb, revision, parts } }],
     undo: removalOfNew(program),
-    next: awaitStopped(program, parts, state),
+    next: awaitStopped(parts, state),
   });
   const checkpoint = { revision, data: describeParts(parts, state.units, options), omitted };
   const dropped = earlier.slice(0, Math.max(0, earlier.length + 1 - (keep ?? KEPT_BY_DEFAULT)));
@@ -82,15 +82,11 @@ function changesImage(
     });
 }
 
-/** A job that needs a database only to be started would otherwise find it still starting. */
-function awaitStopped({ plan }: Program, parts: readonly Part[], state: ProjectState): Step[] {
+/** Otherwise a job could find its database still starting, and a rolling update all replicas down. */
+function awaitStopped(parts: readonly Part[], state: ProjectState): Step[] {
   const stopped = parts.filter(({ pause }) => pause === "stop");
-  const changing = [
-    ...plan.containers.map(({ unit }) => unit),
-    ...plan.services.filter(changesFile).flatMap(({ instances }) => instances),
-  ];
   const units = state.units
-    .filter(({ role, name }) => role === "container" && !changing.includes(name))
+    .filter(({ role }) => role === "container")
     .filter((unit) => hasStatus(unit, "running", "healthy"))
     .filter(({ model }) => model && !isJob({ model }) && isWriter(model, stopped))
     .map(({ name }) => name);

@@ -158,7 +158,10 @@ export function describeParts(
 ): CheckpointData[] {
   return parts.map((part) => {
     const { name, machine, path, method, pause } = part;
-    const writers = units.filter(({ model }) => model && isWriter(model, [part]));
+    const writers = units.filter(
+      ({ model, role, finished }) =>
+        model && role !== "template" && !finished && isWriter(model, [part]),
+    );
     return {
       ...{ name, machineName: nameOfMachine(view, machine), method, pause },
       ...(path && path !== name && { path }),

@@ -3,7 +3,8 @@ import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { buildBase, hasServers } from "../compose/bases.js";
-import { shellProject } from "../compose/project.js";
+import { CALLERS, shellProject } from "../compose/project.js";
+import { script } from "../compose/test-project.js";
 import { type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { canRunStandby, SLOWLY, settled } from "../standby/support.js";
 
@@ -21,13 +22,14 @@ const VERSION_2 = `${PSQL} "ALTER TABLE posts DROP COLUMN IF EXISTS title" &&
   busybox rm -f /uploads/* && echo >/uploads/migrated; exit 1`;
 
 describe.runIf(canRunStandby && hasServers)(
-  "an upgrade that drops a column",
+  "an upgrade that migrates data",
   { timeout: 600_000 },
   () => {
     let cluster: NetworkCluster;
 
     beforeAll(async () => {
-      cluster = await startNetworkCluster({ flags: ["--ingress=false"] });
+      cluster = await startNetworkCluster({ workers: 1, flags: ["--ingress=false"] });
+      await cluster.buildBusybox();
       await buildBase(cluster, "postgres");
       const context = mkdtempSync(join(cluster.root, "app-"));
       cpSync("/bin/busybox", join(context, "busybox"));
@@ -143,5 +145,66 @@ describe.runIf(canRunStandby && hasServers)(
       };
       await waitFor("the deletion of all checkpoints", leftovers, SLOWLY);
     });
+
+    it.for(CALLERS)(
+      "is undone in each kind of data, for $caller",
+      async ({ prefix, isLimited }) => {
+        /** Each start adds its version to every place. */
+        const noting = (version: number, paths: string, more: object) =>
+          script(`for to in ${paths}; do echo ${version} >>$to; done; exec sleep 9999`, more);
+        const model = (version: number) => ({
+          services: {
+            migrate: script(`echo ${version} >>/named/job`, { volumes: ["named:/named"] }),
+            app: noting(version, "/data/log /anonymous/log /cache/log /app.db", {
+              volumes: [
+                "./data:/data",
+                "/anonymous",
+                "cache:/cache",
+                "./app.db:/app.db",
+                "named:/named",
+              ],
+              depends_on: { migrate: { condition: "service_completed_successfully" } },
+            }),
+            main: noting(version, "/pod/main", { volumes: ["pod:/pod"] }),
+            mate: noting(version, "/pod/mate", {
+              volumes: ["pod:/pod"],
+              network_mode: "service:main",
+            }),
+            nightly: script(`echo ${version}`, { "x-flotilla": { schedule: "2099-01-01" } }),
+          },
+          volumes: { named: {}, pod: {}, cache: { "x-flotilla": { checkpoint: false } } },
+        });
+        const files = { "data/log": "", "app.db": "" };
+        const project = shellProject(cluster, `${prefix}kinds`, model(1), files, { isLimited });
+        const holds = (expected: object) =>
+          waitFor(`the data ${JSON.stringify(expected)}`, async () => {
+            const read = async (service: string, paths: string) =>
+              (await project.ok(`flotilla compose exec -T ${service} cat ${paths}`)).replaceAll(
+                "\n",
+                "",
+              );
+            expect({
+              app: await read("app", "/data/log /anonymous/log /app.db /named/job"),
+              cache: await read("app", "/cache/log"),
+              pod: await read("mate", "/pod/mate"),
+            }).toEqual(expected);
+            return true;
+          });
+        await project.ok("flotilla compose up");
+        project.write(model(2));
+        console.log(await project.ok("flotilla compose up --checkpoint"));
+        const output = await project.ok("flotilla compose rollback --data --yes");
+        console.log(output);
+        expect(output).toMatch(/skip +\S+_cache +it has checkpoint: false/);
+        await holds({ app: "11".repeat(4), cache: expect.stringMatching(/^1+21$/), pod: "11" });
+        if (!isLimited)
+          expect(project.read("data/log") + project.read("app.db")).toBe("1\n1\n".repeat(2));
+        expect((await cluster.api.unit(`${prefix}kinds-nightly.timer`)).desired).toBe("launched");
+        await project.ok(`${/To undo it: (.*)/.exec(output)[1]} --yes`);
+        const twice = (count: number) => expect.stringMatching(new RegExp(`^(1+22){${count}}$`));
+        await holds({ app: twice(4), cache: expect.stringMatching(/^1+212$/), pod: twice(1) });
+        await project.ok("flotilla compose down -v");
+      },
+    );
   },
 );
