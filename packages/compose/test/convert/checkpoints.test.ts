@@ -29,7 +29,7 @@ it.each([
   [file("", "x-flotilla: { checkpoints: 11 }"), /x-flotilla\.checkpoints: expected the number/],
   [file("", "x-flotilla: { checkpoints: true }"), /from 0 to 10/],
   [
-    web("volumes: [a:/a]", "volumes: { a: { x-flotilla: { checkpoint: never } } }"),
+    web("volumes: [db:/a]", "volumes: { db: { x-flotilla: { checkpoint: never } } }"),
     /checkpoint: expected true or false/,
   ],
   [web(`volumes: [{ type: volume, target: /a, ${OUT} }]`), /has no name to leave out/],
