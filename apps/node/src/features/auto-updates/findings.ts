@@ -66,7 +66,7 @@ export function failedNotice(
       : [
           `the previous version${hasData ? " and its data were" : " was"} restored`,
           hasData
-            ? `${rollback(undo)} brings the replaced data back`
+            ? `${rollback(undo)} brings it back with the replaced data`
             : `${compose} logs shows more`,
         ];
   const what = `the update to ${reference} (${short(digest)}) failed, and ${result}: ${verdict.cause}`;
