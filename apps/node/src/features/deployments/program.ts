@@ -50,6 +50,8 @@ export interface AwaitStep {
 export interface DataJob extends Pick<CheckpointRecord, "project" | "revision" | "parts"> {
   /** Follows "cannot" in the message of a failure. */
   readonly verb: string;
+  /** The images, secrets and config files of the revision. They are kept with its checkpoint. */
+  readonly retains?: string[];
   /** The checkpoint that has the targets' sources. Default: the new one. */
   readonly from?: string;
   readonly targets?: Target[];

@@ -24,7 +24,7 @@ export {
   type UnitGroup,
   versionOf,
 } from "./revisions/deployed-state.js";
-export type { StoredRevision } from "./revisions/revision-log.js";
+export { retainedBy, type StoredRevision } from "./revisions/revision-log.js";
 export { nameOf } from "./routes.js";
 export type { Ownership };
 

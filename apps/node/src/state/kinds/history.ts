@@ -27,6 +27,8 @@ const schemas = {
   retained: fields({
     /** The revisions' templates and units. The record applies while one of them exists. */
     units: v.array(v.string()),
+    /** It applies even without units. Its key is then `PROJECT/CHECKPOINT`. */
+    always: v.exactOptional(v.boolean()),
     /** `image:DIGEST`, `secret:NAME` and `config:NAME`. */
     references: v.array(v.string()),
   }),

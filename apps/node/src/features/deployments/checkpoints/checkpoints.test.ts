@@ -1,7 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
-import { service } from "../../../../test/support/deployment-world.js";
+import { IMAGE, service } from "../../../../test/support/deployment-world.js";
 import { digestOf } from "../../../../test/support/image-state.js";
+import { retainedReferences } from "../../../state/retained.js";
 import { planDeployment } from "../plan/index.js";
 import { withFill } from "./index.js";
 
@@ -114,11 +115,13 @@ describe("a checkpoint", () => {
       await world.up([service("note", { version })], { until: "created" });
     expect((await world.history()).slice(0, 2)).toEqual(["1 checkpoint", "4"]);
     expect((await world.deploy({ action: "down" })).plan.dropsCheckpoints).toBeUndefined();
+    expect([...retainedReferences(world.view)]).toEqual([[`image:${IMAGE}`, "shop"]]);
     await world.deploy({ ...ROLLBACK, revision: 1 });
     expect([world.versions(), world.data()]).toEqual([[1, 1], thrice("one")]);
     expect((await world.deploy({ action: "down", volumes: [] })).plan.dropsCheckpoints).toEqual([
       1, 13,
     ]);
+    expect([...retainedReferences(world.view)]).toEqual([]);
     expect([world.view.records.checkpoint.size, world.leftovers()]).toEqual([0, []]);
   });
 

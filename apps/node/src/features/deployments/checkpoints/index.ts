@@ -5,7 +5,7 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import type { Backups } from "../../backups/index.js";
 import type { Feature, FeatureContext } from "../../feature.js";
-import type { Projects } from "../../projects/index.js";
+import { cannotRemove, type Projects } from "../../projects/index.js";
 import type { Volumes } from "../../volumes/index.js";
 import { Coordinator } from "./controller/coordinator.js";
 import { CheckpointDisk } from "./machine/checkpoint-disk.js";
@@ -37,6 +37,14 @@ export function openCheckpoints(
   const ask = askMachines(context, sessions);
   const coordinator = new Coordinator({ ...context, ask, now: () => performance.now() });
   needs.projects.revisions.checkpoints.push((project) => describeCheckpoints(view, project));
+  needs.projects.leftovers.push({
+    async check(project) {
+      const { revision } = checkpointsOf(view, project)[0] ?? {};
+      const hint = `flotilla compose -p ${project} rm-checkpoint ${revision}`;
+      if (revision) throw cannotRemove(project, `revision ${revision} has a checkpoint`, hint);
+    },
+    remove: async () => {},
+  });
   const hasFreezer =
     process.getuid?.() === 0 && / cgroup2 /.test(readFileSync("/proc/self/mounts", "utf8"));
   return {

@@ -4,7 +4,7 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import { fields } from "../../../state/kinds/kind.js";
 import type { PlacementConstraint } from "../../../state/placement-constraint.js";
 import { encodeRecord } from "../../../state/records.js";
-import { putOp } from "../../../state/registry.js";
+import { deleteOp, putOp } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
 
 /** Names and IDs become paths on a machine. */
@@ -123,10 +123,13 @@ export function dropWrites(
   return ids.flatMap((id) => {
     const known = view.records.checkpoint.get(id)?.value;
     if (known === undefined) return [];
-    return putOp(
-      keys.of("checkpoint", id),
-      encodeRecord("checkpoint", { ...known, state: "discarded" }),
-    );
+    return [
+      putOp(
+        keys.of("checkpoint", id),
+        encodeRecord("checkpoint", { ...known, state: "discarded" }),
+      ),
+      deleteOp(keys.of("retained", `${known.project}/${id}`)),
+    ];
   });
 }
 

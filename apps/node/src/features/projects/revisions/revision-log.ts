@@ -252,7 +252,8 @@ function deleteRange(from: string, to: string): RequestOp {
   return { type: "delete", request: { key: Buffer.from(from), rangeEnd: Buffer.from(to) } };
 }
 
-function retainedBy(revisions: readonly StoredRevision[]): {
+/** Returns the units of revisions, and the images, secrets and config files that they need. */
+export function retainedBy(revisions: readonly StoredRevision[]): {
   units: string[];
   references: string[];
 } {

@@ -78,7 +78,7 @@ export class Coordinator implements Controller {
   async prepare(job: DataJob, origin: Origin, isTrial: boolean): Promise<Prepared> {
     const { view } = this.#options;
     const id = newCopyId();
-    const { targets, from = id, verb, ...rest } = job;
+    const { targets, from = id, verb, retains: _, ...rest } = job;
     const record: CheckpointRecord = {
       ...{ ...rest, ...origin, state: "taking", at: Date.now(), pausedMs: 0 },
       projectCreatedAt: view.records.project.get(job.project)?.value.createdAt ?? 0,
@@ -264,10 +264,16 @@ export class Coordinator implements Controller {
     modRevision: number,
     term: number,
   ): Promise<void> {
-    const key = this.#options.keys.of("checkpoint", id);
+    const { keys, view } = this.#options;
+    const key = keys.of("checkpoint", id);
+    const project = view.records.checkpoint.get(id)?.value.project;
+    const ends = project !== undefined && record?.state !== "ready";
     const { succeeded } = await commit(this.#options, term, {
       compare: [unchanged(key, modRevision)],
-      success: [record ? putOp(key, encodeRecord("checkpoint", record)) : deleteOp(key)],
+      success: [
+        record ? putOp(key, encodeRecord("checkpoint", record)) : deleteOp(key),
+        ...(ends ? [deleteOp(keys.of("retained", `${project}/${id}`))] : []),
+      ],
     });
     if (!succeeded) throw new Error(`checkpoint ${id} was changed concurrently`);
   }

@@ -46,6 +46,16 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
     }),
     ...newCopies(id, record, run),
     [putOp(key, encodeRecord("checkpoint", committed))],
+    ...(job.retains
+      ? [
+          [
+            putOp(
+              keys.of("retained", `${job.project}/${id}`),
+              encodeRecord("retained", { units: [], always: true, references: job.retains }),
+            ),
+          ],
+        ]
+      : []),
   ];
   const guarded = writes.map((success) => ({ compare: [], success }));
   if (transactions(guarded, REQUEST_BYTES / 4, txnOpsMax(store)).length > 1) {

@@ -5,7 +5,7 @@ import type { Program, Step, Task } from "../../program.js";
 import type { Checkpoint } from "../records.js";
 
 /** Returns a task that belongs to no service. */
-export function plainTask(steps: readonly Step[], more: Partial<Task> = {}): Task {
+function plainTask(steps: readonly Step[], more: Partial<Task> = {}): Task {
   return { service: "", action: "none", deadlineMs: STOP_MS, after: [], steps, ...more };
 }
 
@@ -54,16 +54,17 @@ export function removalOfNew({ tasks }: Program): Step[] {
   return units.length === 0 ? [] : [{ type: "destroy", units }];
 }
 
-/** Deletes checkpoints once all other tasks have succeeded. */
+/** Deletes checkpoints once all services have succeeded. The cleanup then deletes their secrets. */
 export function withDrops(program: Program, dropped: readonly Checkpoint[]): Program {
   if (dropped.length === 0) return program;
-  const after = program.tasks.map((_, task) => ({ task, required: true }));
-  const last = plainTask([{ type: "drop-checkpoints", ids: dropped.map(({ id }) => id) }], {
-    after,
+  const tasks = [...program.tasks];
+  const cleanup = tasks.at(-1)?.steps[0]?.type === "clean-up" ? tasks.pop() : undefined;
+  const after = tasks.map((_, task) => ({ task, required: true }));
+  const drop = { type: "drop-checkpoints", ids: dropped.map(({ id }) => id) } as const;
+  tasks.push({
+    ...(cleanup ?? plainTask([], { after })),
+    steps: [drop, ...(cleanup?.steps ?? [])],
   });
   const dropsCheckpoints = dropped.map(({ revision }) => revision);
-  return withFacts(
-    { ...program, tasks: [...program.tasks, last] },
-    { dropsCheckpoints, settled: false },
-  );
+  return withFacts({ ...program, tasks }, { dropsCheckpoints, settled: false });
 }

@@ -1,7 +1,7 @@
 import type { UpRequest } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
 import { withContainers } from "../../../../state/pods.js";
-import type { StoredRevision } from "../../../projects/index.js";
+import { retainedBy, type StoredRevision } from "../../../projects/index.js";
 import { hasStatus, type ProjectState } from "../../plan/project-state.js";
 import { changesFile } from "../../plan/service-steps.js";
 import { isJob, readWanted, type Wanted } from "../../plan/wanted.js";
@@ -54,7 +54,12 @@ export async function withCheckpoint(
     });
   }
   const extended = withDataFirst(program, {
-    data: [{ type: "data", job: { project, verb, revision, parts } }],
+    data: [
+      {
+        type: "data",
+        job: { project, verb, revision, parts, retains: retainedBy([last]).references },
+      },
+    ],
     undo: removalOfNew(program),
     next: awaitStopped(parts, state),
   });

@@ -4,6 +4,7 @@ import { isFinished } from "../../../../state/launch.js";
 import { withContainers } from "../../../../state/pods.js";
 import type { Desired } from "../../../../state/records.js";
 import { downMachines, nameOfMachine } from "../../../../state/roster.js";
+import { retainedBy } from "../../../projects/index.js";
 import { listVolumes } from "../../../volumes/index.js";
 import { instanceLike, templateOf } from "../../names.js";
 import { readAll, type Target as Services } from "../../plan/plan-up.js";
@@ -55,8 +56,10 @@ export async function planDataRollback(
   const lost = replaced.filter((part) => !parts.some(({ name }) => name === part.name));
   parts.push(...lost);
   requireMachines(parts, verb, options);
-  const revision = (await revisions.known(project)).at(-1)?.revision ?? checkpoint.revision;
-  const job: DataJob = { project, verb, revision, parts, from: checkpoint.id, targets };
+  const last = (await revisions.known(project)).slice(-1);
+  const { revision } = last[0] ?? checkpoint;
+  const retains = retainedBy(last).references;
+  const job: DataJob = { project, verb, revision, parts, from: checkpoint.id, targets, retains };
   const { units, files, runs, tasks } = restoredUnits(all, state);
   const live = state.units.filter(
     ({ name, desired }) => desired === "launched" && !isFinished(view, name),
