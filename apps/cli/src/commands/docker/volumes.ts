@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { Client, VolumeInfo } from "@flotilla/client";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
+import { ifAbsent } from "../compose/ownership.js";
 import { labelsText } from "../compose/ps.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
 import { forEach, sortedMap, type Verb } from "./shared.js";
@@ -28,13 +29,13 @@ const VOLUMES: Listing<Volume> = {
 async function listVolumes(api: Client): Promise<Volume[]> {
   const existing = new Set((await api.units()).map(({ name }) => name));
   const projects = await Promise.all(
-    (await api.projects.list()).map(({ name }) => api.projects.get(name)),
+    (await api.projects.list()).map(({ name }) => api.projects.get(name).catch(ifAbsent)),
   );
   const volumes: Record<string, Volume> = {};
   for (const copy of await api.volumes.list()) {
     const { name, state, units } = copy;
     if (state === "orphaned" || state === "deleting" || /^[^.]+\.bind\./.test(name)) continue;
-    const project = projects.find(({ owns }) => owns.volume?.includes(name))?.name;
+    const project = projects.find((one) => one?.owns.volume?.includes(name))?.name;
     const labels = project ? { "com.docker.compose.project": project } : {};
     volumes[name] = { ...copy, labels, units: units.filter((unit) => existing.has(unit)) };
   }

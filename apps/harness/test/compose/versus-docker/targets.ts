@@ -14,6 +14,9 @@ export type Observations = Record<string, string>;
 /** `limited` is a client whose credential is limited to the script's project. */
 export type Place = "machine" | "client" | "limited";
 
+/** These call the programs of `flotilla docker link`. In the others, `docker` is `flotilla` itself. */
+export const PLAIN_SCRIPTS = ["plain", "restore"];
+
 /** Reports each command that fails outside of `see`, and removes the project at the end. */
 const PRELUDE = `set -E
 trap 'echo "@ failed in line $LINENO => \${BASH_COMMAND%%[[:cntrl:]]*}"' ERR
@@ -59,7 +62,9 @@ export class Target implements AsyncDisposable {
         : [cluster.client.enter, `XDG_CONFIG_HOME=${first.env["XDG_CONFIG_HOME"]}`];
     const target = new Target(cluster, enter);
     target.#variables = [variable];
-    await target.#ok(target.#root, `${process.execPath} ${FLOTILLA} docker link ${target.#bin}`);
+    const script = `#!/bin/sh\nexec ${process.execPath} ${FLOTILLA} "$@"\n`;
+    writeFileSync(join(target.#bin, "docker"), script, { mode: 0o755 });
+    await target.#ok(target.#root, `${process.execPath} ${FLOTILLA} docker link linked`);
     if (place !== "limited") return target;
     target.#prepare = async (project) => {
       await cluster.ok("project", "create", project);
@@ -88,7 +93,12 @@ export class Target implements AsyncDisposable {
     mkdirSync(directory);
     const script = join(import.meta.dirname, "scripts", `${name}.sh`);
     const variables = await this.#prepare(name);
-    const { code, stdout, stderr } = await this.#run(directory, [PRELUDE, script], variables);
+    const path = PLAIN_SCRIPTS.includes(name) ? `PATH=${this.#root}/linked:$PATH; ` : "";
+    const { code, stdout, stderr } = await this.#run(
+      directory,
+      [path + PRELUDE, script],
+      variables,
+    );
     const lines = [...stdout.matchAll(/^@ (.*?) => (.*)$/gm)];
     const seen: Observations = {};
     for (const [, label, value] of lines) seen[label in seen ? `${label} (again)` : label] = value;

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, it } from "vitest";
 import { canRunNetworkCluster } from "../../network/cluster.js";
 import { hasServers } from "../bases.js";
 import { DIFFERENCES } from "./differences.js";
-import { type Observations, type Place, Target } from "./targets.js";
+import { type Observations, PLAIN_SCRIPTS, type Place, Target } from "./targets.js";
 
 const SCRIPTS = readdirSync(join(import.meta.dirname, "scripts")).map((file) => file.slice(0, -3));
 const TIMEOUT = { timeout: 1_200_000 };
@@ -50,5 +50,5 @@ describe.runIf(canRunNetworkCluster)("Flotilla from a client of three machines",
 
 // The other scripts use keys that a limited credential may not.
 describe.runIf(canRunNetworkCluster)("Flotilla with a limited credential", () =>
-  compare(() => Target.flotilla("limited"), "limited", ["plain", "restore"]),
+  compare(() => Target.flotilla("limited"), "limited", PLAIN_SCRIPTS),
 );
