@@ -18,13 +18,15 @@ export interface DownOptions {
   readonly volumes?: boolean;
   readonly dryRun?: boolean;
   readonly timeout?: string;
+  /** `local` selects only the images whose names Compose has generated. */
+  readonly rmi?: "local" | "all";
 }
 
 /** `flotilla compose down`. */
 export async function down(
   invocation: Invocation,
   names: readonly string[],
-  { volumes: deletesData = false, dryRun = false, timeout }: DownOptions,
+  { volumes: deletesData = false, dryRun = false, timeout, rmi }: DownOptions,
 ): Promise<void> {
   const { context, command, environment } = invocation;
   const { api, output } = context;
@@ -67,12 +69,16 @@ export async function down(
     ...(checkpoints.length > 0 && { checkpoints }),
     ...(hasKeys && { store: project }),
   };
+  const images = [...new Set(services.flatMap((one) => one.units.flatMap(({ image }) => image ?? [])))].filter(
+    (image) => rmi === "all" || (rmi === "local" && image.startsWith(`localhost/${project}-`)),
+  );
   if (dryRun) {
     const lines = [
       ...result.services.map((service) => `  remove ${printable(service)}\n`),
       ...oneOffs.map(({ name }) => `  remove ${printable(name)}\n`),
       ...volumes.map((volume) => `  delete volume ${volume}\n`),
       ...checkpoints.map((revision) => `  delete the checkpoint of revision ${revision}\n`),
+      ...images.map((image) => `  remove image ${printable(image)}\n`),
       hasKeys ? "  delete the project's keys in the store\n" : "",
       keptText(kept),
     ];
@@ -81,6 +87,12 @@ export async function down(
   const deleted = await remove(context, project, request, { services, oneOffs, snapshot });
   for (const volume of deleted) await output.say(`  volume ${volume}: deleted\n`);
   for (const one of checkpoints) await output.say(`  checkpoint of revision ${one}: deleted\n`);
+  for (const image of images) {
+    await api.images.remove(image).then(
+      () => output.say(`  image ${printable(image)}: removed\n`),
+      (error: Error) => context.warn(printable(`warning: ${image} is kept: ${error.message}`)),
+    );
+  }
   if (hasKeys) await output.say("  keys in the store: deleted\n");
   await output.show(result, () => {
     if (services.length + oneOffs.length + volumes.length === 0) {

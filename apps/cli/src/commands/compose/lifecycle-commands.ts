@@ -40,6 +40,7 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
   withFormat(compose.command("down [services...]"))
     .description("stop and remove services; volumes are kept")
     .option("-v, --volumes", "also delete the project's volumes and their data")
+    .addOption(new Option("--rmi <type>", "also remove their images").choices(["local", "all"]))
     .option("-t, --timeout <seconds>", "time before SIGKILL (default: stop_grace_period)")
     .option("--dry-run", "print what would be removed and change nothing")
     .addOption(new Option("--remove-orphans").hideHelp())

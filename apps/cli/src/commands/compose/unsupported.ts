@@ -52,7 +52,6 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
     "-V, --renew-anon-volumes": "run flotilla compose rm -sfv SERVICE first",
     "-w, --watch": VERBS["watch"] ?? "",
   },
-  down: { "--rmi <type>": "afterwards, flotilla image prune -a removes unused images" },
   build: {
     "--builder <name>": "the cluster builds with its own builder",
     "--check": "flotilla compose config checks the Compose file",
