@@ -69,7 +69,9 @@ export async function down(
     ...(checkpoints.length > 0 && { checkpoints }),
     ...(hasKeys && { store: project }),
   };
-  const images = [...new Set(services.flatMap((one) => one.units.flatMap(({ image }) => image ?? [])))].filter(
+  const images = [
+    ...new Set(services.flatMap((one) => one.units.flatMap(({ image }) => image ?? []))),
+  ].filter(
     (image) => rmi === "all" || (rmi === "local" && image.startsWith(`localhost/${project}-`)),
   );
   if (dryRun) {

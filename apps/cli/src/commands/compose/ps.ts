@@ -192,12 +192,13 @@ export function healthOf(container: Container): string | undefined {
 export function dockerStatus(container: Container, exitCode: number | undefined): string {
   const health = healthOf(container)?.replace("starting", "health: starting");
   const since = ago(Date.now() - (container.state?.changedAt ?? Date.now()));
+  const { unplaced } = container.unit;
   const statuses: Readonly<Record<string, string>> = {
     running: `Up ${since}${health ? ` (${health})` : ""}`,
     restarting: `Restarting ${since} ago`,
     exited: `Exited (${exitCode ?? 1}) ${since} ago`,
   };
-  return statuses[stateOf(container, exitCode)] ?? "Created";
+  return statuses[stateOf(container, exitCode)] ?? `Created${unplaced ? ` (${unplaced})` : ""}`;
 }
 
 /** Formats labels as Docker's listings do. */

@@ -79,6 +79,7 @@ export interface ImageConfig {
   readonly Entrypoint?: readonly string[] | null;
   readonly Cmd?: readonly string[] | null;
   readonly Env?: readonly string[] | null;
+  readonly Healthcheck?: { readonly Test?: readonly string[] };
   readonly Labels?: Readonly<Record<string, string>> | null;
 }
 

@@ -15,9 +15,11 @@ import { Output } from "../../output/output.js";
 import { separatePassedOn } from "../../passed-on.js";
 import { createProgram } from "../../program.js";
 import { exec } from "../exec/index.js";
+import { exec as execInContainer } from "./exec.js";
+import { inspect } from "./inspect.js";
 import { link } from "./link.js";
 import { containerInPlaceOf, containersIn, findContainer } from "./names.js";
-import { mountsOf } from "./run-mounts.js";
+import { mountsOf, planRunMounts } from "./run-mounts.js";
 import { runUnit } from "./run-unit.js";
 import { ls, rm } from "./volumes.js";
 
@@ -111,6 +113,15 @@ describe("names", () => {
     expect(() => findContainer(all, name)).toThrow(expect.objectContaining({ details }));
   });
 
+  it("lets no container_name hide the generated name or the ID of another container", () => {
+    for (const name of ["wiki-db-1", all[0].id.slice(0, 12)]) {
+      const other = replica("blog", "web", "@1.service", `, named ${name}`);
+      expect(findContainer(containersIn({ units: [other, ...units], states }), name)?.id).toBe(
+        all[0].id,
+      );
+    }
+  });
+
   it("lets exec and logs take a container's name, unless a unit has it", async () => {
     const api = { units: async () => units, states: async () => states };
     expect((await containerInPlaceOf(api, "wiki_pg"))?.unit.name).toBe("wiki-db@1.service");
@@ -143,6 +154,49 @@ it.each([
   ["/:/host", "host"],
 ])("takes the path of %s to be %s", (text, kind) => {
   expect(mountsOf({ volume: [text] })).toMatchObject([{ kind }]);
+});
+
+describe("the machine of run", () => {
+  const homes = { a_1: "m1", a_2: "m1", "shop.bind.state": "m2" };
+  const volumes = Object.entries(homes).map(([name, machine]) => ({
+    name,
+    machine,
+    machineName: machine,
+    state: "ready",
+  }));
+  const machines = async () => ["m1", "m2"].map((id) => ({ id, availability: "active" }));
+  const { context } = invocationWith({ volumes: { list: async () => volumes }, machines });
+  const plan = (...volume: string[]) =>
+    planRunMounts(context, mountsOf({ volume }), { volumes: new Map() }, { isAttached: true });
+
+  it("puts a new volume with those of its application, or else with the most others", async () => {
+    expect((await plan("shop_data:/data")).machine).toBe("m2");
+    expect((await plan("other:/data")).machine).toBe("m1");
+  });
+
+  it("refuses volumes on two machines, and names the move", async () => {
+    const hint = expect.stringContaining("flotilla volume move shop.bind.state m1");
+    await expect(plan("a_1:/a", "shop.bind.state:/b")).rejects.toMatchObject({ hint });
+  });
+});
+
+it("gives a health status for a container that waits for its machine, and the reason", async () => {
+  const content = "[Container]\nImage=app\nHealthCmd=true\n";
+  const unit = {
+    name: "run-1.service",
+    description: "Docker container db",
+    desired: "launched",
+    unplaced: "m2 is down",
+    content,
+  };
+  const invocation = invocationWith({
+    ...{ units: async () => [unit], states: async () => [], findUnit: async () => unit },
+    ...{ network: async () => ({ attachments: [] }), volumes: { list: async () => [] } },
+    images: { inspect: async () => ({ config: {} }) },
+  });
+  await inspect(invocation, ["db"], { type: "container", format: "{{.State.Health.Status}}" });
+  expect(invocation.lines).toEqual(["starting\n"]);
+  await expect(execInContainer(invocation, ["db", "true"], {})).rejects.toThrow("m2 is down");
 });
 
 describe("the unit of run", () => {

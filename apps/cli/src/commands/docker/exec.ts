@@ -1,12 +1,13 @@
 import { readFile } from "node:fs/promises";
 import { messageOf } from "@flotilla/internal";
+import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 import { hasProcess, machineOf } from "../compose/containers.js";
 import { type CpOptions, cp as copy } from "../compose/cp.js";
 import { exec as execInUnit } from "../exec/index.js";
 import { assignments } from "../images/shared.js";
-import { getContainer, listContainers } from "./names.js";
+import { type DockerContainer, getContainer, listContainers } from "./names.js";
 import type { Verb } from "./shared.js";
 
 /** The options that `exec` and `run` share. */
@@ -26,7 +27,7 @@ const DETACHED = ["sh", "-c", '"$@" </dev/null >/dev/null 2>&1 &', "sh"];
 export const exec: Verb<ProcessOptions> = async (invocation, [name = "", ...argv], options) => {
   const { context, environment } = invocation;
   const { detach, interactive = false, tty = false, user, workdir } = options;
-  const container = getContainer(await listContainers(context.api), name);
+  const container = await placedContainer(context, name);
   if (!hasProcess(container)) throw new CliError(`container ${container.name} is not running`);
   const variables = await variablesOf(options, environment);
   await execInUnit(context, container.unit.name, detach ? [...DETACHED, ...argv] : argv, {
@@ -39,6 +40,14 @@ export const exec: Verb<ProcessOptions> = async (invocation, [name = "", ...argv
     },
   });
 };
+
+async function placedContainer({ api }: Context, name: string): Promise<DockerContainer> {
+  const container = getContainer(await listContainers(api), name);
+  const { unplaced } = container.unit;
+  if (unplaced === undefined) return container;
+  const hint = "flotilla doctor shows the way out";
+  throw new CliError(`container ${container.name} is not running: ${unplaced}`, { hint });
+}
 
 /** Returns the variables of `--env-file` and `--env`. As in Docker, a file's values are literal. */
 export async function variablesOf(
@@ -60,6 +69,6 @@ export const cp: Verb<CpOptions & { quiet?: boolean }> = (invocation, paths, opt
   const { context } = invocation;
   const warn = options.quiet || !process.stderr.isTTY ? (): void => undefined : context.warn;
   return copy({ ...invocation, context: { ...context, warn } }, paths, options, async (_, name) => [
-    getContainer(await listContainers(context.api), name),
+    await placedContainer(context, name),
   ]);
 };

@@ -67,8 +67,10 @@ async function containerObject(api: Client, name: string): Promise<object | unde
 function stateObject(one: Detailed): object {
   const Status = stateOf(one, one.exitCode);
   const changedAt = one.state && new Date(one.state.changedAt).toISOString();
-  const hasEnded = Status === "exited" && one.section.health.command?.length;
-  const health = healthOf(one) ?? (hasEnded ? "unhealthy" : undefined);
+  const isChecked = (one.section.health.command ?? one.config.Healthcheck?.Test)?.length;
+  // Scripts poll it, also while the container waits for its machine.
+  const idle = Status === "exited" ? "unhealthy" : "starting";
+  const health = healthOf(one) ?? (isChecked && Status !== "running" ? idle : undefined);
   return {
     ...{ Status, Running: /^r/.test(Status), Paused: false, Restarting: Status === "restarting" },
     ...{ Pid: one.state?.mainPid ?? 0, ExitCode: one.exitCode ?? Number(one.status === "failed") },

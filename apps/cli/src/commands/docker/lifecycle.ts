@@ -86,6 +86,12 @@ export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }
 /** `flotilla docker restart`. */
 export const restart: Verb<{ timeout?: string }> = ({ context }, names, { timeout }) =>
   change(context, names, async (containers) => {
+    // This changes nothing, but fails before the stop if the caller may not start one again.
+    for (const { unit } of containers.filter(
+      (one) => one.unit.desired === "launched" && hasProcess(one),
+    )) {
+      await context.api.put(unit.name, { desired: "launched" });
+    }
     await stopContainers(muted(context), containers, timeoutOption(timeout));
     const ids = new Set(containers.map(({ id }) => id));
     const stopped = (await listContainers(context.api)).filter(({ id }) => ids.has(id));

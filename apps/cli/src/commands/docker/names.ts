@@ -93,13 +93,14 @@ export function findContainer(
   given: string,
 ): DockerContainer | undefined {
   const wanted = given.replace(/^\//, "");
-  const otherNames = ({ unit }: DockerContainer): unknown[] => [
-    ...[unit.name, stemOf(unit), givenName(unit)],
-    unit.global && `${stemOf(unit)}-1`,
+  // Any project can choose any container_name, so that must not hide a name or ID of another.
+  const tests: ((one: DockerContainer) => unknown)[] = [
+    ({ id }) => wanted.length >= 12 && id.startsWith(wanted),
+    ({ unit }) => [unit.name, stemOf(unit), unit.global && `${stemOf(unit)}-1`].includes(wanted),
+    ({ name, unit }) => name === wanted || givenName(unit) === wanted,
+    ({ id }) => wanted.length >= 3 && id.startsWith(wanted),
   ];
-  const named = all.filter((one) => one.name === wanted || otherNames(one).includes(wanted));
-  const isId = named.length === 0 && wanted.length >= 3;
-  const found = isId ? all.filter(({ id }) => id.startsWith(wanted)) : named;
+  const found = tests.map((test) => all.filter(test)).find(({ length }) => length > 0) ?? [];
   if (found.length <= 1) return found[0];
   throw new CliError(printable(`the container name ${given} is ambiguous`), {
     code: "ambiguous",

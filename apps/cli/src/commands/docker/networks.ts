@@ -6,7 +6,7 @@ import { ifAbsent } from "../compose/ownership.js";
 import { type Detailed, withDetails } from "./details.js";
 import { hasName, type Listing, type ListOptions, printList } from "./listing.js";
 import { checkName, listContainers } from "./names.js";
-import { forEach, sortedMap, type Verb } from "./shared.js";
+import { forEach, refuseName, sortedMap, type Verb } from "./shared.js";
 
 interface Network {
   /** It also serves as the ID. */
@@ -58,11 +58,14 @@ export const ls: Verb<ListOptions> = async ({ context }, _, options) =>
   printList(context, await listNetworks(context.api), NETWORKS, options);
 
 /** `flotilla docker network create`. */
-export const create: Verb = async ({ context: { api, output } }, [name = ""]) => {
+export const create: Verb = async ({ context }, [name = ""]) => {
+  const { api, output } = context;
   checkName("network", name);
   if (await networkObject(api, name))
     throw new CliError(`network with name ${name} already exists`);
-  await api.secrets.set("config", name + RECORD, "Made by flotilla docker network create\n");
+  await api.secrets
+    .set("config", name + RECORD, "Made by flotilla docker network create\n")
+    .catch((error) => refuseName(context, "network", name, error));
   await output.write(`${name}\n`);
 };
 

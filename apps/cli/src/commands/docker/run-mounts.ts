@@ -44,8 +44,8 @@ export async function planRunMounts(
   const hasPaths = mounts.some(({ kind }) => kind !== "volume");
   // A limited caller may not mount a machine's paths.
   const own = hasPaths && project === undefined ? await ownMachine(context) : undefined;
-  const required =
-    inherited.machine ?? (isAttached ? await homeOf(context.api, mounts) : undefined);
+  const home = await homeOf(context.api, mounts);
+  const required = inherited.machine ?? (isAttached ? home : undefined);
   const plan = await planMounts(context, mounts, {
     own,
     required,
@@ -63,8 +63,8 @@ export async function planRunMounts(
 }
 
 /**
- * Returns the machine for new volumes: the one that has the most volumes already. Scripts fill volumes
- * one by one, and a container that mounts two of them needs both on one machine.
+ * Returns the machine for new volumes. Scripts fill volumes one by one, and a container that mounts
+ * two needs both on one machine. So they join those whose names start alike, or else the most others.
  */
 async function homeOf(api: Client, mounts: readonly RunMount[]): Promise<string | undefined> {
   const names = mounts.flatMap(({ kind, source }) => (kind === "volume" && source) || []);
@@ -73,8 +73,20 @@ async function homeOf(api: Client, mounts: readonly RunMount[]): Promise<string 
   const placed = volumes.filter(
     (one) => !one.anonymous && one.machine && /^(ready|pending)$/.test(one.state),
   );
-  if (placed.some(({ name }) => names.includes(name))) return undefined;
-  const count = (id: string): number => placed.filter(({ machine }) => machine === id).length;
+  const [first, ...rest] = placed.filter(({ name }) => names.includes(name));
+  const apart = rest.find(({ machine }) => machine !== first?.machine);
+  if (first && apart) {
+    const places = [first, apart]
+      .map((one) => `${one.name} is on ${one.machineName}`)
+      .join(", and ");
+    const hint = `run one container for each, or flotilla volume move ${apart.name} ${first.machineName}`;
+    throw new CliError(`cannot mount both volumes: ${places}`, { hint });
+  }
+  if (first) return undefined;
+  const firstWord = (name = ""): string => name.replace(/[_.-].*/, "");
+  const alike = placed.filter(({ name }) => firstWord(name) === firstWord(names[0]));
+  const count = (id: string): number =>
+    (alike[0] ? alike : placed).filter(({ machine }) => machine === id).length;
   return machines
     .filter(({ id, availability }) => availability === "active" && count(id) > 0)
     .sort((a, b) => count(b.id) - count(a.id))[0]?.id;

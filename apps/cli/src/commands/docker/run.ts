@@ -16,7 +16,7 @@ import { checkName, containersIn, getContainer, isExpired } from "./names.js";
 import { networkObject } from "./networks.js";
 import { mountsOf, planRunMounts } from "./run-mounts.js";
 import { type RunOptions, runUnit } from "./run-unit.js";
-import { muted, type Verb } from "./shared.js";
+import { muted, ownProject, type Verb } from "./shared.js";
 import { volumesFrom } from "./volumes-from.js";
 
 /** How long a machine may take to load a new container. */
@@ -49,18 +49,16 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
     const body = { image, credentials, content, name: stem, remove: options.rm === true };
     await runOneOff(context, body, { ...options, copies: plan.copies });
   } catch (error) {
-    throw withRunExitCode(toCliError(error));
+    const failure = withRunExitCode(toCliError(error));
+    if (!(failure instanceof CliError)) throw failure;
+    // The user has not written the unit's file, so a place in it means nothing.
+    const details = failure.details.map((line) => line.replace(/^\S+\.container:\d+: \w+=: /, ""));
+    const message = failure.message.replace(/^\S*run-\w{12}\.service/, "the container");
+    throw Object.assign(failure, { message, details });
   } finally {
     for (const name of copied) await context.api.volumes.remove(name, { force: true });
   }
 };
-
-/** Returns the project that the caller is limited to, if it is limited. */
-async function ownProject({ api }: Context): Promise<string | undefined> {
-  const [only, ...others] = await api.projects.list();
-  if (only === undefined || others.length > 0) return undefined;
-  return (await api.projects.check(only.name, { units: [] })).limited ? only.name : undefined;
-}
 
 /** Removes the containers with `--rm` that have exited, and checks the names in the options. */
 async function checkNames(context: Context, options: RunOptions): Promise<void> {

@@ -35,6 +35,26 @@ export function muted(context: Context): Context {
   return { ...context, output: context.output.writingBy(async () => undefined) };
 }
 
+/** Returns the project that the caller is limited to, if it is limited. */
+export async function ownProject({ api }: Context): Promise<string | undefined> {
+  const [only, ...others] = await api.projects.list();
+  if (only === undefined || others.length > 0) return undefined;
+  return (await api.projects.check(only.name, { units: [] })).limited ? only.name : undefined;
+}
+
+/** Explains why a limited caller cannot create a volume or a network. Other errors are rethrown. */
+export async function refuseName(
+  context: Context,
+  kind: string,
+  name: string,
+  error: unknown,
+): Promise<never> {
+  const project = ClientError.is(error) && error.status === 403 && (await ownProject(context));
+  if (!project) throw error;
+  const hint = `choose an unused name that starts with ${project}_`;
+  throw new CliError(`cannot create ${kind} ${name}: project ${project} may not use it`, { hint });
+}
+
 /** Formats a size as Docker does, such as `4.26MB`, or `4.063MiB` if it is `binary`. */
 export function dockerSize(bytes: number, binary = false): string {
   const base = binary ? 1_024 : 1_000;

@@ -49,7 +49,9 @@ const LIST = {
 };
 const ALL = { "-a, --all": "include stopped containers" };
 const PRUNE = { "-a, --all": "also those that have tags", "-f, --force": "do not ask" };
-const NOT_PRUNED = { "--volumes": "name them to flotilla docker volume rm" };
+const NOT_PRUNED = {
+  "--volumes": "leave it out, and delete each volume with flotilla docker volume rm NAME",
+};
 
 const PROCESS = {
   "-d, --detach": "leave it running in the background",
@@ -192,9 +194,12 @@ export const VERBS: Readonly<Record<string, Definition>> = {
 export const LACKING: Options = {
   buildx: "flotilla docker build",
   kill: "flotilla docker stop -t 0 CONTAINER, or flotilla compose kill -s SIGNAL SERVICE",
+  pause: "flotilla docker stop CONTAINER",
+  port: "flotilla docker ps shows the published ports",
   wait: "flotilla compose wait SERVICE, or flotilla docker logs -f CONTAINER",
   "container prune": "flotilla docker ps -f status=exited lists what flotilla docker rm can remove",
   "network connect": "name the network in the Compose file, or in flotilla docker run --network",
+  "network prune": "leave it out; an unused network takes no resources",
   "volume prune": "flotilla docker volume ls -f dangling=true lists the unused volumes",
   ...Object.fromEntries(
     ["commit", "load", "logout", "push", "save"].map((verb) => [verb, `flotilla image ${verb}`]),

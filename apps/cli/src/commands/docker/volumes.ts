@@ -5,7 +5,7 @@ import { printable } from "../../output/printable.js";
 import { ifAbsent } from "../compose/ownership.js";
 import { labelsText } from "../compose/ps.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
-import { forEach, sortedMap, type Verb } from "./shared.js";
+import { forEach, refuseName, sortedMap, type Verb } from "./shared.js";
 
 /** `units` has only those that exist. */
 type Volume = VolumeInfo & { readonly labels: Readonly<Record<string, string>> };
@@ -55,7 +55,9 @@ export const ls: Verb<ListOptions> = async ({ context }, _, options) =>
 /** `flotilla docker volume create`. */
 export const create: Verb<{ name?: string }> = async ({ context }, [given], options) => {
   const name = given ?? options.name ?? randomBytes(32).toString("hex");
-  await context.api.volumes.create(name, {});
+  await context.api.volumes
+    .create(name, {})
+    .catch((error) => refuseName(context, "volume", name, error));
   await context.output.write(`${name}\n`);
 };
 

@@ -97,5 +97,9 @@ see 'tag' "docker tag localhost/plain-image localhost/plain-image:2; docker imag
 see 'image inspect' "docker image inspect -f '{{.Config.Labels.word}} {{.Os}}' localhost/plain-image:2"
 see 'run by image ID' 'docker run --rm $(docker images -q localhost/plain-image:2) echo ran'
 see 'rmi' 'docker rmi localhost/plain-image:2; docker images -q localhost/plain-image:2; docker rmi localhost/plain-image:2'
+printf 'services: { built: { build: . } }\n' >built.yaml
+docker compose down
+docker compose -f built.yaml create
+see 'compose down --rmi' 'docker images | grep -c plain-built; docker compose -f built.yaml down --rmi local >&2; docker images | grep -c plain-built'
 see 'versions' "docker -v | cut -c1-17; docker version -f {{.Server.Version}} | cut -d. -f1; docker compose version --short | cut -d. -f1
   docker compose version | cut -c1-22; docker compose >/dev/null; docker info -f {{.OSType}}"
