@@ -25,7 +25,13 @@ const OPERANDS = {
   ls: [],
   version: [],
 };
-const VALUES = { "--pull": "never", "--policy": "always", "--format": "json", "--output": "json" };
+const VALUES = {
+  "--rmi": "local",
+  "--pull": "never",
+  "--policy": "always",
+  "--format": "json",
+  "--output": "json",
+};
 
 function optionsIn(text: string) {
   const found = text.matchAll(/^ {2}(?:(-\w), | {4})(--[\w-]+)(?: (\w+))?(?: {2}|$)/gm);
