@@ -129,7 +129,7 @@ describe.runIf(canRunStandby && hasDisks)("checkpoints under faults", { timeout:
     const ended = project.run(command);
     const hasBegun = () =>
       cluster.machines.find((machine, i) => count(machine) > counts[i] + skipped);
-    const leader = await waitFor(`the step ${step}`, hasBegun, { ...SLOWLY, intervalMs: 2 });
+    const leader = await waitFor(`the step ${step}`, hasBegun, { ...SLOWLY, intervalMs: 10 });
     const victim = cluster.machines.find(({ name }) => name === fault);
     if (victim === undefined) await leader.restartDaemon("SIGKILL");
     else {

@@ -9,5 +9,7 @@ export async function confirm(): Promise<boolean> {
     return false;
   } finally {
     lines.close();
+    // Only a terminal echoes the end of the answer.
+    if (!process.stdin.isTTY) process.stderr.write("\n");
   }
 }

@@ -3,7 +3,7 @@ import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../number-option.js";
 import { shortTime } from "../../output/times.js";
-import { dataRows, nameOf, omittedRow } from "./checkpoints.js";
+import { nameOf, omittedRow } from "./checkpoints.js";
 import { confirm } from "./confirm.js";
 import { follow } from "./deployment/follow.js";
 import {
@@ -66,8 +66,11 @@ async function rollbackData(
   const rows = data.map((one) => ["restore", nameOf(one), `on ${one.machineName}`]);
   const text = [
     `Plan for restoring revision ${restores} of project ${project} with its data:\n`,
-    dataRows([...rows, ...omitted.map(omittedRow)]),
-    servicesText(plan.services.filter(({ action }) => action !== "restart")),
+    servicesText(
+      plan.services.filter(({ action }) => action !== "restart"),
+      [],
+      [...rows, ...omitted.map(omittedRow)],
+    ),
     `All containers stop meanwhile. Everything that was written to the restored data since ${shortTime(at)} is discarded.\n`,
     `The replaced data is kept as the checkpoint of revision ${plan.checkpoint?.revision}.\n`,
   ].join("");

@@ -57,13 +57,17 @@ export function planText(
   return `Plan for project ${plan.project}:\n${dataRows(rows)}${checkpointText(plan)}`;
 }
 
-/** Formats the rows of services. */
+/** Formats the rows of services, aligned with the rows `above` them. */
 export function servicesText(
   plans: readonly ServicePlan[],
   services: readonly ConvertedService[] = [],
+  above: readonly string[][] = [],
 ): string {
   const convertedOf = (name: string) => services.find(({ service }) => service === name);
-  return dataRows(plans.map((one) => serviceRow(one, convertedOf(one.service), false)));
+  return dataRows([
+    ...above,
+    ...plans.map((one) => serviceRow(one, convertedOf(one.service), false)),
+  ]);
 }
 
 /** Formats the rows that differ from the printed plan, as they do after an image was built. */

@@ -31,7 +31,7 @@ const WAIT_MS = 10 * 60_000;
  */
 export class Holds implements PreparationHook {
   readonly name: string = "backups";
-  readonly #held = new Set<UnitFilter>();
+  readonly #held = new Set<{ readonly matches: UnitFilter; readonly reason: string }>();
   readonly #log: Logger;
   #units: MachineUnits | undefined;
 
@@ -55,8 +55,7 @@ export class Holds implements PreparationHook {
         () => undefined,
         errorText,
       );
-      const isHeld = [...this.#held].some((matches) => matches(model));
-      return isHeld ? "its data is being backed up or restored" : broken;
+      return [...this.#held].find(({ matches }) => matches(model))?.reason ?? broken;
     };
     let shown: string | undefined;
     for (let reason = await obstacle(); reason !== undefined; reason = await obstacle()) {
@@ -85,17 +84,21 @@ export class Holds implements PreparationHook {
   }
 
   /** Keeps the matching units from starting until the result is disposed of. */
-  block(matches: UnitFilter): Disposable {
-    const own: UnitFilter = (model) => matches(model);
+  block(matches: UnitFilter, reason: string): Disposable {
+    const own = { matches, reason };
     this.#held.add(own);
     return { [Symbol.dispose]: () => void this.#held.delete(own) };
   }
 
   /** Stops the matching units until the result is disposed of. Jobs are left to finish first. */
-  async hold(matches: UnitFilter, signal: AbortSignal): Promise<Hold> {
+  async hold(
+    matches: UnitFilter,
+    signal: AbortSignal,
+    reason = "its data is being backed up or restored",
+  ): Promise<Hold> {
     await this.#untilNone(() => this.running(matches).filter(isJob), signal);
     const since = performance.now();
-    const block = this.block(matches);
+    const block = this.block(matches, reason);
     const restarted = new Set<string>();
     try {
       await this.#untilNone(() => {

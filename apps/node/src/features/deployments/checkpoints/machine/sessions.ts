@@ -32,6 +32,7 @@ interface Session {
 
 /** A deposed leader's request may arrive after the next one has settled the checkpoint. */
 const SETTLED_MAX = 1_000;
+const PAUSED = "it was paused for a checkpoint";
 
 /** Carries out the leader's requests on this machine. */
 export class Sessions {
@@ -42,7 +43,7 @@ export class Sessions {
 
   constructor(options: SessionOptions) {
     this.#options = options;
-    options.holds.block((model) => this.#awaitsData(model));
+    options.holds.block((model) => this.#awaitsData(model), "its data is being put in place");
     options.closing.addEventListener("abort", () => {
       for (const id of this.#open.keys()) void this.#close(id);
     });
@@ -87,11 +88,15 @@ export class Sessions {
       case "prepare":
         return { sizes: await disk.measure(parts, staged, signal) };
       case "stop":
-        session.block = holds.block(those(({ pause }) => pause === "freeze"));
+        session.block = holds.block(
+          those(({ pause }) => pause === "freeze"),
+          PAUSED,
+        );
         if (parts.some(({ pause }) => pause === "stop")) {
           session.hold = await holds.hold(
             those(({ pause }) => pause === "stop"),
             signal,
+            PAUSED,
           );
         }
         // The next steps would take a stopped writer for one that has failed, or that is ready.
