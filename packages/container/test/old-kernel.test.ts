@@ -1,0 +1,34 @@
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { checkContainerSupport } from "../src/index.js";
+import { stepsCommand } from "../src/oci/steps.js";
+
+const { available } = await checkContainerSupport();
+
+it.runIf(available)("sets the same mount options without mount_setattr, as on Linux 5.10", () => {
+  const cwd = mkdtempSync(join(tmpdir(), "flotilla-mounts-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  const script = join(import.meta.dirname, "../helper/container.pl");
+  const { argv } = stepsCommand({ perl: "perl", script }, "/dev/null", [
+    ["unshare"],
+    ["stage", join(cwd, "stage")],
+    ["bind", join(cwd, "source"), "a b", "rdR"],
+    ["bind", join(cwd, "source"), "a bc", "x"],
+    ["bind", join(cwd, "source"), "c", "R"],
+    ["read-only", "c"],
+    ["exec", "cut", "-d", " ", "-f", "5,6", "/proc/self/mountinfo"],
+  ]);
+  const prepare = `mkdir -p source stage; mount -t tmpfs -o noexec tmpfs source
+    mkdir source/inner; mount -t tmpfs -o nosuid,noatime tmpfs source/inner; exec "$@"`;
+  const mounts = (command: readonly string[]) =>
+    execFileSync("unshare", ["--mount", "sh", "-ec", prepare, "sh", ...command], { cwd })
+      .toString()
+      .match(/(?<=\/stage\/).*/g);
+  const old = mounts(argv.map((word) => word.replace(/mount_setattr=\d+/, "mount_setattr=9999")));
+  expect(old).toEqual(mounts(argv));
+  expect(old).toContain("a\\040b/inner ro,nosuid,nodev,noatime");
+  expect(old).toContain("a\\040bc rw,relatime");
+});
