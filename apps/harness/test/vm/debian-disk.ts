@@ -1,20 +1,42 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { hostPackageNames } from "@flotilla/cloud/host-packages";
+import { HOST_PACKAGES, hostPackageNames } from "@flotilla/cloud/host-packages";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 
-/** The packages of a server, and those that Flotilla needs. */
-const PACKAGES = [
-  ...["linux-image-cloud-amd64", "initramfs-tools", "zstd", "dbus", "apparmor", "openssh-server"],
-  ...["sudo", "ca-certificates", "curl", "firewalld"],
-  ...hostPackageNames("apt"),
-].join();
+/** A Debian to install. */
+export interface Guest {
+  readonly suite: "bullseye" | "trixie";
+  readonly architecture: "amd64" | "arm64";
+  readonly packages: readonly string[];
+}
+
+const SERVER = ["initramfs-tools", "zstd", "dbus", "openssh-server", "sudo", "curl"];
+const REQUIRED = HOST_PACKAGES.filter(({ isOptional }) => !isOptional);
+
+export const DEBIAN_13: Guest = {
+  suite: "trixie",
+  architecture: "amd64",
+  packages: [...SERVER, "apparmor", "ca-certificates", "firewalld", ...hostPackageNames("apt")],
+};
+
+export const DEBIAN_11: Guest = {
+  suite: "bullseye",
+  architecture: "amd64",
+  packages: [...SERVER, "ufw", ...hostPackageNames("apt").filter((name) => name !== "caddy")],
+};
+
+/** No test contacts nodejs.org, so Debian's Node stands in for its build. */
+export const DEBIAN_13_ARM: Guest = {
+  suite: "trixie",
+  architecture: "arm64",
+  packages: ["nodejs", "openssh-server", "sudo", ...hostPackageNames("apt", REQUIRED)],
+};
 
 /** What an installer and an administrator do. firewalld stays off until a test starts it. */
 const SET_UP = `cp -a "$TREE" root
-chroot root useradd --create-home --password '*' --shell /bin/bash core
+useradd --prefix "$PWD/root" --create-home --password '*' --shell /bin/bash core
 install -D -m 644 "$KEY" root/home/core/.ssh/authorized_keys
 echo 'core ALL=(ALL) NOPASSWD: ALL' >root/etc/sudoers.d/core
 echo debian >root/etc/hostname
@@ -22,32 +44,42 @@ echo 127.0.0.1 localhost debian >root/etc/hosts
 : >root/etc/resolv.conf
 echo /dev/vda / ext4 defaults 0 1 >root/etc/fstab
 printf 'auto eth0\\niface eth0 inet dhcp\\n' >root/etc/network/interfaces.d/eth0
-systemctl --quiet --root=root disable caddy firewalld
-tar -xzf "$ARCHIVE" -C root/usr/local --strip-components=1
+rm -f root/etc/systemd/system/*.wants/caddy.service root/etc/systemd/system/*.wants/firewalld.service
+[ -z "$ARCHIVE" ] || tar -xzf "$ARCHIVE" -C root/usr/local --strip-components=1
 mkfs.ext4 -q -E lazy_itable_init=0 -d root disk 8G
 rm -r root`;
 
-/** Returns a directory with Debian 13. It is installed once and then kept in .cache. */
-function debianTree(): string {
-  const script = join(import.meta.dirname, "debian.sh");
-  const hash = createHash("sha256").update(PACKAGES).update(readFileSync(script)).digest("hex");
-  const tree = join(REPOSITORY, `.cache/debian-13-${hash.slice(0, 16)}`);
+/** Returns a directory with the guest's files. It is installed once and then kept in .cache. */
+export function debianTree({ suite, architecture, packages }: Guest): string {
+  const script = join(
+    import.meta.dirname,
+    architecture === "arm64" ? "debian-arm64.sh" : "debian.sh",
+  );
+  const all = [`linux-image-cloud-${architecture}`, ...packages].join();
+  const hash = createHash("sha256").update(all).update(readFileSync(script)).digest("hex");
+  const tree = join(REPOSITORY, `.cache/debian-${suite}-${hash.slice(0, 16)}`);
   if (existsSync(tree)) return tree;
   mkdirSync(dirname(tree), { recursive: true });
-  rmSync(`${tree}.partial`, { recursive: true, force: true });
-  execFileSync("sh", [script, tree, PACKAGES]);
+  execFileSync("rm", ["-rf", "--one-file-system", `${tree}.partial`]);
+  execFileSync("sh", [script, tree, suite, all]);
   return tree;
 }
 
-/** Creates a disk with Debian 13 and Flotilla's archive, and returns QEMU's arguments that boot it. */
-export function installDebian(directory: string, archive: string, publicKey: string): string[] {
-  const tree = debianTree();
-  const env = { ...process.env, TREE: tree, ARCHIVE: archive, KEY: publicKey };
+/** Creates a guest's disk, with Flotilla's archive if one is given. Returns QEMU's arguments that boot it. */
+export function installDebian(
+  guest: Guest,
+  directory: string,
+  archive: string | undefined,
+  publicKey: string,
+): string[] {
+  const tree = debianTree(guest);
+  const env = { ...process.env, TREE: tree, ARCHIVE: archive ?? "", KEY: publicKey };
   execFileSync("sh", ["-ec", SET_UP], { cwd: directory, env });
+  const console = guest.architecture === "arm64" ? "ttyAMA0" : "ttyS0";
   return [
     ...["-kernel", join(tree, "vmlinuz"), "-initrd", join(tree, "initrd.img")],
     // Without the last two, QEMU translates the code of every new process again.
-    ...["-append", "root=/dev/vda console=ttyS0 net.ifnames=0 norandmaps mitigations=off"],
+    ...["-append", `root=/dev/vda console=${console} net.ifnames=0 norandmaps mitigations=off`],
     ...["-drive", `if=virtio,format=raw,file=${join(directory, "disk")}`],
   ];
 }

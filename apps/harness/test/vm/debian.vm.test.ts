@@ -7,7 +7,7 @@ import { FLOTILLA, waitFor } from "../../src/index.js";
 import { writeFiles } from "../images/support.js";
 import type { Machine } from "../membership/machines.js";
 import { UpdateSite } from "../updates/support.js";
-import { installDebian } from "./debian-disk.js";
+import { DEBIAN_13, installDebian } from "./debian-disk.js";
 import { createSshKey, GUEST_IP, HOST_IP, Lan, SLOW, VirtualMachine } from "./virtual-machine.js";
 
 const HOUR = 3_600_000;
@@ -98,7 +98,7 @@ describe("Debian 13 as a worker", { timeout: HOUR }, () => {
     lan = await Lan.create(site.root);
     archive = await buildArchive(site.root, process.execPath);
     const sshKey = createSshKey(site.root);
-    const install = (directory) => installDebian(directory, archive, `${sshKey}.pub`);
+    const install = (directory) => installDebian(DEBIAN_13, directory, archive, `${sshKey}.pub`);
     vm = new VirtualMachine({ parent: site.root, lan, sshKey, hostname: "debian", install });
     vm.powerOn();
     // An emulated machine stalls for longer than the default lease.

@@ -61,6 +61,7 @@ interface VirtualMachineOptions {
   readonly lan: Lan;
   readonly sshKey: string;
   readonly hostname: string;
+  readonly architecture?: "amd64" | "arm64";
   /** Creates the machine's disks in a directory, and returns QEMU's arguments for them. */
   readonly install: (directory: string) => string[];
 }
@@ -88,8 +89,18 @@ export class VirtualMachine implements AsyncDisposable {
 
   powerOn(): void {
     const [command, ...prefix] = this.#options.lan.prefix;
+    const machine =
+      this.#options.architecture === "arm64"
+        ? ["qemu-system-aarch64", "-machine", "virt", "-cpu", "cortex-a72"]
+        : [
+            "qemu-system-x86_64",
+            "-machine",
+            `q35,accel=${VirtualMachine.accelerator}`,
+            "-cpu",
+            "qemu64",
+          ];
     const args = [
-      ...["-machine", `q35,accel=${VirtualMachine.accelerator}`, "-cpu", "qemu64", "-m", "1G"],
+      ...[...machine, "-m", "1G"],
       ...["-nodefaults", "-display", "none", "-serial", "stdio", "-device", "virtio-rng-pci"],
       ...this.#hardware,
       ...["-netdev", "tap,id=lan,ifname=tap0,script=no,downscript=no"],
@@ -97,7 +108,7 @@ export class VirtualMachine implements AsyncDisposable {
     ];
     this.#qemu = new RealProcess({
       command,
-      args: [...prefix, "qemu-system-x86_64", ...args],
+      args: [...prefix, ...args],
       log: this.#path("console"),
     });
   }

@@ -1,0 +1,116 @@
+// `npm run arm64 -w @flotilla/harness`
+import { execFileSync } from "node:child_process";
+import { createHash } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { RealProcess, waitFor } from "../../src/index.js";
+import { writeFiles } from "../images/support.js";
+import { NODE_MIRROR } from "../ssh-setup/laptop.js";
+import { DEBIAN_13_ARM, debianTree } from "./debian-disk.js";
+import { GuestCluster, HOUR } from "./guest-cluster.js";
+import { GUEST_IP, HOST_IP } from "./virtual-machine.js";
+
+const service = (tag: string, port: number, deploy: string) => `
+    image: ${HOST_IP}:5000/busybox:${tag}
+    command: [/busybox, sh, -c, "/busybox uname -m >/cpu; exec /busybox httpd -f"]
+    ports: ["${port}:80"]
+    deploy: ${deploy}`;
+
+const COMPOSE = `name: mixed
+services:
+  both: ${service("both", 8080, "{ mode: global }")}
+  arm: ${service("arm64", 8081, "{ mode: global }")}
+  intel: ${service("amd64", 8082, "{ mode: global }")}
+`;
+
+/** Serves the files of a directory by the last part of the path, which is all that a pull needs. */
+const REGISTRY = `require("node:http").createServer(({ url }, response) => {
+  const name = url.split("/").at(-1);
+  const body = name ? require("node:fs").readFileSync(process.argv[1] + "/" + name) : "{}";
+  const type = url.includes("/manifests/") ? JSON.parse(body).mediaType : "application/octet-stream";
+  response.writeHead(200, { "content-type": type, "content-length": body.length }).end(body);
+}).listen(5000, () => console.log("listening"))`;
+
+/** Writes an image of BusyBox for each CPU, and the index `both`. Returns their directory. */
+function writeImages(parent: string, folders: Record<string, string>): string {
+  const directory = writeFiles(parent, {});
+  const store = (type: string, content: Buffer | object, tag?: string) => {
+    const mediaType = `application/vnd.oci.image.${type}`;
+    const bytes = Buffer.isBuffer(content)
+      ? content
+      : Buffer.from(JSON.stringify({ ...content, mediaType }));
+    const digest = `sha256:${createHash("sha256").update(bytes).digest("hex")}`;
+    for (const name of [digest, tag ?? digest]) writeFileSync(join(directory, name), bytes);
+    return { mediaType, digest, size: bytes.length };
+  };
+  const manifests = Object.entries(folders).map(([architecture, folder]) => {
+    const tar = execFileSync("tar", ["-c", "-C", folder, "busybox"], { maxBuffer: 2 ** 24 });
+    const layer = store("layer.v1.tar", tar);
+    const platform = { os: "linux", architecture };
+    const config = store("config.v1+json", {
+      ...platform,
+      rootfs: { type: "layers", diff_ids: [layer.digest] },
+    });
+    return {
+      ...store("manifest.v1+json", { schemaVersion: 2, config, layers: [layer] }, architecture),
+      platform,
+    };
+  });
+  store("index.v1+json", { schemaVersion: 2, manifests }, "both");
+  return directory;
+}
+
+describe("Debian 13 on arm64 as the worker of an x86-64 manager", { timeout: HOUR }, () => {
+  const cluster = new GuestCluster();
+  let registry: RealProcess;
+
+  beforeAll(async () => {
+    const { root } = cluster.site;
+    await cluster.start(DEBIAN_13_ARM);
+    const images = writeImages(root, {
+      amd64: "/bin",
+      arm64: join(debianTree(DEBIAN_13_ARM), "usr/bin"),
+    });
+    const [command, ...args] = [...cluster.lan.prefix, process.execPath, "-e", REGISTRY, images];
+    registry = new RealProcess({ command, args, log: join(root, "registry.log") });
+    await waitFor("the registry", () => registry.output().includes("listening"));
+  }, HOUR);
+  afterAll(async () => {
+    await registry?.kill();
+    await cluster[Symbol.asyncDispose]();
+  }, HOUR);
+
+  it("is set up over SSH with a Node for its CPU", async () => {
+    const printed = await cluster.addGuest();
+    expect(printed).toMatch(/^Plan for .*, arm64\):\n {2}install Flotilla/);
+    expect(printed).not.toMatch(/container cannot|cannot reach|trial container failed/);
+  });
+
+  it("runs an image only where it can, and the plan says so", async () => {
+    const file = join(writeFiles(cluster.site.root, { "compose.yaml": COMPOSE }), "compose.yaml");
+    const up = (...more: string[]) => cluster.ok("compose", "-f", file, "up", "-d", ...more);
+    expect(await up()).toMatch(/busybox:amd64 is only for amd64, so it cannot run on debian/);
+    const places = [`${HOST_IP}:8080`, `${GUEST_IP}:8080`, `${GUEST_IP}:8081`, `${HOST_IP}:8082`];
+    const cpus = await Promise.all(places.map((place) => cluster.get(`${place}/cpu`)));
+    expect(cpus.join("")).toBe("x86_64\naarch64\naarch64\nx86_64\n");
+    expect(
+      JSON.parse(await cluster.manager.ok("compose", "-f", file, "ps", "-a", "-o", "json")),
+    ).toHaveLength(4);
+    expect((await up("--dry-run")).match(/^ +place .*/gm)).toEqual([
+      expect.stringMatching(/ arm +only on arm64 machines/),
+      expect.stringMatching(/ intel +only on amd64 machines/),
+    ]);
+  });
+
+  it("updates both CPUs with one command", async () => {
+    const limits = ["--rejoin-within=20min", "--healthy-for=0", "--timeout=50min"];
+    const printed = await cluster.ok("update", "apply", NODE_MIRROR, ...limits);
+    const { releases, machines } = await cluster.manager.api.updates.status();
+    const [{ version }] = releases;
+    expect(printed).toContain(`Update to ${version}: done`);
+    expect(releases.map(({ architecture }) => architecture).sort()).toEqual(["amd64", "arm64"]);
+    expect(machines).toMatchObject([0, 1].map(() => ({ version, state: "done" })));
+    expect(await cluster.get(`${GUEST_IP}:8081/cpu`)).toBe("aarch64\n");
+  });
+});
