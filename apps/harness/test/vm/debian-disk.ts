@@ -35,7 +35,7 @@ export const DEBIAN_13_ARM: Guest = {
 };
 
 /** What an installer and an administrator do. firewalld stays off until a test starts it. */
-const SET_UP = `cp -a "$TREE" root
+const SET_UP = `cp -a "$TREE/." root
 useradd --prefix "$PWD/root" --create-home --password '*' --shell /bin/bash core
 install -D -m 644 "$KEY" root/home/core/.ssh/authorized_keys
 echo 'core ALL=(ALL) NOPASSWD: ALL' >root/etc/sudoers.d/core

@@ -10,7 +10,7 @@ import { GUEST_IP, HOST_IP, Lan, SLOW, VirtualMachine } from "./virtual-machine.
 export const HOUR = 3_600_000;
 
 /** An emulated machine stalls for longer than the default lease. */
-const SETTINGS = ["machine-ttl=300", `insecure-registries=${HOST_IP}:5000`];
+const SETTINGS = ["machine-ttl=3600", `insecure-registries=${HOST_IP}:5000`];
 
 /** A manager on the host, a laptop beside it, and a guest that the laptop can add over SSH. */
 export class GuestCluster implements AsyncDisposable {
@@ -38,7 +38,13 @@ export class GuestCluster implements AsyncDisposable {
       "ConnectTimeout 120\nServerAliveInterval 120\nKexAlgorithms curve25519-sha256\n",
     );
     const sshKey = join(this.laptop.home, "right");
-    const install = (directory) => installDebian(guest, directory, archive, `${sshKey}.pub`);
+    const isEmulated = architecture === "arm64" || VirtualMachine.accelerator === "tcg";
+    // The guest's clock counts instructions, so that its own time limits hold on a busy host.
+    const clock = isEmulated ? ["-icount", "shift=1"] : [];
+    const install = (directory) => [
+      ...installDebian(guest, directory, archive, `${sshKey}.pub`),
+      ...clock,
+    ];
     this.vm = new VirtualMachine({
       parent: root,
       lan,

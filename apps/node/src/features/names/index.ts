@@ -100,7 +100,11 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
       },
     },
     start({ router, units: { supervisor, serving } }) {
-      networkCheckRoutes(router, context, network, async () => service?.flush());
+      networkCheckRoutes(router, context, network, async () => {
+        await service?.flush();
+        if (service?.problem === undefined) return;
+        throw new NodeError("failed", `cannot start the name server: ${service.problem}`);
+      });
       const follow = ({ name, address, mainPid }: UnitStatus): void => {
         const pid = address === undefined || mainPid === 0 ? undefined : mainPid;
         if (pid === pids.get(name)) return;
