@@ -247,7 +247,7 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 }, () => {
         "/busybox",
         "wget",
         "-qO-",
-        "http://web-1/",
+        "http://web/",
       ];
       expect((await succeeds(laptop.flotilla(...compose, ...get))).stdout).toBe("hello");
     }
