@@ -39,6 +39,7 @@ interface Tenant {
 const tenants = new Map<string, Tenant>();
 const removed: Tenant[] = [];
 let grants: { to: Tenant; of: Tenant; kind: Kind }[] = [];
+const grantsTried: [to: string, of: string, kind: Kind][] = [];
 let markers = 0;
 
 const resourceOf = (project: string, kind: Kind) => `${project}_${kind}`;
@@ -222,7 +223,6 @@ function requests(): string[] {
     )
     .map((path) => (path.endsWith("/events") ? `${path}?back=1000&follow=false` : path));
 }
-const grantsTried: [string, string, Kind][] = [];
 
 /** Each project tries everything. No answer may have a marker that it was never allowed to see. */
 async function check(all: readonly Tenant[] = [...tenants.values()]): Promise<void> {
@@ -306,21 +306,25 @@ describe.runIf(canRunNetworkCluster)("limited credentials", () => {
     await cluster.api.secrets.set("secret", "api-key", Buffer.from("old"));
     await cluster.api.projects.changeGrants("shop", { grant: { secrets: ["api-key"] } });
     await shop.ok("flotilla compose up");
-    const run = "flotilla compose run -T --name shop-once -e TOKEN=hunter2 job printenv TOKEN";
+    const run = "flotilla compose run -T --name shop-once -e TOKEN=hunter2 job sh -c 'echo $TOKEN'";
     expect(await shop.ok(run)).toBe("hunter2\n");
-    expect(JSON.stringify(await cluster.api.unit("shop-once.service"))).not.toContain("hunter2");
+    expect
+      .soft(JSON.stringify(await cluster.api.unit("shop-once.service")))
+      .not.toContain("hunter2");
 
-    expect(await cluster.ok("project", "revoke", "shop", "--secret", "api-key")).toMatch(
-      /Revoked secret: +api-key: the old version stays in shop-web@.service, shop-web@1.service/,
-    );
-    await expect(cluster.api.scaling.scale("shop-web@.service", { count: 2 })).rejects.toThrow(
-      "project shop may no longer use secret api-key",
-    );
+    expect
+      .soft(await cluster.ok("project", "revoke", "shop", "--secret", "api-key"))
+      .toMatch(
+        /Revoked secret: +api-key: the old version stays in shop-web@.service, shop-web@1.service/,
+      );
+    await expect
+      .soft(cluster.api.scaling.scale("shop-web@.service", { count: 2 }))
+      .rejects.toThrow("project shop may no longer use secret api-key");
     await shop.ok("flotilla compose kill job");
     const { findings } = await cluster.api.doctor();
-    expect(findings.filter(({ where }) => where.startsWith("shop-"))).toMatchObject([
-      { code: "grant-revoked", where: "shop-web@.service" },
-    ]);
+    expect
+      .soft(findings.filter(({ where }) => where.startsWith("shop-")))
+      .toMatchObject([{ code: "grant-revoked", where: "shop-web@.service" }]);
     const entries = await cluster.api.audit({ project: "shop", limit: 1_000 });
     expect(entries.map(({ action, details }) => `${action} ${details}`)).toContain(
       "projects revoke revoke.secrets=api-key",
