@@ -320,6 +320,12 @@ describe.runIf(canRunNetworkCluster)("limited credentials", () => {
     await expect
       .soft(cluster.api.scaling.scale("shop-web@.service", { count: 2 }))
       .rejects.toThrow("project shop may no longer use secret api-key");
+    const set = await cluster.api.secrets.set("secret", "api-key", Buffer.from("new"));
+    expect.soft(set.withheld).toEqual(["shop-web@.service", "shop-web@1.service"]);
+    const again = "flotilla compose stop web; flotilla compose start web";
+    expect
+      .soft(await shop.ok(`(${again}) >&2; flotilla compose exec -T web cat /run/secrets/key`))
+      .toBe("old");
     await shop.ok("flotilla compose kill job");
     const { findings } = await cluster.api.doctor();
     expect

@@ -29,6 +29,8 @@ export interface SecretValue {
 export interface PutSecretResult extends SecretInfo {
   /** False if it already had this value; no unit is restarted then. */
   readonly changed: boolean;
+  /** The units of `outdated` that keep their version, because their project's grant was revoked. */
+  readonly withheld?: readonly string[];
 }
 
 /** Options for removing a secret or config file. */

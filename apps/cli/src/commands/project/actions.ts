@@ -102,6 +102,8 @@ function detailText(project: ProjectDetail): string {
   const { name, createdAt, revision, services, limits, grants, owns, copy, revoked = [] } = project;
   const listed = (kind: string, names: readonly string[]): string =>
     names
+      // Each one-off container leaves such a name behind.
+      .filter((one) => kind !== "unit" || !project.reserved?.includes(`unit/${one}`))
       .map((one) => {
         const owner = project.grantOwners?.[`${kind}/${one}`];
         if (owner !== undefined) return `${one} (of project ${owner})`;

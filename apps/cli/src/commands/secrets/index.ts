@@ -81,10 +81,17 @@ function addVerbs(parent: Command, kind: SecretKind, context: ContextOf): void {
     });
 }
 
-function setText(kind: SecretKind, { name, version, changed, outdated }: PutSecretResult): string {
+function setText(kind: SecretKind, result: PutSecretResult): string {
+  const { name, version, changed, outdated, withheld = [] } = result;
   if (!changed) return `Unchanged: ${kind} ${name} already has this value (version ${version})\n`;
-  const rolling = outdated.length === 0 ? "" : `Rolling ${outdated.join(", ")}\n`;
-  return `Set ${kind} ${name} (version ${version})\n${rolling}`;
+  const line = (label: string, units: readonly string[]): string =>
+    units.length === 0 ? "" : `${label} ${units.join(", ")}\n`;
+  const rolling = line(
+    "Rolling",
+    outdated.filter((unit) => !withheld.includes(unit)),
+  );
+  const kept = line("No longer granted, so not updated:", withheld);
+  return `Set ${kind} ${name} (version ${version})\n${rolling}${kept}`;
 }
 
 async function list({ api, output }: Context, kind: SecretKind, fields: string[]): Promise<void> {

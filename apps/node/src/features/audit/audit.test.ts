@@ -26,6 +26,9 @@ const CALLERS: Record<string, Caller> = {
   ci: { kind: "user", name: 'token "ci"', role: "deploy", project: "shop" },
 };
 
+const MACHINE = "a".repeat(32);
+const NAMES = { [MACHINE]: "n3" };
+
 let sequence = 0;
 function record(lane: Lane, share: string, fields: Partial<AuditEntry> = {}): AuditRecord {
   const time = ++sequence;
@@ -57,7 +60,7 @@ async function node() {
   const router = new Router()
     .limit(async () => undefined)
     .observe(
-      recorder({ queue, machine: "n1", isWorker: false, projectOf, nameOf: () => undefined }),
+      recorder({ queue, machine: "n1", isWorker: false, projectOf, nameOf: (_, id) => NAMES[id] }),
     );
   const accept = async ({ request, response }) => {
     if (request.method !== "GET") await readJson(request);
@@ -110,6 +113,7 @@ describe("requests", () => {
       argv: ["psql", "--password=hunter2"],
       environment: { A: "hunter2" },
       user: "root",
+      machine: MACHINE,
     });
     await send("ci", "POST /units/shop-db@1.service/exec", { argv: ["A=hunter2 psql"] });
     await send("admin", `PUT /alerts/${encodeURIComponent("https://localhost/hunter2")}`, {});
@@ -122,7 +126,14 @@ describe("requests", () => {
       entries.map((e) => [e.caller, e.project, e.action, e.target, e.details, e.outcome]),
     ).toEqual([
       ['token "admin"', "shop", "secrets set", "shop_db", undefined, "ok"],
-      ['token "ci"', "shop", "exec", "shop-db@1.service", "user=root program=psql", "ok"],
+      [
+        'token "ci"',
+        "shop",
+        "exec",
+        "shop-db@1.service",
+        "user=root machine=n3 program=psql",
+        "ok",
+      ],
       ['token "ci"', "shop", "exec", "shop-db@1.service", undefined, "ok"],
       ['token "admin"', undefined, "alerts set", "(hidden)", undefined, "ok"],
       ['token "admin"', undefined, "images pull", "localhost/a", undefined, "failed"],

@@ -11,6 +11,8 @@ import { ANONYMOUS, type Lane, shareOf } from "./records.js";
 /** A request that lasts longer is recorded before it ends, in milliseconds. */
 const STARTED_MS = 1_000;
 
+const MACHINE_ROUTE = "PUT /flotilla/v1/machines/:id/availability";
+
 /** Options of {@link recorder}. */
 export interface RecorderOptions {
   readonly queue: AuditQueue;
@@ -25,6 +27,8 @@ export interface RecorderOptions {
 /** Returns an observer of the router that turns requests into entries. */
 export function recorder(options: RecorderOptions): Observer {
   const { queue, machine, isWorker, projectOf, nameOf } = options;
+  const withMachineName = (details: string): string =>
+    details.replace(/(?<=\bmachine=)[0-9a-f]{32}\b/, (id) => nameOf(MACHINE_ROUTE, id) ?? id);
   return (observed) => {
     const { request, route, caller } = observed;
     const isKnown = caller !== undefined && caller.kind !== "anonymous";
@@ -62,6 +66,7 @@ export function recorder(options: RecorderOptions): Observer {
         action: actionOf(route, notedBody(request)),
         route,
         ...subject,
+        ...(subject.details && { details: clipped(withMachineName(subject.details)) }),
         ...end,
       };
       queue.add({ lane: to, share, entry });

@@ -27,7 +27,7 @@ export function backupFindings(known: Known, now: number): Finding[] {
   }
   if (settings === undefined) {
     const hint =
-      "run flotilla backup configure, or exclude each volume with x-flotilla: { backup: false }";
+      "run flotilla backup configure REPOSITORY --password-file FILE, or exclude each volume with x-flotilla: { backup: false }";
     if (items.length > 0) add("warning", "no-backups", "it has data, but no backups", hint);
     return findings;
   }

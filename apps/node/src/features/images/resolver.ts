@@ -128,7 +128,9 @@ export class ImageResolver {
     if (own !== undefined) await this.#options.writer.catchUp();
     if (isDigest(pinned) && own !== undefined && !own.names().has(pinned)) {
       const message = `${unit}: project ${own.project} does not have the pinned image ${displayName(pinned)}`;
-      throw new NodeError("not-allowed", message, { hint: "remove [X-Flotilla-Pins]" });
+      throw new NodeError("not-allowed", message, {
+        hint: "it may have been removed; flotilla compose up deploys the present image. In a unit file, remove [X-Flotilla-Pins]",
+      });
     }
     if (isDigest(pinned)) {
       const kept = [...keys, SIGNATURE_PIN, ACI_PIN].flatMap((key) =>

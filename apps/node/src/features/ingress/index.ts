@@ -109,7 +109,7 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Featu
     events: addressEvents,
     start({ router, engine, presence, units }) {
       ingressRoutes(router, parts);
-      logRoutes(router, { ...parts, directory });
+      logRoutes(router, { ...parts, directory, ownedSince: (...id) => ownership.since(...id) });
       addressRoutes(router, context);
       if (proxy !== undefined) {
         const lease = (): bigint | undefined => presence.lease;

@@ -30,14 +30,18 @@ const FORMS: Record<GrantKind, [read: (text: string) => string | undefined, exam
 export const GRANT_KINDS: readonly GrantKind[] = Object.keys(FORMS) as GrantKind[];
 
 /** Returns a project with changed grants and limits. Throws NodeError for an invalid change. */
-export function withGrants(record: ProjectRecord, change: PostProjectGrants): ProjectRecord {
+export function withGrants(
+  project: string,
+  record: ProjectRecord,
+  change: PostProjectGrants,
+): ProjectRecord {
   const grants = { ...record.grants };
   for (const kind of GRANT_KINDS) {
     const all = new Set(grants[kind]);
     for (const text of change.revoke?.[kind] ?? []) {
       if (all.delete(read(kind, text))) continue;
       throw new NodeError("not-found", `cannot revoke ${singular(kind)} ${text}: no such grant`, {
-        hint: "flotilla project show lists the grants; a range or wildcard is revoked as a whole",
+        hint: `flotilla project show ${project} lists the grants; a range or wildcard is revoked as a whole`,
       });
     }
     for (const text of change.grant?.[kind] ?? []) all.add(read(kind, text));

@@ -45,6 +45,11 @@ export class Ownership {
     return this.#options.view.records.owner.get(resourceId({ kind, name }))?.value.project;
   }
 
+  /** Returns when a name got its present owner, or 0 if its past is the owner's too. */
+  since(kind: ProjectResourceKind, name: string): number {
+    return this.#options.view.records.owner.get(resourceId({ kind, name }))?.value.since ?? 0;
+  }
+
   /** Tells whether a project owns a resource or has a grant for it. */
   mayUse(project: string, kind: ProjectResourceKind, name: string): boolean {
     const owner = this.ownerOf(kind, name);

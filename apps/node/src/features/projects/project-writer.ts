@@ -99,7 +99,7 @@ export class ProjectWriter {
         return known.grants.hosts.includes(host) || !owned.includes(host);
       });
       const revoke = { ...change.revoke, ...(hosts && { hosts }) };
-      const record = withGrants(known, { ...change, revoke });
+      const record = withGrants(name, known, { ...change, revoke });
       const isIn = (grants: readonly string[], host: string): boolean =>
         grants.some((grant) => coversHost(grant, host));
       lost = owned

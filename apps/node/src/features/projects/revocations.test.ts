@@ -65,7 +65,8 @@ async function setUp() {
 }
 
 it.each(["secret", "config"])("gives a project no new value of a revoked %s", async (kind) => {
-  const { set, grant, revoke, deploy, settle, file, revocations, resolvers } = await setUp();
+  const { set, grant, revoke, deploy, settle, file, revocations, resolvers, confinement } =
+    await setUp();
   const both = async (value) => {
     for (const name of ["kept", "lost"]) await set(kind, name, value);
     await settle();
@@ -80,6 +81,16 @@ it.each(["secret", "config"])("gives a project no new value of a revoked %s", as
   await revoke({ [`${kind}s`]: ["lost"] });
   expect(revocations.uses("shop")).toEqual([{ kind, name: "lost", units: [WEB], stops: false }]);
   expect(await both("three")).toEqual([3, 2]);
+  // It may start again as it is, but the project can neither choose a version nor add an instance.
+  confinement.checkStored("shop", WEB, file());
+  const unpinned = splitPins(file()).source;
+  for (const [name, content] of [
+    [WEB, unpinned],
+    ["shop-web@2.service", file()],
+  ]) {
+    const submitted = resolveUnit(resolvers, name, content, undefined, { project: "shop" });
+    await expect(submitted).rejects.toMatchObject({ code: "not-allowed" });
+  }
   // The autoscaler and an admin's rollback resolve the stored file without a caller.
   await expect(resolveUnit(resolvers, "shop-web@2.service", file())).rejects.toMatchObject({
     code: "not-allowed",

@@ -90,11 +90,11 @@ async function openSecrets(context: FeatureContext): Promise<Secrets> {
     resolver: secretResolver(view),
     start(parts) {
       running = parts;
+      const { engine, resolvers } = parts;
       ring.start(lease);
       rotation = new KeyRotation({ ...context, ring, log });
-      secretRoutes(parts.router, { view, vault, ring, rotation });
+      secretRoutes(parts.router, { view, vault, ring, rotation, resolvers });
       secretPeerRoutes(parts.router, { view, ring, delivery });
-      const { engine, resolvers } = parts;
       engine?.addController("secrets", new SecretController({ ...context, resolvers, log }));
       pruning = new PassLoop({ pass: prune, intervalMs: PRUNE_MS, log });
     },

@@ -58,3 +58,17 @@ export function routeFinder(
       .find(({ rule }) => rule.path === "/" || cleaned.startsWith(`${rule.path.toLowerCase()}/`));
   };
 }
+
+/** Drops the requests from before a route's host and units were its project's. Another one served them. */
+export function sinceOwned(
+  requests: readonly IngressRequest[],
+  routes: readonly Route[],
+  ownedSince: (kind: "unit" | "host", name: string) => number,
+): IngressRequest[] {
+  const find = routeFinder(routes);
+  return requests.filter((request) => {
+    const route = find(request);
+    if (route === undefined || request.time < ownedSince("host", route.rule.host)) return false;
+    return route.claims.some(({ unit }) => request.time >= ownedSince("unit", unit));
+  });
+}

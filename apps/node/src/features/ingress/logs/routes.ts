@@ -12,7 +12,7 @@ import type { ClusterRoutes } from "../cluster-routes.js";
 import { hostCovers, OPTIONS_CAPABILITY } from "../protection.js";
 import { routeName } from "../route-table.js";
 import { type Position, readLog } from "./log-files.js";
-import { readRequest, routeFinder } from "./requests.js";
+import { readRequest, routeFinder, sinceOwned } from "./requests.js";
 
 /** The parts of the daemon that the routes of the access log use. */
 export interface LogRoutesOptions {
@@ -24,6 +24,8 @@ export interface LogRoutesOptions {
   readonly directory: () => string;
   /** Returns the project that owns a unit. */
   readonly projectOf: (unit: string) => string | undefined;
+  /** Returns when a name got its present owner, in milliseconds since the epoch, or 0. */
+  readonly ownedSince: (kind: "unit" | "host", name: string) => number;
 }
 
 const LOCAL = "POST /flotilla/v1/local/ingress-log";
@@ -46,7 +48,7 @@ interface Part {
 
 /** Adds the routes that read one machine's access log, and those of all machines. */
 export function logRoutes(router: Router, options: LogRoutesOptions): void {
-  const { routes, projectOf } = options;
+  const { routes, projectOf, ownedSince } = options;
   router
     .on(LOCAL, async ({ request, response }) => {
       sendJson(response, 200, await readPart(options, checked(Selection, await readJson(request))));
@@ -62,7 +64,10 @@ export function logRoutes(router: Router, options: LogRoutesOptions): void {
           .map(({ rule }) => routeName(rule));
         const host = query.get("host")?.toLowerCase();
         const selection = { lines, host, routes: project === undefined ? undefined : own };
-        sendJson(response, 200, await collect(options, selection, query.get("cursor"), signal));
+        const log = await collect(options, selection, query.get("cursor"), signal);
+        if (project === undefined) return sendJson(response, 200, log);
+        const requests = sinceOwned(log.requests, routes.table().routes, ownedSince);
+        sendJson(response, 200, { ...log, requests });
       },
       { manager: true },
     );

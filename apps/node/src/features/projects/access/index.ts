@@ -20,7 +20,7 @@ export function projectGate(options: GateOptions): ProjectGate {
   return async (route, call, project) => {
     const { request, response, caller } = call;
     const rule = (RULES[route as UserRoute] ?? "refused") as Rule<unknown>;
-    if (rule === "refused") throw limitedRefusal(caller, route);
+    if (rule === "refused") throw limitedRefusal(caller, "this command");
     // A CI job may build an image or store a secret before its first `compose up`.
     const isChange = caller.role === "deploy" && /^(PUT|POST)/.test(route);
     if (isChange && !ownership.project(project)) await options.writer.create([project]);

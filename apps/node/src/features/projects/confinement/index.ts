@@ -232,7 +232,15 @@ export class Confinement {
     const own = { kind: "unit", name: unit } as const;
     const named = { reference: own, place: { file: unit, line: 1, key: "the name" } };
     const references = [named, ...checked.references];
+    // A stored unit may start again with the versions that it has, as it would after a crash.
+    const isStored = this.#options.view.units.get(unit)?.value.content === content;
+    const kept = (isStored ? this.revokedIn(unit, content) : []).filter(({ stops }) => !stops);
     for (const { reference, place } of references) {
+      const isKept = ({ kind, name }: Revoked): boolean =>
+        reference.kind === kind &&
+        "name" in reference &&
+        ownedName(reference.kind, reference.name) === name;
+      if (kept.some(isKept)) continue;
       const [reason, hint] = this.#whyNot(project, reference) ?? [];
       if (reason !== undefined && hint !== undefined) refusals.push({ ...place, reason, hint });
     }

@@ -5,6 +5,7 @@ import { sendJson } from "../../../api/http-errors.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
+import { revokedIn, type UnitResolver } from "../../../state/unit-resolver.js";
 import { parseClusterKeys } from "../cluster-key.js";
 import type { KeyRing } from "../key-ring.js";
 import type { KeyRotation } from "../rotation/key-rotation.js";
@@ -17,11 +18,12 @@ export interface SecretRoutesOptions {
   readonly vault: Vault;
   readonly ring: KeyRing;
   readonly rotation: KeyRotation;
+  readonly resolvers: readonly UnitResolver[];
 }
 
 /** Adds the routes for secrets, config files and the cluster key. */
 export function secretRoutes(router: Router, options: SecretRoutesOptions): void {
-  const { view, vault, ring, rotation } = options;
+  const { view, vault, ring, rotation, resolvers } = options;
   for (const kind of ["secret", "config"] as const) {
     router
       .on(`GET /flotilla/v1/${kind}s`, ({ response }) => sendJson(response, 200, vault.list(kind)))
@@ -34,7 +36,18 @@ export function secretRoutes(router: Router, options: SecretRoutesOptions): void
           throw new NodeError("bad-request", "value: not valid base64");
         }
         const { info, changed } = await vault.set(kind, name, value);
-        sendJson(call.response, 200, { ...info, changed } satisfies PutSecretResult);
+        // A limited caller must not learn the units of other projects.
+        const withheld = (call.caller.project === undefined ? info.outdated : []).filter((unit) =>
+          revokedIn(resolvers, unit, view.units.get(unit)?.value.content ?? "").some(
+            (one) => one.kind === kind && one.name === name,
+          ),
+        );
+        const result: PutSecretResult = {
+          ...info,
+          changed,
+          ...(withheld.length > 0 && { withheld }),
+        };
+        sendJson(call.response, 200, result);
       })
       .on(`DELETE /flotilla/v1/${kind}s/:name`, async (call) => {
         ring.requireManager();
