@@ -42,6 +42,8 @@ interface Stream {
 const PINGS_PER_TTL = 5;
 /** A manager that misses this many pings is replaced, before its units are placed elsewhere. */
 const MISSED_PINGS_MAX = 3;
+/** Managers refuse more than ten minutes, which the longest TTLs would exceed. */
+const PING_MS_MAX = 60_000;
 const RETRY_MS = 250;
 /** A worker that follows the store asks the managers again after this many TTLs. */
 const RETURN_TTLS = 3;
@@ -62,7 +64,7 @@ export class FeedClient implements RecordFeed {
 
   constructor(options: FeedClientOptions) {
     this.#options = options;
-    this.#pingMs = Math.max(100, Math.round(options.ttlMs / PINGS_PER_TTL));
+    this.#pingMs = Math.min(PING_MS_MAX, Math.max(100, Math.round(options.ttlMs / PINGS_PER_TTL)));
   }
 
   /** The ID of the manager that serves the feed now. */
