@@ -62,7 +62,9 @@ describe.skipIf(CHROMIUM === undefined)("the dashboard (needs chromium)", () => 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), "flotilla-dashboard-"));
     // The browser takes much of the processor: no living machine may miss its heartbeats.
-    cluster = await FlotillaCluster.start({ directory, flags: ["--machine-ttl=8"] });
+    // Charts are costly to draw, and operations.full.test.ts has them.
+    const flags = ["--machine-ttl=8", "--history-interval=0"];
+    cluster = await FlotillaCluster.start({ directory, flags });
     api = cluster.members[0].api;
     const script = `#!/bin/sh\necho "$1" > ${directory}/opened\n`;
     writeFileSync(join(directory, "browser"), script, { mode: 0o755 });
