@@ -151,13 +151,13 @@ function Step({ step, info }: { readonly step: ServiceProgress; readonly info: D
         <Badge {...STATES[state]} />
       </div>
       {containers.slice(0, CONTAINERS_MAX).map((one) => (
-        <div key={`${one.unit} ${one.machine}`} class="muted">
+        <p key={`${one.unit} ${one.machine}`} class="muted">
           <a href={href("units", one.unit)}>{one.name}</a>{" "}
           <span class={`status ${TONES[one.status]}`}>{one.status}</span>
           {one.machineName && ` on ${one.machineName}`}
           {one.restarts > 0 && `, ${count(one.restarts, "restart")}`}
           {one.detail && `: ${explained(one.detail, project)}`}
-        </div>
+        </p>
       ))}
       {failure && <Failure {...{ failure, project }} />}
     </li>
