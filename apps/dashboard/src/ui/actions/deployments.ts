@@ -53,7 +53,10 @@ export function isScheduled({ compose }: Unit, members: readonly Unit[]): boolea
 }
 
 /** As `flotilla compose rollback`. */
-export function projectRollback(project: string, { revision, services }: ProjectRevision): Action {
+export function projectRollback(
+  project: string,
+  { revision, services, checkpoint }: ProjectRevision,
+): Action {
   const names = services.map(({ service }) => service).join(", ");
   return {
     verb: "Restore",
@@ -62,7 +65,10 @@ export function projectRollback(project: string, { revision, services }: Project
     isDisruptive: true,
     explanation:
       `The project returns to this revision's ${count(services.length, "service")} (${names}) in ` +
-      "rolling updates, and other services are removed. The data in volumes is not rolled back.",
+      "rolling updates, and other services are removed. The data in volumes is not rolled back." +
+      (checkpoint
+        ? ` To restore its checkpoint too, run flotilla compose -p ${project} rollback --data ${revision}.`
+        : ""),
     prepare: deployment(project, { action: "rollback", revision }),
   };
 }

@@ -8,6 +8,11 @@ import type { Mark } from "../state/history.js";
 const HEIGHT = 150;
 const WINDOW_MIN_SECONDS = 60;
 const MARK_LABEL_PIXELS = 34;
+/** The distances between ticks of the time axis, in seconds. */
+const TIME_STEPS = [
+  ...[1, 60].flatMap((unit) => [1, 2, 5, 10, 15, 30].map((count) => count * unit)),
+  ...[1, 2, 3, 6, 12, 24, 48, 96].map((hours) => hours * 3_600),
+];
 
 /** How the values of a chart are shown. */
 export interface Measure {
@@ -178,6 +183,7 @@ function optionsOf(
         ...axis,
         size: 26,
         space: 64,
+        incrs: TIME_STEPS,
         values: (_, at, __, ___, step) => at.map((s) => tickTime(1_000 * s, 1_000 * step)),
       },
       { ...axis, size: 62, values: (_, at) => at.map(format), ...(steps && { incrs: steps }) },

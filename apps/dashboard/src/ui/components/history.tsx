@@ -43,13 +43,12 @@ interface Props {
 }
 
 interface Past {
-  readonly range: string;
   /** Absent on a machine of an earlier release. */
   readonly history: History | undefined;
   readonly projects: readonly ProjectPast[];
 }
 
-const LIVE: Past = { range: "live", history: undefined, projects: [] };
+const LIVE: Past = { history: undefined, projects: [] };
 
 /** Charts of the past, with deployments. The address has the range: a name, or two times. */
 export function ResourceUse({ of, live }: Props): VNode {
@@ -60,13 +59,13 @@ export function ResourceUse({ of, live }: Props): VNode {
     intervalMs: REFRESH_MS,
     onChange: false,
   });
-  const current = query.data?.range ?? chosen;
-  const zoom = zoomOf(current);
+  const zoom = zoomOf(chosen);
+  const current = isLive || zoom || RANGES.has(chosen) ? chosen : "auto";
   const ranges = (
     <nav class="ranges" aria-label="Time range">
-      {[...(live ? ["live"] : []), ...RANGES.keys()].map((range) => (
+      {["auto", ...(live ? ["live"] : []), ...RANGES.keys()].map((range) => (
         <a key={range} href={hrefWith({ range })} aria-current={range === current || undefined}>
-          {range === "live" ? "Live" : range.replace(/\d+/, "$& ")}
+          {range.replace(/^[a-z]/, (first) => first.toUpperCase()).replace(/\d+/, "$& ")}
         </a>
       ))}
     </nav>
@@ -103,12 +102,11 @@ function zoomOf(range: string): { since: number; until: number } | undefined {
 async function load(of: Props["of"], chosen: string, signal: AbortSignal): Promise<Past> {
   const read = (times: HistoryQuery): Promise<History | undefined> =>
     call("GET /flotilla/v1/history", { query: { ...of, ...times }, signal }).catch(ifNotFound);
-  let range = RANGES.has(chosen) || zoomOf(chosen) ? chosen : "24h";
+  const range = RANGES.has(chosen) || zoomOf(chosen) ? chosen : "24h";
   let history = await read(zoomOf(range) ?? { since: Date.now() - RANGES.get(range)! });
   const first = history?.series.length ? firstTime(history) : 0;
   // Something that is new would be a dot at the edge of a day.
   if (range !== chosen && first > Date.now() - 12 * HOUR_MS) {
-    range = "";
     history = await read({ since: first - history!.stepMs });
   }
   const known = new Set(history?.series.map(({ project }) => project));
@@ -121,7 +119,7 @@ async function load(of: Props["of"], chosen: string, signal: AbortSignal): Promi
     ]);
     return { project: name, revisions, deployments };
   });
-  return { range, history, projects: await Promise.all(pasts) };
+  return { history, projects: await Promise.all(pasts) };
 }
 
 function firstTime({ since, stepMs, series }: History): number {

@@ -4,7 +4,7 @@ import { useState } from "preact/hooks";
 import { call } from "../../api/http.js";
 import { Loaded, Section, UnitLink } from "../../components/basics.js";
 import { count } from "../../format.js";
-import { explained, nameOf, unitsByName } from "../../state/cluster.js";
+import { caller, explained, nameOf, unitsByName } from "../../state/cluster.js";
 import type { Unit } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
 
@@ -32,9 +32,11 @@ export function Problems({ units }: { readonly units: readonly Unit[] }): VNode 
             ...findings.filter(({ severity }) => severity !== "error"),
           ];
           if (all.length === 0) {
-            return (
-              <p class="note good">No problems found on {count(machinesChecked, "machine")}.</p>
-            );
+            const project = caller.value?.project;
+            const where = project
+              ? `in project ${project}`
+              : `on ${count(machinesChecked, "machine")}`;
+            return <p class="note good">No problems found {where}.</p>;
           }
           return (
             <>

@@ -5,7 +5,7 @@ import { ActionButtons } from "../../actions/dialog.js";
 import { call, ifNotFound } from "../../api/http.js";
 import { Ago, Badge, ImageName, Loaded } from "../../components/basics.js";
 import { Table } from "../../components/table.js";
-import { count, shortDigest } from "../../format.js";
+import { bytes, count, dateAndTime, shortDigest } from "../../format.js";
 import { hasRole } from "../../state/cluster.js";
 import { useQuery } from "../../state/use-query.js";
 import { RevisionChanges } from "./changes.js";
@@ -71,6 +71,12 @@ export function ProjectRevisions(props: {
               Author: ({ author }) => author ?? <span class="muted">unknown</span>,
               Cause: causeOf,
               Changes: (one) => <Changes revision={one} only={service} />,
+              ...(all.some(({ checkpoint }) => checkpoint) && {
+                Checkpoint: ({ checkpoint }: ProjectRevision) =>
+                  checkpoint
+                    ? `${bytes(checkpoint.sizeBytes)}, ${dateAndTime(checkpoint.at)}`
+                    : "–",
+              }),
               ...(service === undefined &&
                 hasRole("deploy") && {
                   Actions: (one: ProjectRevision) =>

@@ -15,6 +15,8 @@ interface Endpoint {
   readonly name: string;
   readonly href?: string | undefined;
   readonly backends: readonly string[];
+  /** Shown instead of the backends, if requests do not reach any. */
+  readonly instead?: string | undefined;
 }
 
 type Names = ReadonlySet<string>;
@@ -23,8 +25,11 @@ function ingressRoutes(ingress: IngressInfo | undefined, units: readonly Unit[])
   if (ingress === undefined) return [];
   return routesOf(ingress, units).map((route) => {
     const { text, href } = linkOf(route, ingress);
+    const { certificate, protection = [], redirect, closed } = route;
+    const secured = certificate ? [`certificate ${certificate.state}`] : [];
     return {
-      type: route.certificate ? `Ingress, certificate ${route.certificate.state}` : "Ingress",
+      type: ["Ingress", ...secured, ...protection].join(", "),
+      instead: closed ? `closed: ${closed}` : redirect && `redirects to ${redirect}`,
       name: text,
       href,
       backends: route.backends.flatMap(({ healthy, address }) => (healthy && address) || []),
@@ -93,7 +98,7 @@ export function Endpoints({ units }: { readonly units: readonly Unit[] }): VNode
               Endpoint: ({ name, href }) =>
                 href ? <ExternalLink text={name} href={href} /> : name,
               Type: ({ type }) => type,
-              Backends: ({ backends }) => <Few items={backends} />,
+              Backends: ({ backends, instead }) => instead ?? <Few items={backends} />,
             }}
           />
         )}
