@@ -3,7 +3,7 @@ import { Command, Help } from "commander";
 import type { ContextOf } from "./context.js";
 import { createContext } from "./create-context.js";
 import { addGlobalOptions, type Environment, warnIgnored } from "./global-options.js";
-import { programHelp } from "./help.js";
+import { type HelpTopic, programHelp } from "./help.js";
 
 /** The version of this package. */
 export const version: string = createRequire(import.meta.url)("@flotilla/cli/package.json").version;
@@ -11,15 +11,15 @@ export const version: string = createRequire(import.meta.url)("@flotilla/cli/pac
 /** Adds commands to the program. */
 export type AddCommands = (program: Command, context: ContextOf, environment: Environment) => void;
 
-/** Creates a program with the given commands. With `showsAll`, its help lists every command and option. */
+/** Creates a program with the given commands. With `topic`, its help lists every command and option. */
 export function programWith(
   groups: readonly AddCommands[],
   environment: Environment,
-  showsAll = false,
+  topic: HelpTopic = "everyday",
 ): Command {
   const formatHelp = (command: Command, help: Help): string =>
     command.parent === null
-      ? programHelp(command, help, showsAll)
+      ? programHelp(command, help, topic)
       : Help.prototype.formatHelp.call(help, command, help);
   const program = new Command("flotilla")
     .description("Run applications on a cluster of your own machines.")

@@ -8,8 +8,16 @@ const listed = (text: string) => [...text.matchAll(/^ {2}([a-z][\w-]*)/gm)].map(
 
 it("opens with compose, and leaves out plumbing and second spellings", async () => {
   const names = listed((await runCli(["--help"])).text);
-  expect(names.slice(0, 2)).toEqual(["compose", "machine"]);
+  expect(names.slice(0, 2)).toEqual(["compose", "docker"]);
   for (const name of ["fd-forward", ...Object.keys(SPELLINGS)]) expect(names).not.toContain(name);
+});
+
+it("lists the unit commands apart", async () => {
+  const { text: everyday } = await runCli(["--help"]);
+  const units = listed((await runCli(["help", "units"])).text);
+  expect(everyday).toContain("flotilla help units");
+  expect(units).toEqual(expect.arrayContaining(["start", "journal", "submit"]));
+  expect(listed(everyday).filter((name) => units.includes(name))).toEqual([]);
 });
 
 it.each(["help --all", "help -a", "--help --all"])("%s lists every command", async (words) => {

@@ -5,20 +5,44 @@ const GROUPS: Readonly<Record<string, string>> = {
   "Everyday commands:":
     "compose machine docker dashboard doctor backup alert volume image secret run update context",
   "Access:": "project token audit trust",
-  "Cluster:": "cluster top events ssh rebalance ingress network services config pool cloud-config",
-  "Units:":
-    "start stop restart destroy deploy rollout promote rollback history scale autoscale plan " +
-    "list-units status journal exec explain",
+  "Cluster:": "cluster ingress top ssh",
   "Help:": "help version completion",
 };
 
-/** The commands that only `flotilla help --all` adds. */
+/** The commands of `flotilla help units`. */
+const UNIT_GROUPS: Readonly<Record<string, string>> = {
+  "Units:":
+    "start stop restart destroy deploy rollout promote rollback history scale autoscale plan " +
+    "list-units status journal exec explain",
+  "Unit files:": "submit load unload cat list-unit-files service-config config",
+};
+
+/** The commands that only `flotilla help --all` shows. */
 const FURTHER_GROUPS: Readonly<Record<string, string>> = {
-  "Unit files:": "submit load unload cat list-unit-files service-config",
+  "Cluster details:": "events rebalance network services pool cloud-config",
   "Store:": "kv member",
   "Without a cluster:": "units supervise discovery raft",
   "Internal:": "fd-forward",
 };
+
+/** Selects the commands of the program's help. */
+export type HelpTopic = "everyday" | "units" | "all";
+
+const FOOTERS: Readonly<Record<HelpTopic, readonly string[]>> = {
+  everyday: [
+    "flotilla help units lists the commands for single units and unit files.\n" +
+      "flotilla help --all lists every command and option.",
+  ],
+  units: ["flotilla units --help lists the tools that check and format unit files."],
+  all: [],
+};
+
+/** Returns the topic if the arguments ask for the program's own help with one. */
+export function helpTopic(argv: readonly string[]): HelpTopic | undefined {
+  const words = argv.join(" ");
+  if (words === "help units") return "units";
+  return /^(help|--help|-h) (--all|-a)$/.test(words) ? "all" : undefined;
+}
 
 /** Released commands that have a preferred spelling. */
 export const SPELLINGS: Readonly<Record<string, string>> = {
@@ -36,15 +60,18 @@ export function commandGroups(program: Command): Map<string, Command[]> {
   const visible = new Help().visibleCommands(program);
   const others = { "Other spellings:": Object.keys(SPELLINGS).join(" ") };
   return new Map(
-    Object.entries({ ...GROUPS, ...FURTHER_GROUPS, ...others }).map(([heading, names]) => [
-      heading,
-      names.split(" ").flatMap((name) => visible.filter((command) => command.name() === name)),
-    ]),
+    Object.entries({ ...GROUPS, ...UNIT_GROUPS, ...FURTHER_GROUPS, ...others }).map(
+      ([heading, names]) => [
+        heading,
+        names.split(" ").flatMap((name) => visible.filter((command) => command.name() === name)),
+      ],
+    ),
   );
 }
 
 /** Formats the program's own help: commands first, because that is what readers look for. */
-export function programHelp(program: Command, help: Help, isComplete: boolean): string {
+export function programHelp(program: Command, help: Help, topic: HelpTopic): string {
+  const isComplete = topic === "all";
   const section = (heading: string, rows: readonly (readonly [string, string])[]): string => {
     const width = Math.max(18, ...rows.map(([term]) => term.length));
     return [heading, ...rows.map(([term, text]) => help.formatItem(term, width, text, help))].join(
@@ -63,12 +90,12 @@ export function programHelp(program: Command, help: Help, isComplete: boolean): 
     `Usage: ${help.commandUsage(program)}`,
     program.description(),
     ...[...commandGroups(program)]
-      .filter(([heading]) => isComplete || heading in GROUPS)
+      .filter(([heading]) => isComplete || heading in (topic === "units" ? UNIT_GROUPS : GROUPS))
       .map(([heading, commands]) => section(heading, commands.map(commandRow))),
     section(
       "Options:",
       options.map((option) => [help.optionTerm(option), help.optionDescription(option)]),
     ),
-    ...(isComplete ? [] : ["flotilla help --all lists every command and option."]),
+    ...FOOTERS[topic],
   ].join("\n\n")}\n`;
 }

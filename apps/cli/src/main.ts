@@ -4,6 +4,7 @@ import { type Command, CommanderError } from "commander";
 import { programWith } from "./base-program.js";
 import { CliError, Exit, errorText, INTERRUPTED } from "./errors.js";
 import { type Environment, normalizeOptions, wantsDebug } from "./global-options.js";
+import { type HelpTopic, helpTopic } from "./help.js";
 import { forStream } from "./output/printable.js";
 import { separatePassedOn } from "./passed-on.js";
 import { withFullVerb } from "./verb.js";
@@ -14,10 +15,10 @@ export async function main(
   environment: Readonly<Record<string, string | undefined>>,
 ): Promise<number> {
   process.stdout.off("error", endWithPipe).on("error", endWithPipe);
-  const showsAll = /^(help|--help|-h) (--all|-a)$/.test(argv.join(" "));
-  const program = await programFor(argv[0], environment, showsAll);
+  const topic = helpTopic(argv);
+  const program = await programFor(argv[0], environment, topic);
   try {
-    if (argv.length === 0 || showsAll) program.outputHelp();
+    if (argv.length === 0 || topic !== undefined) program.outputHelp();
     else {
       const words = separatePassedOn(program, withFullVerb(program, argv));
       await program.parseAsync(normalizeOptions(words), { from: "user" });
@@ -39,7 +40,7 @@ export async function main(
 async function programFor(
   verb: string | undefined,
   environment: Environment,
-  showsAll: boolean,
+  topic: HelpTopic | undefined,
 ): Promise<Command> {
   if (verb === "compose") {
     const { addCompose } = await import("./commands/compose/index.js");
@@ -55,7 +56,7 @@ async function programFor(
     const { addTrust } = await import("./commands/trust/index.js");
     return programWith([addImages, addTrust], environment);
   }
-  return (await import("./program.js")).createProgram(environment, showsAll);
+  return (await import("./program.js")).createProgram(environment, topic);
 }
 
 /**

@@ -43,11 +43,12 @@ import { addVolumes } from "./commands/volumes/index.js";
 import type { ContextOf } from "./context.js";
 import { createOutput } from "./create-context.js";
 import type { Environment } from "./global-options.js";
+import type { HelpTopic } from "./help.js";
 import { withFormat } from "./output/format-option.js";
 
-/** Creates the command tree. With `showsAll`, its help lists every command and option. */
-export function createProgram(environment: Environment, showsAll = false): Command {
-  return programWith([addCommands], environment, showsAll);
+/** Creates the command tree. `topic` selects the commands in its help. */
+export function createProgram(environment: Environment, topic?: HelpTopic): Command {
+  return programWith([addCommands], environment, topic);
 }
 
 function addCommands(program: Command, context: ContextOf, environment: Environment): void {
