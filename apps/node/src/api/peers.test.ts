@@ -57,5 +57,5 @@ it("names an unreachable machine and gives a hint", async () => {
   const [status, { error }] = await answerOf(`http://127.0.0.1:${port}`);
   expect(status).toBe(502);
   expect(error.message).toMatch(/^n2: http:.*ECONNREFUSED/);
-  expect(error.hint).toContain("check that flotillad is running");
+  expect(error.hint).toBe("flotilla doctor checks all machines");
 });

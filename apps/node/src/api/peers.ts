@@ -98,7 +98,8 @@ export class Peers {
       const why = code === "unreachable" ? details : [message, ...details];
       throw new NodeError("machine-unreachable", `${record.name}: ${why.join("; ")}`, {
         cause: error,
-        hint: hint ?? "flotilla doctor checks all machines",
+        // The client's hint for an endpoint that it cannot reach is about the caller's own settings.
+        hint: (code === "unreachable" ? undefined : hint) ?? "flotilla doctor checks all machines",
       });
     }
   }

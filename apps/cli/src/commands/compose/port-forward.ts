@@ -11,7 +11,7 @@ import {
   hasProcess,
   machineOf,
 } from "./containers.js";
-import type { Invocation } from "./invocation.js";
+import { type Invocation, projectNameOf } from "./invocation.js";
 import { isServing } from "./status.js";
 
 /** Connections to one port at a time. Further ones are closed. */
@@ -47,13 +47,19 @@ export async function portForward(
   const { api, output, warn } = invocation.context;
   const forwardings = ports.map(parseForwarding);
   const choose = chooser(() => chooseContainers(invocation, service, options));
-  const [{ role, name }] = await Promise.all([api.membership.whoami(), choose()]);
+  const { role, name, project } = await api.membership.whoami();
+  if (project !== undefined && project !== (await projectNameOf(invocation))) {
+    throw new CliError(`cannot forward a port: ${name} is limited to project ${project}`, {
+      code: "not-allowed",
+    });
+  }
   if (role === "read") {
     throw new CliError(`cannot forward a port: ${name} has the role read`, {
       code: "not-allowed",
       hint: "use a credential with the role deploy",
     });
   }
+  await choose();
   const refused = new AbortController();
   setMaxListeners(0, refused.signal);
   let lastWarning = "";
@@ -71,6 +77,7 @@ export async function portForward(
         const container = await choose();
         const target = { port, signal, ...machineOf(container) };
         const incoming = await api.containers.connect(container.unit.name, upload, target);
+        if (lastWarning !== "") warn(`Connected to ${container.name}`);
         lastWarning = "";
         // A connection that has carried data cannot continue on another container.
         return await pipeline(incoming, socket).catch(() => void socket.destroy());
@@ -84,13 +91,15 @@ export async function portForward(
         await sleep(RETRY_MS, signal);
       }
     }
+    if (!signal.aborted)
+      warn(`Closed a connection that waited ${WAIT_MS / 1_000} s for ${service}`);
     socket.destroy();
   }
 
   const servers: Server[] = [];
   try {
     for (const { local, remote } of forwardings) {
-      const server = await listen(local, (socket) => void carry(socket, remote));
+      const server = await listen({ local, remote }, (socket) => void carry(socket, remote));
       servers.push(server);
       const { port } = server.address() as AddressInfo;
       await output.write(`Forwarding 127.0.0.1:${port} to ${service}:${remote}\n`);
@@ -117,13 +126,20 @@ function chooser(list: () => Promise<[Container, ...Container[]]>): () => Promis
   };
 }
 
-async function listen(port: number, accept: (socket: Socket) => void): Promise<Server> {
+async function listen(
+  { local, remote }: Forwarding,
+  accept: (socket: Socket) => void,
+): Promise<Server> {
   const server = createServer({ allowHalfOpen: true, noDelay: true }, accept);
   server.maxConnections = CONNECTIONS_MAX;
-  await once(server.listen(port, "127.0.0.1"), "listening").catch((error: unknown) => {
-    throw new CliError(`cannot listen on port ${port}: ${messageOf(error)}`, {
-      hint: "choose another local port, or leave it out to get a free one, as in :5432",
-    });
+  await once(server.listen(local, "127.0.0.1"), "listening").catch((error: unknown) => {
+    const isTaken = (error as NodeJS.ErrnoException).code === "EADDRINUSE";
+    throw new CliError(
+      `cannot listen on port ${local}: ${isTaken ? "it is in use" : messageOf(error)}`,
+      {
+        hint: `choose another local port, or write :${remote} to get a free one`,
+      },
+    );
   });
   return server;
 }
