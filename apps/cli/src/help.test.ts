@@ -8,7 +8,7 @@ const listed = (text: string) => [...text.matchAll(/^ {2}([a-z][\w-]*)/gm)].map(
 
 it("opens with compose, and leaves out plumbing and second spellings", async () => {
   const names = listed((await runCli(["--help"])).text);
-  expect(names.slice(0, 2)).toEqual(["compose", "docker"]);
+  expect(names.slice(0, 2)).toEqual(["compose", "machine"]);
   for (const name of ["fd-forward", ...Object.keys(SPELLINGS)]) expect(names).not.toContain(name);
 });
 
