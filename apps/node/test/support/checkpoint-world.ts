@@ -104,7 +104,11 @@ export async function startCheckpointWorld() {
     coordinator = new Coordinator({ ...world, ask });
     return [coordinator];
   };
-  world.effects.prepareData = (...request) => track(coordinator.prepare(...request));
+  let preparing = 0;
+  world.effects.prepareData = (...request) => {
+    preparing++;
+    return track(coordinator.prepare(...request).finally(() => preparing--));
+  };
   world.revisions.checkpoints.push((project) => describeCheckpoints(view, project));
   await world.changeLeader();
   for (const id of ["m1", "m2"]) {
@@ -168,6 +172,7 @@ export async function startCheckpointWorld() {
   return {
     ...{ ...world, disks, paused, hooks, boot, addVolume, tick, finish, deploy },
     up: (services, more = {}) => deploy({ action: "up", services, ...more }),
+    isPreparing: () => preparing > 0,
     isHeld: (unit: string, machine: string) => machines[machine].isHeld(`shop-${unit}@1.service`),
     /** The contents of the database, the uploads and the notes, as a starting container would see them. */
     data: () => places().map(([disk, key]) => disk.get(key)),

@@ -119,6 +119,8 @@ export interface ProjectRevision {
   readonly services: readonly RevisionService[];
   /** The services that differ from the previous revision, including removed ones. */
   readonly changed: readonly string[];
+  /** The rollback also restored the data. */
+  readonly withData?: boolean;
   /** Present if the deployment that left this state did not succeed. */
   readonly outcome?: "failed" | "cancelled";
   /** Present if the data that it ended with is kept. */

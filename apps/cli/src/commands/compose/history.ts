@@ -10,8 +10,10 @@ const COLUMNS: Columns<ProjectRevision> = {
   revision: ({ revision }) => `${revision}`,
   time: ({ at }) => shortTime(at),
   author: ({ author }) => printable(author ?? ""),
-  action: ({ cause, restores, outcome }) =>
-    printable(`${restores ? `${cause} to ${restores}` : cause}${outcome ? ` (${outcome})` : ""}`),
+  action: ({ cause, restores, outcome, withData }) =>
+    printable(
+      `${restores ? `${cause} to ${restores}` : cause}${withData ? " with data" : ""}${outcome ? ` (${outcome})` : ""}`,
+    ),
   checkpoint: ({ checkpoint }) =>
     checkpoint ? `${bytes(checkpoint.sizeBytes)} at ${shortTime(checkpoint.at)}` : "",
   services: ({ services, changed }, full) => {

@@ -49,7 +49,11 @@ export async function rollback(
   if (detach) return output.show(result, () => "");
   await follow(context, submitted);
   const text = `Project ${project} runs revision ${restores} again. The data in volumes was not rolled back.\n`;
-  await output.show(result, () => text);
+  const isKept = (await api.projects.revisions(project)).some(
+    (one) => one.revision === restores && one.checkpoint,
+  );
+  const advice = `To restore it too: flotilla compose -p ${project} rollback --data ${restores}\n`;
+  await output.show(result, () => text + (isKept ? advice : ""));
 }
 
 /** The cluster refuses the rollback if its plan is no longer the one that was confirmed. */

@@ -55,7 +55,7 @@ export async function follow(context: Context, followed: Followed): Promise<Depl
   }
   if (last.phase === "done") return last;
   const skipped = last.services.filter((one) => one.state === "skipped" && one.action !== "none");
-  if (skipped.length > 0) {
+  if (skipped.length > 0 && last.data !== "failed") {
     const verbs = /^(up|rollback)$/.test(last.action) ? "started or updated" : "finished";
     warn(printable(`not ${verbs}: ${skipped.map(({ service }) => service).join(", ")}`));
   }

@@ -1,3 +1,4 @@
+import { waitFor } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
 import { IMAGE, service } from "../../../../test/support/deployment-world.js";
@@ -180,6 +181,11 @@ describe("a rollback with data", () => {
     const { plan, checkpointOf, phase } = await world.deploy(ROLLBACK);
     expect([phase, plan.restores, plan.restoresData.data.length]).toEqual(["done", 1, 3]);
     expect([world.versions(), world.data()]).toEqual([[1, 1], thrice("one")]);
+    expect((await world.revisions.list("shop")).map((one) => one.withData)).toEqual([
+      undefined,
+      undefined,
+      true,
+    ]);
     world.write("three");
     await world.deploy({ ...ROLLBACK, revision: checkpointOf });
     expect([world.versions(), world.data()]).toEqual([[2, 2], thrice("two")]);
@@ -227,6 +233,18 @@ describe("a rollback with data", () => {
     await world.tick();
     await world.tick();
     expect([world.view.records.checkpoint.has(id), world.data()]).toEqual([false, thrice("one")]);
+  });
+
+  it("gives up on a machine that goes down without closing its connection", async () => {
+    const world = await upgraded();
+    world.hooks.around = async (name, work) => {
+      if (name !== "stage m2") return work();
+      await world.remove("machine", "m2");
+      await waitFor("the failure", () => world.isPreparing() === false);
+    };
+    const { failure } = await world.deploy(ROLLBACK);
+    expect(failure.message).toMatch(/m2 is down or does not answer; nothing was changed$/);
+    expect([world.versions(), world.data()]).toEqual([[2, 2], thrice("two")]);
   });
 
   it("never goes back further than the previous revision unasked", async () => {

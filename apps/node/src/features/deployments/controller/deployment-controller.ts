@@ -1,4 +1,4 @@
-import { isActiveDeployment } from "@flotilla/client";
+import { isActiveDeployment, type ProjectRevision } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";
@@ -216,11 +216,14 @@ export class DeploymentController implements Controller {
     const { project, id, record } = stored;
     const warnings = [...record.warnings];
     const failure = tasks.find((task) => task.failure)?.failure;
-    const outcome = failure && (failure.code === "cancelled" ? "cancelled" : "failed");
+    const outcome: ProjectRevision["outcome"] =
+      failure && (failure.code === "cancelled" ? "cancelled" : "failed");
     const phase = outcome ?? "done";
     if (record.revision !== undefined) {
+      const withData = !!record.restores && tasks[0]?.role === "data" && tasks[0].state === "done";
+      const result = { ...(outcome && { outcome }), ...(withData && { withData }) } as const;
       await revisions
-        .end(project, record.author, record.restores, outcome)
+        .end(project, record.author, record.restores, result)
         .catch((error: unknown) => {
           if (!NodeError.is(error) || error.code !== "bad-request") throw error;
           warnings.push(`warning: cannot record the revision: ${error.message}`);

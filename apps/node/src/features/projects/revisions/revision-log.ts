@@ -27,7 +27,10 @@ export interface StoredRevision extends ProjectRevision {
 }
 
 /** The facts about a revision that do not follow from the units. */
-type Origin = Pick<ProjectRevision, "author" | "cause" | "restores" | "at" | "outcome">;
+type Origin = Pick<
+  ProjectRevision,
+  "author" | "cause" | "restores" | "at" | "outcome" | "withData"
+>;
 
 /** Returns the checkpoints of a project, by revision. */
 type CheckpointSource = (project: string) => ReadonlyMap<number, CheckpointInfo>;
@@ -48,6 +51,7 @@ const StoredSchema: v.GenericSchema<StoredRevision> = fields({
   cause: v.string(),
   restores: v.exactOptional(v.number()),
   outcome: v.exactOptional(v.picklist(["failed", "cancelled"])),
+  withData: v.exactOptional(v.boolean()),
   services: v.array(fields({ service: v.string() })),
   changed: v.array(v.string()),
   groups: v.array(UnitGroupSchema),
@@ -115,13 +119,13 @@ export class RevisionLog {
     project: string,
     author: string,
     restores?: number,
-    outcome?: Origin["outcome"],
+    result: Pick<Origin, "outcome" | "withData"> = {},
   ): Promise<void> {
     const { writer } = this.#options;
     let isTooLarge = false;
     await writer.update(project, async (known) => {
       const deployment = { author, at: Date.now(), ...(restores && { restores }) };
-      const change = await this.#save(project, known, originOf({ deployment }, outcome));
+      const change = await this.#save(project, known, { ...originOf({ deployment }), ...result });
       isTooLarge = change.also?.length === 0;
       return change;
     });

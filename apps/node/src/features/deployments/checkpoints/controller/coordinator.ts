@@ -5,6 +5,7 @@ import { commit } from "../../../../engine/commit.js";
 import type { Controller } from "../../../../engine/engine.js";
 import { NodeError } from "../../../../errors.js";
 import { toJobError } from "../../../../job-error.js";
+import { withLimit } from "../../../../limited.js";
 import { encodeRecord } from "../../../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../../../state/registry.js";
 import { downMachines, nameOfMachine } from "../../../../state/roster.js";
@@ -129,11 +130,14 @@ export class Coordinator implements Controller {
 
   /** Keeps the sessions open, and gives the attempt up as soon as one is lost. */
   async #renew(id: string, record: CheckpointRecord, abort: AbortController): Promise<void> {
+    const { view } = this.#options;
     const { signal } = abort;
     try {
       for (await sleep(RENEW_MS, signal); !signal.aborted; await sleep(RENEW_MS, signal)) {
-        const isTaking = this.#options.view.records.checkpoint.get(id)?.value.state === "taking";
-        if (!isTaking || !this.#options.view.connected) throw new Error("it was interrupted");
+        const isTaking = view.records.checkpoint.get(id)?.value.state === "taking";
+        if (!isTaking || !view.connected) throw new Error("it was interrupted");
+        const gone = machinesOf(record).find((machine) => !view.machines.has(machine));
+        if (gone) throw lost(nameOfMachine(view, gone));
         await this.#askAll("renew", id, record, signal);
       }
     } catch (error) {
@@ -159,13 +163,24 @@ export class Coordinator implements Controller {
 
   #ask(...request: Parameters<AskMachine>): Promise<Report> {
     const { ask, view, log } = this.#options;
-    const [machine, operation, id, { project }] = request;
+    const [machine, operation, id, record, signal] = request;
+    const { project } = record;
     if (operation !== "renew") log.info({ project, id, machine }, `checkpoint step: ${operation}`);
-    return ask(...request).catch((error: unknown) => {
+    // A machine that has lost power leaves its connections open.
+    const answer =
+      operation === "renew"
+        ? withLimit(signal, SESSION_MS, (limit) => ask(machine, operation, id, record, limit))
+        : ask(...request);
+    return answer.catch((error: unknown) => {
       const { code, message, hint } = toJobError(error);
-      const text = `on ${nameOfMachine(view, machine)}: ${message}`;
-      const isLost = /unreachable|timeout/.test(code);
-      throw new NodeError("failed", text, hint && !isLost ? { hint } : {});
+      const name = nameOfMachine(view, machine);
+      if (
+        /unreachable|unavailable|timeout|uncertain/.test(code) ||
+        !view.machines.has(machine) ||
+        (error as Error).name === "TimeoutError"
+      )
+        throw lost(name);
+      throw new NodeError("failed", `on ${name}: ${message}`, hint ? { hint } : {});
     });
   }
 
@@ -277,4 +292,9 @@ export class Coordinator implements Controller {
     });
     if (!succeeded) throw new Error(`checkpoint ${id} was changed concurrently`);
   }
+}
+
+function lost(machine: string): NodeError {
+  const hint = `run the command again once flotilla machine ls shows ${machine} as up`;
+  return new NodeError("failed", `${machine} is down or does not answer`, { hint });
 }
