@@ -57,21 +57,21 @@ export function failedNotice(
   verdict: Extract<Verdict, { cause: string }>,
 ): Notice {
   const compose = `flotilla compose -p ${project}`;
-  const rollback = (one: DeploymentInfo | undefined): string =>
-    `${compose} rollback${one?.checkpointOf ? ` --data ${one.checkpointOf}` : ""}`;
+  const rollback = `${compose} rollback${update?.checkpointOf ? ` --data ${update.checkpointOf}` : ""}`;
   const hasData = undo?.checkpointOf !== undefined;
+  const failed = update?.services.find(({ failure }) => failure)?.service;
+  const logs = `${compose} logs${failed ? ` ${failed}` : ""} shows why it failed`;
+  const replaced = hasData ? `; the data that it left is checkpoint ${undo.checkpointOf}` : "";
   const [result, hint] =
     verdict.type === "kept"
-      ? [verdict.why, `${rollback(update)} returns to the state before it`]
+      ? [verdict.why, `${logs}; ${rollback} returns to the state before it`]
       : [
           `the previous version${hasData ? " and its data were" : " was"} restored`,
-          hasData
-            ? `${rollback(undo)} brings it back with the replaced data`
-            : `${compose} logs shows more`,
+          `nothing needs doing; ${logs}${replaced}`,
         ];
   const what = `the update to ${reference} (${short(digest)}) failed, and ${result}: ${verdict.cause}`;
   return {
     ...{ code: "auto-update-failed", digest, pinned, what: what.slice(0, TEXT_MAX) },
-    hint: `this image is not tried again; ${hint}`,
+    hint: `${hint}; this image is not tried again`,
   };
 }

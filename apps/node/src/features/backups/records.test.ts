@@ -31,6 +31,20 @@ it("gives every volume and bind mount a consistent method, unless its unit choos
   ]);
 });
 
+it("leaves out the volumes of a copy of a project", async () => {
+  const cluster = await startCluster();
+  await cluster.unit("a", "Volume=try_data:/a\nVolume=media:/b:ro");
+  const withheld = { hosts: [], ports: [] };
+  const copy = { from: "shop", state: "ready", allowEgress: false, hosts: {}, withheld };
+  const grants = { ...withheld, volumes: [], secrets: [], configs: [], networks: [], images: [] };
+  await cluster.put("project", "try", { createdAt: 0, grants, limits: {}, copy });
+  await cluster.put("owner", "volume/try_data", { project: "try" });
+  expect(listItems(cluster)).toMatchObject([
+    { name: "media", method: "stop" },
+    { name: "try_data", method: "none", reason: "it is a copy of project shop" },
+  ]);
+});
+
 it("lets machines save at the same time unless both stop a replica of one service", () => {
   const item = (machine, unit, method = "stop") => ({
     machine,

@@ -4,6 +4,8 @@ import type { BindPlan, HostPath } from "@flotilla/compose/convert";
 export interface PlannedBind extends BindPlan {
   /** Its volume is created, or linked to another path. */
   readonly isNew: boolean;
+  /** The cluster fills its volume from the project that this one is a copy of. */
+  readonly isCopied?: boolean;
   /** The name of the machine that has its volume, if that is known. */
   readonly machine?: string | undefined;
   /** The path on that machine that backs the volume. */
@@ -22,6 +24,7 @@ export function bindRow(bind: PlannedBind, isChanged: boolean): string[] {
       ? ["upload", shown, `${reason}; local edits need another up${writes}`]
       : ["keep", shown, `uploaded, unchanged${writes}`];
   }
+  if (bind.isCopied) return ["copy", shown, `the source's data, to volume ${volume}`];
   const verb = isNew ? action : "keep";
   const place = machine ?? "one machine";
   if (subpath !== undefined) {

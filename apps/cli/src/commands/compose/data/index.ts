@@ -242,7 +242,7 @@ export class ProjectData {
 
   async #plan(bind: BindPlan): Promise<PlannedBind> {
     if (!hasVolume(bind)) return { ...bind, isNew: false };
-    if (this.#coming.includes(bind.volume)) return { ...bind, isNew: false };
+    if (this.#coming.includes(bind.volume)) return { ...bind, isNew: false, isCopied: true };
     const copies = this.#facts.volumes.filter(
       ({ name, state }) => name === bind.volume && state !== "pending" && state !== "deleting",
     );

@@ -81,6 +81,10 @@ export async function printSummary(
     const all = [...ingressUrls(unit, content), ...ports];
     return all.length === 0 ? [] : `  ${service}: ${all.join(", ")}\n`;
   });
+  if (plan.copy && lines.length === 0) {
+    const command = `flotilla compose -p ${plan.project} port-forward SERVICE LOCAL:CONTAINER`;
+    lines.push(`  It has no host name or port. To reach it: ${command}\n`);
+  }
   const result = `Project ${plan.project} is ${isChanged ? "up" : "up to date"}.\n`;
   await output.show(plan, () => result + lines.join(""));
 }

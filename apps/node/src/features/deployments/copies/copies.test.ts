@@ -53,6 +53,8 @@ describe("a copy", () => {
     const world = await startWithShop();
     await world.down();
     await world.deploy(world.up({ hosts: ["try.example.com"] }));
+    const reverse = world.plan({ action: "up", services: [], copy: { from: "try" } });
+    await expect(reverse).rejects.toThrow("it is the source of that copy");
     await world.deploy(world.up(undefined, 2));
     expect(world.file()).toMatch(/try_default:internal=true\n.*V=2.*Ingress=try.example.com 80/s);
     expect(world.file()).not.toMatch(/8080|shop\.example/);
@@ -110,7 +112,7 @@ describe("a copy", () => {
   it.each([
     ["shop", { from: "shop" }, "it is the same project"],
     ["try", { from: "absent" }, "there is no such project"],
-    ["try", { hosts: ["shop.example.com"] }, "the source has it"],
+    ["try", { hosts: ["shop.example.com"] }, "the source has shop.example.com"],
     ["try", { hosts: ["a.example.com=b.example.com"] }, "the services have shop.example.com"],
     ["try", { hosts: ["https://a"] }, "it is not valid"],
   ])("refuses %s with %j", async (project, copy, cause) => {

@@ -152,6 +152,10 @@ async function recordFor(
   };
   const another = `choose a new name, as in flotilla compose -p ${from}-try up --from ${from}`;
   if (project === from) refuse("it is the same project", another);
+  if (options.ownership.copy(from)?.from === project) {
+    const hint = `to upgrade it, run flotilla compose -p ${project} up --checkpoint with the same file`;
+    refuse("it is the source of that copy", hint);
+  }
   if (known === undefined && !isEmpty(project, options)) refuse("it exists already", another);
   const isKept = known !== undefined && known.state !== "filling";
   if (
@@ -217,7 +221,7 @@ function readHosts(
       const hint = `name the one that it replaces, as in --host ${inFiles[0]}=${next}`;
       refuse(`the services have ${inFiles.join(", ")}`, hint);
     }
-    if (withheld.includes(next)) refuse("the source has it", "choose another name");
+    if (withheld.includes(next)) refuse(`the source has ${next}`, "choose another name");
     return [old, next];
   });
   return Object.fromEntries(pairs);

@@ -17,7 +17,7 @@ export function findCheckpoint(
     `revision ${revision} of project ${project} has no checkpoint`,
     {
       hint: others
-        ? `name a revision that has one: ${others}; flotilla compose history shows their times`
+        ? `name a revision that has one: ${others}; flotilla compose -p ${project} history shows their times`
         : "flotilla compose up --checkpoint takes one before it deploys",
     },
   );
