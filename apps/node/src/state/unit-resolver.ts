@@ -9,6 +9,8 @@ export interface Submitter {
   readonly project?: string | undefined;
   /** The next files of the units and templates that the same deployment changes; undefined if it removes one. */
   readonly alongside?: ReadonlyMap<string, UnitModel | undefined>;
+  /** The source project, if that deployment is of a copy. Its record may not say so yet. */
+  readonly copyOf?: string | undefined;
 }
 
 /** Checks a limited caller's file. `resolve` pins it, and the result is the file to store. */
@@ -71,7 +73,7 @@ async function pinUnit(
   resolvers: readonly UnitResolver[],
   name: string,
   content: string,
-  caller: Pick<ResolveRequest, "project" | "alongside" | "warn">,
+  caller: Pick<ResolveRequest, keyof Submitter | "warn">,
 ): Promise<string> {
   const { model } = parseUnit(name, content);
   if (model === undefined) return content;

@@ -35,7 +35,7 @@ export interface Candidate {
  * ownership of names, signatures and routes. Returns the program with pinned files.
  */
 export async function admit(
-  { id, request, state, program, caller }: Candidate,
+  { id, request, state, program, caller, copy }: Candidate,
   options: AdmissionOptions,
 ): Promise<{ readonly program: Program; readonly warnings: string[] }> {
   const { confinement, resolvers } = options;
@@ -61,7 +61,7 @@ export async function admit(
     Object.entries(program.files).map(async ([name, given]) => {
       const content = recreated.includes(name) ? withRecreateMark(given, id) : given;
       checkUnit(parseUnitName(name), content);
-      const submitter = { project: caller.project, alongside };
+      const submitter = { project: caller.project, alongside, copyOf: copy?.record?.from };
       const warn = (line: string): void => void warnings.add(line);
       return [name, await resolveUnit(resolvers, name, content, warn, submitter)] as const;
     }),

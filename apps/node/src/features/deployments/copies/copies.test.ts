@@ -72,8 +72,10 @@ describe("a copy", () => {
 
   it("isolates the files that clients write without a deployment", async () => {
     const world = await startWithShop();
+    const { resolvers } = world;
+    resolvers.push(copyResolver(world));
     await world.deploy(world.up({}));
-    const resolvers = [copyResolver(world)];
+    expect(world.file()).toContain("Pin=copy:of shop");
     const [{ unit, content }] = world.up().services;
     const oneOff = content.replace(
       /\[X-Compose\].*/s,

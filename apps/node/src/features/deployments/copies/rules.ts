@@ -81,9 +81,11 @@ export function copyResolver(source: CopySource): UnitResolver {
     const named = compose?.project ?? oneOff.exec(model?.unit.description ?? "")?.[1];
     return limitedTo ?? named ?? source.ownership.ownerOf("unit", name) ?? "";
   };
-  const resolve: UnitResolver = async ({ name, content, project, model }) => {
-    const copy = source.ownership.copy(projectOf(name, content, project));
-    return copy && attachmentOf(model) ? { [COPY_PIN]: copy.from } : {};
+  const resolve: UnitResolver = async ({ name, content, project, model, alongside, copyOf }) => {
+    const from = alongside
+      ? copyOf
+      : source.ownership.copy(projectOf(name, content, project))?.from;
+    return from && attachmentOf(model) ? { [COPY_PIN]: from } : {};
   };
   const rewrite: UnitResolver["rewrite"] = (name, content, submitter) => {
     const project = projectOf(name, content, submitter.project);
