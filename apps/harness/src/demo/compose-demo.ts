@@ -59,6 +59,7 @@ export class ComposeDemo implements Scenario {
     if (hasBtrfs) writeFileSync(this.#file, text.replace(/^ {2}visits:\n/m, `$&${STANDBY}\n`));
     await this.#compose("up", "--build");
     await visit(3);
+    await this.#upgrade();
     await this.#failOver();
     await visit(3);
     if (hasBtrfs) await this.#failOverData();
@@ -120,6 +121,24 @@ ${bold("To stop: Ctrl-C here")}, or kill ${process.pid}.
       return members.filter(({ store, state }) => store === "voter" && state === "up").length === 3;
     });
     writeFileSync(marker, "");
+  }
+
+  async #upgrade(): Promise<void> {
+    const upgrade = ["-f", join(this.directory, "app/upgrade.yaml")];
+    const copy = ["-p", "hello-try"];
+    const count = ["exec", "counter", "wc", "-l", "/data/visits"];
+    say();
+    say(bold("Trying an upgrade on a copy: its faulty migration loses the visits"));
+    await this.#compose(...copy, ...upgrade, "up", "--from", "hello", "counter");
+    await this.#compose(...copy, ...count);
+    await this.#compose(...copy, "down", "-v");
+    await visit(1);
+    say();
+    say(bold("Running it in production anyway, and undoing it with its data"));
+    await this.#compose(...upgrade, "up", "--checkpoint", "counter");
+    await visit(1);
+    await this.#compose("rollback", "--data", "--yes");
+    await visit(1);
   }
 
   async #failOver(): Promise<void> {
@@ -187,7 +206,7 @@ ${bold("To stop: Ctrl-C here")}, or kill ${process.pid}.
 
   /** Runs the command line as a user would. Its progress on standard error is shown if it fails. */
   async #compose(...args: string[]): Promise<void> {
-    say(`${dim("$")} flotilla compose ${args.join(" ")}`);
+    say(`${dim("$")} flotilla compose ${args.join(" ").replace(`${this.directory}/app/`, "")}`);
     const child = spawn(process.execPath, [FLOTILLA, "compose", "-f", this.#file, ...args], {
       env: { ...process.env, FLOTILLA_ENDPOINT: this.endpoints.join(",") },
       stdio: ["ignore", "pipe", "pipe"],
@@ -198,7 +217,7 @@ ${bold("To stop: Ctrl-C here")}, or kill ${process.pid}.
     });
     createInterface(child.stdout).on("line", (line) => say(`    ${line}`));
     const [code] = await once(child, "close");
-    if (code !== 0) throw new Error(`flotilla compose ${args[0]} failed:\n${errors}`);
+    if (code !== 0) throw new Error(`flotilla compose ${args.join(" ")} failed:\n${errors}`);
   }
 }
 

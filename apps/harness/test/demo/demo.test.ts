@@ -9,6 +9,8 @@ it.runIf(canRunNetworkCluster)(
     const stdout = await npmStart();
     expect(stdout).toContain("Project hello is up.");
     expect(stdout).toMatch(/Hello from hello-web-\d, visit 1\n/);
+    // The copy and the upgrade lose the visits, and the rollback brings them back.
+    expect(stdout).toMatch(/ 0 \/data\/visits\n.*visit 4\n.*visit 1\n.*--data --yes.*?visit 5\n/s);
     expect(stdout).toMatch(
       /web-\d moved from n\d to n\d and is healthy again: [\d.]+ s.*visit \d/s,
     );
