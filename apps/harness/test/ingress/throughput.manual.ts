@@ -10,7 +10,7 @@ import { untilFinished } from "../support.js";
 import { canRunIngress } from "./pebble.js";
 import { served } from "./requests.js";
 
-const ROUNDS = 5;
+const ROUNDS = 9;
 
 /** Returns the CPU time of a process in microseconds. */
 function cpuOf(pid: number): number {
@@ -75,6 +75,11 @@ it.runIf(canRunIngress)(
         results[name]["CPU µs/request"].push(Math.round((cpuOf(pid) - before) / requests));
       }
     }
-    console.log(results);
+    const median = (values: number[]) => values.sort((a, b) => a - b)[(ROUNDS - 1) / 2];
+    for (const row of Object.values(results)) {
+      for (const [key, all] of Object.entries(row))
+        row[key] = `${median(all)} (${all[0]} to ${all.at(-1)})`;
+    }
+    console.table(results);
   },
 );

@@ -251,10 +251,10 @@ describe.each(Object.entries(PROGRAMS).filter(([, path]) => existsSync(path)))(
       expect([(await logged("/moved")).status, (await logged("/failed")).status]).toEqual([
         308, 502,
       ]);
-      await waitFor("the error", () => caddy.journal().includes("/failed"));
+      await waitFor("the error", () => caddy.journal().includes(`${closed}: connect`));
       const written = caddy.journal() + readFileSync(join(caddy.home, "access.log"), "utf8");
       expect(written).not.toContain("hush");
-      expect(caddy.journal()).not.toContain("/logged");
+      expect(caddy.journal()).not.toContain("handled request");
     });
 
     it("gives its users back to a daemon that cannot reach a manager", async () => {

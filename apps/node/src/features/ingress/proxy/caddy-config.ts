@@ -134,20 +134,22 @@ function proxyRoutes(
 
 /** Neither the access log nor the journal gets headers or a query, which may have credentials. */
 function logging(file: string | undefined): object {
-  const fields = {
-    "request>headers": { filter: "delete" },
-    "request>tls": { filter: "delete" },
-    "request>uri": { filter: "regexp", regexp: "^[a-zA-Z]+://[^/?]*|\\?.*" },
-    resp_headers: { filter: "delete" },
+  const unused = ["headers", "tls", "proto", "remote_port"].map((name) => `request>${name}`);
+  const encoder = (uri: object): object => {
+    const removed = [...unused, "resp_headers"].map((name) => [name, { filter: "delete" }]);
+    const fields = { ...Object.fromEntries(removed), "request>uri": uri };
+    return { format: "filter", wrap: { format: "json" }, fields };
   };
-  const encoder = { format: "filter", wrap: { format: "json" }, fields };
   const rolling = { roll_size_mb: LOG_FILE_MB, roll_keep: 1, roll_gzip: false };
   const access = {
     include: [ACCESS_LOGGER],
     writer: { output: "file", filename: file, ...rolling },
-    encoder,
+    encoder: encoder({ filter: "regexp", regexp: "^[a-zA-Z]+://[^/?]*|\\?.*" }),
   };
-  const journal = { level: "WARN", exclude: [ACCESS_LOGGER], encoder };
+  // Caddy 2.6 encodes every request for each logger that is on, even if that writes nothing. The
+  // reason for a 502 comes from another logger than the proxy's.
+  const exclude = [ACCESS_LOGGER, "http.handlers.reverse_proxy"];
+  const journal = { level: "WARN", exclude, encoder: encoder({ filter: "delete" }) };
   return { logs: { default: journal, ...(file !== undefined && { access }) } };
 }
 
