@@ -1,3 +1,4 @@
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { INGRESS_UNIT } from "@flotilla/client";
@@ -111,15 +112,21 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", `${port}`)} tls=off`).join
     const pids = () =>
       Promise.all([manager.pidsOf("admin.service", 1), manager.pidsOf(INGRESS_UNIT, 3)]);
     const before = await pids();
-    await manager.api.secrets.set("secret", "users", "ann:hunter2\n");
+    const file = join(site.root, "users");
+    const set = (value: string) => {
+      writeFileSync(file, value);
+      return manager.flotilla("secret", "set", "users", file);
+    };
+    expect((await set("ann:hunter2\n")).stderr).toContain("shop.test/admin refuses all requests");
     await answers(ADMIN, login("ann:secret"), 503, 503, 503);
     const { what } = await finding("ingress-route-closed");
     expect(what).toMatch(/^shop.test\/admin refuses.*line 1 has no bcrypt hash/);
     expect(what).not.toContain("hunter2");
-    await manager.api.secrets.set("secret", "users", BOB);
+    expect(await set(BOB)).toMatchObject({ code: 0, stderr: "" });
     await answers(ADMIN, login("bob:other"), 200, 200, 200);
     await answers(ADMIN, login("ann:secret"), 401, 401, 401);
-    await manager.api.secrets.remove("secret", "users");
+    const { stderr } = await manager.flotilla("secret", "rm", "users");
+    expect(stderr).toContain("refuses all requests: secret users does not exist");
     await answers(ADMIN, login("bob:other"), 503, 503, 503);
     await manager.api.secrets.set("secret", "users", ANN);
     await answers(ADMIN, login("ann:secret"), 200, 200, 200);
@@ -139,6 +146,9 @@ ${rules.map((rule) => `Ingress=${rule.replace("PORT", `${port}`)} tls=off`).join
   it("logs and counts the real client's requests on all machines", async () => {
     const refused = await manager.flotilla("ingress", "settings", "--proxy-protocol=on");
     expect(refused.stderr).toContain("needs trusted proxies");
+    const mistyped = await manager.flotilla("ingress", "settings", "--trusted-proxies=10.0.0.300");
+    expect(mistyped.stderr).toContain('--trusted-proxies: "10.0.0.300"');
+    expect((await manager.flotilla("ingress", "logs", "no.test")).stderr).toContain("no route");
     await manager.ok("ingress", "settings", "--trusted-proxies=127.0.0.9");
     const options = { localAddress: "127.0.0.9", headers: { "x-forwarded-for": "192.0.2.1" } };
     for (const proxy of proxies) {

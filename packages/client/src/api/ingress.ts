@@ -127,6 +127,8 @@ export interface IngressRoute {
   readonly redirect?: string;
   /** Its protecting options: `allow`, `basic-auth` and `forward-auth`. */
   readonly protection?: readonly string[];
+  /** The secret of `basic-auth`, and whether `closed` already reflects its current value. */
+  readonly users?: { readonly secret: string; readonly checked: boolean };
   /** The reason why it refuses all requests. */
   readonly closed?: string;
 }

@@ -37,10 +37,16 @@ async function logs(context: Context, host: string | undefined, flags: LogFlags)
     const hint = "give it without a scheme, port or path";
     throw new CliError(`"${host}" is not a host name`, { hint, exitCode: 2 });
   }
-  const [nameOf, { settings }] = await Promise.all([machineNames(context), api.ingress.info()]);
+  const [nameOf, { settings, routes }] = await Promise.all([
+    machineNames(context),
+    api.ingress.info(),
+  ]);
   if (settings?.accessLog === false) {
     warn("the access log is off; turn it on with flotilla ingress settings --access-log on");
   }
+  const names = [host, host?.replace(/^[^.]+/, "*")].map((name) => name?.toLowerCase());
+  const isKnown = host?.startsWith("*") || routes.some((route) => names.includes(route.host));
+  if (host !== undefined && !isKnown) warn(`flotilla ingress ls lists no route for ${host}`);
   const text = (request: IngressRequest): string => {
     const { time, machine, client, user = "-", method, path, status, bytes, durationMs } = request;
     const who = `${new Date(time).toISOString()} ${nameOf(machine)} ${client} ${user}`;

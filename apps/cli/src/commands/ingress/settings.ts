@@ -1,4 +1,5 @@
 import type { IngressSettings } from "@flotilla/client";
+import { readAddressRange } from "@flotilla/units";
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../context.js";
 import { CliError } from "../../errors.js";
@@ -39,10 +40,17 @@ async function settings({ api, output, warn }: Context, flags: SettingsFlags): P
   const read = async (): Promise<IngressSettings> => {
     const { settings: stored } = await api.ingress.info();
     if (stored !== undefined) return stored;
-    throw new CliError("cannot read the settings of ingress", {
-      hint: "they need a credential without a project, and an upgraded manager",
-    });
+    const { name, project } = await api.membership.whoami();
+    const [cause, hint] = project
+      ? [`${name} is limited to project ${project}`, "use a credential without a project"]
+      : ["this manager runs an older release", "upgrade it first"];
+    throw new CliError(`cannot read the settings of ingress: ${cause}`, { hint });
   };
+  const invalid = trustedProxies?.find((range) => readAddressRange(range) === undefined);
+  if (invalid !== undefined) {
+    const message = `--trusted-proxies: "${invalid}" is neither an IP address nor a CIDR range`;
+    throw new CliError(message, { hint: "write ranges such as 10.0.0.0/8", exitCode: 2 });
+  }
   if ((trustedProxies ?? proxyProtocol ?? accessLog) !== undefined) {
     await api.ingress.setSettings({
       ...(await read()),

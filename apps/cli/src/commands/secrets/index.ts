@@ -5,6 +5,7 @@ import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
+import { warnOfClosedRoutes } from "../ingress/closed-routes.js";
 import { addKeyCommands } from "./key.js";
 import { readValue } from "./read-value.js";
 
@@ -49,6 +50,7 @@ function addVerbs(parent: Command, kind: SecretKind, context: ContextOf): void {
           });
         }
         await output.show(await api.secrets.set(kind, name, value), (set) => setText(kind, set));
+        if (kind === "secret") await warnOfClosedRoutes(context(command), name);
       },
     );
   parent
@@ -77,6 +79,7 @@ function addVerbs(parent: Command, kind: SecretKind, context: ContextOf): void {
       for (const name of new Set(names)) {
         await api.secrets.remove(kind, name, force ? { force } : {});
         await outcomes.add({ name, result: "removed" }, `Removed ${kind} ${name}\n`);
+        if (kind === "secret") await warnOfClosedRoutes(context(command), name);
       }
     });
 }

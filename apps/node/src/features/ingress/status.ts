@@ -2,7 +2,7 @@ import type { IngressCertificate, IngressInfo } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { canBePublic } from "./certificates/next-action.js";
-import { ACME_SETTINGS, wantedBy } from "./certificates/wanted.js";
+import { ACME_SETTINGS, currentValueId, wantedBy } from "./certificates/wanted.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { routeId } from "./proxy/backend-files.js";
 import { NOT_GRANTED, PROXY_SETTINGS } from "./records.js";
@@ -15,7 +15,7 @@ export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: numbe
   const internalCa = view.records.ingressSigner.get("ca")?.value.public;
   return {
     routes: all.map((route) => {
-      const { host, path, redirect } = route.rule;
+      const { host, path, redirect, basicAuth: secret } = route.rule;
       const protection = protectionOf(route.rule);
       const closed = whyClosed(view, routes, route.rule)?.what;
       const certificate = certificateOf(view, rules.get(host) ?? route.rule, now);
@@ -24,6 +24,7 @@ export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: numbe
       const options = {
         ...(redirect && { redirect }),
         ...(protection.length > 0 && { protection }),
+        ...(secret && { users: { secret, checked: isChecked(view, route.rule, secret) } }),
         ...(closed && { closed }),
       };
       return { host, path, owners, backends, ...(certificate && { certificate }), ...options };
@@ -41,6 +42,11 @@ export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: numbe
     settings: view.records.ingressProxySettings.get(PROXY_SETTINGS)?.value ?? {},
     ...(internalCa && { internalCa }),
   };
+}
+
+function isChecked(view: ClusterView, rule: IngressRule, secret: string): boolean {
+  const login = view.records.ingressLogin.get(routeId(routeName(rule)))?.value;
+  return login !== undefined && login.id === currentValueId(view, secret);
 }
 
 function protectionOf({ allow, basicAuth, forwardAuth }: IngressRule): string[] {

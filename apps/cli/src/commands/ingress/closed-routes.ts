@@ -1,0 +1,27 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import type { IngressRoute } from "@flotilla/client";
+import type { Context } from "../../context.js";
+import { printable } from "../../output/printable.js";
+
+const POLL_MS = 100;
+/** The time that the leader gets to check the new value. */
+const WAIT_MS = 3_000;
+
+/** Warns of each route that a change of its `basic-auth` secret has closed. It never fails. */
+export async function warnOfClosedRoutes({ api, warn }: Context, secret: string): Promise<void> {
+  const read = async (): Promise<IngressRoute[]> => {
+    const { routes } = await api.ingress.info().catch(() => ({ routes: [] }));
+    return routes.filter(({ users }) => users?.secret === secret);
+  };
+  const deadline = performance.now() + WAIT_MS;
+  let routes = await read();
+  while (routes.some(({ users }) => !users?.checked) && performance.now() < deadline) {
+    await sleep(POLL_MS);
+    routes = await read();
+  }
+  for (const { host, path, closed, users } of routes) {
+    if (closed === undefined || !users?.checked) continue;
+    warn(`warning: ${printable(`${host}${path} refuses all requests: ${closed}`)}`);
+    warn("  hint: flotilla doctor prints the fix");
+  }
+}
