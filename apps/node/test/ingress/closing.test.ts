@@ -8,10 +8,12 @@ import { freePorts, waitFor } from "@flotilla/test-support";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
 import { ClusterRoutes } from "../../src/features/ingress/cluster-routes.js";
+import { loginController } from "../../src/features/ingress/controller/login-controller.js";
 import { routeFolder, routeId } from "../../src/features/ingress/proxy/backend-files.js";
 import { proxyPaths } from "../../src/features/ingress/proxy/caddy-unit.js";
 import { MachineProxy } from "../../src/features/ingress/proxy/machine-proxy.js";
 import { ingressResolver } from "../../src/features/ingress/resolver.js";
+import { ingressInfo } from "../../src/features/ingress/status.js";
 import { resolveUnit } from "../../src/state/unit-resolver.js";
 import { startImageState } from "../support/image-state.js";
 import { HTPASSWD } from "./caddy.js";
@@ -100,3 +102,31 @@ it.runIf(process.getuid?.() === 0)(
     await served("a.test/admin", "a.test/", "b.test/", "c.test/");
   },
 );
+
+it("reports a closed route once the leader has checked the secret's current value", async () => {
+  const state = await cluster();
+  const { store, keys, view, routes, put } = state;
+  const read = async (id: string) => Buffer.from(id.endsWith("/2") ? "ann:plain" : HTPASSWD);
+  let isGranted = true;
+  const controller = loginController({ ...state, read, mayUse: () => isGranted });
+  const { revision: leadership } = await store.put(keys.engine, "m1");
+  const setVersions = (...versions) =>
+    put("secret", "users", { versions, createdAt: 0, updatedAt: 0 });
+  const route = () => ingressInfo(view, routes, 0).routes[0];
+  const decided = () => controller.run(leadership).then(route);
+  await put("unit", "a.service", { content: file("a.test 1 basic-auth=users"), hash: "h" });
+  expect(await decided()).toMatchObject({
+    closed: "secret users does not exist",
+    users: { checked: true },
+  });
+  await setVersions("1");
+  expect(route().users.checked).toBe(false);
+  expect((await decided()).closed).toBeUndefined();
+  await setVersions("1", "2");
+  expect(await decided()).toMatchObject({
+    closed: expect.stringContaining("line 1"),
+    users: { checked: true },
+  });
+  isGranted = false;
+  expect((await decided()).closed).toBe("secret users is not granted to the project");
+});
