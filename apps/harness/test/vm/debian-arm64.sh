@@ -12,7 +12,8 @@ cd "$1.partial"
 for name in passwd group; do sed 's/:\*:/:x:/' usr/share/base-passwd/$name.master >etc/$name; done
 touch etc/shadow etc/gshadow etc/.updated var/.updated
 echo root:*:1:::::: >etc/shadow
-systemd-sysusers --root="$PWD" 2>/dev/null
+# An older systemd does not know the type `u!`.
+sed 's/^u!/u/' usr/lib/sysusers.d/*.conf | systemd-sysusers --root="$PWD" - 2>/dev/null
 for type in auth account password session; do echo "$type required pam_permit.so" >etc/pam.d/common-$type; done
 cp etc/pam.d/common-session etc/pam.d/common-session-noninteractive
 cp usr/share/openssh/sshd_config etc/ssh
