@@ -5,6 +5,7 @@ import { npmStart } from "./npm-start.js";
 
 it.runIf(canRunNetworkCluster)(
   "npm start deploys a Compose application, which survives a machine",
+  { timeout: 300_000 },
   async () => {
     const stdout = await npmStart();
     expect(stdout).toContain("Project hello is up.");

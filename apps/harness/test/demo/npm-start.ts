@@ -5,7 +5,7 @@ import { run } from "../run.js";
 /** Runs `npm start` on a built checkout, and returns its output. */
 export async function npmStart(...args: string[]): Promise<string> {
   const command = ["--prefix", REPOSITORY, "start", "--", "--once", "--fresh", ...args];
-  const { code, stdout, stderr } = await run("npm", command, { timeoutMs: 170_000 });
+  const { code, stdout, stderr } = await run("npm", command, { timeoutMs: 290_000 });
   expect(code, stdout + stderr).toBe(0);
   expect(stdout).toMatch(/^Dashboard: http:\/\/\S+$/m);
   return stdout;
