@@ -7,7 +7,6 @@ import { REPORT } from "./test-summary.mjs";
  * A vitest reporter that prints each failure when it happens, while the default reporter waits for the end of the
  * run. It then saves each file's results for the summary.
  */
-// biome-ignore lint/style/noDefaultExport: vitest loads a reporter by its default export.
 export default class TestReporter {
   #failures = new Map();
 
