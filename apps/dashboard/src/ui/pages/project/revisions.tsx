@@ -10,8 +10,8 @@ import { hasRole } from "../../state/cluster.js";
 import { useQuery } from "../../state/use-query.js";
 import { RevisionChanges } from "./changes.js";
 
-function causeOf({ cause, restores }: ProjectRevision): string {
-  if (restores !== undefined) return `Rollback to ${restores}`;
+function causeOf({ cause, restores, withData }: ProjectRevision): string {
+  if (restores !== undefined) return `Rollback to ${restores}${withData ? " with data" : ""}`;
   return cause === "found" ? "Changed without Compose" : `compose ${cause}`;
 }
 
