@@ -28,7 +28,6 @@ async function openHistory(context: FeatureContext, needs: Needs): Promise<Featu
   const files = new HistoryFiles(join(directory.path, "history"));
   const intervalMs = 1_000 * config["history-interval"];
   const closing = new AbortController();
-  let recording: Promise<void> | undefined;
   return {
     start({ router, units: { supervisor } }) {
       historyRoutes(router, { ...context, files, ownership: needs.projects.ownership });
@@ -50,11 +49,9 @@ async function openHistory(context: FeatureContext, needs: Needs): Promise<Featu
       };
       const log = context.log.child({ part: "history" });
       const options = { files, units, dataDirectory: directory.path, intervalMs, prepare, log };
-      recording = record(options, closing.signal).finally(() => units[Symbol.dispose]());
+      void record(options, closing.signal).finally(() => units[Symbol.dispose]());
     },
-    async close() {
-      closing.abort();
-      await recording;
-    },
+    // It must not wait for a sample: after a handover, the helper answers no pending request.
+    close: async () => closing.abort(),
   };
 }

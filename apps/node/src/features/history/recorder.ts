@@ -39,6 +39,7 @@ export async function record(options: RecorderOptions, signal: AbortSignal): Pro
     try {
       const [busy, disk] = await Promise.all([busyTime(), statfs(dataDirectory)]);
       const samples = await units.sample();
+      if (signal.aborted) return;
       const cpu = Math.round((1_000 * (busy.ms - before.ms)) / (busy.at - before.at));
       before = busy;
       const values = [
