@@ -1,4 +1,5 @@
-import { type FSWatcher, readFileSync, watch } from "node:fs";
+import { type FSWatcher, watch } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ResourceUsage } from "../runtime.js";
@@ -197,12 +198,8 @@ export class SandboxCgroup {
   }
 }
 
-/** The kernel answers from memory, and a trip through the thread pool would cost ten times as much. */
 async function readNumber(path: string, pattern: RegExp): Promise<number | undefined> {
-  try {
-    const match = pattern.exec(readFileSync(path, "utf8"))?.[1];
-    return match === undefined ? undefined : Number(match);
-  } catch {
-    return undefined;
-  }
+  const text = await readFile(path, "utf8").catch(() => undefined);
+  const match = text === undefined ? undefined : pattern.exec(text)?.[1];
+  return match === undefined ? undefined : Number(match);
 }

@@ -1,12 +1,9 @@
-import fs from "node:fs";
-import { promisify } from "node:util";
+import { readFile } from "node:fs/promises";
 import type { ResourceUsage } from "../runtime.js";
 
 /** Linux shows clock ticks to user space at this rate on every architecture supported here. */
 const TICKS_PER_SECOND = 100;
 const PAGE_BYTES = 4096;
-/** Cheaper than that of fs/promises. A synchronous read could block while the process is in execve(2). */
-const readFile = promisify(fs.readFile);
 
 /** Sums the current usage of processes from proc(5). Those that exit meanwhile count as zero. */
 export async function usageOf(pids: readonly number[]): Promise<ResourceUsage> {
