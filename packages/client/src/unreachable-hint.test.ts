@@ -13,6 +13,10 @@ it("tells a user who may not open the socket how to get access", () => {
   expect(unreachableHint(["https://a:1: connect EACCES 10.0.0.1:1"])).not.toContain("sudo");
 });
 
+it("names the firewall if a machine is silent", () => {
+  expect(unreachableHint(["https://10.0.0.1:49153: no answer in 2 s"])).toContain("firewall");
+});
+
 it("suggests a context only if the default endpoint refuses the connection", () => {
   const hint = (url: string) => unreachableHint([`${url}: connect ECONNREFUSED`]);
   expect(hint("http://127.0.0.1:49153")).toContain("flotilla machine init");

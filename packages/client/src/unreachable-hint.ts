@@ -26,6 +26,10 @@ const HINTS: readonly (readonly [what: RegExp, hint: string])[] = [
     "check that flotillad is running here. For a cluster elsewhere, run flotilla context use NAME, or create one with flotilla machine init USER@HOST",
   ],
   [
+    /^https:.*no answer in/,
+    "the machine is down, or a firewall drops its API port: open that port to this computer, or go through SSH with --tunnel USER@HOST",
+  ],
+  [
     /^unix:.*EACCES/,
     "only root and the daemon's user may use the socket: use sudo, or import a context that root creates with flotilla context create",
   ],

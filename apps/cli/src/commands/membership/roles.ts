@@ -171,5 +171,8 @@ function advise(
     warn(
       "A manager knows the cluster's keys. To replace them: flotilla secret key rotate, then flotilla machine ca rotate",
     );
+    warn(
+      "If the cluster was created on it, its root user still has the context admin: flotilla context revoke admin",
+    );
   }
 }
