@@ -126,7 +126,15 @@ const EXCLUDES = [
   ...["max-body", "compress", "affinity", "protocol"].map((one) => ["redirect", one] as const),
 ] as const;
 
-/** Returns an IP address or range in CIDR notation, or undefined if the text is neither. */
+/**
+ * Returns an IP address or range in CIDR notation, or undefined if the text is neither.
+ *
+ * @example
+ * ```ts
+ * readAddressRange("10.0.0.0/8"); // "10.0.0.0/8"
+ * readAddressRange("10.0.0.300"); // undefined
+ * ```
+ */
 export function readAddressRange(text: string): string | undefined {
   const [, address = "", bits] = /^([\da-f:.]+)(?:\/(0|[1-9]\d{0,2}))?$/i.exec(text) ?? [];
   const isV4 = /^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(\.(?!$)|$)){4}$/.test(address);
