@@ -66,7 +66,10 @@ async function build(release, root) {
     if (existsSync(own)) symlinkSync(own, join(root, workspace, "node_modules"));
   }
   const tsup = join(REPOSITORY, "node_modules/tsup/dist/cli-default.js");
-  for (const workspace of workspaces) {
+  // A private package that others bundle has no build.
+  for (const workspace of workspaces.filter((one) =>
+    existsSync(join(root, one, "tsup.config.ts")),
+  )) {
     await exec(process.execPath, [tsup, "--silent", ...QUICKLY], { cwd: join(root, workspace) });
   }
 }
