@@ -56,7 +56,7 @@ function lockedOutHint(pem: unknown): string | undefined {
   const [, role, name] = /^OU=(read|deploy|admin)\nCN=([\w.@-]+)$/.exec(subject) ?? [];
   if (role === undefined || !/^O=flotilla$/im.test(issuer)) return undefined;
   const limit = role === "admin" ? "" : " (with --project, if it was limited to one)";
-  return `the cluster has rotated its CA, or was created anew. On a manager, run flotilla context create ${name} --role ${role}${limit}, and run the command that it prints here`;
+  return `the cluster has rotated its CA, or was recreated. On a manager, run flotilla context create ${name} --role ${role}${limit}, and run the command that it prints here`;
 }
 
 /** Returns an error's reason in one line, without OpenSSL's source locations and error numbers. */

@@ -18,7 +18,7 @@ export interface DockerMount {
   readonly subpath?: string | undefined;
 }
 
-/** A container with its definition and its surroundings. */
+/** A container with its definition and its context. */
 export interface Detailed extends DockerContainer {
   readonly content: string;
   readonly section: ContainerSection;
