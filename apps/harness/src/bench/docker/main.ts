@@ -1,6 +1,7 @@
 /**
  * `npm run bench:docker -w @flotilla/harness`, as root: the same work on Flotilla and on Docker with
  * Compose and Swarm. `ONLY=` matches scenarios, `SIDE=` matches sides, and `ROUNDS=` defaults to 3.
+ * `PROFILE=` names a directory for Flotilla's logs and CPU profiles.
  */
 import { chmodSync, copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -13,6 +14,8 @@ import { writeLargeContext } from "./projects.js";
 import { prepareImages, startRegistry } from "./registry.js";
 import { ROWS, type Row, SCENARIOS, type Scenario, type Trial } from "./scenarios.js";
 import { DOCKER, flotilla, type Side } from "./sides.js";
+
+const SIDE = new RegExp(process.env["SIDE"] ?? "", "i");
 
 let isInterrupted = false;
 /** Ends a trial early, so that its machines and files are removed. */
@@ -48,6 +51,7 @@ async function runTrial(
       for (const scenario of scenarios) await scenario.run({ ...options, machines });
     };
     await Promise.race([work(), interrupted]);
+    await options.side.finish?.();
   } finally {
     for (const machine of machines) await machine.powerOff();
     for (const name of cgroups) await removeCgroups(name);
@@ -76,8 +80,7 @@ async function main(directory: string): Promise<void> {
   const scenarios = SCENARIOS.filter(({ name }) => isWanted(name));
   const groups = [1, 3].map((count) => scenarios.filter(({ machines }) => machines === count));
   const node = join(directory, "node");
-  const sides = [flotilla(node), DOCKER];
-  const wanted = new RegExp(process.env["SIDE"] ?? "", "i");
+  const sides = [flotilla(node, process.env["PROFILE"]), DOCKER];
   const samples = new Map<string, number[]>();
   prepareImages();
   copyFileSync(process.execPath, node);
@@ -85,7 +88,7 @@ async function main(directory: string): Promise<void> {
   try {
     for (let round = 1; round <= ROUNDS; round++) {
       for (const group of groups.filter(({ length }) => length > 0)) {
-        for (const side of sides.filter(({ name }) => wanted.test(name))) {
+        for (const side of sides.filter(({ name }) => SIDE.test(name))) {
           const record = (row: Row, value: number): void => {
             const key = `${side.name} ${row}`;
             samples.set(key, [...(samples.get(key) ?? []), value]);
@@ -105,7 +108,7 @@ async function main(directory: string): Promise<void> {
   }
 }
 
-const problem = dockerUnavailable();
+const problem = SIDE.test(DOCKER.name) ? dockerUnavailable() : undefined;
 if (problem !== undefined) throw new Error(problem);
 const directory = mkdtempSync(join(tmpdir(), "flotilla-bench-"));
 chmodSync(directory, 0o755);

@@ -131,13 +131,18 @@ async function many(trial: Trial): Promise<void> {
 }
 
 /** The clock stops when the processes exist, because Swarm's command does not wait for them. */
-async function cluster(trial: Trial): Promise<void> {
+async function spread(trial: Trial): Promise<void> {
   const { side, machines, record } = trial;
   const { cwd, cli } = commandsIn("many", trial);
   writeSleepers(cwd, 30);
   await sleep(SETTLE_MS);
   const started = secondsOf(() => untilSleepers(machines, 30));
   record("spread", (await Promise.all([started, cli(...side.spread(30))]))[0]);
+}
+
+async function failover(trial: Trial): Promise<void> {
+  const { machines, record } = trial;
+  if (machines[0]!.sleepers() === 0) await spread(trial);
   await sleep(SETTLE_MS / 2);
   const lost = machines[2]!;
   const count = lost.sleepers();
@@ -152,5 +157,6 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "application", machines: 1, run: application },
   { name: "build", machines: 1, run: build },
   { name: "many", machines: 1, run: many },
-  { name: "cluster", machines: 3, run: cluster },
+  { name: "spread", machines: 3, run: spread },
+  { name: "failover", machines: 3, run: failover },
 ];

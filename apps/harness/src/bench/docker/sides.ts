@@ -1,10 +1,15 @@
 import { randomUUID } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { DOCKER_ROOT, waitFor } from "@flotilla/test-support";
+import { childOf } from "../../cluster/boot.js";
 import { FLOTILLA, FLOTILLAD } from "../../cluster/executables.js";
+import type { RealProcess } from "../../process/real-process.js";
 import { type Machine, SLEEPER } from "./machine.js";
 import { REGISTRY } from "./registry.js";
+
+const SHUTDOWN_MS = 30_000;
 
 /** Flotilla or Docker. Their CLIs take the same arguments, except in a cluster. */
 export interface Side {
@@ -12,13 +17,19 @@ export interface Side {
   readonly cli: readonly string[];
   /** Starts the daemons, as one cluster if there are several. `onCgroup` gets the groups to remove. */
   start(machines: readonly Machine[], onCgroup: (name: string) => void): Promise<void>;
+  /** Runs after a trial, before the machines are powered off. */
+  finish?(): Promise<void>;
   /** The arguments that run this many sleepers on a network that spans the cluster. */
   spread(count: number): readonly string[];
 }
 
-/** `node` is a copy of Node, so that the daemons share no memory with the benchmark. */
-export function flotilla(node: string): Side {
+/**
+ * `node` is a copy of Node, so that the daemons share no memory with the benchmark. The directory
+ * `profiles` gets each daemon's log and CPU profile.
+ */
+export function flotilla(node: string, profiles?: string): Side {
   const cli = [node, FLOTILLA];
+  const profiled = new Map<string, RealProcess>();
   return {
     name: "Flotilla",
     cli,
@@ -31,13 +42,32 @@ export function flotilla(node: string): Side {
         // The machine has no route to the host's resolver.
         const flags = ["--foreground", `--data-dir=${data}`, "--dns-forward=127.0.0.1:5300"];
         const trust = `NODE_EXTRA_CA_CERTS=${machine.environment["SSL_CERT_FILE"]}`;
-        const daemon = machine.start(["env", trust, node, FLOTILLAD, ...setUp, ...flags]);
+        const kept = profiles && resolve(profiles, machine.host.name);
+        const program = [
+          node,
+          ...(kept ? ["--cpu-prof", `--cpu-prof-dir=${kept}`] : []),
+          FLOTILLAD,
+        ];
+        const daemon = machine.start(["env", trust, ...program, ...setUp, ...flags]);
+        if (kept) profiled.set(kept, daemon);
         token ??= await waitFor("a join token", () => /flj1_[\w-]+/.exec(daemon.output())?.[0]);
         await waitFor("flotillad", async () =>
           (await machine.run([...cli, "list-machines"])).includes(machine.host.ip),
         );
         onCgroup(readFileSync(join(data, "machine-id"), "utf8").trim());
       }
+    },
+    async finish() {
+      // Node writes a profile when it exits.
+      const saving = [...profiled].map(async ([kept, daemon]) => {
+        mkdirSync(kept, { recursive: true });
+        writeFileSync(join(kept, "daemon.log"), daemon.output());
+        const pid = childOf(daemon.pid);
+        if (pid !== undefined) process.kill(pid, "SIGTERM");
+        await Promise.race([daemon.exited, sleep(SHUTDOWN_MS, undefined, { ref: false })]);
+      });
+      profiled.clear();
+      await Promise.all(saving);
     },
     spread: (count) => ["compose", "up", "-d", "--scale", `s=${count}`],
   };
