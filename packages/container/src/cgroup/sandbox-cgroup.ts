@@ -1,11 +1,10 @@
 import { type FSWatcher, watch } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ResourceUsage } from "../runtime.js";
 import { SHARED_LIMIT } from "./shared-limits.js";
 import { childCgroups, killCgroup, removeTree } from "./tree.js";
-import { usageOf } from "./usage.js";
+import { readCounters, usageOf } from "./usage.js";
 
 /** A cgroup stays busy for a moment after its last process is reaped. */
 const REMOVE_TRIES = 200;
@@ -129,9 +128,8 @@ export class SandboxCgroup {
   async stats(pids: readonly number[]): Promise<ResourceUsage> {
     const usage = await usageOf(pids);
     const cpu =
-      (await readNumber(join(this.track, "cpu.stat"), /^usage_usec (\d+)/m)) ??
-      (await this.#accountedCpu());
-    const memory = await this.#memory();
+      readNumber(join(this.track, "cpu.stat"), /^usage_usec (\d+)/m) ?? this.#accountedCpu();
+    const memory = this.#memory();
     return {
       cpuUsec: cpu ?? usage.cpuUsec,
       memoryBytes: memory ?? usage.memoryBytes,
@@ -170,36 +168,35 @@ export class SandboxCgroup {
   async #oomKills(): Promise<number> {
     const directory = this.#memoryDirectory;
     if (directory === undefined) return 0;
-    const total = await readNumber(join(directory, "memory.events"), /^oom_kill (\d+)/m);
+    const total = readNumber(join(directory, "memory.events"), /^oom_kill (\d+)/m);
     if (total !== undefined) return total;
     // v1 counts a kill only in the victim's own cgroup, which may be one that runc made.
     for (const name of [".", ...(await childCgroups(directory))]) {
       const file = join(directory, name, "memory.oom_control");
-      const kills = await readNumber(file, /^oom_kill (\d+)/m);
+      const kills = readNumber(file, /^oom_kill (\d+)/m);
       if (kills) this.#oomKillsByCgroup.set(name, kills);
     }
     return [...this.#oomKillsByCgroup.values()].reduce((sum, kills) => sum + kills, 0);
   }
 
   /** v1's cpuacct, in nanoseconds. */
-  async #accountedCpu(): Promise<number | undefined> {
+  #accountedCpu(): number | undefined {
     if (this.accounting === undefined) return undefined;
-    const usage = await readNumber(join(this.accounting, "cpuacct.usage"), /^(\d+)/);
+    const usage = readNumber(join(this.accounting, "cpuacct.usage"), /^(\d+)/);
     return usage === undefined ? undefined : Math.round(usage / 1000);
   }
 
-  async #memory(): Promise<number | undefined> {
+  #memory(): number | undefined {
     const directory = this.#memoryDirectory;
     if (directory === undefined) return undefined;
     return (
-      (await readNumber(join(directory, "memory.current"), /^(\d+)/)) ??
-      (await readNumber(join(directory, "memory.usage_in_bytes"), /^(\d+)/))
+      readNumber(join(directory, "memory.current"), /^(\d+)/) ??
+      readNumber(join(directory, "memory.usage_in_bytes"), /^(\d+)/)
     );
   }
 }
 
-async function readNumber(path: string, pattern: RegExp): Promise<number | undefined> {
-  const text = await readFile(path, "utf8").catch(() => undefined);
-  const match = text === undefined ? undefined : pattern.exec(text)?.[1];
+function readNumber(path: string, pattern: RegExp): number | undefined {
+  const match = pattern.exec(readCounters(path))?.[1];
   return match === undefined ? undefined : Number(match);
 }

@@ -1,31 +1,37 @@
-import { readFile } from "node:fs/promises";
+import { readFileSync } from "node:fs";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { ResourceUsage } from "../runtime.js";
 
 /** Linux shows clock ticks to user space at this rate on every architecture supported here. */
 const TICKS_PER_SECOND = 100;
 const PAGE_BYTES = 4096;
+/** The processes that are read in one turn of the event loop, which takes about 1 ms. */
+const BATCH = 32;
 
 /** Sums the current usage of processes from proc(5). Those that exit meanwhile count as zero. */
 export async function usageOf(pids: readonly number[]): Promise<ResourceUsage> {
-  const parts = await Promise.all(pids.map(usageOfOne));
-  return parts.reduce(
-    (sum, part) => ({
-      cpuUsec: sum.cpuUsec + part.cpuUsec,
-      memoryBytes: sum.memoryBytes + part.memoryBytes,
-      tasks: sum.tasks + part.tasks,
-    }),
-    { cpuUsec: 0, memoryBytes: 0, tasks: 0 },
-  );
+  const sum = { cpuUsec: 0, memoryBytes: 0, tasks: 0 };
+  for (const [index, pid] of pids.entries()) {
+    if (index > 0 && index % BATCH === 0) await nextTurn();
+    const text = readCounters(`/proc/${pid}/stat`);
+    // The second field, in parentheses, may hold spaces; field 3 is the first after it.
+    const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
+    const field = (number: number): number => Number(fields[number - 3] ?? 0);
+    sum.cpuUsec += ((field(14) + field(15)) / TICKS_PER_SECOND) * 1e6;
+    sum.memoryBytes += field(24) * PAGE_BYTES;
+    sum.tasks += field(20);
+  }
+  return sum;
 }
 
-async function usageOfOne(pid: number): Promise<ResourceUsage> {
-  const text = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => "");
-  // The second field, in parentheses, may hold spaces; field 3 is the first after it.
-  const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
-  const field = (number: number): number => Number(fields[number - 3] ?? 0);
-  return {
-    cpuUsec: ((field(14) + field(15)) / TICKS_PER_SECOND) * 1e6,
-    memoryBytes: field(24) * PAGE_BYTES,
-    tasks: field(20),
-  };
+/**
+ * Reads a file that the kernel generates from memory, or returns "" if it is gone. It needs no
+ * disk, and a synchronous read takes a tenth of the CPU time of one in the thread pool.
+ */
+export function readCounters(path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch {
+    return "";
+  }
 }
