@@ -22,7 +22,7 @@ export function closest(word: string, candidates: Iterable<string>): string | un
       if (longer === undefined || candidate.length < longer.length) longer = candidate;
     }
     if (Math.abs(other.length - lower.length) >= bestDistance) continue;
-    const found = distance(lower, other);
+    const found = distance(lower, other, bestDistance);
     if (found < bestDistance) {
       best = candidate;
       bestDistance = found;
@@ -31,10 +31,11 @@ export function closest(word: string, candidates: Iterable<string>): string | un
   return longer ?? best;
 }
 
-/** Damerau's distance in its restricted form (optimal string alignment). */
-function distance(a: string, b: string): number {
+/** Damerau's distance in its restricted form (optimal string alignment), or at least `limit`. */
+function distance(a: string, b: string, limit: number): number {
   let before: number[] = [];
-  let last = Array.from({ length: b.length + 1 }, (_, column) => column);
+  let last: number[] = [];
+  for (let column = 0; column <= b.length; column++) last.push(column);
   for (let row = 1; row <= a.length; row++) {
     const next = [row];
     for (let column = 1; column <= b.length; column++) {
@@ -44,6 +45,7 @@ function distance(a: string, b: string): number {
       if (swapped && row > 1 && column > 1) value = Math.min(value, before[column - 2]! + 1);
       next.push(value);
     }
+    if (Math.min(...next) >= limit) return limit;
     before = last;
     last = next;
   }
