@@ -305,7 +305,7 @@ describe.skipIf(!canRun)("containers on two machines", () => {
     await Promise.all(added.map((each) => network.connect(each, { delegate: true })));
     await network.apply(after);
     await network.apply(after);
-    expect(programs.splice(0)).toEqual(["sh", "sh", "nft"]);
+    expect(programs.splice(0)).toEqual(["perl", "perl", "nft"]);
     await network.apply(before);
     await network.flushStaleFlows(after, before);
     expect(programs.splice(0)).toEqual(["nft", "ip", "sh"]);

@@ -24,6 +24,11 @@ it("gives nft its rules unchanged, and never through a socket", async () => {
   expect(await commandRunner()(NFT, rules)).toBe(rules);
 });
 
+it("gives nft a few rules as one argument", async () => {
+  install({ nft: 'printf %s "$#:$1"' });
+  expect(await commandRunner()(NFT, 'add "$HOME"\nflush\n')).toBe('1:add "$HOME"\nflush\n');
+});
+
 it("reports nft's error, or the package that has it", async () => {
   install({ nft: "echo syntax error >&2; exit 1" });
   await expect(commandRunner()(NFT, "x\n")).rejects.toThrow("nft failed: syntax error");

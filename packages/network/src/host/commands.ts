@@ -11,6 +11,7 @@ const PACKAGES: Readonly<Record<string, string>> = {
   ip: "iproute2",
   nft: "nftables",
   nsenter: "util-linux",
+  perl: "perl-base",
   unshare: "util-linux",
   wg: "wireguard-tools",
 };
@@ -21,12 +22,21 @@ const PACKAGES: Readonly<Record<string, string>> = {
  */
 const WITH_PIPED_INPUT = ["sh", "-c", 'exec "$@" <<END\n$(cat)\nEND', "sh"];
 
+/** Well below the kernel's limit for one argument. */
+const ARGUMENT_LENGTH_MAX = 32_768;
+
+/** Rules in an argument are one transaction too, and need no `sh` and `cat`. */
+function nftCommand(command: readonly string[], rules: string): string[] {
+  const fits = command.join(" ") === "nft -f -" && rules.length <= ARGUMENT_LENGTH_MAX;
+  return fits ? ["nft", rules] : [...WITH_PIPED_INPUT, ...command];
+}
+
 /** Returns a {@link Run} that puts `prefix`, such as an `nsenter` command, before each command. */
 export function commandRunner(prefix: readonly string[] = []): Run {
   return (command, input = "") =>
     new Promise((resolve, reject) => {
-      const wrapper = command[0] === "nft" && input !== "" ? WITH_PIPED_INPUT : [];
-      const [file = "", ...args] = [...prefix, ...wrapper, ...command];
+      const isRules = command[0] === "nft" && input !== "";
+      const [file = "", ...args] = [...prefix, ...(isRules ? nftCommand(command, input) : command)];
       const limits = { timeout: TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX };
       const child = execFile(file, args, limits, (error, stdout, stderr) => {
         if (error === null) return resolve(stdout);

@@ -1,8 +1,9 @@
 import { vethName } from "../names.js";
 import { type Connection, planConnect } from "../plan/connect.js";
-import { type Run, runScript } from "./commands.js";
+import type { Run } from "./commands.js";
+import { CONNECT_SCRIPT } from "./connect-script.js";
 
-/** Each container in a batch has up to three processes at a time. */
+/** Each container in a batch has one process at a time. */
 const BATCH_MAX = 24;
 
 interface Request {
@@ -33,7 +34,10 @@ export class Connector {
     while (this.#waiting.length > 0) {
       const batch = this.#waiting.splice(0, BATCH_MAX);
       try {
-        await runScript(this.#run, planConnect(batch.map(({ connection }) => connection)));
+        await this.#run([
+          ...CONNECT_SCRIPT,
+          ...batch.flatMap((one) => planConnect(one.connection)),
+        ]);
         for (const { resolve } of batch) resolve();
       } catch (error) {
         if (batch.length === 1) batch[0]!.reject(error);
@@ -49,10 +53,9 @@ export class Connector {
       `link delete ${vethName(connection.address)}`,
       `netns delete ${connection.namespace}`,
     ];
-    const lines = [
-      ...undo.map((line) => `ip ${line} 2>/dev/null || :`),
-      ...planConnect([connection]),
-    ];
-    runScript(this.#run, lines).then(() => resolve(), reject);
+    this.#run(["ip", "-force", "-batch", "-"], `${undo.join("\n")}\n`)
+      .catch(() => undefined)
+      .then(() => this.#run([...CONNECT_SCRIPT, ...planConnect(connection)]))
+      .then(() => resolve(), reject);
   }
 }

@@ -1,0 +1,83 @@
+/** The numbers of unshare(2) and setns(2). All newer architectures have those of arm64. */
+const CALLS = process.arch === "x64" ? [272, 308] : [97, 268];
+
+/**
+ * The command that connects containers, without the arguments of `planConnect`. It is Perl because
+ * Node cannot enter a namespace, and a shell would execute seven programs for each container.
+ */
+export const CONNECT_SCRIPT: readonly string[] = [
+  "perl",
+  "-e",
+  String.raw`
+use strict;
+my ($unshare, $setns) = (${CALLS.join(", ")});
+my ($USERS, $NETWORK) = (0x10000000, 0x40000000);
+my @containers;
+while (@ARGV) {
+  my %one;
+  @one{qw(path address gateway needed commands publishing resolver)} = splice @ARGV, 0, 7;
+  push @containers, \%one;
+}
+
+# A child holds each delegated namespace until it has a name, and answers if it has the needed files.
+pipe(my $wait, my $release) or die "pipe: $!\n";
+for my $one (grep { $_->{needed} } @containers) {
+  pipe($one->{answer}, my $report) or die "pipe: $!\n";
+  next if $one->{holder} = fork // die "fork: $!\n";
+  close $release;
+  syswrite $report, 1 if syscall($unshare, $USERS | $NETWORK) == 0 && !grep { !-e } split ' ', $one->{needed};
+  close $report;
+  sysread $wait, my $ignored, 1;
+  kill 'KILL', $$;
+}
+open(my $ip, '|-', qw(ip -batch -)) or die "ip: not found\n";
+for my $one (@containers) {
+  my $name = $one->{path} =~ s{.*/}{}r;
+  my $is_held = $one->{holder} && sysread $one->{answer}, my $ignored, 1;
+  print $ip $is_held ? "netns attach $name $one->{holder}" : "netns add $name", "\n$one->{commands}\n";
+}
+close $ip or exit 1;
+close $release;
+waitpid $_, 0 for map { $_->{holder} // () } @containers;
+route_localnet($_) for map { $_->{publishing} || () } @containers;
+
+for my $one (@containers) {
+  my $namespace;
+  open($namespace, '<', $one->{path}) && syscall($setns, fileno $namespace, $NETWORK) == 0
+    or die "cannot enter $one->{path}: $!\n";
+  configure(map { pack 'C4', split /\./ } @$one{qw(address gateway)});
+  route_localnet('eth0');
+  next if fork // die "fork: $!\n";
+  exec 'nft', $one->{resolver} or die "nft: not found\n";
+}
+my $status = 0;
+$status ||= $? while wait > 0;
+exit !!$status;
+
+sub route_localnet {
+  my $file;
+  open($file, '>', "/proc/sys/net/ipv4/conf/$_[0]/route_localnet") && syswrite $file, 1
+    or die "cannot set route_localnet of $_[0]: $!\n";
+}
+
+# Sets lo and eth0 up, and adds the address and the routes. See rtnetlink(7).
+sub configure {
+  my ($address, $gateway) = @_;
+  my ($link, $local, $route, $index_of, $create_and_acknowledge) = (16, 20, 24, 0x8933, 0x405);
+  my ($socket, $interface) = (undef, pack 'a40', 'eth0');
+  socket($socket, 16, 3, 0) && ioctl($socket, $index_of, $interface) or die "cannot find eth0: $!\n";
+  my $eth0 = substr $interface, 16, 4;
+  my $request = sub {
+    my ($what, $type, $body, %attribute) = @_;
+    $body .= pack 'S S a4', 8, $_, $attribute{$_} for keys %attribute;
+    my $reply;
+    syswrite($socket, pack 'L S S x8 a*', 16 + length $body, $type, $create_and_acknowledge, $body)
+      && sysread($socket, $reply, 4096) && ($! = -unpack 'x16 l', $reply) == 0 or die "cannot $what: $!\n";
+  };
+  $request->('set lo up', $link, pack 'x4 L3', 1, 1, 1);
+  $request->('add the address', $local, pack('C2 x2 a4', 2, 32, $eth0), 1 => $address, 2 => $address);
+  $request->('set eth0 up', $link, pack 'x4 a4 L2', $eth0, 1, 1);
+  $request->('add a route', $route, pack('C2 x2 C4 x4', 2, 32, 254, 3, 253, 1), 1 => $gateway, 4 => $eth0);
+  $request->('add a route', $route, pack('C2 x2 C4 x4', 2, 0, 254, 3, 0, 1), 5 => $gateway);
+}`,
+];
