@@ -82,9 +82,11 @@ sub enter_mount_namespace {
     or die "cannot create a mount namespace: $!\n";
 }
 
-# Mounts a tmpfs and enters it. The targets of later steps are relative to it.
+# Mounts a tmpfs and enters it. The targets of later steps are relative to it, and they have no user namespace yet.
 sub stage {
   my ($path) = @_;
+  undef $user_namespace;
+  mkdir $path;
   call('mount', 'tmpfs', $path, 'tmpfs', 0, 'mode=711,size=1m') == 0 && chdir $path
     or die "cannot mount a tmpfs at $path: $!\n";
 }

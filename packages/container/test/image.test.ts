@@ -12,7 +12,7 @@ import {
   observeImage,
   stopTini,
 } from "./images.js";
-import { isAlive, temporaryDirectory, until } from "./support.js";
+import { isAlive, observe, temporaryDirectory, until } from "./support.js";
 
 const listing = (directory: string) =>
   execFileSync("find", [".", "-mindepth", "1", "-printf", "%P %y %U:%G\n"], { cwd: directory })
@@ -248,6 +248,27 @@ describe.each(IMAGE_RUNTIMES)("an image container on %s", (oci) => {
     expect(await text("echo fine")).toBe("fine\n");
     root.layers.push("/no/such/layer");
     await expect(text("true")).rejects.toThrow(/layer \/no\/such\/layer: no such file/);
+  });
+
+  test("starts beside others, each from its own image, although one cannot be mounted", async () => {
+    const { runtime, specOf, root } = await observeImage({ oci });
+    const runAll = (round: string, brokenAt: number) =>
+      Promise.all(
+        [1, 2, 3, 4, 5].map(async (n) => {
+          const own = await layerOf(`mkdir etc; echo u:x:10${n}:0::/:/bin/sh >etc/passwd`);
+          // It exists, but only a directory can be a layer.
+          const layers = [...root.layers, n === brokenAt ? join(own, "etc/passwd") : own];
+          const [upper, work] = [`${own}-upper`, `${own}-work`];
+          const { sandbox, output } = await observe(runtime, { id: `${round}-${n}` });
+          const spec = specOf("id -u", { process: { user: "u" } });
+          const container = { root: { layers, upper, work }, network: "none" } as const;
+          const running = await sandbox.exec({ ...spec, container });
+          await running.exited;
+          return (await running.executed)?.step ?? output.stdout.trim();
+        }),
+      );
+    expect(await runAll("intact", 0)).toEqual(["101", "102", "103", "104", "105"]);
+    expect(await runAll("broken", 4)).toEqual(["101", "102", "103", "NAMESPACE", "105"]);
   });
 
   test("finds a program behind symbolic links", async () => {

@@ -69,6 +69,8 @@ export async function prepareContainer(
     firstId: start.firstId,
     probed: pathsToProbe(container),
     network: preparedNetwork(container),
+    // A host path may hang, or be filled from the image.
+    isBrief: bindSources(container).length === 0 && !container.devices?.length,
   });
   try {
     const state = await stateOf(start, view);

@@ -38,6 +38,26 @@ export function containerOverlay(root: ContainerRoot, isMapped: boolean): Overla
   };
 }
 
+/** The inputs of {@link openView}. */
+export interface ViewOptions {
+  readonly firstId: number;
+  readonly probed: readonly string[];
+  readonly network?: string;
+  /** The view may share its process with others, and then closes together with them. */
+  readonly isBrief?: boolean;
+}
+
+interface Request extends ViewOptions {
+  readonly bundle: Bundle;
+  readonly root: ContainerRoot;
+}
+
+/** The most views that share a process. */
+const BATCH_MAX = 16;
+
+/** For each runtime, the requests that wait while a process mounts earlier ones. */
+const queues = new WeakMap<ImageHost, [Request, (view: Promise<ImageView>) => void][]>();
+
 /**
  * Prepares the upper and work directories and mounts the view in a helper process. That process
  * also tests whether each path in `probed` supports an ID mapping that starts at `firstId`.
@@ -46,18 +66,74 @@ export async function openView(
   host: ImageHost,
   bundle: Bundle,
   root: ContainerRoot,
-  mapping: {
-    readonly firstId: number;
-    readonly probed: readonly string[];
-    readonly network?: string;
-  },
+  options: ViewOptions,
 ): Promise<ImageView> {
   await prepareDirectories(root);
-  const { firstId, probed, network = "" } = mapping;
+  const request = { ...options, bundle, root };
+  if (!options.isBrief) return (await mountViews(host, [request]))[0]!;
+  return new Promise((resolve) => {
+    if (queues.get(host)?.push([request, resolve])) return;
+    queues.set(host, [[request, resolve]]);
+    void drain(host);
+  });
+}
+
+async function drain(host: ImageHost): Promise<void> {
+  const queue = queues.get(host)!;
+  while (queue.length > 0) {
+    const batch = queue.splice(0, BATCH_MAX);
+    const requests = batch.map(([request]) => request);
+    const views = mountViews(host, requests);
+    for (const [index, [request, resolve]] of batch.entries()) {
+      // One container's failure must not fail the others.
+      const alone = (): Promise<ImageView> =>
+        openView(host, request.bundle, request.root, { ...request, isBrief: false });
+      resolve(views.then((all) => all[index]!, batch.length > 1 ? alone : undefined));
+    }
+    await views.catch(() => undefined);
+  }
+  queues.delete(host);
+}
+
+async function mountViews(host: ImageHost, requests: readonly Request[]): Promise<ImageView[]> {
+  const [{ bundle, root }] = requests as [Request];
+  // Each view's staging directory is inside the previous one's.
+  const stageOf = (index: number): string => bundle.stage + "/next".repeat(index);
+  const steps = requests.flatMap((request, index) => viewSteps(request, stageOf(index)));
+  const program = stepsCommand(host, bundle.errorFile, [["unshare"], ...steps, ["hold"]]);
+  const ready = deferred<boolean>();
+  let output = "";
+  const command = await host.commands.start(program, (text) => {
+    output += text;
+    if (output.endsWith("ready\n")) ready.resolve(true);
+  });
+  if (!(await Promise.race([ready.promise, command.succeeded.then(() => false)]))) {
+    const reason = await readFile(bundle.errorFile, "utf8").catch(() => output);
+    await rm(bundle.errorFile, { force: true });
+    const hint = /overlay.*Invalid argument/.test(reason)
+      ? `; ${root.upper} must be on a local file system such as ext4, XFS or Btrfs`
+      : "";
+    throw new StartFailure("NAMESPACE", `${reason.trim() || "cannot mount the image"}${hint}`);
+  }
+  const answers = output.split("\n");
+  const closed = deferred<void>();
+  const gone = closed.promise.then(() => command.kill());
+  let open = requests.length;
+  return requests.map(({ probed }, index) => ({
+    root: `/proc/${command.pid}/root${stageOf(index)}/root`,
+    mappable: new Set(probed.filter(() => answers.shift() === "yes")),
+    ownsNetwork: probed.length > 0 && answers.shift() === "yes",
+    close() {
+      if (--open === 0) closed.resolve();
+      return gone;
+    },
+  }));
+}
+
+function viewSteps({ root, firstId, probed, network = "" }: Request, stage: string): Step[] {
   const probes: Step[] = probed.map((path) => ["probe", path]);
-  const steps: Step[] = [
-    ["unshare"],
-    ["stage", bundle.stage],
+  return [
+    ["stage", stage],
     ...overlaySteps({
       lower: [root.upper, ...topFirst(root)],
       upper: join(root.work, "mount-points"),
@@ -66,28 +142,7 @@ export async function openView(
       isDurable: false,
     }),
     ...(probes.length > 0 ? [["users", idMap(firstId), network], ...probes, ["probe-owner"]] : []),
-    ["hold"],
   ];
-  const ready = deferred<boolean>();
-  let output = "";
-  const command = await host.commands.start(stepsCommand(host, bundle.errorFile, steps), (text) => {
-    output += text;
-    if (output.endsWith("ready\n")) ready.resolve(true);
-  });
-  if (!(await Promise.race([ready.promise, command.succeeded.then(() => false)]))) {
-    const reason = await readFile(bundle.errorFile, "utf8").catch(() => output);
-    const hint = /overlay.*Invalid argument/.test(reason)
-      ? `; ${root.upper} must be on a local file system such as ext4, XFS or Btrfs`
-      : "";
-    throw new StartFailure("NAMESPACE", `${reason.trim() || "cannot mount the image"}${hint}`);
-  }
-  const answers = output.split("\n");
-  return {
-    root: `/proc/${command.pid}/root${bundle.stage}/root`,
-    mappable: new Set(probed.filter((_, index) => answers[index] === "yes")),
-    ownsNetwork: answers[probed.length] === "yes",
-    close: () => command.kill(),
-  };
 }
 
 /** Overlayfs refuses a directory that is listed twice. The topmost use hides the others anyway. */
