@@ -20,6 +20,7 @@ export class LocalAttachments {
   lastAddress: string | undefined;
   readonly #file: string;
   #all = new Map<string, AttachmentRecord>();
+  #isSaved = true;
 
   constructor(directory: string) {
     this.#file = join(directory, "attachments.json");
@@ -44,10 +45,17 @@ export class LocalAttachments {
     this.lastAddress = saved.lastAddress;
   }
 
-  /** Takes effect even if it throws because the file cannot be written. Undefined deletes. */
+  /** Undefined deletes. The file has the change after the next {@link save}. */
   set(unit: string, record: AttachmentRecord | undefined): void {
     if (record === undefined) this.#all.delete(unit);
     else this.#all.set(unit, record);
+    this.#isSaved = false;
+  }
+
+  /** Writes the file if anything has changed. Containers that start together share one write. */
+  save(): void {
+    if (this.#isSaved) return;
+    this.#isSaved = true;
     const saved = { attachments: [...this.#all], lastAddress: this.lastAddress };
     try {
       writeFileSync(`${this.#file}.new`, JSON.stringify(saved));

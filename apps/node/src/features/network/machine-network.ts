@@ -261,6 +261,7 @@ export class MachineNetwork {
     clearTimeout(this.#retry);
     clearInterval(this.#repair);
     await Promise.all([this.#kernel?.idle(), this.#publishing.idle()]);
+    this.#save();
   }
 
   async #start(): Promise<{ readonly host: HostNetwork; readonly kernel: HostSync }> {
@@ -278,7 +279,10 @@ export class MachineNetwork {
     this.#wireguard = wireguard;
     this.#peer = peerRecord(config, observed, wireguard, this.#boundPorts);
     this.#storeEndpoints = await storeEndpoints(config).catch(() => []);
-    const desired = (): HostState | undefined => this.#desired();
+    const desired = (): HostState | undefined => {
+      this.#save();
+      return this.#desired();
+    };
     const onApplied = (state: HostState): Promise<void> => this.#onApplied(state);
     const kernel = new HostSync({ host, directory, desired, onApplied, log });
     for (const { subnet, mtu } of kernel.saved?.peers ?? []) {
@@ -411,7 +415,8 @@ export class MachineNetwork {
     const reach = request.outsideOnly && { outsideOnly: true };
     const record = { address, networks, names, links, ports, healthy: false, ...reach };
     this.#attachments.lastAddress = address;
-    this.#save(request.name, record);
+    this.#attachments.set(request.name, record);
+    this.#notify();
     return record;
   }
 
@@ -428,18 +433,19 @@ export class MachineNetwork {
   }
 
   #set(unit: string, record: Records["attachment"] | undefined): void {
-    this.#save(unit, record);
+    this.#attachments.set(unit, record);
+    this.#notify();
     this.#wake();
   }
 
-  #save(unit: string, record: Records["attachment"] | undefined): void {
+  /** Each pass begins with this, so the file is never behind the kernel's rules. */
+  #save(): void {
     try {
-      this.#attachments.set(unit, record);
+      this.#attachments.save();
     } catch (error) {
       // A full disk must not stop containers. The next daemon falls back on the store's records.
       this.#options.log.warn({ reason: messageOf(error) }, "cannot save the attachments");
     }
-    this.#notify();
   }
 
   #prepared(host: HostNetwork, address: string): PreparedNetwork {
@@ -448,9 +454,12 @@ export class MachineNetwork {
   }
 
   async #briefly(work: Promise<unknown>): Promise<void> {
-    const done = new AbortController();
-    await Promise.race([work.catch(() => undefined), sleep(STORE_WAIT_MS, done.signal)]);
-    done.abort();
+    let timer: NodeJS.Timeout | undefined;
+    await new Promise((resolve) => {
+      timer = setTimeout(resolve, STORE_WAIT_MS);
+      work.then(resolve, resolve);
+    });
+    clearTimeout(timer);
   }
 
   #notify(): void {

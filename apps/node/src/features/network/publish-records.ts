@@ -15,6 +15,8 @@ export interface RecordTarget {
 }
 
 const WRITE_MS = 5_000;
+/** Writes in one transaction. etcd allows 128 by default. */
+const AT_ONCE = 100;
 
 /** Returns this machine's attachments as the view has them, by unit. */
 export function storedAttachments({
@@ -60,10 +62,15 @@ export async function publishRecords(
   }
   if (writes.length === 0) return;
   const signal = limited(cancel, WRITE_MS);
-  // One request each, so that a record that the store refuses holds up no other.
-  const results = await Promise.allSettled(
-    writes.map((write) => store.txn({ compare: [], success: [write] }, { signal })),
+  const write = (success: typeof writes) => store.txn({ compare: [], success }, { signal });
+  const parts = Array.from({ length: Math.ceil(writes.length / AT_ONCE) }, (_, index) =>
+    writes.slice(index * AT_ONCE, (index + 1) * AT_ONCE),
   );
+  let results = await Promise.allSettled(parts.map(write));
+  // A record that the store refuses must hold up no other.
+  if (writes.length > 1 && results.some(({ status }) => status === "rejected")) {
+    results = await Promise.allSettled(writes.map((one) => write([one])));
+  }
   const revisions = results.map((each) => (each.status === "fulfilled" ? each.value.revision : 0));
   await view.reaches(Math.max(...revisions), signal);
   for (const result of results) if (result.status === "rejected") throw result.reason;
