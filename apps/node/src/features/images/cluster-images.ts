@@ -59,7 +59,7 @@ export class ClusterImages {
 
   /** With `cached`, the tag only remembers the registry's answer: see the record of tags. */
   async pull(body: PostPull, options: CallerOptions, cached = false): Promise<ImageInfo[]> {
-    const { view, machineId, catalog, service, local, logins } = this.#options;
+    const { view, machineId, catalog, service, local, logins, runOn } = this.#options;
     const { platform } = body;
     const reference = canonical(body.reference);
     if (parseReference(reference).scheme === "aci") {
@@ -82,6 +82,9 @@ export class ClusterImages {
     const image = await service.run("resolve", request, options);
     if (platform === undefined) checkPlatform(view, reference, image.platforms);
     const location = { ...catalog.locate(image.digest), origin: reference };
+    // Their image services start during the download. An older machine refuses the job.
+    const targets = catalog.replicas(image.digest).candidates.slice(0, REPLICA_ATTEMPTS);
+    for (const target of targets) runOn(target, "wake", null, {}).catch(() => undefined);
     await local.download(location, { ...options, credentials: body.credentials });
     const tags = parseReference(reference).digest === undefined ? [reference] : [];
     const info = await this.#publish(machineId, { ...image, tags, cached }, options, {

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { once } from "node:events";
 import { readdir } from "node:fs/promises";
 import type { ContainerChange, PostCommit, RunProgress } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
@@ -38,6 +39,11 @@ export interface ContainersOptions {
   readonly started: Promise<void>;
 }
 
+interface SharedFetch {
+  readonly done: Promise<void>;
+  readonly waiting: Set<PreparationRequest>;
+}
+
 /** Pauses between attempts while an image's sources are unreachable, as during a restart. */
 const RETRY_MS = [1_000, 2_000, 4_000, 8_000];
 
@@ -57,6 +63,8 @@ export class Containers {
   /** IDs of the layers on disk, once they have been listed. */
   #layers: Set<string> | undefined;
   #discarding: Promise<unknown> | undefined;
+  /** The fetches in progress, by `REFERENCE DIGEST`, with the preparations that wait for each. */
+  readonly #fetches = new Map<string, SharedFetch>();
 
   /** Pipes or a terminal that take the place of the journal for a unit's next start. */
   readonly streams: Map<string, Pick<Prepared, "output" | "input">> = new Map();
@@ -164,7 +172,7 @@ export class Containers {
     }
     await this.#options.verifier.check({ reference, digest });
     await started;
-    await this.#fetch(digest, reference, request);
+    await this.#fetchOnce(digest, reference, request);
     // The container does not have to wait for the store. The next start repeats this.
     local.announce(digest).catch(() => undefined);
     await this.#discarding;
@@ -186,6 +194,28 @@ export class Containers {
     );
     // A sync would slow down every one-off command.
     return { ...image, isDurable: owner !== undefined && !isOneOff(model) };
+  }
+
+  /** Containers that start together share the first one's fetch, unless that fails or is aborted. */
+  async #fetchOnce(digest: string, reference: string, request: PreparationRequest): Promise<void> {
+    const key = `${reference} ${digest}`;
+    const shared = this.#fetches.get(key);
+    if (shared !== undefined) {
+      request.signal.throwIfAborted();
+      shared.waiting.add(request);
+      const aborted = once(request.signal, "abort").then(() => request.signal.throwIfAborted());
+      return Promise.race([shared.done, aborted]).catch(() => {
+        request.signal.throwIfAborted();
+        return this.#fetch(digest, reference, request);
+      });
+    }
+    const waiting = new Set([request]);
+    const progress = (text: string): void => {
+      for (const each of waiting) each.progress(text);
+    };
+    const done = this.#fetch(digest, reference, { ...request, progress });
+    this.#fetches.set(key, { done, waiting });
+    await done.finally(() => this.#fetches.delete(key));
   }
 
   async #fetch(digest: string, reference: string, request: PreparationRequest): Promise<void> {

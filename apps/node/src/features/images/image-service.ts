@@ -17,8 +17,6 @@ const GROWN_IDLE_MS = 4_000;
 const RESPONSE_MS = 120_000;
 /** Characters of the process's standard error that are kept to explain its exit. */
 const STDERR_LIMIT = 2_000;
-/** A small young generation frees the buffers of a transfer sooner. */
-const NODE_FLAGS = ["--max-semi-space-size=1"];
 
 interface Running {
   readonly child: ChildProcess;
@@ -60,6 +58,11 @@ export class ImageService {
       const request = { method: "POST", path: `/${type}`, body, upload, signal };
       return readOutcome(await this.#connection.open(request), onProgress);
     });
+  }
+
+  /** Starts the process for a job that is about to come. Never rejects. */
+  async wake(): Promise<void> {
+    await this.#use(undefined, async () => undefined).catch(() => undefined);
   }
 
   /** Passes an archive of stored images, or the ACI of one, to `read`. */
@@ -113,7 +116,7 @@ export class ImageService {
     const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
     const args = [join(root, "dist/image-service.js"), JSON.stringify(this.#settings)];
     // Its own process group keeps a terminal's Ctrl-C away. It exits when its input closes.
-    const child = spawn(process.execPath, [...NODE_FLAGS, ...args], { detached: true });
+    const child = spawn(process.execPath, args, { detached: true });
     child.stdin.on("error", () => undefined);
     let stderr = "";
     child.stderr.setEncoding("utf8").on("data", (text: string) => {

@@ -21,6 +21,8 @@ import { buildTrust } from "./trust/base-images.js";
 export interface MachineJobs {
   /** Fetches an image and announces the copy. */
   hold: { takes: { digest: string; credentials?: CredentialsByRegistry }; gives: null };
+  /** Starts the image service, because a `hold` is about to follow. */
+  wake: { takes: null; gives: null };
   build: { takes: PostBuild & { confined?: BuildConfinement | undefined }; gives: BuildResult };
   commit: { takes: PostCommit & { unit: string }; gives: ImageSummary };
   /** Streams the output of a loaded unit's next run, and returns how it ended. */
@@ -65,6 +67,7 @@ export function machineHandlers(parts: MachineParts): MachineHandlers {
   const { view, catalog, service, local, containers, logins, sweep, attach } = parts;
   return {
     attach,
+    wake: () => service.wake().then(() => null),
     async hold({ digest, credentials }, options) {
       await local.hold(digest, { ...options, credentials });
       return null;

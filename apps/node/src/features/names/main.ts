@@ -2,6 +2,7 @@
 // while flotillad restarts and a flood of queries cannot delay a heartbeat.
 
 import { existsSync, readFileSync, renameSync, writeFileSync } from "node:fs";
+import { setFlagsFromString } from "node:v8";
 import { messageOf } from "@flotilla/internal";
 import { type Listeners, listen } from "./listeners.js";
 import {
@@ -59,6 +60,8 @@ function acknowledge(message: Acknowledgement): void {
   process.send?.(message, undefined, {}, () => message.error !== undefined && process.exit(1));
 }
 
+// Keeps the young generation small. On the command line, a flag would slow down the start.
+setFlagsFromString("--semi-space-growth-factor=1");
 process.title = "flotilla-dns";
 process.on("message", (update: Update) => {
   apply(update).then(

@@ -24,8 +24,8 @@ export class ServerProcess {
 
   constructor(settings: ServerSettings, onWantsRecords: () => void) {
     const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
-    const args = ["--max-semi-space-size=1", join(root, "dist/name-server.js")];
-    this.#child = spawn(process.execPath, [...args, JSON.stringify(settings)], {
+    const args = [join(root, "dist/name-server.js"), JSON.stringify(settings)];
+    this.#child = spawn(process.execPath, args, {
       detached: true,
       cwd: "/",
       env: {},

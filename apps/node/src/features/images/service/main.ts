@@ -6,6 +6,7 @@ import { createServer, type IncomingMessage, type ServerResponse } from "node:ht
 import { setDefaultAutoSelectFamilyAttemptTimeout } from "node:net";
 import { pipeline } from "node:stream/promises";
 import { setTimeout as delay } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
 import { ImageError, type ImageStore, openImageStore } from "@flotilla/image";
 import { messageOf } from "@flotilla/internal";
 import { splitUpload, streamJob } from "../../../api/job-stream.js";
@@ -21,6 +22,11 @@ import { writableLayerHandlers } from "./writable-layers.js";
 
 // Node gives each address of a dual-stack host only 250 ms, which one lost packet exceeds.
 setDefaultAutoSelectFamilyAttemptTimeout(2_500);
+// These are not on the command line, where any flag makes Node discard its compiled built-in modules.
+// A small young generation frees the buffers of a transfer sooner.
+setFlagsFromString("--semi-space-growth-factor=1");
+// Optimizing undici's HTTP parser takes longer than all the parsing.
+setFlagsFromString("--no-wasm-tier-up --no-wasm-dynamic-tiering");
 
 /** How long to wait for the service of a killed flotillad to release the store. */
 const LOCK_WAIT_MS = 30_000;
