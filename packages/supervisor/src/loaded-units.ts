@@ -161,6 +161,9 @@ export class LoadedUnits {
 
   /** The timers, paths and sockets that start a unit. */
   triggersOf(name: string): readonly TriggeringUnit[] {
+    // Each unload discards the graph, so units that stop together would each build it again.
+    if (!this.#graph && !this.all().some(({ managed }) => managed instanceof TriggeringUnit))
+      return [];
     return [...this.dependencies.get(name, "triggeredBy")].sort().flatMap((other) => {
       const unit = this.managed(other);
       return unit instanceof TriggeringUnit ? [unit] : [];

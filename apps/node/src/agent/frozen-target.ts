@@ -19,11 +19,12 @@ export function isFrozen(
   loaded: UnitTarget,
   { view, models, machineId }: Known,
 ): boolean {
-  const isGlobal = models.get(name, loaded).model?.fleet.global === true;
+  // The cache has dropped a destroyed unit, so this parses its file.
+  const isGlobal = (): boolean => models.get(name, loaded).model?.fleet.global === true;
   const file = fileOn(view, name, machineId);
   const isUnreadable =
     unreadableOfUnit(view, name) !== undefined ||
-    (isGlobal && unreadableOfMachine(view, machineId) !== undefined) ||
+    (unreadableOfMachine(view, machineId) !== undefined && isGlobal()) ||
     (file !== undefined && models.get(name, file).model === undefined);
   if (!isUnreadable) return false;
   const mayBe = (folder: string, isKnown: boolean): boolean =>
@@ -31,6 +32,6 @@ export function isFrozen(
   return (
     mayBe("units", file !== undefined) &&
     mayBe("desired", (view.desired.get(name)?.value.state ?? "inactive") !== "inactive") &&
-    mayBe("schedule", isGlobal || view.schedule.get(name)?.value.machine === machineId)
+    mayBe("schedule", isGlobal() || view.schedule.get(name)?.value.machine === machineId)
   );
 }

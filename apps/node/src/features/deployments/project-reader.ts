@@ -37,15 +37,22 @@ export interface ProjectReaderOptions extends Pick<FeatureContext, "view" | "mod
 
 const ONE_OFF = "One-off of Compose service ";
 
+/** Created on first use, because it loads ICU's data. */
+let byNumber: Intl.Collator["compare"] | undefined;
+
 /** Reads the units of projects, and the status of their containers, from the view. */
 export class ProjectReader {
   readonly #options: ProjectReaderOptions;
   readonly #reader: UnitReader;
+  readonly #unplaced: UnplacedReasons;
+  /** The containers that were read at this version of the view. Most passes change few of them. */
+  #known = { version: -1, units: new Map<string, ProjectUnit>() };
 
   constructor(options: ProjectReaderOptions) {
     const { view, models, planner } = options;
     this.#options = options;
-    this.#reader = new UnitReader(view, models, new UnplacedReasons(view, planner));
+    this.#unplaced = new UnplacedReasons(view, planner);
+    this.#reader = new UnitReader(view, models, this.#unplaced);
   }
 
   /** Lists a project's units. A limited caller does not get those that have no owner yet. */
@@ -56,13 +63,27 @@ export class ProjectReader {
       const owner = ownership.ownerOf("unit", name);
       return owner === project || (owner === undefined && !isLimited) ? name : [];
     });
-    return names
-      .sort((a, b) => a.localeCompare(b, "en", { numeric: true }))
-      .flatMap((name) => this.unit(project, name) ?? []);
+    byNumber ??= new Intl.Collator("en", { numeric: true }).compare;
+    return names.sort(byNumber).flatMap((name) => this.unit(project, name) ?? []);
   }
 
   /** Returns a unit, if its file says that it belongs to the project. */
   unit(project: string, name: string): ProjectUnit | undefined {
+    const { view } = this.#options;
+    const version = view.versionOf("unit", "desired", "schedule", "finished", "rollout");
+    if (version !== this.#known.version) this.#known = { version, units: new Map() };
+    const known = this.#known.units.get(name);
+    const isCurrent =
+      known?.compose?.project === project &&
+      known.containers[0]?.state === view.states.get(name)?.get(known.target ?? "")?.value &&
+      known.unplaced === this.#unplaced.reason(name);
+    if (isCurrent) return known;
+    const unit = this.#read(project, name);
+    if (unit?.role === "container" && !unit.global) this.#known.units.set(name, unit);
+    return unit;
+  }
+
+  #read(project: string, name: string): ProjectUnit | undefined {
     const { view, models } = this.#options;
     const file = view.units.get(name)?.value;
     const info = this.#reader.info(name);
