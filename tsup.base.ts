@@ -1,5 +1,11 @@
 import type { Options } from "tsup";
 
+/** One wide character, as in a regular expression, would double the size of the script in memory. */
+export function toAscii(source: string): string {
+  const escaped = (one: string): string => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`;
+  return source.replace(/[\u0080-\uffff]/g, escaped);
+}
+
 /** What every package builds: ESM for Node 20 with source maps; declarations come from tsc. */
 export function esm(entry: Record<string, string>): Options {
   return {
@@ -16,5 +22,6 @@ export function esm(entry: Record<string, string>): Options {
     treeshake: true,
     // Writes imported constants where they are used: V8 cannot know of a bundle's variables that they stay as they are.
     minifySyntax: true,
+    plugins: [{ name: "ascii", renderChunk: (code) => ({ code: toAscii(code) }) }],
   };
 }

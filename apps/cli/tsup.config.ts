@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { defineConfig, type Options } from "tsup";
-import { esm } from "../../tsup.base.js";
+import { esm, toAscii } from "../../tsup.base.js";
 
 /** Third-party packages in the bundle. Their licences open it. */
 const LIBRARIES = ["commander", "valibot", "yaml"];
@@ -18,12 +18,6 @@ function licenceOf(name: string): string {
 }
 
 const PACKAGES = join(import.meta.dirname, "../../packages");
-
-/** One wide character, as in a regular expression, would double the size of the script in memory. */
-function toAscii(source: string): string {
-  const escaped = (one: string): string => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  return source.replace(/[\u0080-\uffff]/g, escaped);
-}
 
 function namesIn(list = ""): string[] {
   return list.split(",").flatMap((name) => name.trim().replace(/^type .*/, "") || []);

@@ -10,6 +10,7 @@ import { NodeError } from "../errors.js";
 import { notifyReady } from "../notify-ready.js";
 import { protectFromOom } from "../oom-score.js";
 import { type Environment, type Invocation, parseArguments } from "./arguments.js";
+import { compactHeapSoon } from "./compact-heap.js";
 import { type ConfigSource, configSource } from "./config-source.js";
 import { isHostShuttingDown } from "./host-shutdown.js";
 import type { FlotillaNode } from "./running-node.js";
@@ -163,6 +164,7 @@ async function run(
   }
   void notifyReady(log);
   onUp?.(node);
+  compactHeapSoon();
   const stopped = new Promise<void>((resolve) => {
     if (stopping.signal.aborted) resolve();
     else stopping.signal.addEventListener("abort", () => resolve(), { once: true });
