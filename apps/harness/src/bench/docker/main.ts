@@ -9,10 +9,11 @@ import { join } from "node:path";
 import { dockerUnavailable, TestNetwork } from "@flotilla/test-support";
 import { removeCgroups } from "../../cluster/boot.js";
 import { isWanted, median, ROUNDS } from "../table.js";
+import { installLaptopTools, moveAway } from "./laptop.js";
 import { Machine } from "./machine.js";
 import { writeLargeContext } from "./projects.js";
 import { prepareImages, startRegistry } from "./registry.js";
-import { ROWS, type Row, SCENARIOS, type Scenario, type Trial } from "./scenarios.js";
+import { GROUPS, ROWS, type Row, SCENARIOS, type Scenario, type Trial } from "./scenarios.js";
 import { DOCKER, flotilla, type Side } from "./sides.js";
 
 const SIDE = new RegExp(process.env["SIDE"] ?? "", "i");
@@ -31,29 +32,38 @@ const interrupted = new Promise<void>((resolve) => {
 /** Runs scenarios on new machines, in a network that has no uplink. */
 async function runTrial(
   scenarios: readonly Scenario[],
-  options: Omit<Trial, "machines">,
+  options: Omit<Trial, "machines" | "addLaptop">,
 ): Promise<void> {
   const place = mkdtempSync(join(options.directory, "trial-"));
   chmodSync(place, 0o755);
-  const machines: Machine[] = [];
+  const booted: Machine[] = [];
   const cgroups: string[] = [];
   await using network = await TestNetwork.create();
   await using registry = await startRegistry(network, place);
+  let link: Disposable | undefined;
+  async function boot(name: string): Promise<Machine> {
+    const machine = await Machine.boot(await network.addHost(name), join(place, name));
+    machine.environment["SSL_CERT_FILE"] = registry.certificate;
+    booted.push(machine);
+    return machine;
+  }
+  async function addLaptop(): Promise<Machine> {
+    const laptop = await boot("laptop");
+    link = await moveAway(laptop, network);
+    return laptop;
+  }
   try {
-    while (machines.length < scenarios[0]!.machines) {
-      const name = `m${machines.length + 1}`;
-      const machine = await Machine.boot(await network.addHost(name), join(place, name));
-      machine.environment["SSL_CERT_FILE"] = registry.certificate;
-      machines.push(machine);
-    }
+    while (booted.length < GROUPS[scenarios[0]!.group]) await boot(`m${booted.length + 1}`);
+    const machines = [...booted];
     const work = async (): Promise<void> => {
       await options.side.start(machines, (name) => cgroups.push(name));
-      for (const scenario of scenarios) await scenario.run({ ...options, machines });
+      for (const scenario of scenarios) await scenario.run({ ...options, machines, addLaptop });
     };
     await Promise.race([work(), interrupted]);
     await options.side.finish?.();
   } finally {
-    for (const machine of machines) await machine.powerOff();
+    link?.[Symbol.dispose]();
+    for (const machine of booted) await machine.powerOff();
     for (const name of cgroups) await removeCgroups(name);
     rmSync(place, { recursive: true, force: true, maxRetries: 10 });
   }
@@ -61,6 +71,7 @@ async function runTrial(
 
 function shown(row: Row, value: number): string {
   if (Number.isNaN(value)) return "-";
+  if (row.endsWith("Failures")) return String(value);
   if (row.endsWith("Memory")) return `${value.toFixed(0)} MB`;
   return `${value.toFixed(value < 1 ? 2 : 1)} s`;
 }
@@ -68,9 +79,13 @@ function shown(row: Row, value: number): string {
 function printTable(sides: readonly Side[], samples: ReadonlyMap<string, number[]>): void {
   console.log("| Work | Flotilla | Docker | Ratio |\n| --- | --- | --- | --- |");
   for (const [row, label] of Object.entries(ROWS) as [Row, string][]) {
-    const figures = sides.map(({ name }) => median(samples.get(`${name} ${row}`) ?? []));
+    const isCount = row.endsWith("Failures");
+    const figures = sides.map(({ name }) => {
+      const values = samples.get(`${name} ${row}`) ?? [Number.NaN];
+      return isCount ? values.reduce((sum, value) => sum + value) : median(values);
+    });
     if (figures.every(Number.isNaN)) continue;
-    const ratio = figures[0]! / figures[1]!;
+    const ratio = isCount ? Number.NaN : figures[0]! / figures[1]!;
     const cells = [label, ...figures.map((value) => shown(row, value))];
     console.log(`| ${cells.join(" | ")} | ${Number.isNaN(ratio) ? "-" : `${ratio.toFixed(2)}×`} |`);
   }
@@ -78,11 +93,12 @@ function printTable(sides: readonly Side[], samples: ReadonlyMap<string, number[
 
 async function main(directory: string): Promise<void> {
   const scenarios = SCENARIOS.filter(({ name }) => isWanted(name));
-  const groups = [1, 3].map((count) => scenarios.filter(({ machines }) => machines === count));
+  const groups = Object.keys(GROUPS).map((name) => scenarios.filter(({ group }) => group === name));
   const node = join(directory, "node");
   const sides = [flotilla(node, process.env["PROFILE"]), DOCKER];
   const samples = new Map<string, number[]>();
   prepareImages();
+  if (isWanted("laptop")) installLaptopTools();
   copyFileSync(process.execPath, node);
   if (isWanted("build")) writeLargeContext(join(directory, "large"));
   try {

@@ -7,14 +7,22 @@ import { REGISTRY } from "./registry.js";
 const FILES = 20_000;
 const DIRECTORIES = 200;
 
+/** The host name of the replicas' route. */
+export const HOST_NAME = "shop.example.com";
+/** The image of the replicas. */
+export const WEB_IMAGE: string = `${REGISTRY}/web`;
+
 function write(path: string, ...lines: string[]): void {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, `${lines.join("\n")}\n`);
 }
 
+function check(test: string): object {
+  return { test, interval: "1s", retries: 60 };
+}
+
 /** Writes a Flask application that answers with `text`, and its PostgreSQL and Redis. */
-export function writeApplication(directory: string, text: string): void {
-  const check = (test: string): object => ({ test, interval: "1s", retries: 60 });
+export function writeApplication(directory: string, text: string, monitor?: string): void {
   const services = {
     web: {
       build: "web",
@@ -22,6 +30,7 @@ export function writeApplication(directory: string, text: string): void {
       ports: ["8000:8000"],
       healthcheck: check("curl --fail localhost:8000"),
       depends_on: { db: { condition: "service_healthy" }, cache: { condition: "service_started" } },
+      ...(monitor && { deploy: { update_config: { monitor } } }),
     },
     db: {
       image: `${REGISTRY}/postgres`,
@@ -32,6 +41,27 @@ export function writeApplication(directory: string, text: string): void {
     cache: { image: `${REGISTRY}/redis`, restart: "always" },
   };
   write(join(directory, "compose.yaml"), JSON.stringify({ services, volumes: { data: {} } }));
+  writeFlask(directory, text);
+}
+
+/** Writes three replicas of the Flask application. `own` is what only one side needs to route to them. */
+export function writeReplicas(directory: string, text: string, own: OwnKeys): void {
+  const update = { parallelism: 1, order: "stop-first", monitor: "2s", failure_action: "rollback" };
+  const web = {
+    build: "web",
+    image: WEB_IMAGE,
+    healthcheck: check("curl --fail localhost:8000"),
+    ...own.service,
+    deploy: { replicas: 3, update_config: update, ...own.deploy },
+  };
+  write(join(directory, "compose.yaml"), JSON.stringify({ services: { web }, ...own.top }));
+  writeFlask(directory, text);
+}
+
+/** Additions to a Compose file, at three levels. */
+export type OwnKeys = Partial<Record<"top" | "service" | "deploy", object>>;
+
+function writeFlask(directory: string, text: string): void {
   write(
     join(directory, "web/Dockerfile"),
     ...[`FROM ${REGISTRY}/python`, "WORKDIR /app", "COPY app.py ."],

@@ -1,16 +1,20 @@
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@flotilla/test-support";
 import { median } from "../table.js";
+import { answersDuring } from "./laptop.js";
 import type { Machine } from "./machine.js";
-import { writeApplication, writeSleepers, writeSourceFile } from "./projects.js";
+import { writeApplication, writeReplicas, writeSleepers, writeSourceFile } from "./projects.js";
 import { REGISTRY } from "./registry.js";
 import type { Side } from "./sides.js";
 
-/** The table's rows, in order. Those of memory are in MB, and the others in seconds. */
+/** The table's rows, in order. Those of memory are in MB, failures are counts, and the others are in seconds. */
 export const ROWS = {
   firstUp: "First `up` of three services: pull, build, healthy",
   unchangedUp: "Unchanged `up`",
   edit: "Edit one line, `up --build`",
+  editUnmonitored: "The same with `monitor: 0s`",
   down: "`down`",
   upAgain: "`up` after `down`",
   ps: "`compose ps`",
@@ -25,6 +29,8 @@ export const ROWS = {
   manyMemory: "Memory with 100 containers",
   spread: "30 containers on three machines",
   failover: "Failover of 10 containers",
+  laptop: "A laptop 50 ms away updates three replicas behind ingress",
+  laptopFailures: "Failed requests during those updates, all rounds",
 } as const;
 
 /** The key of a row. */
@@ -34,15 +40,20 @@ export type Row = keyof typeof ROWS;
 export interface Trial {
   readonly side: Side;
   readonly machines: readonly Machine[];
+  /** Boots one more machine, 50 ms away from the others. */
+  readonly addLaptop: () => Promise<Machine>;
   /** Has the projects. `large` is the large build context. */
   readonly directory: string;
   readonly record: (row: Row, value: number) => void;
 }
 
-/** Steps that depend on each other. Scenarios with the same number of machines share them. */
+/** The number of machines in each group. */
+export const GROUPS = { single: 1, cluster: 3, remote: 3 } as const;
+
+/** Steps that depend on each other. Scenarios of one group share their machines. */
 export interface Scenario {
   readonly name: string;
-  readonly machines: number;
+  readonly group: keyof typeof GROUPS;
   run(trial: Trial): Promise<void>;
 }
 
@@ -93,6 +104,9 @@ async function application(trial: Trial): Promise<void> {
   writeApplication(cwd, "two");
   await timed("edit", [...UP, "--build"]);
   check("the response", await trial.machines[0]!.run(["bash", "-c", GET]), "two");
+  writeApplication(cwd, "three", "0s");
+  await timed("editUnmonitored", [...UP, "--build"]);
+  check("the response", await trial.machines[0]!.run(["bash", "-c", GET]), "three");
   await timed("ps", ["compose", "ps"], 3);
   await timed("exec", ["compose", "exec", "-T", "cache", "true"], 3);
   await cli("image", "pull", `${REGISTRY}/busybox`);
@@ -151,12 +165,36 @@ async function failover(trial: Trial): Promise<void> {
   record("failover", await secondsOf(failOver));
 }
 
+async function remoteUpdate(trial: Trial): Promise<void> {
+  const { side, machines, directory, record } = trial;
+  const cwd = join(directory, "shop");
+  const hosts = machines.map(({ host }) => host);
+  const laptop = await trial.addLaptop();
+  await side.connect(laptop, machines);
+  async function deploy(text: string): Promise<void> {
+    writeReplicas(cwd, text, side.routing);
+    for (const args of side.deploy) await laptop.run([...side.cli, ...args], cwd);
+  }
+  const serves = async (text: string): Promise<boolean> =>
+    (await answersDuring(hosts, () => sleep(1_000))).every((answer) => answer === text);
+  // The registry outlives a trial, and must not have the new layer.
+  const [before, after] = [randomUUID(), randomUUID()];
+  await deploy(before);
+  await waitFor("all proxies", () => serves(before));
+  await sleep(SETTLE_MS);
+  const update = async () => record("laptop", await secondsOf(() => deploy(after)));
+  const answers = await answersDuring(hosts, update);
+  record("laptopFailures", answers.filter((answer) => answer === null).length);
+  check("all replicas are updated", await serves(after), true);
+}
+
 /** All scenarios, in the order in which they run. */
 export const SCENARIOS: readonly Scenario[] = [
-  { name: "idle", machines: 1, run: idle },
-  { name: "application", machines: 1, run: application },
-  { name: "build", machines: 1, run: build },
-  { name: "many", machines: 1, run: many },
-  { name: "spread", machines: 3, run: spread },
-  { name: "failover", machines: 3, run: failover },
+  { name: "idle", group: "single", run: idle },
+  { name: "application", group: "single", run: application },
+  { name: "build", group: "single", run: build },
+  { name: "many", group: "single", run: many },
+  { name: "spread", group: "cluster", run: spread },
+  { name: "failover", group: "cluster", run: failover },
+  { name: "laptop", group: "remote", run: remoteUpdate },
 ];

@@ -1,12 +1,14 @@
 import { randomUUID } from "node:crypto";
-import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { DOCKER_ROOT, waitFor } from "@flotilla/test-support";
 import { childOf } from "../../cluster/boot.js";
+import { type Certificates, makeCertificates } from "../../cluster/certificates.js";
 import { FLOTILLA, FLOTILLAD } from "../../cluster/executables.js";
 import type { RealProcess } from "../../process/real-process.js";
 import { type Machine, SLEEPER } from "./machine.js";
+import { HOST_NAME, type OwnKeys, WEB_IMAGE } from "./projects.js";
 import { REGISTRY } from "./registry.js";
 
 const SHUTDOWN_MS = 30_000;
@@ -21,6 +23,11 @@ export interface Side {
   finish?(): Promise<void>;
   /** The arguments that run this many sleepers on a network that spans the cluster. */
   spread(count: number): readonly string[];
+  /** Gives the laptop a context with mutual TLS, and makes each machine a proxy for the replicas. */
+  connect(laptop: Machine, machines: readonly Machine[]): Promise<void>;
+  readonly routing: OwnKeys;
+  /** The commands that build the replicas' image, and wait until all of them run it. */
+  readonly deploy: readonly (readonly string[])[];
 }
 
 /**
@@ -70,6 +77,12 @@ export function flotilla(node: string, profiles?: string): Side {
       await Promise.all(saving);
     },
     spread: (count) => ["compose", "up", "-d", "--scale", `s=${count}`],
+    async connect(laptop, [first]) {
+      const printed = await first!.run([...cli, "context", "create", "laptop", "--role=admin"]);
+      await laptop.run([...cli, "context", "import", /flc1_\S+/.exec(printed)![0]]);
+    },
+    routing: { service: { "x-flotilla": { ingress: `${HOST_NAME} 8000 tls=off` } } },
+    deploy: [["compose", "up", "-d", "--wait", "--build"]],
   };
 }
 
@@ -80,6 +93,18 @@ mount -t sysfs sysfs /run/sys
 for d in /sys/class/net /sys/devices/virtual/net; do mount --bind /run$d $d; done
 for d in /etc/alternatives /usr; do mount --bind "$0$d" $d; done
 mount --make-rshared /`;
+
+/** Swarm's own ingress needs IPVS too, so it gets the proxy that Flotilla uses. It finds the replicas in DNS. */
+const CADDYFILE = `:80 {
+  reverse_proxy {
+    dynamic a web 8000 {
+      refresh 500ms
+    }
+    lb_try_duration 5s
+  }
+}`;
+
+const certificates = new WeakMap<Machine, Certificates>();
 
 /** Docker with Compose, and Swarm for a cluster. */
 export const DOCKER: Side = {
@@ -93,9 +118,16 @@ export const DOCKER: Side = {
       // Some kernels lack this table.
       machine.environment["DOCKER_INSECURE_NO_IPTABLES_RAW"] = "1";
       await machine.run(["sh", "-ec", ENTER_TREE, DOCKER_ROOT]);
+      const tls = await makeCertificates(machine.directory, ["laptop"], machine.host.ip);
+      certificates.set(machine, tls);
+      const listeners = [
+        ...["--host=unix://", `--host=tcp://${machine.host.ip}:2376`, "--tlsverify"],
+        ...[`--tlscacert=${tls.ca}`, `--tlscert=${tls.server.cert}`, `--tlskey=${tls.server.key}`],
+      ];
       machine.start([
         ...["dockerd", `--data-root=${machine.directory}/data`, `--config-file=${config}`],
         ...["--exec-opt=native.cgroupdriver=cgroupfs", `--cgroup-parent=/flotilla/${cgroup}`],
+        ...(machines.length > 1 ? listeners : []),
       ]);
     }
     for (const machine of machines) await waitFor("dockerd", () => machine.run(["docker", "info"]));
@@ -112,5 +144,29 @@ export const DOCKER: Side = {
   spread: (count) => [
     ...["service", "create", "--detach", "--network=net", "--endpoint-mode=dnsrr"],
     ...[`--replicas=${count}`, "--stop-signal=SIGKILL", `${REGISTRY}/busybox`, ...SLEEPER],
+  ],
+  async connect(laptop, machines) {
+    const first = machines[0]!;
+    const { ca, client } = certificates.get(first)!;
+    const { cert, key } = client("laptop");
+    await laptop.run(["sh", "-ec", ENTER_TREE, DOCKER_ROOT]);
+    const endpoint = `host=tcp://${first.host.ip}:2376,ca=${ca},cert=${cert},key=${key}`;
+    await laptop.run(["docker", "context", "create", "far", "--docker", endpoint]);
+    const proxy = join(laptop.directory, "proxy");
+    cpSync("/usr/bin/caddy", join(proxy, "caddy"));
+    writeFileSync(join(proxy, "Caddyfile"), CADDYFILE);
+    await first.run([
+      ...["docker", "service", "create", "--mode=global", "--network=net", "--endpoint-mode=dnsrr"],
+      ...["--publish=mode=host,published=80,target=80", "--workdir=/proxy"],
+      ...[`--mount=type=bind,src=${proxy},dst=/proxy`, `${REGISTRY}/debian`, "./caddy", "run"],
+    ]);
+  },
+  routing: {
+    top: { networks: { default: { name: "net", external: true } } },
+    deploy: { endpoint_mode: "dnsrr" },
+  },
+  deploy: [
+    ["--context=far", "build", "--push", "-t", WEB_IMAGE, "web"],
+    ["--context=far", "stack", "deploy", "--detach=false", "-c", "compose.yaml", "shop"],
   ],
 };
