@@ -12,8 +12,15 @@ import {
   mountOverlay,
   run,
 } from "./support/host.js";
-import { file, stream, tar } from "./support/images.js";
-import { blobPath, expectConsistent, expectFailure, useScratch } from "./support/stores.js";
+import { file, stream, symlink, tar } from "./support/images.js";
+import {
+  blobPath,
+  expectConsistent,
+  expectFailure,
+  filesOf,
+  NO_FILES,
+  useScratch,
+} from "./support/stores.js";
 
 const scratch = useScratch();
 let store: ImageStore;
@@ -129,5 +136,43 @@ describe("createLayer", () => {
     }
     await expect(store.createLayer(broken())).rejects.toThrow("upload interrupted");
     await expectConsistent(store);
+  });
+
+  describe.runIf(canMount)("with unpackOn", () => {
+    const lower = tar([symlink("lib", "usr/lib"), file("usr/lib/old")]);
+    const large = tar([file("lib/old", "new"), file("lib/data", Buffer.alloc(9_000_000, "data"))]);
+
+    it("gives the layer and the files that a later unpack gives", async () => {
+      const results = [];
+      for (const isEarly of [false, true]) {
+        const own = await scratch.open();
+        const base = await own.createLayer(stream(lower));
+        await using lease = own.lease();
+        const options = { lease, ...(isEarly && { unpackOn: [base] }) };
+        const layer = await own.createLayer(stream(large), options);
+        expect(await own.createLayer(stream(large), options)).toEqual(layer);
+        expect(filesOf(own).snapshots).toHaveLength(isEarly ? 2 : 0);
+        const [top] = (await own.unpack([base, layer])).lowerDirectories;
+        results.push({ layer, files: await describeTree(top) });
+        await own.prune();
+        expect(filesOf(own).snapshots).toHaveLength(isEarly ? 1 : 0);
+        await expectConsistent(own);
+      }
+      expect(results[1]).toEqual(results[0]);
+    });
+
+    it("leaves nothing if the input, the blob or the unpacking fails", async () => {
+      const own = await scratch.open({ limits: { maxBlobBytes: 1_000_000 } });
+      const create = (input: AsyncIterable<Uint8Array>) => own.createLayer(input, { unpackOn: [] });
+      async function* broken() {
+        yield content.subarray(0, 600_000);
+        throw new Error("upload interrupted");
+      }
+      await expect(create(broken())).rejects.toThrow("upload interrupted");
+      await expectFailure(create(stream(tar([file("a", randomBytes(12_000_000))]))), "too-large");
+      const escaping = tar([file("../a"), file("b", Buffer.alloc(12_000_000))]);
+      await expectFailure(create(stream(escaping)), "invalid-layer", /outside the root/);
+      expect(filesOf(own)).toEqual(NO_FILES);
+    });
   });
 });

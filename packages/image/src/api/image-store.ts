@@ -11,6 +11,7 @@ import type {
 import type {
   ChangesOptions,
   CreateImageOptions,
+  CreateLayerOptions,
   DiffOptions,
   LeaseOptions,
   LoadOptions,
@@ -98,10 +99,7 @@ export interface ImageStore extends AsyncDisposable {
   /** Stores an upper directory as a gzip layer. Equal directories give equal digests. */
   diff(options: DiffOptions): Promise<Layer>;
   /** Stores an uncompressed layer tar as a gzip layer. */
-  createLayer(
-    tar: AsyncIterable<Uint8Array>,
-    options?: AbortOptions & LeaseOptions,
-  ): Promise<Layer>;
+  createLayer(tar: AsyncIterable<Uint8Array>, options?: CreateLayerOptions): Promise<Layer>;
   /** Creates an OCI image from a parent, new layers and a configuration. */
   createImage(options: CreateImageOptions): Promise<Image>;
   /** Returns the layer that the build cache holds for a key. */

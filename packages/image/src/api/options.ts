@@ -76,8 +76,14 @@ export interface ChangesOptions extends AbortOptions {
   readonly unshift?: IdShift | undefined;
 }
 
+/** Options of `createLayer`. */
+export interface CreateLayerOptions extends AbortOptions, LeaseOptions {
+  /** Also unpacks the layer above these (base first), which is faster than a later `unpack`. */
+  readonly unpackOn?: readonly Layer[] | undefined;
+}
+
 /** Options of `diff`. */
-export interface DiffOptions extends ChangesOptions, LeaseOptions {
+export interface DiffOptions extends ChangesOptions, CreateLayerOptions {
   /** Later modification times are set to this one, in seconds since 1970 (`SOURCE_DATE_EPOCH`). */
   readonly maxMtimeSeconds?: number | undefined;
 }

@@ -1,4 +1,5 @@
 import type { Image, Layer, Lease } from "../api/image.js";
+import type { CreateLayerOptions } from "../api/options.js";
 import type { HttpTransport } from "../registry/transport.js";
 import type { Variables } from "./dockerfile/expand.js";
 import { layeredTree } from "./files/layered-tree.js";
@@ -79,9 +80,19 @@ export async function lowerDirectoriesOf(
   { options: { store, signal }, lease }: Session,
   state: StageState,
 ): Promise<readonly string[]> {
-  const layers = [...(state.parent?.layers ?? []), ...state.layers];
-  if (layers.length === 0) return [];
-  return (await store.unpack(layers, { lease, signal })).lowerDirectories;
+  const layers = layersOf(state);
+  return layers ? (await store.unpack(layers, { lease, signal })).lowerDirectories : [];
+}
+
+/** Returns the options for a step's new layer, which the next step or a container needs unpacked. */
+export function layerOptionsOf({ options, lease, state }: StepContext): CreateLayerOptions {
+  return { lease, signal: options.signal, unpackOn: layersOf(state) };
+}
+
+/** Undefined for an empty stage. A build that only copies into one needs no right to unpack. */
+function layersOf({ parent, layers: added }: StageState): readonly Layer[] | undefined {
+  const layers = [...(parent?.layers ?? []), ...added];
+  return layers.length > 0 ? layers : undefined;
 }
 
 /** Returns a stage's file system. */

@@ -10,6 +10,9 @@ import { CHUNK_BYTES } from "../system/files.js";
 /** The compression formats of layers and archives. */
 export type Compression = "none" | "gzip" | "zstd";
 
+/** The output of {@link rechunk}. */
+export type Blocks = Iterable<Buffer> | AsyncIterable<Buffer>;
+
 /** Faster than the default of 6, for slightly larger layers. Changing it changes all digests. */
 const GZIP_LEVEL = 4;
 /** Larger layers are compressed in parallel. Changing it changes the digests of those in between. */
@@ -29,7 +32,7 @@ export function detectCompression(start: Buffer): Compression | "bzip2" | "xz" {
 }
 
 /** Copies chunks into new buffers of `CHUNK_BYTES` each. Only the last one is shorter. */
-function* rechunk(chunks: Iterable<Buffer>): Generator<Buffer> {
+export function* rechunk(chunks: Iterable<Buffer>): Generator<Buffer> {
   let block = Buffer.allocUnsafe(CHUNK_BYTES);
   let filled = 0;
   for (const chunk of chunks) {
@@ -46,19 +49,21 @@ function* rechunk(chunks: Iterable<Buffer>): Generator<Buffer> {
   if (filled > 0) yield block.subarray(0, filled);
 }
 
-/** Compresses with gzip. The output does not depend on how the input is split into chunks. */
-export async function* gzip(chunks: Iterable<Buffer>): AsyncGenerator<Buffer> {
-  const blocks = rechunk(chunks);
+/** Compresses the blocks of {@link rechunk}, so the output does not depend on the original chunks. */
+export async function* gzip(blocks: Blocks): AsyncGenerator<Buffer> {
   const first: Buffer[] = [];
-  for (let next = blocks.next(); !next.done; next = blocks.next()) {
-    if (first.push(next.value) > SERIAL_BLOCKS_MAX) return yield* gzipInParallel(first, blocks);
+  const rest = (async function* () {
+    yield* blocks;
+  })();
+  for (let next = await rest.next(); !next.done; next = await rest.next()) {
+    if (first.push(next.value) > SERIAL_BLOCKS_MAX) return yield* gzipInParallel(first, rest);
   }
   const compressor = createGzip({ level: GZIP_LEVEL, chunkSize: CHUNK_BYTES });
   yield* pipeline(Readable.from(first), compressor, () => {});
 }
 
 /** As pigz does, joins blocks that are deflated on several threads into one ordinary gzip member. */
-async function* gzipInParallel(...sources: Iterable<Buffer>[]): AsyncGenerator<Buffer> {
+async function* gzipInParallel(...sources: Blocks[]): AsyncGenerator<Buffer> {
   const options = {
     level: GZIP_LEVEL,
     chunkSize: CHUNK_BYTES,
@@ -69,7 +74,7 @@ async function* gzipInParallel(...sources: Iterable<Buffer>[]): AsyncGenerator<B
   let dictionary: Buffer | undefined;
   yield GZIP_HEADER;
   for (const source of sources) {
-    for (const block of source) {
+    for await (const block of source) {
       const deflated = promisify(deflateRaw)(block, {
         ...options,
         ...(dictionary && { dictionary }),

@@ -1,32 +1,48 @@
-import type { Image, Layer, Lease } from "../api/image.js";
-import type { CreateImageOptions } from "../api/options.js";
+import type { Image, Layer } from "../api/image.js";
+import type { CreateImageOptions, CreateLayerOptions } from "../api/options.js";
 import { ImageError } from "../errors.js";
 import { digestOf } from "../oci/digest.js";
 import { describeImage, MAX_CONFIG_BYTES } from "../oci/documents.js";
 import { MediaType } from "../oci/media-types.js";
 import type { Descriptor, HistoryEntry, ImageConfig, Manifest } from "../oci/types.js";
+import { publish } from "../system/files.js";
+import { Progress } from "../transfer/progress.js";
 import type { CreateLayerArguments } from "../worker/jobs/create-layer.js";
 import { checkTag } from "./catalog.js";
 import { commitImage, holdImage, type Operation, withTemporary } from "./context.js";
-import { checkLayers } from "./snapshots.js";
+import { chainOf, checkLayers, ensureSnapshot, unpackLayers } from "./snapshots.js";
 
 /** Compresses a tar stream or an upper directory into the store. */
-export function createLayer(
+export async function createLayer(
   op: Operation,
-  from: { input?: AsyncIterable<Uint8Array>; upper?: CreateLayerArguments["upper"] },
-  lease: Lease | undefined,
+  { input, upper }: { input?: AsyncIterable<Uint8Array>; upper?: CreateLayerArguments["upper"] },
+  { lease, unpackOn }: CreateLayerOptions,
 ): Promise<Layer> {
   const { disk, limits, signal } = op;
-  const { input, upper } = from;
-  async function pack(path: string): Promise<Layer> {
-    const args = { disk, limits, path, upper };
+  const lowerDirectories = unpackOn && (await unpackLayers(op, unpackOn, new Progress(undefined)));
+  async function pack(path: string, directory: string): Promise<Layer> {
+    const snapshot = lowerDirectories && { directory, lowerDirectories };
+    const args = { disk, limits, path, upper, snapshot };
     const layer = await op.workers.run("createLayer", args, { signal, input });
-    await op.lease.add(layer.digest);
-    await lease?.add(layer.digest);
+    const chainId = unpackOn && chainOf([...unpackOn, layer]).at(-1);
+    for (const digest of chainId ? [layer.digest, chainId] : [layer.digest]) {
+      await op.lease.add(digest);
+      await lease?.add(digest);
+    }
     await op.content.adopt(path, layer.digest);
+    if (chainId)
+      await ensureSnapshot(
+        op,
+        chainId,
+        () => {},
+        (to) => publish(directory, to),
+      );
     return layer;
   }
-  return op.slots.pack.run(() => withTemporary(op, pack), signal);
+  return op.slots.pack.run(
+    () => withTemporary(op, (path) => withTemporary(op, (directory) => pack(path, directory))),
+    signal,
+  );
 }
 
 /** Leases a layer's blob, and throws `not-found` if the store does not have it. */

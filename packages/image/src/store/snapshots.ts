@@ -49,20 +49,31 @@ export async function unpackLayers(
   const directories: string[] = [];
   for (const [index, chainId] of chainOf(layers).entries()) {
     const layer = layers[index]!;
-    const directory = join(op.layout.snapshots, snapshotName(chainId));
     await downloads[index];
     await op.lease.add(chainId);
     await op.lease.add(layer.digest);
-    const sharing = { signal: op.signal, onProgress: progress.step(layer, "unpacking") };
-    await op.shared.run(`snapshot ${chainId}`, sharing, async (report) => {
-      if (await stat(directory).catch(ignoreMissing)) return;
-      const unpack = () => createSnapshot(op, layer, directory, directories, report);
-      await op.slots.unpack.run(unpack, op.signal);
-    });
+    const onProgress = progress.step(layer, "unpacking");
+    const directory = await ensureSnapshot(op, chainId, onProgress, (to, report) =>
+      op.slots.unpack.run(() => createSnapshot(op, layer, to, directories, report), op.signal),
+    );
     progress.finish(layer);
     directories.unshift(directory);
   }
   return directories.length > 0 ? directories : [op.layout.emptyRoot];
+}
+
+/** Returns the directory of a leased snapshot. Calls `create` with it, unless it exists. */
+export async function ensureSnapshot(
+  op: Operation,
+  chainId: Digest,
+  onProgress: ByteListener,
+  create: (directory: string, report: ByteListener) => Promise<void>,
+): Promise<string> {
+  const directory = join(op.layout.snapshots, snapshotName(chainId));
+  await op.shared.run(`snapshot ${chainId}`, { signal: op.signal, onProgress }, async (report) => {
+    if (!(await stat(directory).catch(ignoreMissing))) await create(directory, report);
+  });
+  return directory;
 }
 
 async function createSnapshot(

@@ -114,10 +114,10 @@ export function createStore(context: StoreContext, unlock: () => Promise<void>):
       ),
     diff: (options) => {
       const upper = { ...upperOptions(options), maxMtimeSeconds: options.maxMtimeSeconds };
-      return run(options.signal, (op) => createLayer(op, { upper }, options.lease));
+      return run(options.signal, (op) => createLayer(op, { upper }, options));
     },
-    createLayer: (input, { signal, lease } = {}) =>
-      run(signal, (op) => createLayer(op, { input }, lease)),
+    createLayer: (input, options = {}) =>
+      run(options.signal, (op) => createLayer(op, { input }, options)),
     createImage: (options) => run(undefined, (op) => createImage(op, options)),
     cachedLayer: (key, { lease } = {}) => run(undefined, (op) => cachedLayer(op, key, lease)),
     cacheLayer: (key, layer) => run(undefined, (op) => cacheLayer(op, key, layer)),

@@ -11,7 +11,14 @@ import { type CopyOptions, copyInto } from "../files/copy.js";
 import { type IgnoreRule, isIgnored, parseIgnoreRule, withoutIgnored } from "../files/ignore.js";
 import { parseChmod, parseOctalMode, resolveOwner } from "../files/permissions.js";
 import { Changes, newDirectory, ROOT, resolvePath } from "../files/tree.js";
-import { cachedLayer, nowOf, type StepContext, type StepLayer, treeOf } from "../session.js";
+import {
+  cachedLayer,
+  layerOptionsOf,
+  nowOf,
+  type StepContext,
+  type StepLayer,
+  treeOf,
+} from "../session.js";
 import { expanderOf, type StageState, variablesOf } from "../stage-state.js";
 import { collectSources, type Source, type SourceRoot } from "./sources.js";
 
@@ -34,7 +41,7 @@ export async function withXattrs(listing: Listing): Promise<Listing> {
 
 /** Stores changes as a layer. The key covers only their content, so earlier steps may differ. */
 async function storeChanges(step: StepContext, changes: Changes): Promise<StepLayer> {
-  const { options, lease, pacer, epoch } = step;
+  const { options, pacer, epoch } = step;
   const entries = changes.entries();
   for (const [path] of entries) {
     if (!posix.basename(path).startsWith(WHITEOUT_PREFIX)) continue;
@@ -44,7 +51,7 @@ async function storeChanges(step: StepContext, changes: Changes): Promise<StepLa
   }
   const { key, listing } = await fingerprint(withHardLinks(await withXattrs(entries)), pacer);
   return cachedLayer(step, ["files", key], () =>
-    options.store.createLayer(encodeTar(listing, pacer, epoch), { lease, signal: options.signal }),
+    options.store.createLayer(encodeTar(listing, pacer, epoch), layerOptionsOf(step)),
   );
 }
 

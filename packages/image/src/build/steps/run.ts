@@ -10,7 +10,13 @@ import { splitHeredocWords, withHeredocs } from "../dockerfile/statements.js";
 import type { BuildNetwork, RunMount, RunRequest } from "../executor.js";
 import { extract } from "../files/extract.js";
 import { removeTree } from "../scratch.js";
-import { cachedLayer, lowerDirectoriesOf, type StepContext, type StepLayer } from "../session.js";
+import {
+  cachedLayer,
+  layerOptionsOf,
+  lowerDirectoriesOf,
+  type StepContext,
+  type StepLayer,
+} from "../session.js";
 import { argvOf, expanderOf, variablesOf } from "../stage-state.js";
 import { missingWorkingDirectory } from "./copy.js";
 import { type PlannedMount, planMount } from "./mounts.js";
@@ -126,8 +132,7 @@ async function runAndDiff(
       upperDirectory: root.upper,
       lowerDirectories,
       maxMtimeSeconds: step.epoch,
-      lease: step.lease,
-      signal,
+      ...layerOptionsOf(step),
     });
   } finally {
     await removeTree(scratch);

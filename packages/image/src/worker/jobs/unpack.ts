@@ -13,16 +13,23 @@ import { TarReader } from "../../tar/reader.js";
 import type { JobContext } from "../protocol.js";
 import { type Disk, DiskGuard, FLUSH_INTERVAL_BYTES } from "./disk-guard.js";
 
-/** Arguments of {@link unpack}. */
-export interface UnpackArguments {
-  readonly disk: Disk;
-  readonly blobPath: string;
-  readonly diffId: Digest;
+/** The place where a layer is unpacked. */
+export interface Snapshot {
   /** The directory to create. The caller removes it if the job fails. */
   readonly directory: string;
   /** The layers below, top first. */
   readonly lowerDirectories: readonly string[];
+}
+
+interface UnpackTarArguments extends Snapshot {
+  readonly disk: Disk;
   readonly limits: ImageLimits;
+}
+
+/** Arguments of {@link unpack}. */
+export interface UnpackArguments extends UnpackTarArguments {
+  readonly blobPath: string;
+  readonly diffId: Digest;
 }
 
 /** The error for a layer whose uncompressed size exceeds the limit. */
@@ -34,8 +41,41 @@ export function layerTooLarge({ maxLayerBytes }: ImageLimits): ImageError {
 export async function unpack(args: UnpackArguments, context: JobContext): Promise<void> {
   const { algorithm } = splitDigest(args.diffId);
   const hash = createHash(algorithm);
-  const guard = new DiskGuard(args.disk);
   const fd = openSync(args.blobPath, "r");
+
+  function* compressed(): Generator<Buffer> {
+    let position = 0;
+    for (const chunk of readChunksSync(fd)) {
+      position += chunk.length;
+      context.progress(position);
+      yield chunk;
+    }
+  }
+
+  async function* verified(): AsyncGenerator<Buffer> {
+    for await (const chunk of decompress(compressed())) {
+      hash.update(chunk);
+      yield chunk;
+    }
+    const actual = `${algorithm}:${hash.digest("hex")}`;
+    if (actual !== args.diffId) {
+      throw new ImageError(
+        "digest-mismatch",
+        `the uncompressed layer has digest ${actual}, but the image expects ${args.diffId}`,
+      );
+    }
+  }
+
+  await unpackTar(verified(), args, context).finally(() => closeSync(fd));
+}
+
+/** Unpacks an uncompressed layer and syncs the result. */
+export async function unpackTar(
+  chunks: AsyncIterable<Buffer>,
+  args: UnpackTarArguments,
+  context: JobContext,
+): Promise<void> {
+  const guard = new DiskGuard(args.disk);
   let total = 0;
   let flushedAt = 0;
   let flush: Promise<unknown> = Promise.resolve();
@@ -47,19 +87,9 @@ export async function unpack(args: UnpackArguments, context: JobContext): Promis
     guard.count(bytes);
   }
 
-  function* compressed(): Generator<Buffer> {
-    let position = 0;
-    for (const chunk of readChunksSync(fd)) {
-      position += chunk.length;
-      context.progress(position);
-      yield chunk;
-    }
-  }
-
-  async function* uncompressed(): AsyncGenerator<Buffer> {
-    for await (const chunk of decompress(compressed())) {
+  async function* counted(): AsyncGenerator<Buffer> {
+    for await (const chunk of chunks) {
       count(chunk.length);
-      hash.update(chunk);
       yield chunk;
       if (total - flushedAt < FLUSH_INTERVAL_BYTES) continue;
       // The disk writes one part while the next is unpacked.
@@ -69,21 +99,13 @@ export async function unpack(args: UnpackArguments, context: JobContext): Promis
       flush.catch(() => {});
     }
     await flush;
-    const actual = `${algorithm}:${hash.digest("hex")}`;
-    if (actual !== args.diffId) {
-      throw new ImageError(
-        "digest-mismatch",
-        `the uncompressed layer has digest ${actual}, but the image expects ${args.diffId}`,
-      );
-    }
   }
 
-  const tar = new TarReader(uncompressed());
+  const tar = new TarReader(counted());
   try {
     await applyLayer(tar, { ...args, maxEntries: args.limits.maxLayerEntries, onCopy: count });
   } finally {
     await tar.close();
     await flush.catch(() => {});
-    closeSync(fd);
   }
 }
