@@ -35,7 +35,8 @@ export async function moveAway(laptop: Machine, network: TestNetwork): Promise<D
   const plug = (enter: readonly string[]): string[] => [...enter, "vde_plug", "tap://far"];
   const delay = ["wirefilter", "-d", String(ROUND_TRIP_MS / 2)];
   const wire = [...plug(host.enter), "=", ...delay, "=", ...plug(network.enter)];
-  const { pid } = spawn("dpipe", wire, { stdio: "ignore", detached: true });
+  // It makes a process group of its own.
+  const { pid } = spawn("dpipe", wire, { stdio: "ignore" });
   const cut = (): void => void process.kill(-pid!, "SIGKILL");
   try {
     await waitFor(`a round trip of ${ROUND_TRIP_MS} ms`, async () => {
