@@ -20,6 +20,7 @@ import type { AciImport, ImportedImage, JobOptions, NamedImage } from "./jobs.js
 import type { LocalImages } from "./local-images.js";
 import type { Logins } from "./logins.js";
 import type { MachineJobs, RunOnMachine } from "./machine-jobs.js";
+import { machinesToUpdate } from "./pre-pull.js";
 import type { ProjectImages } from "./project-images.js";
 import { canonical, canonicalTag, displayName, parseReference } from "./references.js";
 import { checkPlatform } from "./resolver.js";
@@ -48,6 +49,8 @@ type CallerOptions = JobOptions & { readonly own?: ProjectImages | undefined };
 
 /** How many machines are asked for a second copy before the operation settles for one. */
 const REPLICA_ATTEMPTS = 3;
+/** How many of the machines that run a tag fetch its new build before an update asks for it. */
+const EARLY_COPIES_MAX = 8;
 
 /** The operations that change the cluster's images. They run on a manager. */
 export class ClusterImages {
@@ -225,6 +228,11 @@ export class ClusterImages {
     await (own ? own.add(image, image.tags) : writer.add(image, image.tags, image.cached));
     await runOn(machine, "hold", { digest }, { signal });
     await writer.catchUp();
+    // Nothing waits for these copies. An update fetches those that it lacks, and reports a failure.
+    const users = image.buildKey === undefined ? [] : machinesToUpdate(image, view);
+    for (const user of users.slice(0, EARLY_COPIES_MAX)) {
+      runOn(user, "hold", { digest }, {}).catch(() => undefined);
+    }
     for (const target of catalog.replicas(digest).candidates.slice(0, REPLICA_ATTEMPTS)) {
       if (catalog.replicas(digest).missing === 0) break;
       const name = catalog.nameOf(target);

@@ -3,6 +3,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { withContainers } from "../../state/pods.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { copyName } from "./catalog.js";
+import type { NamedImage } from "./jobs.js";
 import { pinnedImages } from "./pins.js";
 import { canRun } from "./replicas.js";
 
@@ -48,4 +49,17 @@ export function pendingPulls(name: string, view: ClusterView, models: UnitModels
     }
   }
   return [...pending.values()];
+}
+
+/** Lists the machines that an update to this image would reach, and that have room for it. */
+export function machinesToUpdate({ tags, platforms }: NamedImage, view: ClusterView): string[] {
+  const machines = [...view.units].flatMap(([name, { value }]) =>
+    tags.some((tag) => value.content.includes(tag) && pinnedImages(value.content).has(tag))
+      ? [...(view.states.get(name)?.keys() ?? [])]
+      : [],
+  );
+  return [...new Set(machines)].filter((id) => {
+    const machine = view.machines.get(id)?.value;
+    return machine !== undefined && machine.disk !== "full" && canRun(machine, platforms);
+  });
 }
