@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { createServer } from "node:http";
-import type { AddressInfo } from "node:net";
+import type { AddressInfo, Socket } from "node:net";
 import { expect, it, onTestFinished } from "vitest";
 import { Connection, readText, STALE_HEADER } from "./connection.js";
 
@@ -84,4 +84,21 @@ it("shares a connection among reads, never with a change, and replaces a closed 
     expect(await readText(await connection.open(request))).toBe("ok");
   }
   expect(seen).toEqual(["GET 0", "GET 0", "PUT 1", "GET 0", "GET 2"]);
+});
+
+it("connects for a change during the health check, and sends it only if that passes", async () => {
+  const seen: string[] = [];
+  const sockets: Socket[] = [];
+  const server = createServer(async ({ method }, response) => {
+    seen.push(`${method}`);
+    while (sockets.length < 2) await once(server, "connection");
+    response.writeHead(503).end();
+  }).on("connection", (socket) => sockets.push(socket));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const second = await node("healthy");
+  const endpoints = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`, second.url];
+  await readText(await new Connection({ endpoints }).open(PUT));
+  await expect.poll(() => sockets.map(({ closed }) => closed)).toEqual([true, true]);
+  expect([seen, second.requests.length]).toEqual([["GET"], 1]);
 });

@@ -187,8 +187,12 @@ export class Connection {
     wantsStore: boolean,
   ): Promise<IncomingMessage> {
     if (request.method !== "GET") {
-      await this.#checkHealth(endpoint, request.signal, wantsStore);
-      return this.#sendTo(endpoint, request);
+      // The connection's handshakes run during the check.
+      const checked = this.#checkHealth(endpoint, request.signal, wantsStore);
+      const sent = this.#send(endpoint, request, false, checked);
+      sent.catch(() => undefined);
+      await checked;
+      return sent;
     }
     const dead = new AbortController();
     const answered = new AbortController();
@@ -244,7 +248,13 @@ export class Connection {
     });
   }
 
-  async #send(endpoint: Endpoint, request: Request, mayShare: boolean): Promise<IncomingMessage> {
+  /** Connects at once, and sends nothing unless `allowed` resolves. */
+  async #send(
+    endpoint: Endpoint,
+    request: Request,
+    mayShare: boolean,
+    allowed: Promise<void> = Promise.resolve(),
+  ): Promise<IncomingMessage> {
     const { token, tls, timeoutMs: usual = 10_000 } = this.#options;
     const { method, path, body, following, upload, signal, timeoutMs = usual } = request;
     const payload = body === undefined ? "" : JSON.stringify(body);
@@ -289,17 +299,23 @@ export class Connection {
         });
       });
       const late = new Error(`no answer in ${timeoutMs / 1_000} s`);
-      const timer = setTimeout(() => call.destroy(late), timeoutMs);
+      /** Undefined until the request is written. */
+      let timer: NodeJS.Timeout | undefined;
       call.on("error", (error: NodeJS.ErrnoException) => {
         clearTimeout(timer);
         if (call.reusedSocket && ["ECONNRESET", "EPIPE"].includes(error.code ?? "")) {
           return reject(new Closed());
         }
-        reject(connected ? error : new NotSent(reasonOf(error), { cause: error }));
+        reject(connected && timer ? error : new NotSent(reasonOf(error), { cause: error }));
       });
-      if (upload && body === undefined) call.flushHeaders();
-      else if (following || upload) call.write(`${payload}\n`);
-      else call.end(payload);
+      function write(): void {
+        if (call.destroyed) return;
+        timer = setTimeout(() => call.destroy(late), timeoutMs);
+        if (upload && body === undefined) call.flushHeaders();
+        else if (following || upload) call.write(`${payload}\n`);
+        else call.end(payload);
+      }
+      allowed.then(write).catch((error: Error) => call.destroy(error));
     });
   }
 }
