@@ -28,7 +28,7 @@ let cluster: NetworkCluster;
 
 const service = (volumes: string[], keys = {}) => ({
   ...{ image: BUSYBOX, command: ["sleep", "1000"], stop_signal: "SIGKILL", volumes },
-  ...{ deploy: { update_config: { monitor: "0s" } }, ...keys },
+  ...{ deploy: { update_config: { monitor: "2s" } }, ...keys },
 });
 
 /** A project whose commands use a context, on the client or on a machine. */

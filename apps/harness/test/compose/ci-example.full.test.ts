@@ -14,7 +14,7 @@ const [, PREPARE] = /```sh\n(.*?)```/s.exec(readFileSync(join(EXAMPLE, "README.m
 const web = {
   ...{ build: ".", command: ["httpd", "-f", "-h", "/data"], stop_signal: "SIGKILL" },
   volumes: ["data:/data"],
-  deploy: { update_config: { monitor: "0s" } },
+  deploy: { update_config: { monitor: "2s" } },
   "x-flotilla": { ingress: "shop.example.com 80" },
 };
 

@@ -15,7 +15,7 @@ import {
 import { shell } from "../pods/support.js";
 import { run } from "../run.js";
 
-const BASE = { image: BUSYBOX, deploy: { update_config: { monitor: "0s" } } };
+const BASE = { image: BUSYBOX, deploy: { update_config: { monitor: "2s" } } };
 const IDLE = { ...BASE, command: ["sleep", "1000"] };
 const OLD = { ...IDLE, tty: true, stdin_open: true };
 

@@ -59,7 +59,7 @@ function servicesOf(project, model) {
     (name) => {
       const { kind, replicas, version, hasVolume, secret, hasProfile } = model[name];
       const update_config = {
-        monitor: "0s",
+        monitor: "2s",
         parallelism: 0,
         ...(kind === "start-first" && { order: kind }),
       };

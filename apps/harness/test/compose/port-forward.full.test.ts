@@ -14,7 +14,7 @@ const ECHO = {
   image: BUSYBOX,
   command: ["nc", "-ll", "-p", "7000", "-e", "cat"],
   stop_signal: "SIGKILL",
-  deploy: { update_config: { monitor: "0s" } },
+  deploy: { update_config: { monitor: "2s" } },
 };
 
 /** Sends random bytes on many connections at once, closes its side, and compares what comes back. */

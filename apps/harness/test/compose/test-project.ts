@@ -4,10 +4,10 @@ import { writeFiles } from "../images/support.js";
 import { BUSYBOX, type NetworkCluster } from "../network/cluster.js";
 import { commandsOf } from "./project.js";
 
-/** A service that runs a shell script, and is updated and stopped without delay. */
+/** A service that runs a shell script, and whose replicas are updated together and stop at once. */
 export const script = (text: string, more: object = {}) => ({
   ...{ image: BUSYBOX, command: ["sh", "-c", text], stop_grace_period: "100ms" },
-  deploy: { update_config: { monitor: "0s", parallelism: 0 } },
+  deploy: { update_config: { monitor: "2s", parallelism: 0 } },
   ...more,
 });
 

@@ -21,7 +21,7 @@ const SECRETS = /from-the-env-file|written-in-the-file|in-a-url/;
 const on = (machine, replicas = 1) => ({
   deploy: {
     replicas,
-    update_config: { monitor: "0s", parallelism: 0 },
+    update_config: { monitor: "2s", parallelism: 0 },
     ...(machine && { placement: { constraints: [`node.hostname == ${machine}`] } }),
   },
 });

@@ -80,7 +80,7 @@ describe.skipIf(!canRunSmallDisks)("three machines with small disks", () => {
     const replica = (more: object) =>
       script("mkdir -p /www; echo ok >/www/index.html; exec httpd -f -h /www", {
         healthcheck: { test: "wget -qO- 127.0.0.1", interval: "1s" },
-        deploy: { replicas: 3, update_config: { monitor: "0s", parallelism: 0 } },
+        deploy: { replicas: 3, update_config: { monitor: "2s", parallelism: 0 } },
         ...more,
       });
     project.write({

@@ -17,7 +17,7 @@ x-server: &server
   command: [sh, -c, "mkdir -p /tmp/w/admin /tmp/w/team /tmp/w/sso; for d in . admin team sso; do echo ok >/tmp/w/$$d/index.html; done; exec httpd -f -p 8080 -h /tmp/w"]
   expose: [8080]
   stop_signal: SIGKILL
-  deploy: { update_config: { monitor: 0s } }
+  deploy: { update_config: { monitor: 2s } }
 services:
   sso: *server
   web:

@@ -25,7 +25,7 @@ const composeFile = (name: string) => `services:
     <<: &small
       mem_limit: 32m
       stop_grace_period: 100ms
-      deploy: { update_config: { monitor: 0s } }
+      deploy: { update_config: { monitor: 2s } }
   web:
     build: .
     command: [sh, -c, "cat /version; exec httpd -f -h /site"]

@@ -29,7 +29,8 @@ const updateConfig = object({
   parallelism: kept(count),
   delay: unless("0s", duration),
   failure_action: string,
-  monitor: unless("0s", duration),
+  // Docker drops a zero. Here it differs from the default.
+  monitor: duration,
   max_failure_ratio: float,
   order: oneOf("start-first", "stop-first"),
 });

@@ -109,6 +109,11 @@ describe("an application", async () => {
     });
   });
 
+  it("does not monitor an update with `monitor: 0s`", async () => {
+    const { of } = await convert(web("deploy: { update_config: { monitor: 0s } }"));
+    expect(of("web").update.healthyMs).toBe(0);
+  });
+
   it("changes only the units that use a changed secret, and never contains its value", async () => {
     const next = await convert(SHOP, { "password.txt": "hunter3" });
     const changed = next.services.filter(

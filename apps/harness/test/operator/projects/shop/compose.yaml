@@ -3,7 +3,7 @@ x-writer: &writer
   image: localhost/writer
   stop_signal: SIGKILL
   restart: always
-  deploy: { update_config: { monitor: 0s } }
+  deploy: { update_config: { monitor: 2s } }
 services:
   plain:
     <<: *writer
