@@ -42,9 +42,9 @@ export async function readArchive(
   try {
     for (let header = await reader.next(); header; header = await reader.next()) {
       const xattrs = header.xattrs && new Map([...header.xattrs].filter(([n]) => !isHostXattr(n)));
-      let entry: Entry = { ...header, xattrs };
-      if (header.type === "file")
-        entry = { ...entry, ...(await spool.addBuffered(contentOf(reader))) };
+      const content = header.type === "file" && (await spool.addBuffered(contentOf(reader)));
+      // A spread would give each entry its own hidden class, which slows every later pass.
+      let entry: Entry = Object.assign({}, header, { xattrs }, content);
       if (header.type === "hardlink") {
         const targetPath = placeOf(tree, header.linkTarget ?? "");
         const target = tree.get(targetPath);

@@ -124,7 +124,9 @@ export async function* encodeTar(
 ): AsyncGenerator<Buffer> {
   using reader = new ContentReader();
   for (const [path, entry] of listing) {
-    yield encodeHeader({ ...entry, path: path.slice(1), mtime: Math.min(entry.mtime, mtimeMax) });
+    // A spread that adds a property gives each object its own hidden class, which is slow.
+    const own = { path: path.slice(1), mtime: Math.min(entry.mtime, mtimeMax) };
+    yield encodeHeader(Object.assign({}, entry, own));
     const hash = entry.sha256 === undefined ? undefined : createHash("sha256");
     for (const chunk of reader.read(entry)) {
       hash?.update(chunk);
