@@ -1,11 +1,13 @@
+import { mkdtempSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { median } from "../../src/bench/table.js";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
 import { canBackUp, passwordFile } from "./support.js";
 
 const MEGABYTES = Number(process.env["MEGABYTES"] ?? 2_048);
-const ROUNDS = 3;
+const ROUNDS = Number(process.env["ROUNDS"] ?? 3);
 
 async function seconds(work: () => Promise<unknown>): Promise<number> {
   const start = performance.now();
@@ -42,21 +44,35 @@ it.runIf(canBackUp)(
         .poll(async () => (await machine.exec("sh", "-ec", write)).code, { timeout: 120_000 })
         .toBe(0);
     }
-    for (let round = 1; round <= ROUNDS; round++) {
-      const [ours, theirs] = ["flotilla", "restic"].map((one) =>
-        join(cluster.root, `${one}-${round}`),
-      );
-      const restic = `restic -q -r ${theirs} --password-file ${password} --cache-dir ${theirs}.cache`;
-      await shell(`${restic} init; cat ${source}* >/dev/null`);
-      const alone = await seconds(() => shell(`cd ${source}; ${restic} backup .`));
-      await cluster.ok("backup", "configure", ours, "--password-file", password);
-      await shell(`rm -r ${theirs}; cat ${source}* >/dev/null`);
-      const backup = await seconds(() => cluster.api.backups.run());
-      await shell(`rm -r ${ours}`);
-      const ratio = (backup / alone).toFixed(2);
-      console.log(
-        `${MEGABYTES} MiB: restic ${alone.toFixed(1)} s, backup ${backup.toFixed(1)} s, ${ratio}×`,
-      );
+    const snapshot = join(machine.data, "volumes/.pool/bench");
+    /** Every run starts with an empty repository, an idle disk, and the volume in the page cache. */
+    async function measure(repository: string, work: () => Promise<unknown>): Promise<number> {
+      await shell(`cat ${source}* >/dev/null; sync -f ${repository}`);
+      const result = await seconds(work);
+      await shell(`rm -r ${repository}`);
+      return result;
+    }
+    async function alone(directory: string): Promise<number> {
+      const repository = mkdtempSync(join(cluster.root, "restic-"));
+      const restic = `restic -q -r ${repository} --password-file ${password} --cache-dir ${repository}.cache`;
+      await shell(`${restic} init`);
+      return measure(repository, () => shell(`cd ${directory}; ${restic} backup .`));
+    }
+    const times = { backup: [], "restic on the volume": [], "restic on a snapshot": [] };
+    for (let round = 0; round < ROUNDS; round++) {
+      times["restic on the volume"].push(await alone(source));
+      const repository = join(cluster.root, `flotilla-${round}`);
+      await cluster.ok("backup", "configure", repository, "--password-file", password);
+      times.backup.push(await measure(repository, () => cluster.api.backups.run()));
+      // A snapshot does not share the volume's page cache.
+      await shell(`btrfs subvolume snapshot -r ${source} ${snapshot}`);
+      times["restic on a snapshot"].push(await alone(snapshot));
+      await shell(`btrfs subvolume delete ${snapshot}`);
+    }
+    for (const [label, values] of Object.entries(times)) {
+      const ratio = median(times.backup.map((value, round) => value / values[round])).toFixed(2);
+      const time = `${median(values).toFixed(1)} s (${values.map((value) => value.toFixed(1))})`;
+      console.log(`${label}: ${time}${label === "backup" ? "" : `; a backup takes ${ratio}×`}`);
     }
   },
 );

@@ -10,6 +10,15 @@ import { hasDisks } from "../network/disk.js";
 import { canRunStandby } from "../standby/support.js";
 
 const REGISTRY = "10.77.0.2:5000";
+const BLOCK_BYTES = 8_192;
+/** Overwrites one file and extends another, and prints the number of each block once it is synced. */
+const WRITER = `use IO::Handle; $| = 1;
+my @files = map { open my $file, "+<", "$ARGV[0]/$_" or die $!; $file } qw(overwritten extended);
+for my $block (1 .. 4096) {
+  my $data = pack("N", $block) x ${BLOCK_BYTES / 4};
+  syswrite($_, $data) == ${BLOCK_BYTES} && $_->sync or die $! for @files;
+  print "synced $block\\n";
+}`;
 
 describe.runIf(canRunStandby && canRunImages && hasDisks)("a power loss", () => {
   let cluster: NetworkCluster;
@@ -97,4 +106,30 @@ VolumePolicy=${name} snapshots=${snapshots}`;
       expect(await inside("cat /data/rows || echo gone")).toBe(rows);
     },
   );
+
+  it("keeps every block that was synced in the pool, also after a snapshot", async () => {
+    const [machine] = cluster.machines;
+    const { name, id } = (await cluster.api.volumes.list()).find(({ snapshots }) => snapshots);
+    const directory = join(machine.data, "volumes", name, id);
+    const prepare = `cd ${directory}; head -c 32M /dev/zero >overwritten; : >extended; sync -f .`;
+    expect(await machine.exec("sh", "-ec", prepare)).toMatchObject({ code: 0 });
+    const [command, ...args] = [...machine.enter, "perl", "-e", WRITER, directory];
+    const writer = new RealProcess({ command, args, log: join(cluster.root, "writer.log") });
+    const synced = () => writer.output().match(/^synced \d+$/gm)?.length ?? 0;
+    await waitFor("writes", () => synced() > 50);
+    await cluster.api.volumes.createSnapshot(name);
+    const before = synced();
+    await waitFor("more writes", () => synced() >= Math.min(before + 50, 4_096));
+    await reboot();
+    await writer.exited;
+    const blocks = Array.from({ length: synced() }, (_, i) => i + 1);
+    for (const file of ["overwritten", "extended"]) {
+      const content = readFileSync(join(directory, file)).subarray(0, blocks.length * BLOCK_BYTES);
+      const isLost = (block: number) => {
+        const expected = Buffer.alloc(BLOCK_BYTES, block.toString(16).padStart(8, "0"), "hex");
+        return !content.subarray((block - 1) * BLOCK_BYTES, block * BLOCK_BYTES).equals(expected);
+      };
+      expect(blocks.filter(isLost), file).toEqual([]);
+    }
+  });
 });

@@ -1,67 +1,94 @@
-import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
-import { it } from "vitest";
+import { waitFor } from "@flotilla/test-support";
+import { expect, it } from "vitest";
+import { median } from "../../src/bench/table.js";
+import { shellProject } from "../compose/project.js";
+import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
+import { canRunStandby, SLOWLY, settled } from "../standby/support.js";
 
-const ROUNDS = 3;
-const SECONDS = 8;
+const ROUNDS = Number(process.env["ROUNDS"] ?? 3);
+const SECONDS = Number(process.env["RUN_SECONDS"] ?? 8);
 const BIN = `/usr/lib/postgresql/${readdirSync("/usr/lib/postgresql").at(-1)}/bin`;
 
-const sh = (script: string): string =>
-  execFileSync("sh", ["-ec", script], { cwd: "/", encoding: "utf8" });
-const postgres = (command: string): string => sh(`runuser -u postgres -- ${BIN}/${command} 2>&1`);
-const median = (values: number[]): number => values.toSorted((a, b) => a - b)[values.length >> 1];
+const model = (policy: object) => {
+  const idle = { image: BUSYBOX, command: "sleep 100000", stop_signal: "SIGKILL" };
+  return {
+    services: {
+      plain: { ...idle, volumes: ["plain:/data"] },
+      pooled: { ...idle, volumes: ["pooled:/data"] },
+    },
+    volumes: { plain: {}, pooled: { "x-flotilla": policy } },
+  };
+};
 
-/** Mounts a preallocated file as flotillad does. */
-function mountFile(directory: string, mkfs: string): void {
-  sh(`fallocate -l 4G ${directory}.img; ${mkfs} ${directory}.img
-    mount -o loop,noatime,nodiscard ${directory}.img ${directory}
-    losetup --direct-io=on $(findmnt -no SOURCE ${directory})`);
-}
+// `npm run bench:btrfs` runs it. PostgreSQL is the host's, and runs in the volumes' directories.
+it.runIf(canRunStandby)(
+  "prints the rate of pgbench on a plain volume, with snapshots and with a standby",
+  { timeout: 1_800_000 },
+  async () => {
+    await using cluster = await startNetworkCluster({
+      machines: 2,
+      workers: 1,
+      flags: ["--network=false", "--ingress=false"],
+    });
+    const [machine] = cluster.machines;
+    const sh = async (script: string): Promise<string> => {
+      const { code, stdout, stderr } = await machine.exec("sh", "-ec", script);
+      expect(code, stderr).toBe(0);
+      return stdout;
+    };
+    const postgres = (command: string) => sh(`cd /; runuser -u postgres -- ${BIN}/${command}`);
+    const pooled = async () =>
+      (await cluster.api.volumes.list()).find(({ name }) => name === "bench_pooled");
+    await cluster.buildBusybox();
+    const project = shellProject(cluster, "bench", model({ snapshots: true }));
+    await cluster.ok("cordon", "n2");
+    await project.ok("flotilla compose up -d");
+    await cluster.ok("uncordon", "n2");
 
-// ext4 and btrfs on equal loop devices show the cost of btrfs itself, without a spare disk.
-it("measures pgbench on a directory, on ext4 and btrfs in a file, and a snapshot", () => {
-  const root = mkdtempSync(join(tmpdir(), "flotilla-btrfs-"));
-  const rates = { directory: [], ext4: [], btrfs: [] };
-  const snapshotMs = [];
-  try {
-    for (const name of Object.keys(rates)) mkdirSync(join(root, name));
-    mountFile(
-      join(root, "ext4"),
-      "mkfs.ext4 -q -E nodiscard,lazy_itable_init=0,lazy_journal_init=0",
-    );
-    mountFile(join(root, "btrfs"), "mkfs.btrfs -q -K -m single");
-    sh(
-      `cd ${root}; mkdir directory/v ext4/v; btrfs subvolume create btrfs/v; chmod 755 .; chown postgres */v`,
-    );
-    for (let round = 0; round < ROUNDS; round++) {
-      for (const [name, results] of Object.entries(rates)) {
-        const data = join(root, name, "v");
-        if (round === 0) postgres(`initdb -D ${data}`);
-        postgres(`pg_ctl -D ${data} -l ${data}/log -o "-h '' -k ${data}" -w start`);
-        try {
-          if (round === 0) postgres(`pgbench -h ${data} -i -s 10`);
-          const output = postgres(`pgbench -h ${data} -c 4 -T ${SECONDS}`);
-          results.push(Number(/^tps = ([\d.]+)/m.exec(output)[1]));
-          if (name !== "btrfs") continue;
-          const startedAt = performance.now();
-          sh(`btrfs subvolume snapshot -r ${data} ${data}.snapshot`);
-          snapshotMs.push(performance.now() - startedAt);
-          sh(`btrfs subvolume delete -c ${data}.snapshot`);
-        } finally {
-          postgres(`pg_ctl -D ${data} -m fast -w stop`);
-        }
-      }
+    // The user postgres cannot enter the data directory.
+    const pathOf = (name: string) => join(cluster.root, name);
+    await sh(`cd ${cluster.root}; chmod 755 .; mkdir plain pooled loop
+      for name in plain pooled; do mount --bind ${machine.data}/volumes/bench_$name/* $name; done
+      fallocate -l 2G loop.img
+      mkfs.ext4 -q -E nodiscard,lazy_itable_init=0,lazy_journal_init=0 loop.img
+      mount -o loop,noatime loop.img loop; rmdir loop/lost+found
+      losetup --direct-io=on $(findmnt -no SOURCE loop)
+      chown postgres plain pooled loop`);
+    for (const data of ["plain", "pooled", "loop"].map(pathOf)) {
+      await postgres(`initdb --no-sync -D ${data}`);
+      await postgres(`pg_ctl -D ${data} -l /dev/null -o "-h '' -k ${data}" -w start`);
+      await postgres(`pgbench -h ${data} -i -s 10`);
+      await sh(`sync -f ${data}`);
     }
-  } finally {
-    sh(`umount ${root}/ext4 ${root}/btrfs || :`);
-    rmSync(root, { recursive: true });
-  }
-  for (const [name, results] of Object.entries(rates)) {
-    console.log(
-      `${name}: ${median(results).toFixed(0)} transactions/s (${results.map(Math.round)})`,
-    );
-  }
-  console.log(`snapshot right after the load: ${median(snapshotMs).toFixed(0)} ms`);
-}, 600_000);
+
+    const rates: Record<string, number[]> = {};
+    async function measure(label: string, name: string): Promise<void> {
+      await postgres(`psql -h ${pathOf(name)} -c CHECKPOINT`);
+      const output = await postgres(`pgbench -h ${pathOf(name)} -c 4 -T ${SECONDS}`);
+      rates[label] = [...(rates[label] ?? []), Number(/^tps = ([\d.]+)/m.exec(output)[1])];
+    }
+    const lagsMs: number[] = [];
+    for (let round = 0; round < ROUNDS; round++) {
+      await measure("ext4 on a loop device", "loop");
+      await measure("snapshots", "pooled");
+      await measure("plain", "plain");
+      // Even an idle standby costs time, so the other measurements have none.
+      project.write(model({ standby: true }));
+      await project.ok("flotilla compose up -d");
+      await settled(cluster, "bench_pooled");
+      await measure("standby", "pooled");
+      lagsMs.push(Date.now() - (await pooled()).standby.snapshotAt);
+      project.write(model({ snapshots: true }));
+      await project.ok("flotilla compose up -d");
+      await waitFor("no standby", async () => (await pooled()).standby === undefined, SLOWLY);
+    }
+    for (const [label, values] of Object.entries(rates)) {
+      const ratio = median(values.map((value, round) => value / rates["plain"][round]));
+      const rate = `${median(values).toFixed(0)} transactions/s (${values.map(Math.round)})`;
+      console.log(`${label}: ${rate}, ${ratio.toFixed(2)}×`);
+    }
+    console.log(`age of the standby's snapshot after the load: ${lagsMs.join(", ")} ms`);
+  },
+);
