@@ -8,11 +8,16 @@ import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
 import { canRunStandby, SLOWLY, settled } from "../standby/support.js";
 
 const ROUNDS = Number(process.env["ROUNDS"] ?? 3);
-const SECONDS = Number(process.env["RUN_SECONDS"] ?? 8);
+const SECONDS = Number(process.env["RUN_SECONDS"] ?? 5);
 const BIN = `/usr/lib/postgresql/${readdirSync("/usr/lib/postgresql").at(-1)}/bin`;
 
 const model = (policy: object) => {
-  const idle = { image: BUSYBOX, command: "sleep 100000", stop_signal: "SIGKILL" };
+  const idle = {
+    image: BUSYBOX,
+    command: "sleep 100000",
+    stop_signal: "SIGKILL",
+    network_mode: "none",
+  };
   return {
     services: {
       plain: { ...idle, volumes: ["plain:/data"] },
@@ -70,9 +75,14 @@ it.runIf(canRunStandby)(
       rates[label] = [...(rates[label] ?? []), Number(/^tps = ([\d.]+)/m.exec(output)[1])];
     }
     const lagsMs: number[] = [];
+    const snapshotsMs: number[] = [];
+    const snapshot = join(machine.data, "volumes/.pool/bench");
     for (let round = 0; round < ROUNDS; round++) {
       await measure("ext4 on a loop device", "loop");
       await measure("snapshots", "pooled");
+      const timed = `s=$(date +%s%N); btrfs -q subvolume snapshot -r ${machine.data}/volumes/bench_pooled/*/ ${snapshot}
+        echo $(( ($(date +%s%N) - s) / 1000000 )); btrfs -q subvolume delete -c ${snapshot}`;
+      snapshotsMs.push(Number.parseInt(await sh(timed), 10));
       await measure("plain", "plain");
       // Even an idle standby costs time, so the other measurements have none.
       project.write(model({ standby: true }));
@@ -89,6 +99,7 @@ it.runIf(canRunStandby)(
       const rate = `${median(values).toFixed(0)} transactions/s (${values.map(Math.round)})`;
       console.log(`${label}: ${rate}, ${ratio.toFixed(2)}×`);
     }
+    console.log(`snapshot right after the load: ${median(snapshotsMs)} ms`);
     console.log(`age of the standby's snapshot after the load: ${lagsMs.join(", ")} ms`);
   },
 );
