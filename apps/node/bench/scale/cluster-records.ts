@@ -30,13 +30,13 @@ export async function hasLeader(store: KeyValue): Promise<boolean> {
   return (await store.get(keys.engine)) !== null;
 }
 
-/** Writes the records of the launched units numbered from `start` to before `end`, as the API does. */
-export async function submitUnits(store: KeyValue, start: number, end: number): Promise<void> {
+/** Writes the records of `count` launched units as the API does, as fast as the store accepts them. */
+export async function submitUnits(store: KeyValue, count: number): Promise<void> {
   const unit = encodeRecord("unit", { content: CONTENT, hash: unitHash(CONTENT) });
   const desired = encodeRecord("desired", { state: "launched" });
-  for (let first = start; first < end; first += UNITS_PER_TXN) {
+  for (let first = 0; first < count; first += UNITS_PER_TXN) {
     const success: RequestOp[] = [];
-    for (let i = first; i < Math.min(end, first + UNITS_PER_TXN); i++) {
+    for (let i = first; i < Math.min(count, first + UNITS_PER_TXN); i++) {
       const name = `app${Math.floor(i / INSTANCES)}@${i % INSTANCES}.service`;
       success.push(putOp(keys.unit(name), unit), putOp(keys.desired(name), desired));
     }

@@ -23,11 +23,6 @@ export interface RunOptions extends Pick<GroupOptions, "ttlSeconds" | "path"> {
 }
 
 const POLL_MS = 500;
-/**
- * Units are submitted in waves, two at a time. Simulated machines share an event loop, so with more
- * work at once, each one's heartbeat would wait for the units of hundreds of others.
- */
-const WAVE_UNITS = 1_000;
 /** Every tenth machine is lost. */
 const LOST_EVERY = 10;
 
@@ -87,10 +82,7 @@ class Trial {
     await this.#timed("Register the machines", () => this.#boot(ports));
     const registered = await this.#bystanderBytes();
     await this.#timed("Submit, place and start the units", async () => {
-      for (let first = 0; first < units; first += WAVE_UNITS) {
-        await this.#converge(first - WAVE_UNITS);
-        await submitUnits(this.#store, first, Math.min(units, first + WAVE_UNITS));
-      }
+      await submitUnits(this.#store, units);
       await this.#converge();
     });
     await this.#verify();
@@ -150,8 +142,9 @@ class Trial {
     while (this.#dead.size < this.#lost.size) await this.#sleep(POLL_MS);
   }
 
-  /** Waits until this many units are active. */
-  async #converge(units: number = this.#options.units): Promise<void> {
+  /** Waits until all units are active. */
+  async #converge(): Promise<void> {
+    const { units } = this.#options;
     await this.#until((all) => all.reduce((sum, { active }) => sum + active, 0) >= units);
   }
 
