@@ -194,6 +194,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     follows: (signal) => store.follows(signal),
     record,
   });
+  if (brake) presence.onBeat(() => brake.beat());
   let up = false;
   function health(): Health {
     const reachable = presence.validMs > 0;

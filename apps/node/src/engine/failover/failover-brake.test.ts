@@ -43,6 +43,13 @@ function cluster(probes: Record<string, ProbeResult> = {}) {
   state.now = 60_000;
   return {
     state,
+    /** Lets time pass while the store answers the leader's heartbeats. */
+    run(seconds: number) {
+      for (let i = 0; i < seconds; i++) {
+        brake.beat();
+        state.now += 1_000;
+      }
+    },
     lose(...ids: string[]) {
       for (const id of ids) view.assume(keys.machine(id), undefined);
     },
@@ -78,6 +85,34 @@ it("ends a delay when the machines that were late have recovered", async () => {
   state.late = 0;
   state.now += 1_000;
   expect(await moved()).toEqual(["a.service"]);
+});
+
+it("waits for a single machine that outlasts a stall of the leader, but not for a later one", async () => {
+  const { state, run, lose, moved } = cluster({ d: "refused" });
+  run(1);
+  state.now += 60_000;
+  run(4);
+  lose("a", "d");
+  expect(await moved()).toEqual(["d.service"]);
+  run(29);
+  lose("c");
+  expect(await moved()).toEqual(["c.service", "d.service"]);
+  run(1);
+  expect(await moved()).toEqual(["a.service", "c.service", "d.service"]);
+});
+
+it("does not count a stall of the leader towards a delay, and holds no fenced unit", async () => {
+  const { state, run, lose, moved } = cluster();
+  run(1);
+  lose("a", "b");
+  expect(await moved()).toEqual(["fenced.service"]);
+  state.now += 600_000;
+  // The engine may run before the first heartbeat is answered.
+  expect(await moved()).toEqual(["fenced.service"]);
+  run(27);
+  expect(await moved()).toEqual(["fenced.service"]);
+  run(1);
+  expect(await moved()).toEqual(["a.service", "fenced.service"]);
 });
 
 it("ends a delay when the machine stops answering", async () => {

@@ -8,6 +8,7 @@ import type { MachineRecord } from "../../state/records.js";
 import { modelOf, needsQuorum } from "../../state/ties.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { DELAY_MS_MAX, type FailoverDelay, failoverDelays } from "./failover-delays.js";
+import { HeartbeatClock } from "./heartbeat-clock.js";
 
 /** The options of a {@link FailoverBrake}. */
 export interface FailoverBrakeOptions {
@@ -45,6 +46,7 @@ const REASONS = {
 /** Keeps units on machines that have lost their lease, for as long as {@link failoverDelays} says. */
 export class FailoverBrake {
   readonly #options: FailoverBrakeOptions;
+  readonly #clock: HeartbeatClock;
   readonly #losses = new Map<string, Loss>();
   #machines = new Map<string, Versioned<MachineRecord>>();
   #version = -1;
@@ -53,8 +55,14 @@ export class FailoverBrake {
   #late = { count: 0, at: -Infinity };
 
   constructor(options: FailoverBrakeOptions) {
-    this.#options = options;
+    this.#clock = new HeartbeatClock(options.ttlMs, options.now);
+    this.#options = { ...options, now: () => this.#clock.now() };
     options.view.onChange(() => this.#observe());
+  }
+
+  /** Notes that the store has answered a heartbeat of this machine. */
+  beat(): void {
+    this.#clock.beat();
   }
 
   /** Returns the tie of a unit that waits for its silent machine. */
@@ -134,7 +142,8 @@ export class FailoverBrake {
       return { machine, at, probe, hasReturned: view.machines.has(machine) };
     });
     const live = view.machines.size;
-    const situation = { now: now(), ttlMs, losses, live, late: this.#late.count };
+    const { stalledAt } = this.#clock;
+    const situation = { now: now(), ttlMs, losses, live, stalledAt, late: this.#late.count };
     const all = open.size === 0 ? [] : [...failoverDelays(situation)];
     const delays = new Map(all.filter(([machine]) => open.has(machine)));
     for (const [machine, { cause }] of delays) {

@@ -20,6 +20,8 @@ export interface FailoverInput {
   readonly live: number;
   /** How many of those have missed heartbeats for half of their TTL. */
   readonly late: number;
+  /** When the leader itself last went a whole TTL without a heartbeat. */
+  readonly stalledAt?: number;
 }
 
 /** A machine whose units are not moved yet. */
@@ -39,11 +41,11 @@ const MANY_SHARE = 0.05;
 
 /**
  * Decides which machines without a lease keep their units for now. Overload is more likely than a
- * failure if a daemon still answers, or if many machines go silent within two TTLs. A single silent
- * machine, and one that refuses connections, gets no delay.
+ * failure if a daemon still answers, if many machines go silent within two TTLs, or if the leader has
+ * just stalled too. Otherwise a silent machine gets no delay, and one that refuses connections never does.
  */
 export function failoverDelays(situation: FailoverInput): Map<string, FailoverDelay> {
-  const { now, ttlMs, losses, live, late } = situation;
+  const { now, ttlMs, losses, live, late, stalledAt = -Infinity } = situation;
   const total = live + losses.filter(({ hasReturned }) => !hasReturned).length;
   const many = Math.max(2, total * MANY_SHARE);
   const doubtful = losses
@@ -54,7 +56,9 @@ export function failoverDelays(situation: FailoverInput): Map<string, FailoverDe
   for (const { machine, at, probe, hasReturned } of doubtful) {
     if (hasReturned) continue;
     const together = doubtful.filter((other) => Math.abs(other.at - at) <= 2 * ttlMs).length;
-    const isMany = together + (now - at <= 2 * ttlMs ? late : 0) >= many;
+    // A store that resumes renews all leases, so those that outlast its stall expire a TTL later.
+    const isWithLeader = Math.abs(at - stalledAt) <= 3 * ttlMs;
+    const isMany = isWithLeader || together + (now - at <= 2 * ttlMs ? late : 0) >= many;
     const ownMs = probe === "answers" ? ANSWERING_MS : 0;
     const until = at + (isMany ? Math.min(MANY_SILENT_MS + queued * STEP_MS, DELAY_MS_MAX) : ownMs);
     if (isMany) queued++;
