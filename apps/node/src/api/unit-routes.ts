@@ -13,6 +13,7 @@ import {
   type UnitName,
 } from "@flotilla/units";
 import * as v from "valibot";
+import { waitForBacklog } from "../engine/placement/backlog.js";
 import { NodeError } from "../errors.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
@@ -106,6 +107,7 @@ async function putUnit(
   const body = checked(PutUnitSchema, await readJson(call.request));
   const { desired, replace } = body;
   refuseRunningTemplate(name, desired);
+  if (desired !== "inactive") await waitForBacklog(options, call.signal);
   const content = body.content ?? templateContent(name, view);
   let created = false;
   const warnings: string[] = [];

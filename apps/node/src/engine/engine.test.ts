@@ -9,6 +9,7 @@ import { encodeRecord } from "../state/records.js";
 import { unitHash } from "../state/registry.js";
 import { UnitModels } from "../state/unit-models.js";
 import { Engine, type EngineOptions } from "./engine.js";
+import { ACTION_MS, PlacementWindow } from "./placement/placement-window.js";
 
 const keys = registryKeys("/flotilla/");
 const log = pino({ level: "silent" });
@@ -34,6 +35,7 @@ async function startEngine(
   machineId: string,
   through: KeyValue = store.local,
   settings: Partial<Pick<EngineOptions, "requestBytes" | "intervalMs">> & {
+    readonly window?: (view: ClusterView) => PlacementWindow;
     readonly strategy?: Strategy;
   } = {},
 ) {
@@ -45,7 +47,13 @@ async function startEngine(
   const planner = new ClusterPlanner(view, new UnitModels(), settings.strategy);
   const presence = { lease, onRegistered: () => undefined };
   const options = { view, planner, presence, machineId, keys, log, intervalMs: 20 };
-  const engine = new Engine({ store: through, requestBytes, ...options, ...settings });
+  const engine = new Engine({
+    store: through,
+    requestBytes,
+    ...options,
+    ...settings,
+    window: settings.window?.(view),
+  });
   closers.push(engine);
   return { engine, view };
 }
@@ -139,6 +147,35 @@ describe("Engine", () => {
     await startEngine("m1", through);
     await scheduled(5_000);
     expect(plans()).toBe(1);
+  });
+
+  it("places a large submission machine by machine, as fast as the machines load it", async () => {
+    await Promise.all(Array.from({ length: 10 }, (_, i) => putMachine(`m${i}`)));
+    await putUnits(100);
+    let now = 0;
+    const window = (view) => new PlacementWindow(view, () => now, 20);
+    const { engine } = await startEngine("m1", store.local, { window });
+    let passes = 0;
+    engine.addController("count", { run: async () => void passes++ });
+    /** Returns the number of units on each machine that has some, once the engine has stopped. */
+    async function settled(): Promise<number[]> {
+      const before = passes;
+      await expect.poll(() => passes).toBeGreaterThan(before + 3);
+      const machines = [...(await schedule()).values()];
+      return [...new Set(machines)].map((id) => machines.filter((one) => one === id).length);
+    }
+    expect(await settled()).toEqual([10, 10]);
+    for (const [unit, machine] of await schedule()) await putState(unit, machine);
+    await scheduled(40);
+    expect(await settled()).toEqual([10, 10, 10, 10]);
+
+    // Machines that do not act hold nothing up for long, and a failover passes the queue.
+    await putUnit("z.service");
+    await putPlace("z.service", "gone");
+    await settled();
+    now += ACTION_MS;
+    await expect.poll(async () => (await schedule()).get("z.service")).toMatch(/^m/);
+    expect((await settled()).length).toBe(6);
   });
 
   it("splits a plan at the store's request size limit", async () => {

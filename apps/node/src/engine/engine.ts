@@ -13,6 +13,7 @@ import { REQUEST_BYTES } from "../store/node-store.js";
 import { txnOpsMax } from "../store/txn-limit.js";
 import { Attempts } from "./attempts.js";
 import { type Decision, decisions } from "./placement/decisions.js";
+import type { PlacementWindow } from "./placement/placement-window.js";
 
 export interface EngineOptions {
   readonly store: KeyValue;
@@ -29,6 +30,8 @@ export interface EngineOptions {
   readonly beforePlan?: (leadership: number) => Promise<void>;
   /** Decides before each plan which silent machines keep their units: see `FailoverBrake`. */
   readonly brake?: { assess(): Promise<number | undefined> } | undefined;
+  /** Without it, every plan is written whole. */
+  readonly window?: PlacementWindow;
   readonly log: Logger;
 }
 
@@ -152,8 +155,13 @@ export class Engine implements AsyncDisposable {
   }
 
   async #place(leadership: number): Promise<void> {
+    const { planner, window } = this.#options;
     try {
-      await this.carryOut(this.#options.planner.current().plan().actions, leadership);
+      // Even without a plan, so that the files of a large submission are parsed a few at a time.
+      const scheduler = planner.current();
+      if (window?.isOpen() === false) return;
+      const { actions } = scheduler.plan();
+      await this.carryOut(window?.select(actions) ?? actions, leadership);
       this.#failures.count = 0;
     } catch (error) {
       this.#failures = { count: this.#failures.count + 1, reason: messageOf(error) };
@@ -220,7 +228,7 @@ export class Engine implements AsyncDisposable {
    * first.
    */
   async #write(decided: readonly Decision[], seen: number): Promise<number | undefined> {
-    const { store, keys, log } = this.#options;
+    const { store, keys, window, log } = this.#options;
     const result = await store.txn({
       compare: [unchanged(keys.engine, seen)],
       success: [...nested(decided), touchOp(keys.engine)],
@@ -232,7 +240,9 @@ export class Engine implements AsyncDisposable {
     for (const [i, isWritten] of outcomes(decided.length, result).entries()) {
       const message = isWritten ? "decided" : "decision discarded: concurrent change";
       for (const action of decided[i]!.actions) log.info({ ...action }, message);
-      if (isWritten) this.#decisions++;
+      if (!isWritten) continue;
+      this.#decisions++;
+      window?.add(decided[i]!.actions.at(-1)!);
     }
     return result.revision;
   }

@@ -2,6 +2,7 @@ import type { UnitModels } from "../state/unit-models.js";
 import { DrainController } from "./drains/drain-controller.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import { ExitController } from "./exits/exit-controller.js";
+import { PlacementWindow } from "./placement/placement-window.js";
 import { RetryController } from "./retries/retry-controller.js";
 import type { RolloutGate } from "./rollouts/gate.js";
 import { RolloutController } from "./rollouts/rollout-controller.js";
@@ -17,7 +18,8 @@ export interface StartEngineOptions extends EngineOptions {
 /** Starts an engine with the core's controllers. Features add theirs afterwards. */
 export function startEngine(options: StartEngineOptions): Engine {
   const { view, planner, models, store, keys, gates, log } = options;
-  const engine = new Engine({ ...options, log: log.child({ part: "engine" }) });
+  const window = new PlacementWindow(view, () => performance.now());
+  const engine = new Engine({ ...options, window, log: log.child({ part: "engine" }) });
   const carryOut: Engine["carryOut"] = (...decided) => engine.carryOut(...decided);
   const known = { store, keys, view, models, planner };
   const logOf = (part: string) => log.child({ part });

@@ -76,6 +76,11 @@ export function decisions(actions: readonly Action[], context: DecisionContext):
   return [...decided.values()];
 }
 
+/** Whether an action is left to a later plan, whatever the other actions are. */
+export function isDeferred(action: Action, view: ClusterView): boolean {
+  return (action.type === "schedule" && view.states.has(action.unit)) || isFrozen(action, view);
+}
+
 /** The plan was made without a record that this version cannot read, so this action may be wrong. */
 function isFrozen({ unit, machine }: Action, view: ClusterView): boolean {
   if (view.unreadable.size === 0) return false;

@@ -1,0 +1,40 @@
+import { afterEach, expect, it, vi } from "vitest";
+import { ClusterPlanner } from "../../state/cluster-planner.js";
+import { ClusterView } from "../../state/cluster-view.js";
+import { registryKeys } from "../../state/keys.js";
+import { UnitModels } from "../../state/unit-models.js";
+import { waitForBacklog } from "./backlog.js";
+import { WINDOW_UNITS } from "./placement-window.js";
+
+const keys = registryKeys("/flotilla");
+
+afterEach(() => vi.restoreAllMocks());
+
+it("delays a submission only while the leader has too many units to place", async () => {
+  const view = new ClusterView({ store: undefined, keys });
+  view.showSaved([]);
+  const planner = new ClusterPlanner(view, new UnitModels());
+  const put = (key: string, value: unknown) => view.assume(key, JSON.stringify(value));
+  for (let i = 0; i <= WINDOW_UNITS; i++) {
+    put(keys.unit(`u${i}.service`), { content: "[Service]\nExecStart=/bin/true\n", hash: "h" });
+    put(keys.desired(`u${i}.service`), { state: "launched" });
+  }
+  const looks = vi.spyOn(planner, "current");
+  // A request that has to wait notices that its client is gone.
+  const submit = () => waitForBacklog({ view, planner }, AbortSignal.abort(new Error("waited")));
+  await submit();
+  const record = {
+    id: "m",
+    name: "m",
+    ip: "",
+    metadata: {},
+    api: "",
+    version: "",
+    directoryId: "",
+  };
+  put(keys.machine("m"), { ...record, bootId: "1", schedulable: true });
+  await expect(submit()).rejects.toThrow("waited");
+  put(keys.schedule("u0.service"), { machine: "m", reason: "" });
+  await submit();
+  expect(looks).toHaveBeenCalledTimes(2);
+});

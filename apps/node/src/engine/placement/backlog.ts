@@ -1,0 +1,23 @@
+import { sleep } from "@flotilla/internal";
+import type { ClusterPlanner } from "../../state/cluster-planner.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { WINDOW_UNITS } from "./placement-window.js";
+
+const POLL_MS = 250;
+/** The wait ends well within a client's time limit, so that a backlog slows requests and fails none. */
+const POLLS_MAX = 20;
+
+/** Delays a submission while more units wait for the leader than it places at a time. */
+export async function waitForBacklog(
+  { view, planner }: { readonly view: ClusterView; readonly planner: ClusterPlanner },
+  signal: AbortSignal,
+): Promise<void> {
+  // Units that are inactive or fit nowhere have no placement either, but only a plan can tell.
+  const isLong = (): boolean =>
+    view.desired.size - view.schedule.size > WINDOW_UNITS &&
+    planner.current().plan().actions.length > WINDOW_UNITS;
+  for (let polls = 0; polls < POLLS_MAX && isLong(); polls++) {
+    await sleep(POLL_MS, signal);
+    signal.throwIfAborted();
+  }
+}
