@@ -50,17 +50,16 @@ async function kill(index: number): Promise<void> {
 }
 
 function status(): GroupStatus {
-  let [active, foreignUnits, machinesSeen] = [0, 0, Number.MAX_SAFE_INTEGER];
+  let [active, foreignUnits] = [0, 0];
   for (const { id, view, presence } of machines.values()) {
     const own = view.scheduledOn(id);
     for (const name of own) if (view.states.get(name)?.get(id)?.value.active === "active") active++;
     foreignUnits = Math.max(foreignUnits, view.units.size - own.size);
-    machinesSeen = Math.min(machinesSeen, view.machines.size);
     silenceMs = Math.max(silenceMs, presence.silentMs);
   }
   const bystanderBytes = machines.get(BYSTANDER)?.feed.received ?? 0;
   const stallMs = delay.max / 1e6;
-  return { active, foreignUnits, machinesSeen, bystanderBytes, silenceMs, stallMs };
+  return { active, foreignUnits, bystanderBytes, silenceMs, stallMs };
 }
 
 process.on("message", async (request: GroupRequest) => {

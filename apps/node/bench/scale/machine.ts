@@ -103,6 +103,7 @@ export async function startMachine(
       version: "0.0.0",
       directoryId: machineId,
       bootId: machineId,
+      worker: true,
       schedulable: true,
       capabilities: ["wait-for"],
     },

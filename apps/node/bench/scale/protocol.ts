@@ -26,8 +26,6 @@ export type GroupRequest =
 export interface GroupStatus {
   /** Units that the store is known to show as active on these machines. */
   readonly active: number;
-  /** The fewest machines that a view has. */
-  readonly machinesSeen: number;
   /** The most units that a view has beyond its machine's own. */
   readonly foreignUnits: number;
   /** The bytes of records that the manager has sent to the machine without units. */

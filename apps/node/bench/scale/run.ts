@@ -129,10 +129,6 @@ class Trial {
       return ask(group, { type: "start", options: { ...common, indexes } });
     });
     await Promise.all(started);
-    // Every view has the manager too.
-    await this.#until((all) =>
-      all.every(({ machinesSeen }) => machinesSeen > this.#indexes.length),
-    );
   }
 
   async #lose(): Promise<void> {

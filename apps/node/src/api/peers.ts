@@ -55,7 +55,8 @@ export class Peers {
     { route, timeoutMs = TIMEOUT_MS, evenIfDown, ...request }: PeerRequest,
   ): Promise<IncomingMessage> {
     const { view, authenticator } = this.#options;
-    const member = evenIfDown ? view.records.member.get(machine) : undefined;
+    // A worker follows only some of the live machines.
+    const member = evenIfDown || view.isPartial ? view.records.member.get(machine) : undefined;
     const record = (view.machines.get(machine) ?? member)?.value;
     if (record === undefined) {
       throw new NodeError("machine-unreachable", `machine ${machine} is down`, {

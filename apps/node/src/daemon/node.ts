@@ -192,7 +192,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     ttlSeconds: config["machine-ttl"],
     log,
     follows: (signal) => store.follows(signal),
-    record,
+    record: { ...record, ...(isWorker && { worker: true }) },
   });
   if (brake) presence.onBeat(() => brake.beat());
   let up = false;

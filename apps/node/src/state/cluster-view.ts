@@ -70,6 +70,7 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
   #listedRevision = 0;
   /** The number of keys below the prefix, readable or not. */
   #keyCount = 0;
+  #reads = 0;
   #refreshing: Promise<void> | undefined;
   /** The feed, unless the view follows the store. */
   #feed: RecordFeed | undefined;
@@ -136,6 +137,21 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
   include(owner: string, topics: readonly string[]): boolean {
     const isCovered = this.#options.feed?.include(owner, topics) ?? true;
     return isCovered || (this.listed && !this.isPartial);
+  }
+
+  /**
+   * Calls `read` while a worker's view has further topics. If no manager sends them in time, it
+   * reads the view as it is.
+   */
+  async including<T>(topics: readonly string[], read: () => T): Promise<T> {
+    if (!this.isPartial || !this.connected) return read();
+    const owner = `read ${++this.#reads}`;
+    try {
+      await this.#until(0, () => this.include(owner, topics), undefined).catch(() => undefined);
+      return read();
+    } finally {
+      this.include(owner, []);
+    }
   }
 
   /** Asks the store, so that the view holds everything written before this call. */

@@ -10,6 +10,28 @@ export const EVERYONE = "everyone";
 /** Only this machine follows the topic. */
 export const machineTopic = (id: string): string => `machine:${id}`;
 
+/** The record of a live machine, and its overrides. */
+export const peerTopic = (id: string): string => `peer:${id}`;
+
+/** All that machines report about themselves. Workers of release b23d775c expect to get it. */
+export const ALL_MACHINES = "machines";
+
+/** Returns the links that make the followers of some topics follow these machines. */
+export function peerLinks(topics: readonly string[], machines: readonly string[]): Link[] {
+  return topics.map((topic) => [topic, machines.map(peerTopic)]);
+}
+
+/** For a record whose key ends with a machine's ID. */
+export function peerFollowers({ name }: FollowedRecord<unknown>): Audience {
+  return { topics: [peerTopic(name.split("/").at(-1)!), ALL_MACHINES] };
+}
+
+/** Everyone follows the managers, and machines that have no member record to stand in for theirs. */
+export function machineFollowers(record: FollowedRecord<{ readonly worker?: boolean }>): Audience {
+  const links = record.value.worker ? [] : peerLinks([EVERYONE], [record.name]);
+  return { ...peerFollowers(record), links };
+}
+
 /** The file, desired state and placement of a unit, or of a template and its instances. */
 export const unitTopic = (name: string): string => `unit:${name}`;
 
@@ -86,7 +108,21 @@ export function scheduleFollowers({
 export function stateFollowers({ name }: FollowedRecord<unknown>): Audience {
   const [unit = "", machine = ""] = name.split("/");
   const own = machineTopic(machine);
-  return { topics: [own, ...withTemplate(unit).map(statesTopic)], links: [hostLink(own, unit)] };
+  const topics = withTemplate(unit).map(statesTopic);
+  const links = [hostLink(own, unit), ...peerLinks(topics, [machine])];
+  return { topics: [own, ...topics], links };
+}
+
+/** A unit's journal includes the lines from its earlier machines. */
+export function departureFollowers({
+  name,
+  value,
+}: FollowedRecord<{ readonly from: readonly { readonly machine: string }[] }>): Audience {
+  const machines = value.from.map(({ machine }) => machine);
+  return {
+    topics: withTemplate(name).map(unitTopic),
+    links: peerLinks([hostTopic(name)], machines),
+  };
 }
 
 /** The machines of a rollout's units follow it. A global unit's machines may get any of its files. */

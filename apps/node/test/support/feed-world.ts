@@ -33,6 +33,22 @@ export function activeOn(name: string, machine: string): Writes {
   return { [`states/${name}/${machine}`]: { hash: "", launched: true, changedAt: 0, ...state } };
 }
 
+/** Returns the records of live workers that can run containers. */
+export function liveWorkers(ids: readonly string[], more = {}): Writes {
+  const facts = {
+    ip: "127.0.0.1",
+    metadata: {},
+    api: "",
+    version: "",
+    directoryId: "",
+    bootId: "",
+  };
+  const role = { worker: true, schedulable: true, capabilities: ["containers", "images"], ...more };
+  return Object.fromEntries(
+    ids.map((id) => [`machines/${id}`, { id, name: id, ...facts, ...role }]),
+  );
+}
+
 /** A real store, to which managers and workers are added. They talk over HTTP. */
 export async function feedWorld() {
   const member = await startStore();
@@ -75,14 +91,18 @@ export async function feedWorld() {
     return { id, view, api, state, upgrade };
   }
 
-  async function addWorker(machineId: string, { ttlMs = 60_000, kinds = keys } = {}) {
+  async function addWorker(machineId: string, { ttlMs = 60_000, kinds = keys, opening = {} } = {}) {
     const feed = new FeedClient({
       ...{ keys: kinds, machineId, ttlMs, log },
       probeStore: () => store.get(keys.cluster),
       managers: async () =>
         managers.map(({ id, url }) => ({
           id,
-          open: (request) => new Connection({ endpoints: [url] }).open(request),
+          open: (request) =>
+            new Connection({ endpoints: [url] }).open({
+              ...request,
+              body: { ...request.body, ...opening },
+            }),
         })),
     });
     return { feed, view: await startView({ feed, keys: kinds }) };

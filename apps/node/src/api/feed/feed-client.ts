@@ -78,7 +78,8 @@ export class FeedClient implements RecordFeed {
 
   include(owner: string, topics: readonly string[]): boolean {
     if (topics.join() !== (this.#byOwner.get(owner) ?? []).join()) {
-      this.#byOwner.set(owner, topics);
+      if (topics.length === 0) this.#byOwner.delete(owner);
+      else this.#byOwner.set(owner, topics);
       const [before, version] = [this.#addedIn, ++this.#version];
       const all = [...this.#byOwner.values()].flat();
       this.#addedIn = new Map(all.map((topic) => [topic, before.get(topic) ?? version]));
@@ -140,7 +141,7 @@ export class FeedClient implements RecordFeed {
     const [method = "", path = ""] = FEED_ROUTE.split(" ");
     const followed = Object.values(keys.kinds).filter(({ followers }) => followers !== "managers");
     const body: FeedOpening = {
-      ...{ version: FEED_VERSION, machine, revision, pingMs: this.#pingMs },
+      ...{ version: FEED_VERSION, machine, revision, pingMs: this.#pingMs, peersOnly: true },
       folders: followed.map(({ folder }) => folder),
       included: this.#included(),
     };

@@ -1,6 +1,6 @@
 import type { ClusterView, Versioned } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import type { Audience, FollowedRecord, Followers } from "../../state/kinds/kind.js";
+import type { Audience, FollowedRecord, Followers, Link } from "../../state/kinds/kind.js";
 import type { FeedRecord } from "../../state/record-feed.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { EVERYONE, machineTopic, unitTopic, withTemplate } from "../../state/topics.js";
@@ -10,6 +10,13 @@ import { TopicIndex } from "./topic-index.js";
 /** A feature's additions to who follows the records of other kinds, such as unit files. */
 export type FollowerRules = {
   readonly [K in keyof Records]?: (record: FollowedRecord<Records[K]>) => Audience;
+} & {
+  /** Links that depend on many records. They are computed again when one of `kinds` has changed. */
+  readonly derived?: {
+    readonly kinds: readonly (keyof Records)[];
+    /** The keys name groups of links, and must differ from the keys of records. */
+    links(view: ClusterView): ReadonlyMap<string, readonly Link[]>;
+  };
 };
 
 /** The cluster state that a manager serves. */
@@ -36,6 +43,8 @@ export class FeedRecords {
   readonly #revisions = new Map<string, number>();
   /** The encoded records that every worker follows. */
   readonly #lines = new Map<string, string>();
+  /** The keys of the derived links of each rule, and the version of the view that they are from. */
+  readonly #derived = new Map<FollowerRules, { version: number; keys: readonly string[] }>();
   #leader: string | undefined;
   #watches: number;
   /** The store may have been restored, so the same revision may be another record. */
@@ -63,7 +72,7 @@ export class FeedRecords {
     if (key === undefined) {
       this.#cursor = undefined;
       this.#distrusts = false;
-      return false;
+      return this.#source.rules.some((rule) => this.#derive(rule));
     }
     this.#changed.delete(key);
     if (key === ENGINE) this.#indexLeader();
@@ -75,6 +84,20 @@ export class FeedRecords {
   lineOf(key: string, isFollowed: boolean): string {
     if (!isFollowed) return `${JSON.stringify([key] satisfies FeedRecord)}\n`;
     return this.#lines.get(key) ?? this.#encode(key);
+  }
+
+  /** Returns false if the rule's derived links are current. */
+  #derive(rule: FollowerRules): boolean {
+    if (rule.derived === undefined) return false;
+    const { view } = this.#source;
+    const version = view.versionOf(...rule.derived.kinds);
+    const before = this.#derived.get(rule);
+    if (version === before?.version) return false;
+    const groups = rule.derived.links(view);
+    for (const key of before?.keys ?? []) if (!groups.has(key)) this.index.set(key, undefined);
+    for (const [key, links] of groups) this.index.set(key, { topics: [], links });
+    this.#derived.set(rule, { version, keys: [...groups.keys()] });
+    return true;
   }
 
   #indexLeader(): void {

@@ -4,7 +4,7 @@ import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
-import { EVERYONE, machineTopic } from "../../state/topics.js";
+import { ALL_MACHINES, EVERYONE, machineTopic, peerTopic } from "../../state/topics.js";
 import { checked } from "../checked.js";
 import { type Call, inTime, type Router } from "../router.js";
 import { FeedRecords, type FeedSource } from "./feed-records.js";
@@ -91,7 +91,8 @@ export class FeedServer {
         this.#options.view.refresh({ signal }),
       );
       const { index } = this.#start();
-      const own = [EVERYONE, machineTopic(opening.machine)];
+      const peers = opening.peersOnly ? peerTopic(opening.machine) : ALL_MACHINES;
+      const own = [EVERYONE, machineTopic(opening.machine), peers];
       const include = ({ included }: FeedRequest): void => {
         session.included = included?.version ?? 0;
         session.isOwed = true;

@@ -27,6 +27,8 @@ export const FeedOpeningSchema = v.object({
   machine: v.string(),
   /** The folders of the kinds that the worker follows. The manager must know them all. */
   folders: v.array(v.string()),
+  /** The worker needs only its peers, and not the records of all machines. */
+  peersOnly: v.optional(v.boolean()),
   /** The interval of the empty lines that show that the manager is alive and has the store. */
   pingMs: v.pipe(count, v.minValue(100), v.maxValue(600_000)),
 });

@@ -31,7 +31,11 @@ export function nodeMetrics(gauges: NodeGauges): Registry {
       },
     });
   };
-  gauge("machines", "Number of live machines.", gauges.machines);
+  gauge(
+    "machines",
+    "Number of live machines. A worker counts those that it follows.",
+    gauges.machines,
+  );
   gauge(
     "units",
     "Number of unit files in the cluster. A worker counts those that it follows.",

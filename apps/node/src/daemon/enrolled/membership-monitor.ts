@@ -109,7 +109,7 @@ export class MembershipMonitor {
     const record = this.node?.view.records.member.get(this.#machineId)?.value;
     if (record?.removed) throw machineRemoved(record);
     // The few managers never wait for a turn.
-    const workers = this.#role === "worker" ? (this.node?.view.machines.size ?? 0) : 0;
+    const workers = this.#role === "worker" ? (this.node?.view.records.member.size ?? 0) : 0;
     this.#silence.observe(performance.now(), this.node?.isHealthy ?? false, workers);
     if (record !== undefined) this.#saveManagers();
     const isDue = isRenewalDue(enrollment.certificate, Date.now());

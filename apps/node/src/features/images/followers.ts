@@ -3,6 +3,7 @@ import type { Link } from "../../state/kinds/kind.js";
 import { unitTopic } from "../../state/topics.js";
 import { idOf, isCompose } from "./layer-ids.js";
 import { pinnedImages } from "./pins.js";
+import { sourceLinks } from "./sources.js";
 
 /** The unit files and rollouts that use an image. */
 export const imageTopic = (digest: string): string => `image:${digest}`;
@@ -12,6 +13,7 @@ export const layerTopic = (id: string): string => `layer:${id}`;
 
 /** A worker asks for these topics before it deletes an image or a layer, or copies an image. */
 export const IMAGE_FOLLOWERS: FollowerRules = {
+  derived: { kinds: ["imageCopy", "image", "machine", "override"], links: sourceLinks },
   unit: ({ name, value: { content } }) => ({
     topics: imageTopics(content),
     links: isCompose(content) ? [[layerTopic(idOf(name)), [unitTopic(name)]]] : [],

@@ -13,6 +13,7 @@ import type { ImageService } from "./image-service.js";
 import type { ImageLocation, JobOptions } from "./jobs.js";
 import type { Logins } from "./logins.js";
 import { hasUnreadableUsers, imageUsers } from "./pins.js";
+import { sourcesTopic } from "./sources.js";
 
 /** The parts that a machine's images depend on. */
 export interface LocalImagesOptions {
@@ -53,10 +54,17 @@ export class LocalImages {
     return join(this.#options.directory, "blobs", digest.replace(":", "/"));
   }
 
+  /** Returns where to fetch an image. A worker follows the sources of its own copies, and asks for others. */
+  async locate(digest: string, reference?: string): Promise<ImageLocation> {
+    const { view, catalog } = this.#options;
+    const read = (): ImageLocation => catalog.locate(digest, reference);
+    return this.#isAnnounced(digest) ? read() : view.including([sourcesTopic(digest)], read);
+  }
+
   /** Fetches an image from other machines or its registry, unless this machine has it. */
   async fetch(digest: string, options: FetchOptions = {}): Promise<void> {
-    const { catalog, askManager } = this.#options;
-    const image = catalog.locate(digest, options.reference);
+    const { askManager } = this.#options;
+    const image = await this.locate(digest, options.reference);
     try {
       await this.download(image, options);
     } catch (error) {

@@ -15,6 +15,7 @@ import type { ImageService } from "./image-service.js";
 import type { BuildConfinement, BuildResult, ImageSummary, JobOptions } from "./jobs.js";
 import type { LocalImages } from "./local-images.js";
 import type { Logins } from "./logins.js";
+import { sourcesTopic } from "./sources.js";
 import { buildTrust } from "./trust/base-images.js";
 
 /** The work that a manager can give to any machine, itself included. */
@@ -74,12 +75,16 @@ export function machineHandlers(parts: MachineParts): MachineHandlers {
     },
     async build(body, options) {
       const credentials = await logins.all(body.credentials);
-      const built = catalog.built(body.tags ?? []);
+      const sources = [...view.records.image.keys()].map(sourcesTopic);
+      const { built, known } = await view.including(sources, () => ({
+        built: catalog.built(body.tags ?? []),
+        known: catalog.locateAll(),
+      }));
       const job = {
         ...body,
         credentials,
         built,
-        known: catalog.locateAll(),
+        known,
         trust: buildTrust(view),
       };
       if (body.network !== "private") return service.run("build", job, options);

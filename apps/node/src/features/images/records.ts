@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
+import { copyFollowers } from "./sources.js";
 
 const image = fields({
   /** Such as `linux/amd64`. */
@@ -46,7 +47,12 @@ export const IMAGE_KINDS = {
   /** By canonical reference. */
   imageTag: { folder: "image-tags", schema: imageTag, writer: "manager", followers: "all" },
   /** By `DIGEST/MACHINE`. It has no lease, because a copy outlasts a restart of its machine. */
-  imageCopy: { folder: "image-copies", schema: imageCopy, writer: "machine", followers: "all" },
+  imageCopy: {
+    folder: "image-copies",
+    schema: imageCopy,
+    writer: "machine",
+    followers: copyFollowers,
+  },
   /** By registry host. Unlike a login it is public, so workers read it too. */
   registryCa: { folder: "registry-cas", schema: registryCa, writer: "manager", followers: "all" },
   /** One record, named `cluster`. */

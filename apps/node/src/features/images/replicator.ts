@@ -7,6 +7,7 @@ import { imageTopic } from "./followers.js";
 import type { LocalImages } from "./local-images.js";
 import { imageUsers, pinnedImages } from "./pins.js";
 import { pendingPulls } from "./pre-pull.js";
+import { sourcesTopic } from "./sources.js";
 
 /** The parts that the replicator depends on. */
 export interface ReplicatorOptions {
@@ -59,12 +60,14 @@ export class Replicator {
 
   #expectedImages(): string[] {
     const { view, catalog, machineId, expected } = this.#options;
-    return (expected?.() ?? [])
-      .flatMap((unit) => [...pinnedImages(view.units.get(unit)?.value.content ?? "").values()])
-      .filter((digest) => {
-        const holders = catalog.holders(digest);
-        return holders.length > 0 && !holders.includes(machineId);
-      });
+    const digests = (expected?.() ?? []).flatMap((unit) => [
+      ...pinnedImages(view.units.get(unit)?.value.content ?? "").values(),
+    ]);
+    view.include("expected images", digests.map(sourcesTopic));
+    return digests.filter((digest) => {
+      const holders = catalog.holders(digest);
+      return holders.length > 0 && !holders.includes(machineId);
+    });
   }
 
   #wantedReplicas(): string[] {

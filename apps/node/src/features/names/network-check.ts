@@ -13,6 +13,7 @@ import { streamJob } from "../../api/job-stream.js";
 import { type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
+import { nameOfMachine } from "../../state/roster.js";
 import type { FeatureContext } from "../feature.js";
 import type { MachineNetwork } from "../network/index.js";
 
@@ -139,10 +140,16 @@ async function reachFromPeer(
   address: string,
   signal: AbortSignal,
 ): Promise<{ readonly name: string; readonly isReached: boolean } | undefined> {
-  const others = [...view.machines.values()]
-    .map(({ value }) => value)
-    .filter(({ id, capabilities }) => id !== machineId && capabilities?.includes("network"));
-  for (const { id, name } of others.slice(0, 3)) {
+  const live = [...view.machines].filter(([, { value }]) =>
+    value.capabilities?.includes("network"),
+  );
+  // A worker may follow none of them.
+  const known = new Map<string, unknown>([
+    ...live,
+    ...(view.isPartial ? view.records.networkPeer : []),
+  ]);
+  for (const id of [...known.keys()].filter((one) => one !== machineId).slice(0, 3)) {
+    const name = nameOfMachine(view, id);
     try {
       const answer = await peers.open(id, { route: REACH_ROUTE, body: { address }, signal });
       return { name, ...(await readOutcome<{ isReached: boolean }>(answer)) };

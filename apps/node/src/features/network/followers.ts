@@ -1,7 +1,13 @@
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience, FollowedRecord } from "../../state/kinds/kind.js";
-import { givenModels, hostTopic, machineTopic, statesTopic } from "../../state/topics.js";
+import {
+  givenModels,
+  hostTopic,
+  machineTopic,
+  peerLinks,
+  statesTopic,
+} from "../../state/topics.js";
 
 /** The attachments and service addresses of a network. */
 const networkTopic = (name: string): string => `network:${name}`;
@@ -29,7 +35,8 @@ export function attachmentFollowers({
   const [unit = "", machine = ""] = name.split("/");
   const own = machineTopic(machine);
   const networks = value.networks.map((network) => networkTopic(network.name));
-  return { topics: [own, statesTopic(unit), ...networks], links: [[own, networks]] };
+  const topics = [statesTopic(unit), ...networks];
+  return { topics: [own, ...topics], links: [[own, networks], ...peerLinks(networks, [machine])] };
 }
 
 /** The key is `NETWORK/ALIAS`. */

@@ -1,6 +1,8 @@
 import * as v from "valibot";
-import { fields } from "../../state/kinds/kind.js";
+import { type Audience, type FollowedRecord, fields } from "../../state/kinds/kind.js";
 import type { Records } from "../../state/records.js";
+import { ALL_MACHINES, machineTopic, peerFollowers } from "../../state/topics.js";
+import { homeTopic } from "../volumes/index.js";
 
 /** The group of this feature's snapshots in the pool. */
 export const SNAPSHOT_GROUP = "standby";
@@ -32,6 +34,14 @@ const standbyReport = fields({
   volumes: v.array(fields({ name: v.string(), progress })),
 });
 
+function reportFollowers({
+  name,
+  value,
+}: FollowedRecord<v.InferOutput<typeof standbyReport>>): Audience {
+  const homes = value.volumes.map((volume) => homeTopic(volume.name));
+  return { topics: [machineTopic(name), ALL_MACHINES, ...homes] };
+}
+
 /** Record kinds for standby volumes. The volume's own record names its epoch and its standby. */
 export const STANDBY_KINDS = {
   /** By machine: the standby volumes whose primary it is. It outlives the machine's leases. */
@@ -39,10 +49,15 @@ export const STANDBY_KINDS = {
     folder: "standby-reports",
     schema: standbyReport,
     writer: "machine",
-    followers: "all",
+    followers: reportFollowers,
   },
   /** By `running/MACHINE` and `handover/MACHINE`. While one exists, no volume is taken from the machine. */
-  volumeLease: { folder: "volume-leases", schema: fields({}), writer: "machine", followers: "all" },
+  volumeLease: {
+    folder: "volume-leases",
+    schema: fields({}),
+    writer: "machine",
+    followers: peerFollowers,
+  },
 } as const;
 
 declare module "../../state/records.js" {

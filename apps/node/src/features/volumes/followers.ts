@@ -1,10 +1,12 @@
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience, FollowedRecord, Link } from "../../state/kinds/kind.js";
 import { volumesOf } from "../../state/ties.js";
-import { EVERYONE, hostTopic, machineTopic } from "../../state/topics.js";
+import { EVERYONE, hostTopic, machineTopic, peerLinks, peerTopic } from "../../state/topics.js";
 
 /** The files of the units that mount a named volume. */
 const volumeTopic = (name: string): string => `volume:${name}`;
+/** The machines that have or receive a volume, and their reports on it. */
+export const homeTopic = (name: string): string => `home:${name}`;
 /** The files of all units with named volumes. Standby volumes are grouped through any of them. */
 const ALL_VOLUMES = "volumes";
 
@@ -28,9 +30,10 @@ export function volumeFollowers({
   readonly machine: string;
   readonly standby?: { readonly machine?: string };
 }>): Audience {
-  const to = [standby === undefined ? volumeTopic(name) : ALL_VOLUMES];
+  const to = [standby === undefined ? volumeTopic(name) : ALL_VOLUMES, homeTopic(name)];
   const machines = [machine, standby?.machine ?? []].flat();
-  return { topics: [EVERYONE], links: machines.map((id): Link => [machineTopic(id), to]) };
+  const links = machines.map((id): Link => [machineTopic(id), to]);
+  return { topics: [EVERYONE], links: [...links, [homeTopic(name), machines.map(peerTopic)]] };
 }
 
 /** An anonymous volume concerns only its machine. */
@@ -42,6 +45,13 @@ export function copyFollowers({
 }
 
 /** The target of a move needs the policies of the volumes that it receives. */
-export function moveFollowers({ value }: FollowedRecord<{ readonly to: string }>): Audience {
-  return { topics: [EVERYONE], links: [[machineTopic(value.to), [ALL_VOLUMES]]] };
+export function moveFollowers({
+  value,
+}: FollowedRecord<{
+  readonly to: string;
+  readonly volumes: readonly { readonly name: string }[];
+}>): Audience {
+  const homes = value.volumes.map(({ name }) => homeTopic(name));
+  const received: Link = [machineTopic(value.to), [ALL_VOLUMES, ...homes]];
+  return { topics: [EVERYONE], links: [received, ...peerLinks(homes, [value.to])] };
 }

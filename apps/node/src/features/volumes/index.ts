@@ -42,6 +42,7 @@ export { switchWrites } from "./controller/switch-writes.js";
 export { anonymousName, type CopyName, copyKey, idBefore, newCopyId, timeOfId } from "./copies.js";
 export { hasEmptyCopy } from "./empty-copies.js";
 export { entriesOf, ifMissing } from "./files.js";
+export { homeTopic } from "./followers.js";
 export {
   connectedGroup,
   ORPHAN_CAPABILITY,

@@ -1,5 +1,12 @@
 import * as v from "valibot";
-import { rolloutFollowers, scheduleFollowers, stateFollowers, unitFollowers } from "../topics.js";
+import {
+  machineFollowers,
+  peerFollowers,
+  rolloutFollowers,
+  scheduleFollowers,
+  stateFollowers,
+  unitFollowers,
+} from "../topics.js";
 import { fields } from "./kind.js";
 
 const DesiredSchema = v.picklist(["inactive", "loaded", "launched"]);
@@ -46,6 +53,8 @@ const schemas = {
     locationId: v.exactOptional(v.string()),
     /** The process has exited and left its units to the next one. */
     handedOver: v.exactOptional(v.boolean()),
+    /** It has joined as a worker, so only the workers that deal with it get this record. */
+    worker: v.exactOptional(v.boolean()),
     schedulable: v.boolean(),
     /** CPU architecture as OCI names it: `amd64`, `arm64`. */
     architecture: v.exactOptional(v.string()),
@@ -219,8 +228,18 @@ export const CORE_KINDS = {
     writer: "manager",
     followers: scheduleFollowers,
   },
-  machine: { folder: "machines", schema: schemas.machine, writer: "machine", followers: "all" },
-  override: { folder: "overrides", schema: schemas.override, writer: "manager", followers: "all" },
+  machine: {
+    folder: "machines",
+    schema: schemas.machine,
+    writer: "machine",
+    followers: machineFollowers,
+  },
+  override: {
+    folder: "overrides",
+    schema: schemas.override,
+    writer: "manager",
+    followers: peerFollowers,
+  },
   rollout: {
     folder: "rollouts",
     schema: schemas.rollout,

@@ -1,4 +1,5 @@
 import * as v from "valibot";
+import { departureFollowers } from "../topics.js";
 import { fields } from "./kind.js";
 
 const schemas = {
@@ -41,7 +42,7 @@ export const HISTORY_KINDS = {
     folder: "departures",
     schema: schemas.departure,
     writer: "manager",
-    followers: "unit",
+    followers: departureFollowers,
   },
   retained: {
     folder: "retained",

@@ -59,7 +59,7 @@ export function imageReadRoutes(router: Router, options: ImageRoutesOptions): vo
     signal,
     caller,
   }: Call): Promise<[string, ImageDescription]> {
-    const image = catalog.locate((await find(parameters["reference"] ?? "", caller)).digest);
+    const image = await local.locate((await find(parameters["reference"] ?? "", caller)).digest);
     const credentials = await logins.for(image.origin);
     return [image.digest, await service.run("describe", { image, credentials }, { signal })];
   }

@@ -1,4 +1,5 @@
 import { PassLoop } from "../../../pass-loop.js";
+import { homeTopic } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
 import { SNAPSHOT_GROUP } from "../records.js";
 import { mayForget } from "../rules.js";
@@ -30,7 +31,9 @@ export function startCleanup(
   async function pass(): Promise<void> {
     if (!pool.isAvailable || !pool.exists) return;
     const names = new Set((await pool.list(SNAPSHOT_GROUP)).map(({ name }) => name));
-    for (const name of names) {
+    // A worker that is no longer a volume's standby has to ask for the primary's records.
+    const isKnown = view.include("standby snapshots", [...names].map(homeTopic));
+    for (const name of isKnown ? names : []) {
       const wasNeedless = isNeedless(name);
       await keeper.settle(name);
       if (!wasNeedless) continue;
