@@ -2,7 +2,7 @@
 export const BYSTANDER = 1;
 
 /** Returns the --store-request-timeout that the manual recommends for a --machine-ttl. */
-export const requestSecondsFor = (ttlSeconds: number): number => Math.max(5, ttlSeconds / 2);
+export const requestSecondsFor = (ttlSeconds: number): number => (ttlSeconds < 10 ? 5 : 15);
 
 /** The settings of one process of simulated machines. */
 export interface GroupOptions {

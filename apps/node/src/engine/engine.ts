@@ -28,6 +28,8 @@ export interface EngineOptions {
   readonly intervalMs: number;
   /** Writes records that the next plan depends on. If it rejects, no plan is made. */
   readonly beforePlan?: (leadership: number) => Promise<void>;
+  /** Runs before each step of a pass: see `parseAhead`. */
+  readonly prepare?: () => Promise<void>;
   /** Decides before each plan which silent machines keep their units: see `FailoverBrake`. */
   readonly brake?: { assess(): Promise<number | undefined> } | undefined;
   /** Without it, every plan is written whole. */
@@ -138,17 +140,20 @@ export class Engine implements AsyncDisposable {
   }
 
   async #pass(): Promise<void> {
-    const { view, presence } = this.#options;
+    const { view, presence, prepare } = this.#options;
     if (!view.connected || presence.lease === undefined) return;
     if (view.engine === undefined || this.#leaderIsOlder()) await this.#campaign(presence.lease);
     const leadership = this.leading ? view.engine?.createRevision : undefined;
     if (leadership === undefined) return;
+    await prepare?.();
     await this.#options.beforePlan?.(leadership);
     const reassess = await this.#options.brake?.assess();
+    await prepare?.();
     await this.#place(leadership);
-    const wait = await this.#attempts.each(this.#controllers.keys(), async (name) =>
-      this.#controllers.get(name)?.run(leadership),
-    );
+    const wait = await this.#attempts.each(this.#controllers.keys(), async (name) => {
+      await prepare?.();
+      return this.#controllers.get(name)?.run(leadership);
+    });
     clearTimeout(this.#alarm);
     const ms = Math.min(wait ?? Infinity, reassess ?? Infinity, WAKE_MS_MAX);
     this.#alarm = setTimeout(() => this.#loop.wake(), ms).unref();
@@ -157,7 +162,7 @@ export class Engine implements AsyncDisposable {
   async #place(leadership: number): Promise<void> {
     const { planner, window } = this.#options;
     try {
-      // Even without a plan, so that the files of a large submission are parsed a few at a time.
+      // Even without a plan, so that the changes of a large submission do not pile up.
       const scheduler = planner.current();
       if (window?.isOpen() === false) return;
       const { actions } = scheduler.plan();

@@ -2,6 +2,7 @@ import type { UnitModels } from "../state/unit-models.js";
 import { DrainController } from "./drains/drain-controller.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import { ExitController } from "./exits/exit-controller.js";
+import { parseAhead } from "./parse-ahead.js";
 import { PlacementWindow } from "./placement/placement-window.js";
 import { RetryController } from "./retries/retry-controller.js";
 import type { RolloutGate } from "./rollouts/gate.js";
@@ -19,7 +20,8 @@ export interface StartEngineOptions extends EngineOptions {
 export function startEngine(options: StartEngineOptions): Engine {
   const { view, planner, models, store, keys, gates, log } = options;
   const window = new PlacementWindow(view, () => performance.now());
-  const engine = new Engine({ ...options, window, log: log.child({ part: "engine" }) });
+  const prepare = parseAhead(view, models);
+  const engine = new Engine({ ...options, window, prepare, log: log.child({ part: "engine" }) });
   const carryOut: Engine["carryOut"] = (...decided) => engine.carryOut(...decided);
   const known = { store, keys, view, models, planner };
   const logOf = (part: string) => log.child({ part });

@@ -9,8 +9,8 @@ import * as v from "valibot";
 
 /** The shortest time between two requests for the member list, in milliseconds. */
 const INTERVAL_MS_MIN = 2_000;
-/** Large clusters have a long machine TTL, which makes the requests rarer. */
-const REQUESTS_PER_TTL = 5;
+/** Large clusters have a long machine TTL, which makes the requests rarer, up to this. */
+const INTERVAL_MS_MAX = 6_000;
 
 const SavedSchema = v.object({
   /** The endpoints of `--store`. The file is ignored once they change. */
@@ -66,7 +66,7 @@ export class MemberFollower {
   async #run(): Promise<void> {
     const { signal } = this.#abort;
     const { isWorker, onLockedOut, ttlSeconds, log } = this.#options;
-    const intervalMs = Math.max(INTERVAL_MS_MIN, (ttlSeconds * 1_000) / REQUESTS_PER_TTL);
+    const intervalMs = Math.min(INTERVAL_MS_MAX, Math.max(INTERVAL_MS_MIN, ttlSeconds * 600));
     for (let denials = 0; !signal.aborted; await sleep(intervalMs, signal)) {
       try {
         await this.#update(signal);

@@ -55,6 +55,7 @@ export class GrpcChannel {
   /** Since when calls have found the client without a connection, by `performance.now()`. */
   #dialingSince: number | undefined;
   #isClosed = false;
+  readonly #closeListeners = new Set<() => void>();
 
   /** Uses plaintext if `tls` is null. */
   constructor(
@@ -168,9 +169,16 @@ export class GrpcChannel {
     }
   }
 
+  /** Calls `listener` when the channel is closed. Returns an unsubscribe function. */
+  onClose(listener: () => void): () => void {
+    this.#closeListeners.add(listener);
+    return () => this.#closeListeners.delete(listener);
+  }
+
   /** Calls that were already sent continue. */
   close(): void {
     this.#isClosed = true;
+    for (const listener of this.#closeListeners) listener();
     this.#client.close();
   }
 }
