@@ -203,7 +203,7 @@ describe("a second deployment", () => {
     expect(world.info(id).containers[0].detail).toBe("waiting for an earlier update to end");
     expect((await world.finish(id)).failure).toMatchObject({
       code: "timeout",
-      hint: expect.stringContaining("flotilla compose kill web"),
+      hint: expect.stringContaining("flotilla compose -p shop kill web"),
     });
   });
 });

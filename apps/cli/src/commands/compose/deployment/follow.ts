@@ -69,7 +69,7 @@ export async function follow(context: Context, followed: Followed): Promise<Depl
   if (first !== undefined) throw await errorOf(context, first);
   throw new CliError(`the ${last.action} of project ${project} was cancelled`, {
     code: "cancelled",
-    hint: "flotilla compose ps shows the result",
+    hint: `flotilla compose -p ${project} ps shows the result`,
   });
 }
 

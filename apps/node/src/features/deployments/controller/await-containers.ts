@@ -27,7 +27,9 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
       ),
     );
     if (left === undefined) return { type: "next" };
-    return inTime(run, `${left} to stop`, { hint: "flotilla compose kill stops it at once" });
+    const { service } = reader.unit(project, left) ?? task;
+    const hint = `flotilla compose -p ${project} kill ${service} stops it at once`;
+    return inTime(run, `${left} to stop`, { hint });
   }
   // The leader derives the units of containers from their pod, so they may be missing or outdated.
   const behind = pods.find((pod) => containerChanges(pod, view, models).length > 0);
@@ -43,7 +45,7 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
     }
     for (const container of unit.containers) {
       const verdict = JUDGES[until](unit, container, step, run);
-      if (verdict.type === "failed") return failed(unit, container, verdict.reason, step);
+      if (verdict.type === "failed") return failed(unit, container, verdict.reason, step, run);
       if (verdict.type !== "ready") waiting ??= unit;
       if (verdict.type === "waiting" && verdict.leftMs)
         ms = Math.min(ms ?? Infinity, verdict.leftMs);
@@ -52,7 +54,7 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
   if (waiting === undefined) return { type: "next" };
   const awaits = awaitedBy(waiting.name, view, models);
   const outcome = inTime(run, containerName(waiting.service, waiting.name), {
-    hint: "the cluster keeps trying; see flotilla compose ps, or raise --wait-timeout",
+    hint: `the cluster keeps trying; see flotilla compose -p ${project} ps, or raise --wait-timeout`,
     ...(awaits ? { details: [awaits] } : { unit: waiting.name }),
   });
   return outcome.type === "wait" && ms !== undefined ? { type: "wait", ms } : outcome;
@@ -131,6 +133,7 @@ function failed(
   { machine, status }: Container,
   why: string,
   step: AwaitStep,
+  { project }: StepRun,
 ): Outcome {
   const { name, service, shown, unplaced = "no machine fits" } = unit;
   // A unit with a volume stays assigned to its machine while that is down.
@@ -145,7 +148,7 @@ function failed(
       message: `cannot ${verb} ${service}: ${shown} ${why}${isUnplaced ? `: ${unplaced}` : ""}`,
       hint: isUnplaced
         ? `it starts as soon as a machine can run it; flotilla explain ${name} shows more`
-        : `flotilla compose logs ${service} shows more; fix it and run up again`,
+        : `flotilla compose -p ${project} logs ${service} shows more; fix it and run up again`,
       ...(machine !== undefined && !isUnplaced && { unit: name, machine }),
     },
   };

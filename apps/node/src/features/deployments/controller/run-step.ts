@@ -61,13 +61,13 @@ function awaitRollout(
   { unit, undo, isBrief, hasData }: Extract<Step, { type: "await-rollout" }>,
   run: StepRun,
 ): Outcome {
-  const { view, files, task } = run;
+  const { view, files, project, task } = run;
   const { service } = task;
   const rollout = view.rollouts.get(unit)?.value;
   const isOwn = rollout?.hash === unitHash(files[unit] ?? "");
   if (rollout === undefined || (!isOwn && !undo)) {
     const message = `cannot update ${service}: another client has changed ${unit}`;
-    const hint = "flotilla compose ps shows the result";
+    const hint = `flotilla compose -p ${project} ps shows the result`;
     return { type: "fail", failure: { code: "superseded", message, hint } };
   }
   const runsNewFile = (name: string): boolean =>
@@ -93,14 +93,14 @@ function awaitRollout(
     failure: {
       code: "rollout-failed",
       message: `cannot update ${service}: ${inWords(reason, failure, service)}; ${outcome}`,
-      hint: `flotilla compose logs ${service} shows more`,
+      hint: `flotilla compose -p ${project} logs ${service} shows more`,
       ...placeOf(failure),
       replaced: phase !== "failed",
     },
   };
 }
 
-function awaitRestart(unit: string, { view, task: { service } }: StepRun): Outcome {
+function awaitRestart(unit: string, { view, project, task: { service } }: StepRun): Outcome {
   const { phase = "done", reason = "", failure } = view.records.restart.get(unit)?.value ?? {};
   if (phase !== "failed") return { type: phase === "done" ? "next" : "wait" };
   return {
@@ -108,7 +108,7 @@ function awaitRestart(unit: string, { view, task: { service } }: StepRun): Outco
     failure: {
       code: "service-failed",
       message: `cannot restart ${service}: ${inWords(reason, failure, service)}`,
-      hint: `the remaining replicas were left running; flotilla compose logs ${service} shows more`,
+      hint: `the remaining replicas were left running; flotilla compose -p ${project} logs ${service} shows more`,
       ...placeOf(failure),
     },
   };

@@ -46,7 +46,7 @@ export function isMoving(rollout: RolloutRecord | undefined): boolean {
 export function awaitEarlierUpdate(run: StepRun): Outcome {
   const { service } = run.task;
   return inTime(run, `an earlier update of ${service}`, {
-    hint: `if it hangs, run flotilla compose kill ${service}, and then this command again`,
+    hint: `if it hangs, run flotilla compose -p ${run.project} kill ${service}, and then this command again`,
   });
 }
 
