@@ -84,7 +84,8 @@ test.runIf(enforced)(
       await observe(runtime, { id: "b.service", slices }),
     ];
     const sleep = { path: "sleep", argv: ["sleep", "60"], environment: { PATH } };
-    for (const { sandbox } of [a, a, b]) await sandbox.exec(sleep);
+    // `exec` resolves at the fork. A process has joined all its cgroups only once it is executed.
+    for (const { sandbox } of [a, a, b]) await (await sandbox.exec(sleep)).executed;
     const fork =
       "print defined(my $p = fork) ? 'forked' : $!{EAGAIN} ? 'full' : $!; kill 9, $p if $p";
     await b.run({ path: "perl", argv: ["perl", "-MErrno", "-e", fork] });
