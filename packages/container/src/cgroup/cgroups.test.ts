@@ -1,4 +1,4 @@
-import { mkdir, mkdtemp, rm } from "node:fs/promises";
+import { mkdir, mkdtemp, readdir, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
@@ -138,4 +138,13 @@ test("hybrid: processes are tracked in v2, limits are in v1, and unsupported lim
     ["tasksMax", own, "pids.max 7"],
   ]);
   expect(new Set(plan?.limits.map((limit) => limit.join))).toEqual(new Set([own]));
+});
+
+test("closing keeps the ancestors, in which another runtime may be creating its cgroups", async () => {
+  const unified = await trees();
+  const layout = { mode: "v2", unified, controllers: new Map(), mounts: [] } as const;
+  const cgroups = await Cgroups.open("flotilla/n1", "auto", false, layout);
+  expect(await readdir(join(unified, "flotilla"))).toEqual(["n1"]);
+  await cgroups.close();
+  expect(await readdir(join(unified, "flotilla"))).toEqual([]);
 });

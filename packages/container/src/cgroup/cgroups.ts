@@ -153,14 +153,15 @@ export class Cgroups {
     });
   }
 
-  /** Removes the parent's directories if they are empty. */
+  /**
+   * Removes the parent's directories if they are empty. Their ancestors, such as `flotilla`, stay:
+   * another runtime may be creating a cgroup in them, and runc fails if one vanishes meanwhile.
+   */
   async close(): Promise<void> {
     if (this.#parent === undefined) return;
     const parents = this.#layout.mounts.map((mount) => join(mount, this.#relative));
     for (const directory of new Set([...parents, this.#parent])) {
-      // And the parent's own parent, such as `flotilla`, unless another runtime uses it.
-      const emptied = this.#relative.includes("/") ? [directory, dirname(directory)] : [directory];
-      for (const path of emptied) await rmdir(path).catch(() => {});
+      await rmdir(directory).catch(() => {});
     }
   }
 

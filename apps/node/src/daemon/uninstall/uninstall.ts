@@ -21,6 +21,7 @@ type UninstallCommand = Extract<HostCommand, { type: "uninstall" }>;
 /** The set-up over SSH leaves this file, and this comment in ufw's rules. */
 const SET_UP_LOCK = "/run/flotilla-setup.lock";
 const UPLOADS = "/var/cache/flotilla-compose";
+const CGROUPS = "/sys/fs/cgroup";
 const UFW_COMMENT = `comment=${Buffer.from("flotilla").toString("hex")}`;
 
 /** Runs `flotillad uninstall`. Every step can be repeated, and the programs go last. */
@@ -108,10 +109,19 @@ async function removeRuntimeState({ runtime, machineId }: DataDirectory): Promis
     const options = { directory: runtime, cgroupParent: `flotilla/${machineId}`, oci: "none" };
     await (await createRuntime(options))[Symbol.asyncDispose]();
   }
+  await removeSharedCgroup();
   for (const parent of ["/run", "/dev/shm"].filter((path) => existsSync(path))) {
     for (const name of readdirSync(parent)) {
       if (!name.startsWith("flotilla-") || !name.endsWith(`-${machineId}`)) continue;
       await rm(join(parent, name), { recursive: true, force: true });
     }
+  }
+}
+
+/** Removes the cgroup `flotilla` from each hierarchy, unless another machine on this host uses it. */
+async function removeSharedCgroup(): Promise<void> {
+  if (!existsSync(CGROUPS)) return;
+  for (const hierarchy of ["", ...readdirSync(CGROUPS)]) {
+    await rmdir(join(CGROUPS, hierarchy, "flotilla")).catch(() => undefined);
   }
 }
