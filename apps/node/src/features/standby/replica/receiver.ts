@@ -1,3 +1,4 @@
+import { addAbortSignal } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
@@ -100,6 +101,8 @@ export class Receiver {
     if (kept.includes(snapshot.id)) throw new NodeError("bad-request", "the snapshot exists");
     await pool.reserve(SPACE_STEP_BYTES);
     const signal = AbortSignal.any([superseded, call.signal]);
+    // An aborted pipeline still waits for its next chunk, which a failed primary never sends.
+    addAbortSignal(superseded, call.request);
     // btrfs trusts the stream, which may come from a worker.
     const receive = startProgram(["btrfs", "-q", "receive", "-e", "--chroot", directory], signal);
     receive.stdout.resume();
