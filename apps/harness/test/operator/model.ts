@@ -17,6 +17,8 @@ export interface Copy {
   readonly rows: readonly Row[];
   /** It has no row that was sent after its command ended. */
   readonly endedAt: number;
+  /** Its service had no container, so a backup has files in place of a dump. */
+  readonly wasDown?: boolean;
 }
 
 export const ROW = /<[\w-]+:\d+>/g;

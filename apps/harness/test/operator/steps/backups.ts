@@ -21,7 +21,9 @@ export async function tryBackup(site: Site): Promise<string[]> {
   const { items } = await site.api.backups.status();
   const isGood = (item) => item.error === undefined && item.lastBackupAt >= since;
   const saved = site.volumes.filter(({ name }) => items.some((i) => i.name === name && isGood(i)));
-  for (const volume of saved) volume.backup = copies.get(volume);
+  for (const volume of saved) {
+    volume.backup = { ...copies.get(volume), wasDown: !site.running.includes(volume.service) };
+  }
   const versions = new Map(site.services.map((service) => [service, service.version]));
   site.lastBackup = result.code === 0 ? { versions, volumes: new Set(saved) } : undefined;
   const missing = site.running
@@ -32,9 +34,9 @@ export async function tryBackup(site: Site): Promise<string[]> {
   return result.code === 0 || failed.length > 0 ? failed : ["cluster"];
 }
 
-/** The newest dump must have all rows from before its backup. */
+/** The newest dump must have all rows from before its backup. A service that was down has none. */
 async function checkDump(site: Site, { name, backup }: Volume): Promise<void> {
-  if (backup === undefined) return;
+  if (backup === undefined || backup.wasDown) return;
   const dump = await site.ok(`flotilla backup dump ${name}`);
   const missing = backup.rows.filter(({ text }) => !dump.includes(text));
   expect(missing.length, `the rows that the good dump of ${name} lacks`).toBe(0);
