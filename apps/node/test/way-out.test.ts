@@ -198,6 +198,21 @@ it("prints a move that takes a unit's data off a draining machine", async () => 
   expect([world.value("volume", "data").machine, world.dataOf("data")]).toEqual(["m3", "current"]);
 });
 
+it("prints the restore for a unit that is pinned to the lost machine", async () => {
+  const world = await startLostDataWorld();
+  await world.reset("m1", "m2");
+  await world.unit("db.service", ["data"], ["Machine=m1"]);
+  await world.volume("data", "m1");
+  await world.backUp();
+  await world.remove("machine", "m1");
+  const hint = dataHint(world, "db.service");
+  expect(hint).toContain("then change the units, because m2 refuses them: needs Machine=m1");
+  await world.run(/run flotilla (.*?), then/.exec(hint)[1]);
+  await world.unit("db.service", ["data"], ["Machine=m2"]);
+  await followDoctor(world, 0);
+  expect(world.dataOf("data")).toBe("backup");
+});
+
 it.each([
   [1, "snapshot"],
   [-1, "backup"],

@@ -71,7 +71,7 @@ function stepsFor(known: AdviceContext, group: DataGroup): string {
   const later = rescue((name) => toOrphan(known, name, true));
   const survivors = homesOf(known, group).filter(isUp);
   const places = [...survivors, ...[...promotions, ...later].map(({ machine }) => machine)];
-  const targets = targetsOf(known, group, places);
+  const targets = targetsOf(known, group, places, [...lost]);
   const restores = targets.flatMap(
     (machine) => advice.restore?.({ units: group.units, volumes: [...lost] }, machine) ?? [],
   );
@@ -113,8 +113,13 @@ function stepsFor(known: AdviceContext, group: DataGroup): string {
 }
 
 /** Returns the machines that can run a group's units, the preferred ones first. Throws if there is none. */
-function targetsOf(known: AdviceContext, group: DataGroup, preferred: readonly string[]): string[] {
-  const { view } = known;
+function targetsOf(
+  known: AdviceContext,
+  group: DataGroup,
+  preferred: readonly string[],
+  lost: readonly string[],
+): string[] {
+  const { view, advice } = known;
   const able = [...new Set([...preferred, ...[...view.machines.keys()].sort()])]
     .flatMap((id) => view.machines.get(id)?.value ?? [])
     .filter(({ schedulable, capabilities }) => schedulable && capabilities?.includes("volumes"));
@@ -127,10 +132,15 @@ function targetsOf(known: AdviceContext, group: DataGroup, preferred: readonly s
     able.find(({ availability }) => availability === "cordoned") ??
     able.find((one) => !active.includes(one));
   const [first] = active;
+  // A restore does not depend on where the units may run, and a changed unit would still wait for its data.
+  const restore = first && advice.restore?.({ units: group.units, volumes: lost }, first.id);
+  const change = restore
+    ? `run ${restore.commands.join(", then ")}, then change the units`
+    : "change the units or add a machine";
   const hint = closed
     ? `run flotilla machine uncordon ${closed.name} (no active machine can take the units)`
     : first
-      ? `change the units or add a machine, because ${first.name} refuses them: ${refusalsOn(first.id)[0]}`
+      ? `${change}, because ${first.name} refuses them: ${refusalsOn(first.id)[0]}`
       : "add a machine";
   throw new NodeError("volume-conflict", "no machine suits the units", { hint });
 }
