@@ -5,7 +5,6 @@ import {
   openSync,
   readdirSync,
   readFileSync,
-  statSync,
   writeFileSync,
   writeSync,
 } from "node:fs";
@@ -136,7 +135,9 @@ describe.skipIf(process.getuid?.() !== 0)("a full disk", () => {
     if (member === undefined) return;
     await using client = connect({ endpoints: cluster.clientUrls });
     await client.put("first", "kept");
-    writeFileSync(join(mount, "ballast"), Buffer.alloc(freeBytes(mount)));
+    // The member may write meanwhile, so the free space cannot be measured first.
+    const fill = () => writeFileSync(join(mount, "ballast"), Buffer.alloc(48 * 1024 * 1024));
+    expect(fill).toThrow("ENOSPC");
     const acknowledged: string[] = [];
     let refusal: unknown;
     for (let i = 0; i < 2_000 && refusal === undefined; i++) {
@@ -188,10 +189,4 @@ function flipByteAmid(path: string): number {
   writeSync(file, Buffer.from([(bytes[at] ?? 0) ^ 1]), 0, 1, at);
   closeSync(file);
   return at;
-}
-
-function freeBytes(directory: string): number {
-  const text = execFileSync("df", ["--output=avail", "-B1", directory], { encoding: "utf8" });
-  const free = Number(text.split("\n")[1]);
-  return Math.max(0, free - statSync(directory).blksize);
 }
