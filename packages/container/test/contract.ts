@@ -105,7 +105,8 @@ export function contractTests(name: string): void {
       "1 3 1234 CapEff: 0000000000000000\n134217728\n77\n90000\n",
     );
     await expect(enter("", { path: "missing" })).rejects.toMatchObject({ exitCode: 203 });
-    expect(await sandbox.stats()).toMatchObject({ tasks: 1 });
+    // The failure is reported before its process has been reaped.
+    await expect.poll(() => sandbox.stats()).toMatchObject({ tasks: 1 });
 
     // More than the buffers hold, in both directions at once.
     const directory = await temporaryDirectory();
