@@ -149,8 +149,9 @@ export class UnitWorker {
   }
 
   #start(launch: string, loads: number): void {
-    // An earlier launch's failure must not block this one.
-    if (this.#launched !== undefined) this.#supervisor.resetFailed(this.#name);
+    // An earlier failure must not block this launch, or be reported as its result while it waits.
+    const hasFailed = unitStatus(this.#supervisor, this.#name)?.active === "failed";
+    if (this.#launched !== undefined || hasFailed) this.#supervisor.resetFailed(this.#name);
     this.#launched = launch;
     this.#refusedAt = undefined;
     this.#started = undefined;
