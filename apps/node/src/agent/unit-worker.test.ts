@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,7 +10,7 @@ import { whyNotStarted } from "./completion.js";
 import { UnitWorker } from "./unit-worker.js";
 
 /** A unit that is loaded, with its worker. */
-async function loaded(service: string, launch: string | undefined) {
+async function loaded(service: string, launch: string | undefined, mayStart = () => true) {
   const directory = await mkdtemp(join(tmpdir(), "flotilla-worker-"));
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
   const runtime = await createRuntime({ directory, cgroups: "none" });
@@ -17,6 +18,7 @@ async function loaded(service: string, launch: string | undefined) {
     runtime,
     directory: join(directory, "units"),
     environment: {},
+    mayStart: (_, signal) => mayStart() || once(signal, "abort").then(() => false),
   });
   onTestFinished(() => supervisor.shutdown());
   const name = "a.service";
@@ -50,6 +52,19 @@ it("reports a missing required unit until the launch is withdrawn", async () => 
   await expect.poll(reason).toBe("missing");
   worker.launch({ ...target, launch: undefined }, 1);
   expect(reason()).toBeUndefined();
+});
+
+it("does not report the failure of a stop as the result of a start that is held", async () => {
+  let isHeld = false;
+  const service = "ExecStart=/bin/sleep 1000\nExecStop=/bin/false";
+  const { worker, state, target } = await loaded(service, "1", () => !isHeld);
+  await expect.poll(state).toMatchObject({ active: "active" });
+  worker.launch({ ...target, launch: undefined }, 1);
+  await expect.poll(state).toMatchObject({ active: "failed" });
+  isHeld = true;
+  worker.launch(target, 1);
+  expect(worker.loaded).toMatchObject({ launch: "1", started: undefined });
+  expect(state()).toMatchObject({ active: "inactive" });
 });
 
 describe("on a partitioned machine", () => {
