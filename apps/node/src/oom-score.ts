@@ -23,7 +23,7 @@ export function ownOomScore(): number {
   }
 }
 
-/** The `oom_score_adj` for units and build steps, which the kernel is to kill before the daemon. */
+/** The `oom_score_adj` for units, which the kernel is to kill before the daemon. */
 export function workloadOomScore(): number {
   return Math.min(1_000, Math.max(0, ownOomScore() + DISTANCE));
 }

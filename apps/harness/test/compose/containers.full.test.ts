@@ -116,7 +116,7 @@ describe.runIf(hasRelease && canRunNetworkCluster)("a Compose container", () => 
     expect(await inService("old", script)).toBe("1\n1");
   });
 
-  it("is built with large IDs and ping, by steps that the kernel kills before the daemon", async () => {
+  it("is built with large IDs and ping, by steps that the kernel kills first", async () => {
     const Dockerfile = `FROM ${BUSYBOX}
       RUN mkdir /app && chown 1000680000:454177323 /app && touch /app/root && ping -c1 127.0.0.1
       USER 1000680000
@@ -125,8 +125,7 @@ describe.runIf(hasRelease && canRunNetworkCluster)("a Compose container", () => 
     const build = ["image", "build", "--network=private", "-t", "localhost/large", context];
     const { code, stdout, stderr } = await cluster.flotilla(...build);
     expect(code, stdout + stderr).toBe(0);
-    const score = await inService("input", "cat /proc/1/oom_score_adj");
-    expect(stdout + stderr).toContain(`score=${score}\n`);
+    expect(stdout + stderr).toContain("score=1000\n");
     const owners = await flotilla(
       "run",
       "--rm",
