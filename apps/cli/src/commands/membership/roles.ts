@@ -159,7 +159,7 @@ function advise(
 ): void {
   if (members.filter(({ role, state }) => role === "manager" && state !== "removed").length === 2) {
     warn(
-      "With two managers, only one votes in the store. Promote a third to survive the loss of any machine.",
+      "With two managers, only one votes in the store. Add or promote a third to survive the loss of any machine.",
     );
   }
   if (removed.length > 0) {
@@ -168,11 +168,12 @@ function advise(
     );
   }
   if (removed.some(({ role }) => role === "manager")) {
-    warn(
-      "A manager knows the cluster's keys. To replace them: flotilla secret key rotate, then flotilla machine ca rotate",
-    );
+    // The rotation of the CA waits for this context, so it comes first.
     warn(
       "If the cluster was created on it, its root user still has the context admin: flotilla context revoke admin",
+    );
+    warn(
+      "A manager knows the cluster's keys. To replace them: flotilla secret key rotate, then flotilla machine ca rotate",
     );
   }
 }
