@@ -102,3 +102,22 @@ it("connects for a change during the health check, and sends it only if that pas
   await expect.poll(() => sockets.map(({ closed }) => closed)).toEqual([true, true]);
   expect([seen, second.requests.length]).toEqual([["GET"], 1]);
 });
+
+it("lets the response be read while input is always ready", async () => {
+  const server = createServer((_, response) => response.flushHeaders());
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const endpoints = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`];
+  let sentInOneTurn: number | undefined;
+  async function* following() {
+    let sent = 0;
+    setImmediate(() => {
+      sentInOneTurn = sent;
+    });
+    for (; sent < 1_000; sent++) yield {};
+  }
+  const response = await new Connection({ endpoints }).open({ ...PUT, following: following() });
+  onTestFinished(() => void response.destroy());
+  await expect.poll(() => sentInOneTurn).toBeDefined();
+  expect(sentInOneTurn).toBeLessThan(100);
+});

@@ -1,6 +1,7 @@
 import http, { type ClientRequest, type IncomingMessage, type RequestOptions } from "node:http";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { setImmediate } from "node:timers/promises";
 import type { SecureContextOptions } from "node:tls";
 import { CA_HEADER } from "./api/ca-rotation.js";
 import { type Endpoint, parseEndpoints } from "./endpoint.js";
@@ -330,7 +331,8 @@ async function sendLines(
   values: AsyncIterable<unknown>,
 ): Promise<void> {
   if (statusCode >= 300) return void call.end();
-  const lines = Readable.from(values).map((value) => `${JSON.stringify(value)}\n`);
+  // Input that is always ready would otherwise keep the event loop from reading the response.
+  const lines = Readable.from(values).map((value) => setImmediate(`${JSON.stringify(value)}\n`));
   await pipeline(lines, call).catch(() => {});
 }
 

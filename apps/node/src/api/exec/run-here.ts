@@ -27,8 +27,10 @@ export interface CommandHost {
 const BEGUN_MS = 2_000;
 /** Milliseconds to wait for output from background processes after the command exits. */
 const REST_MS = 500;
-/** Milliseconds that a client which sends input gets to notice that the command has ended. */
+/** Milliseconds that a client whose input is open gets to notice that the command has ended. */
 const LINGER_MS = 1_000;
+/** The same for a client that is still sending. */
+const SENDING_LINGER_MS = 10_000;
 /**
  * Interval of the keepalive line, in milliseconds. It detects a disconnected client even while its
  * input is blocked.
@@ -99,13 +101,16 @@ export function begin(response: ServerResponse): void {
 /** Sends the final message and ends the response. */
 export async function endWith(
   end: ExecOutput,
-  { response, signal }: Call,
+  { request: { socket }, response, signal }: Call,
   input: CommandInput | undefined,
 ): Promise<void> {
   response.write(lineOf(end));
   // Closing a connection with unread input may discard the last output.
-  const late = setTimeout(() => response.end(), LINGER_MS);
+  const { bytesRead } = socket;
+  const idle = setTimeout(() => socket.bytesRead === bytesRead && response.end(), LINGER_MS);
+  const late = setTimeout(() => response.end(), SENDING_LINGER_MS);
   await input?.drop(signal);
+  clearTimeout(idle);
   clearTimeout(late);
   response.end();
 }
