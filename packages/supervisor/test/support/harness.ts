@@ -75,10 +75,14 @@ export async function temporaryDirectory(): Promise<string> {
   return directory;
 }
 
-/** Its memory goes first: after that the kernel, or its parent, may take its time to let it go. */
+/** A process that is exiting counts as dead: the kernel, or its parent, may take time to remove it. */
 export function isAlive(pid: number): boolean {
   try {
-    return readFileSync(`/proc/${pid}/cmdline`).length > 0;
+    // The command line does not tell: it is also empty for a moment during exec.
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    const [state = "", , , , , , flags] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+    const isExiting = (Number(flags) & 0x4) !== 0; // PF_EXITING
+    return !"ZX".includes(state) && !isExiting;
   } catch {
     return false;
   }
