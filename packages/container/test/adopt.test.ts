@@ -5,12 +5,13 @@ import { cp, readFile, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { isAlive } from "@flotilla/test-support";
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from "vitest";
 import { readLayout } from "../src/cgroup/layout.js";
 import { encodeFrame, PROTOCOL_VERSION } from "../src/helper/protocol.js";
 import { createRuntime, type LocalRuntime, type LocalSandbox } from "../src/index.js";
 import { buildSources, HELPER } from "./built.js";
-import { isAlive, observe, temporaryDirectory, testRuntime, until } from "./support.js";
+import { observe, temporaryDirectory, testRuntime, until } from "./support.js";
 
 const DAEMON = fileURLToPath(new URL("./daemon.mjs", import.meta.url));
 const ID = "victim.service";

@@ -6,12 +6,12 @@ import { readFile, writeFile } from "node:fs/promises";
 import { connect, createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { waitFor } from "@flotilla/test-support";
+import { isAlive, waitFor } from "@flotilla/test-support";
 import { expect, onTestFinished, test } from "vitest";
 import { openDockerEngine, openPseudoTerminal } from "../src/index.js";
 import { OWNER, useBackend } from "./backends.js";
 import { layerOf } from "./images.js";
-import { isAlive, temporaryDirectory, testRuntime, until } from "./support.js";
+import { temporaryDirectory, testRuntime, until } from "./support.js";
 
 const LOOP = "while :; do sleep 0.05; done";
 const ENTER = { container: "enter" } as const;

@@ -4,11 +4,12 @@ import { existsSync, readFileSync } from "node:fs";
 import { mkdtemp, readdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { isAlive } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { removeTree } from "../src/cgroup/tree.js";
 import { createRuntime } from "../src/index.js";
 import { buildSources, HELPER } from "./built.js";
-import { exists, isAlive, observe, temporaryDirectory, testRuntime, until } from "./support.js";
+import { exists, observe, temporaryDirectory, testRuntime, until } from "./support.js";
 
 const DETACHING =
   "trap '' TERM; setsid sh -c \"trap '' TERM; sleep 1000 & echo ready; wait\" & while :; do sleep 1; done";

@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { readdir, readFile, readlink, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { isAlive } from "@flotilla/test-support";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { findInit } from "../src/image/support.js";
 import { openPseudoTerminal } from "../src/index.js";
@@ -12,7 +13,7 @@ import {
   observeImage,
   stopTini,
 } from "./images.js";
-import { isAlive, observe, temporaryDirectory, until } from "./support.js";
+import { observe, temporaryDirectory, until } from "./support.js";
 
 const listing = (directory: string) =>
   execFileSync("find", [".", "-mindepth", "1", "-printf", "%P %y %U:%G\n"], { cwd: directory })

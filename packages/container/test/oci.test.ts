@@ -1,10 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { mkdir, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { isAlive } from "@flotilla/test-support";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { createRuntime, type LocalRuntime } from "../src/index.js";
 import { busyboxRoot, CONTAINER_CASES, runs32Bit, write32BitProgram } from "./containers.js";
-import { isAlive, observe, PATH, temporaryDirectory, testRuntime, until } from "./support.js";
+import { observe, PATH, temporaryDirectory, testRuntime, until } from "./support.js";
 
 describe.each(CONTAINER_CASES)("a container, $oci, cgroups $cgroups", ({ oci, cgroups }) => {
   async function observeContainer(spec: object = {}) {

@@ -1,6 +1,7 @@
+import { isAlive } from "@flotilla/test-support";
 import { describe, expect, test } from "vitest";
 import { REQUESTS_MAX } from "../src/helper/client.js";
-import { isAlive, observe, PATH, temporaryDirectory, testRuntime, until } from "./support.js";
+import { observe, PATH, temporaryDirectory, testRuntime, until } from "./support.js";
 
 // Both ways of keeping processes together; on a machine without cgroups they are the same.
 describe.each(["auto", "none"] as const)("a bare process, cgroups %s", (cgroups) => {

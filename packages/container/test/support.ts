@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { access, mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -78,21 +77,6 @@ export async function until(condition: () => boolean | Promise<boolean>): Promis
   while (!(await condition())) {
     if (performance.now() > deadline) throw new Error("not so within half a minute");
     await new Promise((resolve) => setTimeout(resolve, 5));
-  }
-}
-
-/** The kernel's flag of a process that ends (PF_EXITING): its memory is gone then, its entry not yet. */
-const EXITING = 4;
-
-/** Neither gone, nor ending, nor a zombie that waits for its parent. */
-export function isAlive(pid: number): boolean {
-  try {
-    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // proc_pid_stat(5): the name in parentheses can hold anything.
-    const [state = "", , , , , , flags] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    return !"ZX".includes(state) && (Number(flags) & EXITING) === 0;
-  } catch {
-    return false;
   }
 }
 

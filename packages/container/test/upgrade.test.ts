@@ -3,11 +3,12 @@ import { once } from "node:events";
 import { cp, readdir, readFile, readlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
+import { isAlive } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from "vitest";
 import { createRuntime, type ProcessSpec } from "../src/index.js";
 import { buildSources, HELPER } from "./built.js";
 import { busyboxLayer, hasTini, IMAGE_RUNTIMES, stopTini } from "./images.js";
-import { exists, isAlive, temporaryDirectory, testRuntime, until } from "./support.js";
+import { exists, temporaryDirectory, testRuntime, until } from "./support.js";
 
 const DAEMON = fileURLToPath(new URL("./daemon.mjs", import.meta.url));
 const PACKAGE = dirname(dirname(HELPER));

@@ -2,11 +2,12 @@ import { existsSync } from "node:fs";
 import { appendFile, readFile, writeFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { createRuntime } from "@flotilla/container";
+import { isAlive } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { type Clock, createSupervisor, systemClock } from "../src/index.js";
 import { buildDaemon, type DaemonProgram } from "./support/daemon-process.js";
 import { FakeClock } from "./support/fake-clock.js";
-import { endAfterTest, isAlive, temporaryDirectory } from "./support/harness.js";
+import { endAfterTest, temporaryDirectory } from "./support/harness.js";
 import { CANNOT_SHARE, type RealHarness, startReal } from "./support/real.js";
 
 const A = "a.service";

@@ -19,6 +19,7 @@ import {
   packContainerPath,
   unpackToContainer,
 } from "@flotilla/container";
+import { isAlive } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   createSupervisor,
@@ -27,7 +28,7 @@ import {
   type PreparationHook,
   type Prepared,
 } from "../src/index.js";
-import { collect, endAfterTest, isAlive, temporaryDirectory } from "./support/harness.js";
+import { collect, endAfterTest, temporaryDirectory } from "./support/harness.js";
 import { CANNOT_SHARE } from "./support/real.js";
 
 const BUSYBOX = "/bin/busybox";

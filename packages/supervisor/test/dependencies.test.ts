@@ -1,6 +1,7 @@
+import { isAlive } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { SupervisorError } from "../src/index.js";
-import { type Harness, isAlive, startHarness } from "./support/harness.js";
+import { type Harness, startHarness } from "./support/harness.js";
 import { ProcessRuntime } from "./support/process-runtime.js";
 
 const SLEEP = "[Service]\nExecStart=/bin/sleep 60\n";

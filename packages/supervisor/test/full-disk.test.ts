@@ -2,8 +2,9 @@ import { spawnSync } from "node:child_process";
 import { mkdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isAlive } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
-import { collect, isAlive, startHarness, temporaryDirectory } from "./support/harness.js";
+import { collect, startHarness, temporaryDirectory } from "./support/harness.js";
 
 const A = "a.service";
 

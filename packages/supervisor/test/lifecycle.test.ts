@@ -1,15 +1,10 @@
 import { access, mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { isAlive } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import type { Clock } from "../src/index.js";
 import { FakeClock } from "./support/fake-clock.js";
-import {
-  collect,
-  type Harness,
-  isAlive,
-  startHarness,
-  temporaryDirectory,
-} from "./support/harness.js";
+import { collect, type Harness, startHarness, temporaryDirectory } from "./support/harness.js";
 
 const A = "a.service";
 const SLEEP = "ExecStart=/bin/sleep 60";

@@ -2,9 +2,10 @@ import { existsSync } from "node:fs";
 import { chmod } from "node:fs/promises";
 import { join } from "node:path";
 import { createRuntime } from "@flotilla/container";
+import { isAlive } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { createSupervisor, type PreparationHook } from "../src/index.js";
-import { collect, endAfterTest, isAlive, temporaryDirectory } from "./support/harness.js";
+import { collect, endAfterTest, temporaryDirectory } from "./support/harness.js";
 import { CANNOT_SHARE } from "./support/real.js";
 
 const A = "a.service";

@@ -11,10 +11,11 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { isAlive } from "@flotilla/test-support";
 import { parseExecLine } from "@flotilla/units";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { FakeClock } from "./support/fake-clock.js";
-import { isAlive, temporaryDirectory } from "./support/harness.js";
+import { temporaryDirectory } from "./support/harness.js";
 import { CANNOT_RUN, startReal } from "./support/real.js";
 
 const A = "a.service";

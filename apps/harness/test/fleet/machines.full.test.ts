@@ -1,10 +1,10 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isAlive } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { PATIENCE, waitFor } from "../../src/index.js";
 import { doctorNames } from "../operations/support.js";
-import { isAlive } from "../units/processes.js";
 import { Fleet, TTL_SECONDS } from "./fleet.js";
 
 const fleet = Fleet.forThisFile();

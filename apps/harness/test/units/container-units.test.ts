@@ -3,12 +3,12 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isAlive } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { FLOTILLA, waitFor } from "../../src/index.js";
 import { busyboxRoot, containers } from "./containers.js";
 import { ImageRegistry } from "./image-registry.js";
 import { OneMember } from "./one-member.js";
-import { isAlive } from "./processes.js";
 
 const one = OneMember.forThisFile();
 const registry = new ImageRegistry();

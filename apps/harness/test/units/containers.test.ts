@@ -1,13 +1,13 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { isAlive } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 import { freePorts, waitFor } from "../../src/index.js";
 import { limits } from "./abilities.js";
 import { busyboxRoot, containers, listContainers } from "./containers.js";
 import { OneMember } from "./one-member.js";
-import { isAlive } from "./processes.js";
 
 const one = OneMember.forThisFile();
 

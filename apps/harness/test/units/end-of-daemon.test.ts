@@ -1,8 +1,9 @@
+import { isAlive } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
 import { busyboxRoot, containers, listContainers } from "./containers.js";
 import { OneMember } from "./one-member.js";
-import { isAlive, processesWith } from "./processes.js";
+import { processesWith } from "./processes.js";
 
 const one = OneMember.forThisFile();
 

@@ -1,11 +1,12 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { isAlive } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
 import { has } from "../support.js";
 import { isRoot } from "./abilities.js";
 import { OneMember } from "./one-member.js";
-import { isAlive, processesWith } from "./processes.js";
+import { processesWith } from "./processes.js";
 
 const NOTIFY = "/usr/bin/systemd-notify";
 if (!has(NOTIFY)) console.warn("skipped: needs Debian's package systemd");

@@ -1,4 +1,3 @@
-import { readFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -73,19 +72,6 @@ export async function temporaryDirectory(): Promise<string> {
   const directory = await mkdtemp(join(tmpdir(), "flotilla-supervisor-"));
   onTestFinished(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
   return directory;
-}
-
-/** A process that is exiting counts as dead: the kernel, or its parent, may take time to remove it. */
-export function isAlive(pid: number): boolean {
-  try {
-    // The command line does not tell: it is also empty for a moment during exec.
-    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
-    const [state = "", , , , , , flags] = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-    const isExiting = (Number(flags) & 0x4) !== 0; // PF_EXITING
-    return !"ZX".includes(state) && !isExiting;
-  } catch {
-    return false;
-  }
 }
 
 export async function collect<T>(items: AsyncIterable<T>): Promise<T[]> {
