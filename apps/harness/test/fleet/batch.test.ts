@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect as connectStore } from "@flotilla/kv/client";
@@ -87,6 +87,26 @@ describe("work that is done once in the cluster", () => {
     await back(member);
     expect(new Set(lines("twice")).size).toBe(2);
     expect(lines("twice")).toHaveLength(2);
+  });
+
+  it("a batch unit that has failed does not count as completed while its next run waits", async () => {
+    const job = script(`echo ran >> ${directory}/fails; exit 5`);
+    const stateOf = async (name: string) =>
+      (await cluster.other().api.states()).find((one) => one.name === name);
+    await start("fails.service", `[Unit]\nAfter=gate.service\n${job}`);
+    await waitFor("its failure", async () => (await stateOf("fails.service"))?.active === "failed");
+    const gate = script(`until test -e ${directory}/open; do sleep 0.1; done`);
+    await start("gate.service", `${gate}[X-Fleet]\nMachineOf=fails.service\n`);
+    await waitFor("the gate", async () => (await stateOf("gate.service"))?.active === "activating");
+    await cluster.other().api.put("fails.service", { desired: "loaded" });
+    await cluster.other().api.put("fails.service", { desired: "launched" });
+    await waitFor("its next run to wait", async () => {
+      const state = await stateOf("fails.service");
+      return state === undefined || (state.launched && state.active === "inactive");
+    });
+    expect((await cluster.other().api.unit("fails.service")).finished).toBeUndefined();
+    writeFileSync(join(directory, "open"), "");
+    await waitFor("its second run", () => lines("fails").length === 2);
   });
 
   /** A timer's elapse times from the store's history, by the leading engine's clock. */

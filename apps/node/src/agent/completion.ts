@@ -23,14 +23,27 @@ export interface Completion {
  * that was skipped because of its conditions also counts.
  */
 export function isDone(
-  { active, result, exitCode }: UnitStatus,
-  { launch, started }: LoadedUnit,
+  status: UnitStatus,
+  loaded: LoadedUnit,
   model: UnitModel | undefined,
 ): boolean {
-  const isOver = launch !== undefined && started !== undefined && active === "inactive";
+  const isOver = loaded.launch !== undefined && status.active === "inactive";
   if (!isOver || model?.service?.type !== "oneshot") return false;
+  return loaded.started === "done" || hasSucceeded(status, loaded);
+}
+
+/**
+ * Whether the unit has run successfully in this launch. Until it starts, its status is that of the
+ * previous run, and shows success even after a failure, because a launch resets the result.
+ */
+function hasSucceeded(
+  { active, result, exitCode, stateChangedAt }: UnitStatus,
+  { started, startedAt = 0 }: LoadedUnit,
+): boolean {
   // A unit whose first start failed may have been restarted since.
-  return started === "done" || (result === "success" && exitCode !== undefined);
+  const hasRun = started === "done" || (started !== undefined && stateChangedAt > startedAt);
+  // A start that was skipped because of its conditions leaves no exit status.
+  return hasRun && active === "inactive" && result === "success" && exitCode !== undefined;
 }
 
 /**
@@ -59,8 +72,8 @@ export function whyNotStarted(
  * Builds the completion of a batch unit that has just succeeded here. Undefined for any other unit.
  */
 export function completionOf(
-  { name, active, result, exitCode, stateChangedAt: at }: UnitStatus,
-  { launch }: LoadedUnit,
+  status: UnitStatus,
+  loaded: LoadedUnit,
   context: {
     readonly view: ClusterView;
     readonly models: UnitModels;
@@ -69,8 +82,9 @@ export function completionOf(
   },
 ): Completion | undefined {
   const { view, models, keys, machineId } = context;
-  // A start that was skipped because of its conditions leaves no exit status.
-  const succeeded = active === "inactive" && result === "success" && exitCode !== undefined;
+  const { name, stateChangedAt: at } = status;
+  const { launch } = loaded;
+  const succeeded = hasSucceeded(status, loaded);
   const unit = view.units.get(name)?.value;
   const model = succeeded && unit !== undefined ? models.get(name, unit).model : undefined;
   if (model === undefined || !isBatch(model)) return undefined;

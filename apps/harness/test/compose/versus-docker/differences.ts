@@ -90,6 +90,10 @@ export const DIFFERENCES: Record<string, readonly Difference[]> = {
       reason: "The log includes the supervisor's messages.",
       values: { "the log has only the container's lines": "(exit 1)" },
     },
+    {
+      reason: "up waits for the result of a job, also with -d.",
+      values: { "up with a service that exits at once": "(exit 1)" },
+    },
   ],
   plain: [],
   restore: [],

@@ -96,6 +96,7 @@ states 'failed' failing
 see 'up with a missing program' 'docker compose up -d broken >&2'
 see 'up with a failing job' 'docker compose up -d blocked >&2'
 states 'after the failing job' migrate
+see 'a second up with a failing job' 'docker compose up -d blocked >&2'
 see 'the dependant of the failing job' 'docker compose exec -T blocked true'
 see 'up with a service that exits at once' 'docker compose up -d migrate >&2'
 docker compose --profile extra down -t 1
