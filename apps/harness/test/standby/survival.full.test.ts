@@ -78,18 +78,25 @@ describe.skipIf(!canRunStandby)("a standby", { timeout: 600_000 }, () => {
     await sh("rm rest second");
   }
 
+  /** The snapshot that holds deleted files goes in the next round, and btrfs frees its space later. */
+  async function regainsSpace(): Promise<void> {
+    await shippedTo(cluster, n1, n3);
+    const free = async () => Number(await sh("sync -f .; df -m --output=avail . | tail -1"));
+    await waitFor("the space of all deleted files", async () => (await free()) > 250, SLOWLY);
+  }
+
   it("lets a full volume reuse the space of deleted files", async () => {
     // With the 8 MiB of a new file system, it is chance whether a full pool recovers.
     const metadata = /Metadata.*total=(\d+)/.exec(await sh("btrfs filesystem df --raw ."));
     expect(Number(metadata[1])).toBeGreaterThan(16 << 20);
     await reusesSpace(async () => {});
-    await shippedTo(cluster, n1, n3);
+    await regainsSpace();
   });
 
   it("holds no space in a full volume while it is down", async () => {
     await reusesSpace(() => n3.powerOff());
     await n3.powerOn();
-    await shippedTo(cluster, n1, n3);
+    await regainsSpace();
   });
 
   it("catches up on the former primary after a file was cloned and replaced", async () => {
