@@ -131,10 +131,13 @@ it.runIf(canRunNetworkCluster && existsSync("/usr/bin/caddy") && existsSync("/us
     expect(events.match(/(?<!no longer) holds 10.77.0.200/g)).toHaveLength(4);
 
     // Without a quorum the address lapses, and it returns with the quorum.
+    const hasLapsed = watchRemoval(second);
     await Promise.all([n1.host.disconnect(), admin.host.disconnect()]);
-    await waitFor("the address to lapse", async () => (await lifetime(second)) === 0);
+    await waitFor("the address to lapse", hasLapsed);
     await Promise.all([n1.host.reconnect(), admin.host.reconnect()]);
     await served();
+    // A write that is sent during the election may time out.
+    await waitFor("a write", () => api.put("idle.service", { content: WEB, desired: "inactive" }));
 
     await admin.ok("ingress", "address", "rm", ADDRESS);
     await waitFor("the address to be removed", async () => (await lifetime(second)) === 0);

@@ -134,7 +134,7 @@ describe.runIf(canRunNetworkCluster)("doctor names the cause", { timeout: 400_00
   it("of a silent tunnel: a firewall only if the machine is on", async () => {
     // The other tunnels stay open, because a machine takes a moment to notice that one works again.
     await onSwitch(`table bridge path { chain forward {
-      type filter hook forward priority 0; ip daddr 10.77.0.2 ip protocol udp drop; }; }`);
+      type filter hook forward priority 0; ip daddr ${n2.ip} ip protocol udp drop; }; }`);
     expect((await doctorNames(n1.api, "network-unreachable", "n1")).hint).toContain("UDP port");
     await n2.powerOff();
     await onSwitch("delete table bridge path");
