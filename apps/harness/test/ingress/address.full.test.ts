@@ -137,7 +137,8 @@ it.runIf(canRunNetworkCluster && existsSync("/usr/bin/caddy") && existsSync("/us
     await Promise.all([n1.host.reconnect(), admin.host.reconnect()]);
     await served();
     // A write that is sent during the election may time out.
-    await waitFor("a write", () => api.put("idle.service", { content: WEB, desired: "inactive" }));
+    const idle = { content: "[Service]\nExecStart=/bin/true\n", desired: "inactive" };
+    await waitFor("a write", () => api.put("idle.service", idle));
 
     await admin.ok("ingress", "address", "rm", ADDRESS);
     await waitFor("the address to be removed", async () => (await lifetime(second)) === 0);
