@@ -4,6 +4,7 @@ import type { PreparationHook, PreparationRequest } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import type { MachineUnits } from "../../../agent/machine-units.js";
+import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
 import { isBatch, ONE_OFF_LABEL } from "../../../state/launch.js";
 import { parseUnit } from "../../../state/unit-models.js";
@@ -76,6 +77,16 @@ export class Holds implements PreparationHook {
       const model = /^\[(Container|Pod)\]/m.test(content) && parseUnit(name, content).model;
       return model && matches(model) ? [model] : [];
     });
+  }
+
+  /** Resolves once each matching unit that is past the hook has its process, which can then be frozen. */
+  spawned(matches: UnitFilter, signal: AbortSignal): Promise<void> {
+    const { supervisor } = this.#units!;
+    const isSpawning = ({ name }: UnitModel): boolean => {
+      const { sub = "", mainPid } = unitStatus(supervisor, name.name) ?? {};
+      return mainPid === 0 && /^(condition|start-pre|start)$/.test(sub);
+    };
+    return this.#untilNone(() => this.running(matches).filter(isSpawning), signal);
   }
 
   /** Resolves once the cluster knows the present state of this machine's units. */

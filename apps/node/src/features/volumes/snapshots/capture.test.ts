@@ -3,6 +3,7 @@ import { afterAll, expect, it, vi } from "vitest";
 const calls = vi.hoisted(() => [] as string[]);
 vi.mock("./freezer.js", () => ({
   cgroupOf: async () => "cgroup",
+  freezeCgroups: async () => async () => {},
   snapshotFrozen: async (cgroups) => calls.push(cgroups.length > 0 ? "freeze" : "snapshot"),
 }));
 
@@ -29,4 +30,15 @@ it.each([
     "user",
   );
   expect(calls).toEqual(expected);
+});
+
+it("accepts a freeze during which a unit exited, but not one during which a unit started", async () => {
+  const pids = { "db.service": 1, "job.service": 2 };
+  const capturer = new Capturer({}, {}, (unit) => pids[unit]);
+  const first = await capturer.freeze(() => Object.keys(pids));
+  pids["job.service"] = 0;
+  await first.thaw();
+  const second = await capturer.freeze(() => Object.keys(pids));
+  pids["job.service"] = 3;
+  await expect(second.thaw()).rejects.toThrow("a container started meanwhile");
 });

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from "node:timers/promises";
 import { conflict } from "../context.js";
 import { type CopyName, newCopyId } from "../copies.js";
 import type { LocalVolumes } from "../local-volumes.js";
@@ -8,10 +9,12 @@ import type { Snapshot, SnapshotPool } from "./pool.js";
 const NEEDED_BYTES = 16 << 20;
 /** Attempts at a capture during which a unit starts or stops. */
 const ATTEMPTS = 3;
+/** The supervisor learns of an exit a moment after the process has gone. */
+const EXIT_NOTICE_MS = 100;
 
 /** Units that are frozen. */
 export interface Frozen {
-  /** Resolves to the length of the pause in milliseconds. Rejects if a unit started or stopped during it. */
+  /** Resolves to the length of the pause in milliseconds. Rejects if a unit started during it. */
   thaw(): Promise<number>;
 }
 
@@ -62,19 +65,23 @@ export class Capturer {
     for (let attempt = 1; ; attempt++) {
       const writers = this.#withPids(units());
       const isStable = (): boolean => `${this.#withPids(units())}` === `${writers}`;
+      // A process that has gone since cannot have written, because its cgroup was frozen.
+      const hasNewWriter = (): boolean =>
+        this.#withPids(units()).some(([, pid]) => writers.every(([, known]) => known !== pid));
       try {
         const cgroups = await Promise.all(writers.map((writer) => cgroupOf(...writer)));
         const since = performance.now();
         const thaw = await freezeCgroups(cgroups);
         return {
           async thaw() {
-            const wasStable = isStable();
+            const isSpoilt = hasNewWriter();
             await thaw().finally(release);
-            if (wasStable) return writers.length === 0 ? 0 : performance.now() - since;
-            throw conflict("a container started or exited meanwhile", "try again");
+            if (isSpoilt) throw conflict("a container started meanwhile", "try again");
+            return writers.length === 0 ? 0 : performance.now() - since;
           },
         };
       } catch (error) {
+        await delay(EXIT_NOTICE_MS);
         if (attempt >= ATTEMPTS || isStable()) throw error;
       }
     }

@@ -14,7 +14,7 @@ export interface SessionOptions
   extends Pick<FeatureContext, "view" | "models" | "machineId">,
     Pick<Volumes, "freeze"> {
   readonly disk: CheckpointDisk;
-  readonly holds: Pick<Holds, "hold" | "block" | "running" | "published">;
+  readonly holds: Pick<Holds, "hold" | "block" | "running" | "spawned" | "published">;
   /** Aborts when the daemon ends. */
   readonly closing: AbortSignal;
 }
@@ -99,6 +99,10 @@ export class Sessions {
             PAUSED,
           );
         }
+        await holds.spawned(
+          those(({ pause }) => pause === "freeze"),
+          signal,
+        );
         // The next steps would take a stopped writer for one that has failed, or that is ready.
         return void (await Promise.all([disk.flush(parts), session.hold && holds.published()]));
       case "freeze": {
