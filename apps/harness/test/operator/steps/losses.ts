@@ -1,11 +1,12 @@
 // Machines that never return.
 import { renameSync } from "node:fs";
 import { join } from "node:path";
+import { waitFor } from "@flotilla/test-support";
 import type { NetworkMachine } from "../../network/cluster.js";
 import type { Dice } from "../dice.js";
 import { machinesAreUp, servicesWrite, settle } from "../invariants.js";
 import { isRestorable, type Volume } from "../model.js";
-import type { Site } from "../site.js";
+import { type Site, WAIT } from "../site.js";
 import { backup } from "./backups.js";
 import { pickVictim, seenDown, standbyIs } from "./faults.js";
 import { ensureUp, pickRunning } from "./projects.js";
@@ -39,6 +40,12 @@ async function removeLost(site: Site): Promise<void> {
 export async function removeMachine(site: Site, dice: Dice): Promise<void> {
   await ensureUp(site, ...site.projects);
   const { service, machine } = await pickVictim(site, dice);
+  // A restored cluster has the image on one machine, until another has joined and copied it.
+  const hasTwoCopies = async () =>
+    (await site.api.images.list()).some(
+      ({ tags, machines }) => tags.includes("localhost/writer:latest") && machines.length > 1,
+    );
+  await waitFor("a second copy of the image", hasTwoCopies, WAIT);
   await site.destroy(machine);
   await seenDown(site, machine);
   if (["plain", "snapshots", "dump"].includes(service.kind) && dice.chance(0.7)) {
