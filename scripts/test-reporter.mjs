@@ -56,6 +56,6 @@ const pathOf = (module) => relative(root, module.moduleId);
 function describe({ stack, message, diff, cause }) {
   // The stack of a timeout lacks its message.
   const head = stack?.includes(message) ? stack : [message, stack].filter(Boolean).join("\n");
-  const text = [head, diff, cause && `Caused by: ${cause.message}`].filter(Boolean);
-  return text.join("\n").split("\n").slice(0, 40).join("\n");
+  const parts = [head, diff, cause && `Caused by: ${cause.message}`].filter(Boolean);
+  return parts.flatMap((part) => part.split("\n").slice(0, 30)).join("\n");
 }
