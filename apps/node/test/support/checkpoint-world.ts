@@ -73,6 +73,7 @@ export async function startCheckpointWorld() {
     };
     const holds = {
       running: () => [],
+      spawned: async () => {},
       published: async () => {},
       hold: async () => ({ units: [], since: 0, [Symbol.dispose]: pause() }),
       block(filter) {
