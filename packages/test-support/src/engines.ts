@@ -152,14 +152,7 @@ export class TestEngine implements AsyncDisposable {
     );
     await this.kill();
     // conmon, containerd and the shims detach from the engine, but stay in its mount namespace.
-    const namespace = mountNamespace(String(this.#holder.pid));
-    if (namespace !== undefined && namespace !== mountNamespace("self")) {
-      await waitFor("the engine's processes to exit", () => {
-        const left = readdirSync("/proc").filter((pid) => mountNamespace(pid) === namespace);
-        for (const pid of left) attempt(() => process.kill(Number(pid), "SIGKILL"));
-        return left.length === 0;
-      });
-    }
+    await killMountNamespaceOf(String(this.#holder.pid));
     for (const tree of ["", ...readdirSync(CGROUPS)]) {
       removeCgroup(join(CGROUPS, tree, basename(this.#directory)));
     }
@@ -205,6 +198,24 @@ function attempt<T>(action: () => T): T | undefined {
 
 function mountNamespace(pid: string): string | undefined {
   return attempt(() => readlinkSync(`/proc/${pid}/ns/mnt`));
+}
+
+/** Kills every process in the mount namespace of this one, unless that is ours. */
+async function killMountNamespaceOf(holder: string): Promise<void> {
+  // Keeps the namespace alive. Once it is freed, the next new one, in any test, gets its number.
+  const held = attempt(() => openSync(`/proc/${holder}/ns/mnt`, "r"));
+  if (held === undefined) return;
+  try {
+    const namespace = readlinkSync(`/proc/self/fd/${held}`);
+    if (namespace === mountNamespace("self")) return;
+    await waitFor("the engine's processes to exit", () => {
+      const left = readdirSync("/proc").filter((pid) => mountNamespace(pid) === namespace);
+      for (const pid of left) attempt(() => process.kill(Number(pid), "SIGKILL"));
+      return left.length === 0;
+    });
+  } finally {
+    closeSync(held);
+  }
 }
 
 function removeCgroup(path: string): void {
