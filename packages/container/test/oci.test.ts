@@ -1,4 +1,5 @@
 import { execFileSync } from "node:child_process";
+import { readFileSync } from "node:fs";
 import { mkdir, readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isAlive } from "@flotilla/test-support";
@@ -70,6 +71,8 @@ describe.each(CONTAINER_CASES)("a container, $oci, cgroups $cgroups", ({ oci, cg
       expect(await sleep.executed).toBeUndefined();
       // For a moment, a process of the container runtime is there too.
       await until(async () => String(await sandbox.pids()) === String(sleep.pid));
+      // Until its exec, the process is runc's, which catches the signal.
+      await until(() => readFileSync(`/proc/${sleep.pid}/cmdline`, "utf8").startsWith("sleep\0"));
       if (signal === "SIGHUP") await sandbox.signalAll(signal);
       else await sandbox.signal(sleep.pid, signal);
       expect(await sleep.exited).toEqual({ type: "signaled", signal, coreDumped: false });
