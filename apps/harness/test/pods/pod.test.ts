@@ -66,8 +66,13 @@ describe.skipIf(!canRunNetworkCluster)("a pod of two containers", () => {
 
   it("leaves nothing behind after a stop, and no unit after it is destroyed", async () => {
     const [machine] = cluster.machines;
-    // A process, three bundles, a namespace and a link; a probe has no bundle.
-    expect(await podParts(machine)).toHaveLength(6);
+    // A process, three bundles, a namespace and a link; a probe has no bundle. That of the last
+    // test's command is removed after its exit was reported.
+    await waitFor("the parts of one pod", async () => {
+      const parts = await podParts(machine);
+      if (parts.length !== 6) throw new Error(`there are ${parts.join("\n")}`);
+      return true;
+    });
     await cluster.api.put("web-pod.service", { desired: "loaded" });
     await waitFor("the pod to be gone", async () => (await podParts(machine)).length === 0);
     await expect(cluster.api.destroy("app.service")).rejects.toThrow("a container of web.pod");
