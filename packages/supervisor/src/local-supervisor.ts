@@ -19,6 +19,11 @@ export interface ServiceControl {
 
 /** The supervisor that `createSupervisor` returns, with the methods that only it supports. */
 export interface LocalSupervisor extends Supervisor {
+  /**
+   * Returns the result of the unit's start job, such as an adopted one, or undefined if it has none.
+   * Unlike `start`, it queues nothing. Absent over systemd.
+   */
+  pendingStart?(name: string): Promise<JobResult> | undefined;
   /** Runs ExecReload=; `invalid` when the unit is not active. */
   reload(name: string, options?: JobOptions): Promise<JobResult>;
   /**

@@ -170,6 +170,10 @@ export class UnitSupervisor implements LocalSupervisor {
     return this.#jobs.submit("start", name, options);
   }
 
+  pendingStart(name: string): Promise<JobResult> | undefined {
+    return this.#jobs.pendingStart(name);
+  }
+
   async stop(name: string, options?: JobOptions): Promise<JobResult> {
     if (!this.#units.find(name).managed) return "done";
     this.#units.assertManual(name, "RefuseManualStop");

@@ -109,6 +109,41 @@ describe("work that is done once in the cluster", () => {
     await waitFor("its second run", () => lines("fails").length === 2);
   });
 
+  it("a restart of flotillad completes neither a job that waits nor one that could not start", async () => {
+    await start("lock.service", script(`until test -e ${directory}/free; do sleep 0.1; done`));
+    const member = await machineOf("lock.service");
+    const { target } = await member.api.unit("lock.service");
+    const record = async (name: string) => {
+      await using client = connectStore({ endpoints: [cluster.other(member).clientUrl] });
+      const stored = await client.get(`/flotilla/states/${name}.service/${target}`);
+      return stored ? JSON.parse(Buffer.from(stored.value).toString()) : {};
+    };
+    const job = (name: string, needs = "", command = `echo ran >> ${directory}/${name}`) =>
+      start(
+        `${name}.service`,
+        `${script(command)}[Unit]\n${needs}\n[X-Fleet]\nMachineID=${target}\n`,
+      );
+    await waitFor("the lock", async () => (await record("lock")).active === "activating");
+    await job("waits", "After=lock.service");
+    await job("bad", "", "exit 1");
+    await waitFor("the failure", async () => (await record("bad")).active === "failed");
+    await job("never", "Requires=bad.service\nAfter=bad.service");
+    await waitFor("the start that waits", async () => (await record("waits")).launched);
+    await waitFor("the start that fails", async () => (await record("never")).notStarted);
+    member.process.signal("SIGUSR2");
+    await member.process.exited;
+    await back(member);
+    // The new flotillad publishes the states of adopted units before that of a new one.
+    await job("later");
+    await finished("later.service");
+    const [waits, never] = [await record("waits"), await record("never")];
+    expect([waits.launched, waits.done, waits.ended]).toEqual([true, undefined, undefined]);
+    expect([never.notStarted, never.done]).toEqual(["dependency", undefined]);
+    writeFileSync(join(directory, "free"), "");
+    await finished("waits.service");
+    expect([lines("waits"), lines("never")]).toEqual([["ran"], []]);
+  });
+
   /** A timer's elapse times from the store's history, by the leading engine's clock. */
   const elapsesOf = async (timer: string): Promise<number[]> => {
     await using client = connectStore({ endpoints: cluster.clientUrls });

@@ -86,9 +86,9 @@ export class Agent implements AsyncDisposable {
       if (content === undefined || isServed) continue;
       const hash = unitHash(content);
       const remembered = launches.get(name);
-      const launch = hashOfLaunch(remembered ?? "") === hash ? remembered : undefined;
-      this.#workers.set(name, this.#worker(name, { hash, launch, started: "done" }));
-      log.info({ unit: name, launched: launch !== undefined }, "adopted");
+      const launched = hashOfLaunch(remembered?.launch ?? "") === hash ? remembered : undefined;
+      this.#workers.set(name, this.#worker(name, { hash, launch: undefined, ...launched }));
+      log.info({ unit: name, launched: launched !== undefined }, "adopted");
     }
   }
 
@@ -101,7 +101,7 @@ export class Agent implements AsyncDisposable {
       adopted,
       onLoaded,
       beforeStop,
-      onLaunched: (unit, launch) => launches.set(unit, launch),
+      onLaunched: (unit, launched) => launches.set(unit, launched),
       onSettled: () => this.#loop.wake(),
     });
   }

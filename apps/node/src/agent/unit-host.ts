@@ -11,6 +11,7 @@ import type { Config } from "../config/options.js";
 import { ownOomScore, workloadOomScore } from "../oom-score.js";
 import { coreosVariables } from "./coreos-variables.js";
 import type { MachinePresence } from "./machine-presence.js";
+import type { Launched } from "./unit-worker.js";
 
 /**
  * If flotillad is gone, units are stopped this fraction of the TTL before the lease expires, so
@@ -20,13 +21,14 @@ const MARGIN = 1 / 6;
 /** A handover's lease lasts 60 s whatever the TTL, so the margin of a long TTL would leave nothing of it. */
 const DETACH_MARGIN_MS_MAX = 10_000;
 const LAUNCHED = "launched ";
+const STARTED = "started ";
 
 /** Records the launch that each unit was started for, for the next flotillad. */
 export interface LaunchMemory {
   /** Returns the launch that the previous flotillad recorded. */
-  get(unit: string): string | undefined;
+  get(unit: string): Launched | undefined;
   /** Passing undefined deletes the entry. */
-  set(unit: string, launch: string | undefined): void;
+  set(unit: string, launched: Launched | undefined): void;
 }
 
 /** Deadlines at which the helper kills single units, even if flotillad hangs or has exited. */
@@ -92,8 +94,17 @@ export async function startUnitHost(options: {
   return {
     supervisor,
     launches: {
-      get: (unit) => left?.get(`${LAUNCHED}${unit}`),
-      set: (unit, launch) => runtime.note?.(`${LAUNCHED}${unit}`, launch ?? ""),
+      get(unit) {
+        const launch = left?.get(`${LAUNCHED}${unit}`);
+        const known: Partial<Launched> = JSON.parse(left?.get(`${STARTED}${unit}`) ?? "{}");
+        if (launch === undefined) return undefined;
+        // Earlier releases read and write only the first note.
+        return known.launch === launch ? { ...known, launch } : { launch, started: "done" };
+      },
+      set(unit, launched) {
+        runtime.note?.(`${STARTED}${unit}`, launched ? JSON.stringify(launched) : "");
+        runtime.note?.(`${LAUNCHED}${unit}`, launched?.launch ?? "");
+      },
     },
     fences: runtime,
     setSurvivor: (unit, survives) => runtime.setSurvivor(unit, survives),

@@ -1,5 +1,5 @@
 import { messageOf } from "@flotilla/internal";
-import type { JobResult, Supervisor } from "@flotilla/supervisor";
+import type { JobResult, LocalSupervisor, Supervisor } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { unitStatus } from "./unit-status.js";
 
@@ -20,13 +20,16 @@ export interface LoadedUnit {
   readonly launch: string | undefined;
   /** The result of that start. Undefined while it is in progress. */
   readonly started?: JobResult | undefined;
-  /** When that start ended, milliseconds since the epoch. */
+  /** When that start ended or, while it is in progress, began. Milliseconds since the epoch. */
   readonly startedAt?: number | undefined;
 }
 
+/** What the next flotillad must know about a launched unit. */
+export type Launched = Omit<LoadedUnit, "hash"> & { readonly launch: string };
+
 export interface UnitWorkerOptions {
   readonly name: string;
-  readonly supervisor: Supervisor;
+  readonly supervisor: Supervisor & Pick<LocalSupervisor, "pendingStart">;
   readonly log: Logger;
   /** Called when {@link UnitWorker.loaded} changes. */
   readonly onLoaded: (name: string) => void;
@@ -34,8 +37,8 @@ export interface UnitWorkerOptions {
   readonly adopted?: LoadedUnit | undefined;
   /** Called and awaited before the unit is stopped. */
   readonly beforeStop: (name: string) => Promise<void>;
-  /** Called with the launch when the unit is started, and with undefined when it is stopped. */
-  readonly onLaunched: (name: string, launch: string | undefined) => void;
+  /** Called when a start begins and when it ends, and with undefined when the unit is stopped. */
+  readonly onLaunched: (name: string, launched: Launched | undefined) => void;
   /** Called when a background operation ends, so that the agent reconciles again. */
   readonly onSettled: () => void;
 }
@@ -57,7 +60,7 @@ export class UnitWorker {
   readonly #onLaunched: UnitWorkerOptions["onLaunched"];
   readonly #beforeStop: UnitWorkerOptions["beforeStop"];
   #loaded: string | undefined;
-  #launchedAs: string | undefined;
+  #launched: string | undefined;
   #unloading = false;
   /** A temporary stop is in progress. The next launch after it starts the unit again. */
   #pausing = false;
@@ -79,18 +82,21 @@ export class UnitWorker {
     this.#beforeStop = options.beforeStop;
     const { adopted } = options;
     this.#loaded = adopted?.hash;
-    this.#launchedAs = adopted?.launch;
+    this.#launched = adopted?.launch;
     this.#started = adopted?.started;
+    this.#startedAt = adopted?.startedAt;
+    if (this.#launched === undefined || this.#started !== undefined) return;
+    // The earlier flotillad did not see the end of the start. If its job is gone, so is the result.
+    const job = options.supervisor.pendingStart?.(this.#name);
+    if (job !== undefined) this.#followStart(this.#launched, job);
+    else this.#started = this.#isUp() ? "done" : "canceled";
   }
 
-  get #launched(): string | undefined {
-    return this.#launchedAs;
-  }
-
-  set #launched(launch: string | undefined) {
-    if (this.#launchedAs === launch) return;
-    this.#launchedAs = launch;
-    this.#onLaunched(this.#name, launch);
+  #setLaunched(launch: string | undefined): void {
+    if (launch === undefined && this.#launched === undefined) return;
+    this.#launched = launch;
+    const start = { started: this.#started, startedAt: this.#startedAt };
+    this.#onLaunched(this.#name, launch === undefined ? undefined : { launch, ...start });
   }
 
   get loaded(): LoadedUnit | undefined {
@@ -136,8 +142,8 @@ export class UnitWorker {
       if (this.#launched !== undefined) this.#stop();
     } else if (this.#launched === launch) return;
     else if (finished) {
-      this.#launched = launch;
       this.#started = "done";
+      this.#setLaunched(launch);
       this.#onLoaded(this.#name);
     } else if (this.#refusedAt !== loads) this.#start(launch, loads);
   }
@@ -152,23 +158,27 @@ export class UnitWorker {
     // An earlier failure must not block this launch, or be reported as its result while it waits.
     const hasFailed = unitStatus(this.#supervisor, this.#name)?.active === "failed";
     if (this.#launched !== undefined || hasFailed) this.#supervisor.resetFailed(this.#name);
-    this.#launched = launch;
     this.#refusedAt = undefined;
     this.#started = undefined;
+    this.#startedAt = Date.now();
+    this.#setLaunched(launch);
     this.#log.info("starting");
     // Notify now: a unit that is already up, or cannot be started at all, causes no state change.
     this.#onLoaded(this.#name);
+    this.#followStart(launch, this.#supervisor.start(this.#name), loads);
+  }
+
+  #followStart(launch: string, job: Promise<JobResult>, loads?: number): void {
     this.#starts++;
-    const started = this.#supervisor.start(this.#name).finally(() => this.#starts--);
+    const started = job.finally(() => this.#starts--);
     this.#follow("start", started, (result) => {
       if (this.#launched !== launch) return;
       this.#started = result;
       this.#startedAt = Date.now();
-      if (result === "missing" || result === "refused") {
-        this.#launched = undefined;
-        if (result === "missing") this.#refusedAt = loads;
-        this.#onSettled();
-      }
+      const isRefused = result === "missing" || result === "refused";
+      this.#setLaunched(isRefused ? undefined : launch);
+      if (result === "missing") this.#refusedAt = loads;
+      if (isRefused) this.#onSettled();
       this.#onLoaded(this.#name);
     });
   }
@@ -202,7 +212,7 @@ export class UnitWorker {
   relaunch(): void {
     if (this.#launched === undefined || this.#isUp()) return;
     this.#supervisor.resetFailed(this.#name);
-    this.#launched = undefined;
+    this.#setLaunched(undefined);
     this.#onLoaded(this.#name);
   }
 
@@ -213,7 +223,7 @@ export class UnitWorker {
   }
 
   #stop(before = this.#beforeStop(this.#name), then: () => void = () => undefined): void {
-    this.#launched = undefined;
+    this.#setLaunched(undefined);
     this.#log.info("stopping");
     this.#onLoaded(this.#name);
     const stopped = before.then(() => {
@@ -230,7 +240,7 @@ export class UnitWorker {
 
   #unload(): void {
     this.#unloading = true;
-    this.#launched = undefined;
+    this.#setLaunched(undefined);
     this.#refusedAt = undefined;
     this.#log.info("unloading");
     const unloaded = this.#beforeStop(this.#name).then(() => this.#supervisor.unload(this.#name));

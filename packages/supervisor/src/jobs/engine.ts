@@ -85,6 +85,12 @@ export class JobEngine {
     return this.#queue.get(unit)?.type;
   }
 
+  /** The result of the unit's start job, while it has one. */
+  pendingStart(unit: string): Promise<JobResult> | undefined {
+    const job = this.#queue.get(unit);
+    return job?.type === "start" ? new Promise((resolve) => job.waiters.push(resolve)) : undefined;
+  }
+
   /** True if the unit has a waiting start job, or a restart job in its stop phase. */
   willStart(unit: string): boolean {
     const job = this.#queue.get(unit);

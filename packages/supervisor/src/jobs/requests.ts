@@ -73,6 +73,10 @@ export class JobRequests {
     return this.#engine.willStart(unit);
   }
 
+  pendingStart(unit: string): Promise<JobResult> | undefined {
+    return this.#engine.pendingStart(unit);
+  }
+
   /** Calls back once when no job is left. */
   whenNone(run: () => void): void {
     this.#engine.whenNone(run);
