@@ -1,7 +1,8 @@
 # Docker's plain verbs, on the containers of a Compose project and on those of `docker run`.
 cat >compose.yaml <<'EOF2'
 services:
-  db:
+  # Not db: Docker takes that for the start of a container's ID.
+  sql:
     image: localhost/base
     container_name: plain_database
     command: sh -c 'echo out; echo err >&2; echo last; echo db >/tmp/index.html; httpd -h /tmp; exec idle'
@@ -9,7 +10,7 @@ services:
     labels: { tier: back }
     healthcheck: { test: [CMD, get, localhost], interval: 1s }
     volumes: [data:/data]
-  web: { image: localhost/base, scale: 2, depends_on: [db] }
+  web: { image: localhost/base, scale: 2, depends_on: [sql] }
   once: { image: localhost/base, command: sh -c 'sleep 1; exit 3', profiles: [once] }
 volumes: { data: {} }
 EOF2
@@ -24,9 +25,9 @@ see 'ps by volume' 'docker ps -f volume=plain_data --format {{.Names}}'
 see 'ps with an unknown filter' 'docker ps -f colour=red'
 see 'ps with an unknown field' 'docker ps --format {{.Colour}}'
 see 'ps with an unknown option' 'docker ps --colour'
-see 'length of IDs' 'docker ps -qf name=plain_database | wc -c; docker compose ps -q db | wc -c'
-see 'compose ps has the same IDs' 'docker ps -q --no-trunc | grep -c $(docker compose ps -q db)'
-see 'compose ps has the same names' 'docker compose ps | cut -d" " -f1 | sort; docker compose ps --format {{.Name}} db'
+see 'length of IDs' 'docker ps -qf name=plain_database | wc -c; docker compose ps -q sql | wc -c'
+see 'compose ps has the same IDs' 'docker ps -q --no-trunc | grep -c $(docker compose ps -q sql)'
+see 'compose ps has the same names' 'docker compose ps | cut -d" " -f1 | sort; docker compose ps --format {{.Name}} sql'
 
 printf '# comment\nB=two words\n' >variables
 head -c 100000 /dev/urandom >random
@@ -39,7 +40,7 @@ see 'exec -t' 'docker exec -t plain_database echo line | od -An -c'
 see 'exec -it without a terminal' 'docker exec -it plain_database true'
 see 'exec -d' "docker exec -d plain_database sh -c 'sleep 1; touch /tmp/later'; docker exec plain_database eventually ls /tmp/later"
 see 'exec of a missing program' 'docker exec plain_database absent >said 2>&1; echo $?; grep -c absent said'
-see 'exec by service' 'docker exec db true'
+see 'exec by service' 'docker exec sql true'
 see 'logs' 'docker logs plain_database 2>errors; cat errors'
 see 'logs --tail' 'docker logs --tail 0 plain_database; docker logs -n 2 plain_database 2>&1 | wc -l'
 see 'cp' 'docker cp random plain_database:/data/ && docker cp plain_database:/data/random back && cmp random back'
@@ -71,11 +72,11 @@ see 'rm -f' "docker rm -f plain-web-2 absent; docker ps -a $own --format {{.Name
 docker compose up -d once || true
 see 'a container that has exited' "docker logs -f plain-once-1; eventually sh -c 'docker ps -af name=plain-once -f exited=3 | grep Exited'; $state plain-once-1"
 see 'stop and rm of all' "docker stop \$(docker ps -q $own) | wc -l; docker rm \$(docker ps -aq $own) | wc -l; docker compose ps -aq"
-see 'up after rm' 'docker compose up -d --wait db >&2; docker exec plain_database ls /data'
+see 'up after rm' 'docker compose up -d --wait sql >&2; docker exec plain_database ls /data'
 
 see 'run' "docker run --rm -e A='\$a %b' --env-file variables -u app -w /tmp -h own --entrypoint sh localhost/base -c 'echo \"\$A\" \$B; id -u; pwd; hostname; exit 42'"
 see 'run -i' 'docker run --rm -i localhost/base cat <random | cmp - random'
-see 'run on a network' 'docker run --rm --network $(docker network ls -qf name=^plain_default$) localhost/base get db'
+see 'run on a network' 'docker run --rm --network $(docker network ls -qf name=^plain_default$) localhost/base get sql'
 see 'run on a missing network' 'docker run --rm --network plain_absent localhost/base true'
 see 'run of a missing program' 'docker run --rm localhost/base absent'
 see 'run of a missing image' 'docker run --rm --pull never localhost/plain-absent'
