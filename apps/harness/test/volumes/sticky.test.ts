@@ -19,7 +19,7 @@ describe.skipIf(!canRunNetworkCluster)("units with local data", () => {
   /** The machines on which a unit was started, in order. */
   const starts = (name: string): string[] => {
     const path = join(cluster.root, `${name}.starts`);
-    return existsSync(path) ? readFileSync(path, "utf8").trim().split("\n") : [];
+    return existsSync(path) ? readFileSync(path, "utf8").split("\n").filter(Boolean) : [];
   };
   const unit = (name: string, flotilla: string): string => `[Service]
 ExecStart=/bin/sh -c 'echo %H >> ${cluster.root}/${name}.starts; exec sleep 9999'

@@ -21,7 +21,8 @@ async function machine() {
   });
   const slotsOf = (slot) => new DirectorySlots({ directory, slot, launcherPid: 0, exit() {} });
   const slots = slotsOf("a");
-  const starts = () => (existsSync(log) ? readFileSync(log, "utf8").trim().split("\n") : []);
+  const starts = () =>
+    existsSync(log) ? readFileSync(log, "utf8").split("\n").filter(Boolean) : [];
   const stage = async (script) => {
     const file = await releaseFile("2.0.0", tree(`echo "new $*" >> ${log}; ${script}`));
     await slots.stage(await open(file));
