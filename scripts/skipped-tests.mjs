@@ -1,5 +1,6 @@
 import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
+import { tierOf } from "./test-selection.mjs";
 
 /** The argument of skipIf, runIf or skip, which may contain one level of parentheses. */
 const CONDITION = /\b(skipIf|runIf|skip)\(\s*((?:[^()]|\([^()]*\))+?)\s*(?:,\s*\(\) => \{\})?\)/g;
@@ -22,20 +23,16 @@ export function describeSkipped(root, files) {
 }
 
 /** One line per tier that did not run, with the number of its files in each workspace. */
-export function describeOtherTiers(root, workspaces, isFull) {
-  const filesOf = (workspace) =>
-    ["src", "test"]
-      .map((folder) => `${root}/${workspace}/${folder}`)
-      .filter((path) => existsSync(path))
-      .flatMap((path) => readdirSync(path, { recursive: true }));
-  const files = workspaces.map((workspace) => [workspace, filesOf(workspace)]);
-  return (isFull ? ["vm"] : ["full", "vm"]).map((tier) => {
-    const counts = files
-      .map(([name, all]) => [name, all.filter((file) => file.endsWith(`.${tier}.test.ts`)).length])
-      .filter(([, count]) => count > 0);
-    const total = counts.reduce((sum, [, count]) => sum + count, 0);
-    const parts = counts.map(([name, count]) => `${name} ${count}`).join(", ");
-    return `Not run: ${total} test files of \`npm run test:${tier}\` (${parts})`;
+export function describeOtherTiers(workspaces, notRun) {
+  return ["full", "vm"].flatMap((tier) => {
+    const paths = notRun.filter((path) => tierOf(path) === tier);
+    if (paths.length === 0) return [];
+    const parts = workspaces.flatMap((name) => {
+      const count = paths.filter((path) => path.startsWith(`${name}/`)).length;
+      return count === 0 ? [] : `${name} ${count}`;
+    });
+    const files = paths.length === 1 ? "file" : "files";
+    return `Not run: ${paths.length} test ${files} of \`npm run test:${tier}\` (${parts.join(", ")})`;
   });
 }
 

@@ -8,7 +8,7 @@ import { describeOtherTiers, describeSkipped } from "./skipped-tests.mjs";
 export const REPORT = join(root, "reports/tests.json");
 
 /** Prints results by workspace, what did not run, the slowest files and each failure. Returns the totals. */
-export function printSummary(isFull) {
+export function printSummary(notRun) {
   const { files = [], unhandled = [] } = existsSync(REPORT)
     ? JSON.parse(readFileSync(REPORT, "utf8"))
     : {};
@@ -19,7 +19,7 @@ export function printSummary(isFull) {
   const lines = [
     ...workspaces.flatMap((workspace) => describeWorkspace(workspace, files)),
     ...describeSkipped(root, files),
-    ...describeOtherTiers(root, workspaces, isFull),
+    ...describeOtherTiers(workspaces, notRun),
     ...files.flatMap(({ retried }) => retried).map((name) => `Retried: ${name}`),
     ...describeSlowest(files),
     // Last, so that they are found at the end of a long log.
@@ -38,10 +38,12 @@ const sum = (files, field) => files.reduce((total, file) => total + file[field],
 function describeWorkspace(workspace, files) {
   const own = files.filter(({ path }) => path.startsWith(`${workspace}/`));
   if (own.length === 0) return [];
-  return `${workspace}: ${sum(own, "passed")} passed, ${Math.round(sum(own, "cpuSeconds"))} s of CPU time`;
+  const failed = own.flatMap(({ failures }) => failures).length;
+  return `${workspace}: ${sum(own, "passed")} passed, ${failed > 0 ? `${failed} failed, ` : ""}${Math.round(sum(own, "cpuSeconds"))} s of CPU time`;
 }
 
 function describeSlowest(files) {
+  if (files.length === 0) return [];
   const slowest = files.toSorted((a, b) => b.seconds - a.seconds).slice(0, 15);
   return [
     "Slowest files (all are in reports/tests.json):",

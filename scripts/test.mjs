@@ -1,8 +1,9 @@
 // `npm test [-- AREA… --shard=K/N]`: builds, installs the programs that tests use, runs the tests and prints a
-// summary. `--full` adds the `*.full.test.ts` files. Areas and other options go to vitest.
+// summary. `--full` adds the `*.full.test.ts` files. Other options go to vitest.
 import { rmSync } from "node:fs";
 import { hasRelease, RELEASES, releasedBuild } from "./releases.mjs";
 import { failedSteps, step, turbo } from "./steps.mjs";
+import { selectTests } from "./test-selection.mjs";
 import { printSummary, REPORT } from "./test-summary.mjs";
 
 /** The releases that the quick tests run. */
@@ -10,6 +11,9 @@ const QUICK_RELEASES = RELEASES.slice(0, 1);
 
 const isFull = process.argv.includes("--full");
 const selection = process.argv.slice(2).filter((argument) => argument !== "--full");
+const { files, notRun, problems } = selectTests(selection, isFull);
+for (const problem of problems) console.error(`error: ${problem}`);
+if (problems.length > 0) process.exit(1);
 
 rmSync(REPORT, { force: true });
 // Only the full tier's tests of packed packages read declarations.
@@ -29,13 +33,14 @@ if (await step("build", turbo("build:js", ...(isFull ? ["build:types"] : [])))) 
   await step("tests", [
     "vitest",
     "run",
+    ...files,
     ...(isFull ? ["--mode=full"] : []),
     ...reporters,
     ...selection,
   ]);
 }
 
-const { passed, failed, skipped } = printSummary(isFull);
+const { passed, failed, skipped } = printSummary(notRun);
 if (failedSteps.length > 0) console.log(`Failed steps, see above: ${failedSteps.join("; ")}`);
 console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
 process.exit(failedSteps.length === 0 && failed === 0 && passed > 0 ? 0 : 1);
