@@ -39,3 +39,12 @@ export function toNodeError(error: unknown): unknown {
   const { code, message, hint } = error;
   return new NodeError(NODE_CODES[code] ?? "bad-request", message, { ...(hint && { hint }) });
 }
+
+/** The longest error that a record holds, in characters. */
+const ERROR_LIMIT = 1_000;
+
+/** Returns an error with its hint, as one line for a record. */
+export function errorText(error: unknown): string {
+  const { message, hint } = toJobError(error);
+  return `${message}${hint === undefined ? "" : ` (${hint})`}`.slice(0, ERROR_LIMIT);
+}

@@ -4,6 +4,7 @@ import { auditFeature } from "../features/audit/index.js";
 import { autoUpdatesFeature } from "../features/auto-updates/index.js";
 import { backupsFeature } from "../features/backups/index.js";
 import { containerStoreFeature } from "../features/container-store/index.js";
+import { dataFeature } from "../features/data/index.js";
 import { deploymentsFeature } from "../features/deployments/index.js";
 import type { FeatureDefinition } from "../features/feature.js";
 import { historyFeature } from "../features/history/index.js";
@@ -47,6 +48,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   restartsFeature,
   spreadingFeature,
   projectsFeature,
+  dataFeature,
   deploymentsFeature,
   backupsFeature,
   autoUpdatesFeature,

@@ -1,9 +1,9 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { isActiveDeployment } from "@flotilla/client";
 import { onTestFinished } from "vitest";
+import { Sessions } from "../../src/features/data/machine/sessions.js";
 import { Coordinator } from "../../src/features/deployments/checkpoints/controller/coordinator.js";
 import { describeCheckpoints } from "../../src/features/deployments/checkpoints/index.js";
-import { Sessions } from "../../src/features/deployments/checkpoints/machine/sessions.js";
 import { modelOf } from "../../src/state/ties.js";
 import { service, startWorld } from "./deployment-world.js";
 

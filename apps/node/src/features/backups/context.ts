@@ -1,5 +1,5 @@
 import type { Report } from "../../api/job-stream.js";
-import { toJobError } from "../../job-error.js";
+import type { Data } from "../data/index.js";
 import type { FeatureContext } from "../feature.js";
 import type { Images } from "../images/index.js";
 import type { Projects } from "../projects/index.js";
@@ -8,6 +8,7 @@ import type { Volumes } from "../volumes/index.js";
 
 /** The features that backups use. */
 export interface BackupNeeds {
+  readonly data: Data;
   readonly secrets: Secrets;
   readonly volumes: Volumes;
   readonly images: Images;
@@ -26,11 +27,4 @@ export interface Job {
   readonly report: Report;
 }
 
-/** The longest error that a record holds, in characters. */
-const ERROR_LIMIT = 1_000;
-
-/** Returns an error with its hint, as one line for a record. */
-export function errorText(error: unknown): string {
-  const { message, hint } = toJobError(error);
-  return `${message}${hint === undefined ? "" : ` (${hint})`}`.slice(0, ERROR_LIMIT);
-}
+export { errorText } from "../../job-error.js";

@@ -1,5 +1,6 @@
 import { NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
+import { dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { imagesFeature } from "../images/index.js";
 import { poolsFeature } from "../pools/index.js";
@@ -12,34 +13,24 @@ import { backupAdvice } from "./controller/restore-advice.js";
 import { startWhatIsDue } from "./controller/scheduler.js";
 import { credentialsId } from "./credentials.js";
 import { backupFindings } from "./findings.js";
-import { Holds } from "./machine/holds.js";
 import { startTasks } from "./machine/tasks.js";
 import { BACKUP_CAPABILITY, BACKUP_KINDS } from "./records.js";
 import { resticVersion } from "./restic/program.js";
 import { backupRoutes } from "./routes.js";
 
-export { isWithin, whyNotData, writesTo } from "./items.js";
-export type { Hold } from "./machine/holds.js";
-export { mountsWithin } from "./machine/mounts.js";
 export { type Recovery, recover } from "./recovery/recover.js";
 export { resticVersion } from "./restic/program.js";
 export { HELD_BACK, isPaused } from "./settings.js";
 
-export type { Holds };
-
-/** The services that backups offer to other features. */
-export interface Backups extends Feature {
-  readonly holds: Holds;
-}
-
 /** How often the leader looks for work that is due. */
 const SCHEDULE_MS = 5_000;
 
-/** Scheduled backups of the whole cluster to a restic repository. Its hook must be the last. */
-export const backupsFeature: FeatureDefinition<Backups, BackupNeeds> = {
+/** Scheduled backups of the whole cluster to a restic repository. */
+export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
   name: "backups",
   kinds: BACKUP_KINDS,
   needs: {
+    data: dataFeature,
     secrets: secretsFeature,
     volumes: volumesFeature,
     images: imagesFeature,
@@ -49,12 +40,12 @@ export const backupsFeature: FeatureDefinition<Backups, BackupNeeds> = {
   open: openBackups,
 };
 
-async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<Backups> {
+async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<Feature> {
   const { view } = given;
   const log = given.log.child({ part: "backups" });
   const closing = new AbortController();
   const context = { ...given, ...needs, log, closing: closing.signal };
-  const holds = new Holds(log);
+  const { holds } = needs.data;
   let loop: PassLoop | undefined;
   needs.secrets.delivery.addConsumer((machine) =>
     [...view.records.backupOperation.values()]
@@ -66,12 +57,9 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<B
       () => [BACKUP_CAPABILITY],
       () => [],
     ),
-    holds,
-    hooks: [holds],
     advice: backupAdvice(context),
     checks: { cluster: () => backupFindings(context, Date.now()) },
     start({ router, units, engine }) {
-      holds.start(units);
       const runTask = startTasks(router, { ...context, holds, supervisor: units.supervisor });
       const director = { ...context, runTask, operations: new Operations(context) };
       backupRoutes(router, director);

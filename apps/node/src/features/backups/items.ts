@@ -4,6 +4,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { isDataPath } from "../../state/local-data.js";
 import { nameOfMachine } from "../../state/roster.js";
 import { staysPut } from "../../state/ties.js";
+import { isWithin, whyNotData, writesTo } from "../data/index.js";
 import { allModels, copyKey, listVolumes } from "../volumes/index.js";
 import type { BackupContext } from "./context.js";
 
@@ -48,19 +49,6 @@ export function volumeKey(name: string): string {
 /** Returns the key of a path's item. A path that is restored on another machine gets a new one. */
 export function pathKey(machine: string, path: string): string {
   return `path:${machine}:${encodeURIComponent(path)}`;
-}
-
-/** Tells whether `path` is `outer` or lies in it. */
-export function isWithin(path: string, outer: string): boolean {
-  return `${path}/`.startsWith(outer.endsWith("/") ? outer : `${outer}/`);
-}
-
-/** Tells whether a unit can change an item's data. */
-export function writesTo(model: UnitModel, { type, name, owner }: Place): boolean {
-  if (owner !== undefined) return owner.unit === model.name.name;
-  const { volumes = [], binds = [] } = model.pod ?? model.container ?? {};
-  if (type === "volume") return volumes.some((one) => one.name === name && !one.readOnly);
-  return binds.some(({ source, readOnly }) => !readOnly && isWithin(source, name));
 }
 
 /** Lists the data on the cluster's machines, with the method that each item gets. */
@@ -121,13 +109,6 @@ function pathItems(known: Known, models: readonly UnitModel[], assumed?: string)
     }
   }
   return items;
-}
-
-/** Returns why a path of a machine is no part of an application's data, if it is not. */
-export function whyNotData(path: string): string | undefined {
-  if (!path.startsWith("/")) return "its place depends on the machine";
-  const isSystem = /^\/(?:boot|lib|usr|var|var\/lib|var\/log|var\/lib\/docker)?\/?$/.test(path);
-  return isSystem ? "it belongs to the machine's system" : undefined;
 }
 
 function machineOf({ name }: UnitModel, view: ClusterView): string | undefined {

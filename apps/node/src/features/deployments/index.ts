@@ -1,7 +1,7 @@
 import type { DeploymentInfo } from "@flotilla/client";
 import type { UnitResolver } from "../../state/unit-resolver.js";
-import { type Backups, backupsFeature } from "../backups/index.js";
 import { containerStoreFeature } from "../container-store/index.js";
+import { type Data, dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { podsFeature } from "../pods/index.js";
@@ -10,7 +10,7 @@ import { restartsFeature } from "../restarts/index.js";
 import { scalingFeature } from "../scaling/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { type Volumes, volumesFeature } from "../volumes/index.js";
-import { CHECKPOINT_KINDS, checkpointConstraint, openCheckpoints } from "./checkpoints/index.js";
+import { openCheckpoints } from "./checkpoints/index.js";
 import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects } from "./controller/effects.js";
 import { CopyController } from "./copies/controller.js";
@@ -34,7 +34,7 @@ export interface Deployments extends Feature {
 }
 
 interface Needs extends Readonly<Record<string, Feature>> {
-  readonly backups: Backups;
+  readonly data: Data;
   readonly images: Images;
   readonly projects: Projects;
   readonly secrets: Secrets;
@@ -44,11 +44,10 @@ interface Needs extends Readonly<Record<string, Feature>> {
 /** Deployments: one planner and one controller for every change of a Compose project. */
 export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
   name: "deployments",
-  kinds: { ...DEPLOYMENT_KINDS, ...CHECKPOINT_KINDS },
-  constraint: checkpointConstraint,
+  kinds: DEPLOYMENT_KINDS,
   needs: {
-    backups: backupsFeature,
     containerStore: containerStoreFeature,
+    data: dataFeature,
     images: imagesFeature,
     pods: podsFeature,
     projects: projectsFeature,
@@ -75,10 +74,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
   leftovers.push(deploymentLeftovers(context, parts.deployments));
   return {
     ...checkpoints,
-    capabilities: [
-      ...(context.member.isWorker ? [] : [DEPLOYMENTS_CAPABILITY, COPIES_CAPABILITY]),
-      ...checkpoints.capabilities,
-    ],
+    capabilities: context.member.isWorker ? [] : [DEPLOYMENTS_CAPABILITY, COPIES_CAPABILITY],
     resolver: copyResolver(parts),
     list: (project) =>
       parts.deployments.list(project).map((one) => describeDeployment(one, context)),

@@ -1,6 +1,6 @@
 import type { DeploymentPlan, PostProjectCheck } from "@flotilla/client";
 import type { Desired, RolloutRecord } from "../../state/records.js";
-import type { CheckpointRecord, Target } from "./checkpoints/records.js";
+import type { CheckpointRecord, Target } from "../data/index.js";
 import type { TaskRecord } from "./records.js";
 
 /** A step that changes records, in the same transaction that records its completion. */

@@ -1,15 +1,12 @@
-import { lstat, mkdir, readdir, rename, rm, rmdir, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rename, rm, rmdir, writeFile } from "node:fs/promises";
 import { dirname, join, resolve } from "node:path";
 import { NodeError } from "../../../errors.js";
-import { shellWord } from "../../../shell-word.js";
+import { isWithin, UNFINISHED } from "../../data/index.js";
 import { runProgram } from "../../volumes/index.js";
-import { isWithin } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 
 /** The start of the names of the directories that keep replaced files. Backups leave them out. */
 export const ASIDE = ".before-restore-";
-/** A directory has this file while its files are neither the earlier nor the restored ones. */
-const UNFINISHED = ".flotilla-restoring";
 
 /** The paths in a directory that cannot be renamed with it. */
 export interface Fixed {
@@ -22,14 +19,6 @@ export interface Fixed {
 /** Returns the data directory and the repository, if they are below a path. */
 export function excludedFrom(path: string, dataDirectory: string, { location }: Restic): string[] {
   return [resolve(dataDirectory), location].filter((one) => one !== path && isWithin(one, path));
-}
-
-/** Throws if a crash has interrupted {@link replaceInPlace} on a path. */
-export async function requireWhole(path: string): Promise<void> {
-  if (!(await lstat(join(path, UNFINISHED)).catch(() => undefined))) return;
-  throw new NodeError("failed", `the restore of ${path} was interrupted`, {
-    hint: `run flotilla backup restore ${shellWord(path)}`,
-  });
 }
 
 /**

@@ -1,15 +1,15 @@
 import { lstat, mkdir, realpath, rename, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { NodeError } from "../../../errors.js";
+import type { Holds } from "../../data/index.js";
+import { isWithin, mountsWithin } from "../../data/index.js";
 import { FILE_ENTRY, runProgram, type SnapshotPool } from "../../volumes/index.js";
 import type { BackupContext, Job } from "../context.js";
-import { type Item, isWithin } from "../items.js";
+import type { Item } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 import type { Snapshot } from "../restic/snapshots.js";
 import { restoreSparse } from "../restic/sparse.js";
-import type { Holds } from "./holds.js";
 import { excludedFrom, replaceInPlace } from "./in-place.js";
-import { mountsWithin } from "./mounts.js";
 
 /** A request to make a new copy of a volume, or to replace a path, from a snapshot. */
 export interface RestoreTask extends Pick<Item, "type" | "name" | "owner"> {

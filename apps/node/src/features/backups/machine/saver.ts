@@ -3,15 +3,16 @@ import { relative } from "node:path";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
+import type { Hold, Holds, UnitFilter } from "../../data/index.js";
+import { requireWhole, writesTo } from "../../data/index.js";
 import { type Snapshot as PoolSnapshot, waitUntil } from "../../volumes/index.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
-import { groupsOf, type Item, writesTo } from "../items.js";
+import { groupsOf, type Item } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 import type { BackupTags, Tags } from "../restic/snapshots.js";
 import { type Saved, type SaveOptions, savePath, saveStream } from "../restic/transfer.js";
 import { DUMP_FILE, writeDump } from "./dump.js";
-import type { Hold, Holds, UnitFilter } from "./holds.js";
-import { ASIDE, excludedFrom, requireWhole } from "./in-place.js";
+import { ASIDE, excludedFrom } from "./in-place.js";
 import { tracksWrites, whileInUse } from "./mapped-writes.js";
 
 /** The group of the btrfs snapshots that backups read. */

@@ -1,40 +1,26 @@
-import { readFileSync } from "node:fs";
-import { resolve } from "node:path";
 import { type CheckpointInfo, type Finding, machineDown } from "@flotilla/client";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { nameOfMachine } from "../../../state/roster.js";
-import type { Backups } from "../../backups/index.js";
+import { checkpointsOf, type Data, machinesOf } from "../../data/index.js";
 import type { Feature, FeatureContext } from "../../feature.js";
 import { cannotRemove, type Projects } from "../../projects/index.js";
-import type { Volumes } from "../../volumes/index.js";
 import { Coordinator } from "./controller/coordinator.js";
-import { CheckpointDisk } from "./machine/checkpoint-disk.js";
-import { askMachines, sessionRoute } from "./machine/routes.js";
-import { Sessions } from "./machine/sessions.js";
-import { CHECKPOINT_CAPABILITY, checkpointsOf, FREEZER_CAPABILITY, machinesOf } from "./records.js";
 import { checkpointRoutes } from "./routes.js";
 
 export { type Fill, withFill } from "./plan/plan-fill.js";
-export { CHECKPOINT_KINDS, checkpointConstraint } from "./records.js";
 
 /** The share of checkpoints in the feature. */
-export interface Checkpoints
-  extends Required<Pick<Feature, "capabilities" | "checks" | "start" | "close">> {
+export interface Checkpoints extends Required<Pick<Feature, "checks" | "start">> {
   readonly coordinator: Coordinator;
 }
 
-/** Opens this machine's checkpoints. From then on, it holds back units whose data is being replaced. */
+/** Adds checkpoints to the projects' revisions and to the API. */
 export function openCheckpoints(
   context: FeatureContext,
-  needs: { readonly volumes: Volumes; readonly backups: Backups; readonly projects: Projects },
+  needs: { readonly data: Data; readonly projects: Projects },
 ): Checkpoints {
-  const { view, directory } = context;
-  const { local, freeze } = needs.volumes;
-  const closing = new AbortController();
-  const disk = new CheckpointDisk(local, resolve(directory.path));
-  const { holds } = needs.backups;
-  const sessions = new Sessions({ ...context, disk, holds, freeze, closing: closing.signal });
-  const ask = askMachines(context, sessions);
+  const { view } = context;
+  const { ask } = needs.data;
   const coordinator = new Coordinator({ ...context, ask, now: () => performance.now() });
   needs.projects.revisions.checkpoints.push((project) => describeCheckpoints(view, project));
   needs.projects.leftovers.push({
@@ -45,18 +31,13 @@ export function openCheckpoints(
     },
     remove: async () => {},
   });
-  const hasFreezer =
-    process.getuid?.() === 0 && / cgroup2 /.test(readFileSync("/proc/self/mounts", "utf8"));
   return {
     coordinator,
-    capabilities: [CHECKPOINT_CAPABILITY, ...(hasFreezer ? [FREEZER_CAPABILITY] : [])],
     checks: { cluster: () => checkpointFindings(view) },
     start({ router, engine }) {
-      sessionRoute(router, sessions);
       checkpointRoutes(router, context);
       engine?.addController("checkpoints", coordinator);
     },
-    close: async () => closing.abort(),
   };
 }
 

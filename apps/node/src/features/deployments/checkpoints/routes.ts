@@ -1,10 +1,10 @@
 import type { Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { unchanged } from "../../../state/registry.js";
+import { dropWrites } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import { nameOf } from "../../projects/index.js";
 import { findCheckpoint } from "./plan/choose.js";
-import { dropWrites } from "./records.js";
 
 /** The parts of the daemon that the route uses. */
 type RouteOptions = Pick<FeatureContext, "store" | "keys" | "view">;

@@ -10,11 +10,19 @@ import { encodeRecord } from "../../../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../../../state/registry.js";
 import { downMachines, nameOfMachine } from "../../../../state/roster.js";
 import { isRestoredBetween } from "../../../../store/restore-store.js";
+import {
+  type AskMachine,
+  type CheckpointRecord,
+  isOfLiveProject,
+  machinesOf,
+  type Operation,
+  type Part,
+  type Report,
+  SESSION_MS,
+} from "../../../data/index.js";
 import type { FeatureContext } from "../../../feature.js";
 import { newCopyId } from "../../../volumes/index.js";
 import type { DataJob } from "../../program.js";
-import { type AskMachine, type Operation, type Report, SESSION_MS } from "../protocol.js";
-import { type CheckpointRecord, isOfLiveProject, machinesOf, type Part } from "../records.js";
 
 /** The parts of the daemon that {@link Coordinator} uses. */
 export interface CoordinatorOptions

@@ -5,11 +5,11 @@ import { encodeRecord } from "../../../../state/records.js";
 import { noneUnder, putOp, unchanged } from "../../../../state/registry.js";
 import { REQUEST_BYTES } from "../../../../store/node-store.js";
 import { txnOpsMax } from "../../../../store/txn-limit.js";
+import { type CheckpointRecord, machinesOf } from "../../../data/index.js";
 import { listVolumes, switchWrites, unchangedVolumes } from "../../../volumes/index.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "../../controller/step-run.js";
 import { writeStep } from "../../controller/write-steps.js";
 import type { DataStep } from "../../program.js";
-import { type CheckpointRecord, machinesOf } from "../records.js";
 
 /**
  * Has the machines prepare the data, and then commits it in one transaction: the checkpoint, the

@@ -1,5 +1,5 @@
 import { NodeError } from "../../../../errors.js";
-import { type Checkpoint, checkpointsOf } from "../records.js";
+import { type Checkpoint, checkpointsOf } from "../../../data/index.js";
 import type { PlanOptions } from "./select-data.js";
 
 /** Returns the checkpoint of a revision. Throws NodeError if it has none. */

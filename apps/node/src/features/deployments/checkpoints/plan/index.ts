@@ -1,8 +1,8 @@
 import type { CheckpointPolicy, DeploymentRequest } from "@flotilla/client";
+import { checkpointsOf } from "../../../data/index.js";
 import type { PlanRequest } from "../../plan/index.js";
 import type { ProjectState } from "../../plan/project-state.js";
 import type { Program } from "../../program.js";
-import { checkpointsOf } from "../records.js";
 import { findCheckpoint } from "./choose.js";
 import { withDrops } from "./extend-program.js";
 import { withCheckpoint } from "./plan-checkpoint.js";

@@ -1,13 +1,12 @@
 import type { UpRequest } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
 import { withContainers } from "../../../../state/pods.js";
+import { checkpointsOf, isWriter, type Part } from "../../../data/index.js";
 import { retainedBy, type StoredRevision } from "../../../projects/index.js";
 import { hasStatus, type ProjectState } from "../../plan/project-state.js";
 import { changesFile } from "../../plan/service-steps.js";
 import { isJob, readWanted, type Wanted } from "../../plan/wanted.js";
 import type { Program, Step } from "../../program.js";
-import { checkpointsOf, type Part } from "../records.js";
-import { isWriter } from "../writers.js";
 import { removalOfNew, withDataFirst, withDrops, withFacts } from "./extend-program.js";
 import {
   describeParts,

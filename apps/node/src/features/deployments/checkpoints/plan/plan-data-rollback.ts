@@ -4,6 +4,7 @@ import { isFinished } from "../../../../state/launch.js";
 import { withContainers } from "../../../../state/pods.js";
 import type { Desired } from "../../../../state/records.js";
 import { downMachines, nameOfMachine } from "../../../../state/roster.js";
+import type { Checkpoint, Part, Target } from "../../../data/index.js";
 import { retainedBy } from "../../../projects/index.js";
 import { listVolumes } from "../../../volumes/index.js";
 import { instanceLike, templateOf } from "../../names.js";
@@ -12,7 +13,6 @@ import { conditionsOf, isDown, type ProjectState } from "../../plan/project-stat
 import { desiredOf } from "../../plan/service-steps.js";
 import type { Wanted } from "../../plan/wanted.js";
 import type { DataJob, Program, Task, WriteStep } from "../../program.js";
-import type { Checkpoint, Part, Target } from "../records.js";
 import { withDataFirst, withFacts } from "./extend-program.js";
 import {
   describeParts,

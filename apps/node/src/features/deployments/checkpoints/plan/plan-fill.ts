@@ -1,6 +1,6 @@
+import type { Part, Target } from "../../../data/index.js";
 import { anonymousName, listVolumes } from "../../../volumes/index.js";
 import type { Program } from "../../program.js";
-import type { Part, Target } from "../records.js";
 import { findCheckpoint } from "./choose.js";
 import { removalOfNew, withDataFirst, withFacts } from "./extend-program.js";
 import { describeParts, type PlanOptions, requireMachines, selectData } from "./select-data.js";

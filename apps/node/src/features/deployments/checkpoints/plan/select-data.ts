@@ -5,13 +5,18 @@ import { DOCKER_ENGINE } from "../../../../state/docker-engine.js";
 import { isDataPath, isTemporaryPath } from "../../../../state/local-data.js";
 import { nameOfMachine } from "../../../../state/roster.js";
 import { volumesOf } from "../../../../state/ties.js";
-import { isWithin, whyNotData } from "../../../backups/index.js";
+import {
+  CHECKPOINT_CAPABILITY,
+  FREEZER_CAPABILITY,
+  isWithin,
+  isWriter,
+  type Part,
+  whyNotData,
+} from "../../../data/index.js";
 import type { FeatureContext } from "../../../feature.js";
 import type { Projects } from "../../../projects/index.js";
 import { allModels, listVolumes } from "../../../volumes/index.js";
 import type { ProjectReader, ProjectUnit } from "../../project-reader.js";
-import { CHECKPOINT_CAPABILITY, FREEZER_CAPABILITY, type Part } from "../records.js";
-import { isWriter } from "../writers.js";
 
 /** The parts of the daemon that the plans of checkpoints use. */
 export interface PlanOptions

@@ -6,10 +6,10 @@ import type { Logger } from "pino";
 import type { MachineUnits } from "../../../agent/machine-units.js";
 import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
+import { errorText } from "../../../job-error.js";
 import { isBatch, ONE_OFF_LABEL } from "../../../state/launch.js";
 import { parseUnit } from "../../../state/unit-models.js";
-import { errorText } from "../context.js";
-import { requireWhole } from "./in-place.js";
+import { requireWhole } from "./marks.js";
 
 /** Selects units. */
 export type UnitFilter = (model: UnitModel) => boolean;

@@ -1,6 +1,6 @@
 import { lstat, rename, rmdir } from "node:fs/promises";
 import { join } from "node:path";
-import { entriesOf, FILE_ENTRY, ifMissing, runProgram } from "../../../volumes/index.js";
+import { entriesOf, FILE_ENTRY, ifMissing, runProgram } from "../../volumes/index.js";
 
 const PREFIX = ".flotilla-rollback-";
 /** The mount point of an ext4 file system keeps its own. */

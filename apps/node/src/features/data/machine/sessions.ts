@@ -1,13 +1,13 @@
 import type { UnitModel } from "@flotilla/units";
-import { NodeError } from "../../../../errors.js";
-import { modelOf } from "../../../../state/ties.js";
-import type { Hold, Holds } from "../../../backups/index.js";
-import type { FeatureContext } from "../../../feature.js";
-import type { Frozen, Volumes } from "../../../volumes/index.js";
+import { NodeError } from "../../../errors.js";
+import { modelOf } from "../../../state/ties.js";
+import type { FeatureContext } from "../../feature.js";
+import type { Frozen, Volumes } from "../../volumes/index.js";
+import { isWriter, type Place } from "../places.js";
 import { type Operation, type Report, SESSION_MS } from "../protocol.js";
 import type { CheckpointRecord, Part } from "../records.js";
-import { isWriter, type Place } from "../writers.js";
 import type { CheckpointDisk } from "./checkpoint-disk.js";
+import type { Hold, Holds } from "./holds.js";
 
 /** The parts of the daemon that {@link Sessions} uses. */
 export interface SessionOptions

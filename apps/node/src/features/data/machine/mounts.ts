@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { isWithin } from "../items.js";
+import { isWithin } from "../places.js";
 
 /** Returns the mount points at and below a real path. */
 export async function mountsWithin(path: string): Promise<string[]> {

@@ -1,9 +1,9 @@
 import { readOutcome } from "@flotilla/client";
 import * as v from "valibot";
-import { checked } from "../../../../api/checked.js";
-import { streamJob } from "../../../../api/job-stream.js";
-import { type Router, readJson } from "../../../../api/router.js";
-import type { FeatureContext } from "../../../feature.js";
+import { checked } from "../../../api/checked.js";
+import { streamJob } from "../../../api/job-stream.js";
+import { type Router, readJson } from "../../../api/router.js";
+import type { FeatureContext } from "../../feature.js";
 import { type AskMachine, OPERATIONS, SESSION_MS } from "../protocol.js";
 import { CheckpointSchema } from "../records.js";
 import type { Sessions } from "./sessions.js";

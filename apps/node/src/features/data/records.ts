@@ -1,11 +1,11 @@
 import type { RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
-import type { ClusterView } from "../../../state/cluster-view.js";
-import { fields } from "../../../state/kinds/kind.js";
-import type { PlacementConstraint } from "../../../state/placement-constraint.js";
-import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp } from "../../../state/registry.js";
-import type { FeatureContext } from "../../feature.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { fields } from "../../state/kinds/kind.js";
+import type { PlacementConstraint } from "../../state/placement-constraint.js";
+import { encodeRecord } from "../../state/records.js";
+import { deleteOp, putOp } from "../../state/registry.js";
+import type { FeatureContext } from "../feature.js";
 
 /** Names and IDs become paths on a machine. */
 const copyId = v.pipe(v.string(), v.regex(/^[0-9a-z]{16}$/));
@@ -143,6 +143,6 @@ export const checkpointConstraint: PlacementConstraint = {
     }),
 };
 
-declare module "../../../state/records.js" {
+declare module "../../state/records.js" {
   interface Kinds extends KindsOf<typeof CHECKPOINT_KINDS> {}
 }

@@ -1,8 +1,7 @@
 import { createHash } from "node:crypto";
 import { mkdir, realpath, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { NodeError } from "../../../../errors.js";
-import { isWithin, mountsWithin } from "../../../backups/index.js";
+import { NodeError } from "../../../errors.js";
 import {
   diskUsage,
   FILE_ENTRY,
@@ -12,9 +11,11 @@ import {
   RESERVE_BYTES,
   runProgram,
   type Snapshot,
-} from "../../../volumes/index.js";
+} from "../../volumes/index.js";
+import { isWithin } from "../places.js";
 import type { Part, Target } from "../records.js";
 import { copyFiles, erase, InPlace, syncAll } from "./in-place.js";
+import { mountsWithin } from "./mounts.js";
 
 const GROUP = "checkpoint";
 /** A snapshot needs only metadata. */
