@@ -180,7 +180,9 @@ export const serviceReference: ValueType<string> = {
     const name = context.expand(value, { allowed: NAME_SPECIFIERS });
     if (name === undefined) return undefined;
     const parsed = parseReference(name);
-    if (parsed?.type === "service" && !parsed.isTemplate) return name;
+    // In a template, `a@%i.service` expands to a template, and to an instance once there is one.
+    const awaitsInstance = context.unit.isTemplate && /%[iI]/.test(value);
+    if (parsed?.type === "service" && (!parsed.isTemplate || awaitsInstance)) return name;
     const message = `${JSON.stringify(name)} is not a service.`;
     return context.report({
       message,

@@ -51,6 +51,8 @@ const LENGTH_MAX = 100;
 const isUnixPath: IsPlain = (codes, from, to, known) => {
   // The length is not checked for a path that starts with a specifier, since it is unknown.
   if (codes[from] === PERCENT) return isPlainPath(codes, from, to, known);
+  // Otherwise it depends on the expansion.
+  if (codes.subarray(from, to).includes(PERCENT)) return false;
   const isSized = to - from > 1 && to - from < LENGTH_MAX;
   return isSized && isPlainPath(codes, from, to) && !beginsWith("/var/run/", codes, from, to);
 };

@@ -101,19 +101,21 @@ export function isPlainUnit(type: string): IsPlain {
     to - from > ending.length &&
     beginsWith(ending, codes, to - ending.length, to) &&
     isPlainNames(codes, from, to, known) &&
-    !hasBlankOrTemplate(codes, from, to);
+    !needsParsing(codes, from, to);
 }
 
-function hasBlankOrTemplate(codes: CharacterCodes, from: number, to: number): boolean {
+/** A specifier may make the name a template, or too long. */
+function needsParsing(codes: CharacterCodes, from: number, to: number): boolean {
   for (let at = from; at < to; at++) {
-    if (codes[at] === SPACE || (codes[at] === AT && codes[at + 1] === DOT)) return true;
+    const code = codes[at];
+    if (code === SPACE || code === PERCENT || (code === AT && codes[at + 1] === DOT)) return true;
   }
   return false;
 }
 
 /** One unit name, other than a template. */
 export const isPlainUnitName: IsPlain = (codes, from, to, known) =>
-  isPlainNames(codes, from, to, known) && !hasBlankOrTemplate(codes, from, to);
+  isPlainNames(codes, from, to, known) && !needsParsing(codes, from, to);
 
 /** Names of sockets. */
 export const arePlainSockets: IsPlain = everyWord(isPlainUnit("socket"));

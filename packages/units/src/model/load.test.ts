@@ -195,6 +195,56 @@ describe("loadUnit", () => {
     expect(codes(load(text, "web@x.service"))).toEqual(["6:6 error bad-value"]);
   });
 
+  it("accepts a socket template that names its service", () => {
+    const text = "[Socket]\nListenStream=/run/echo-%i.sock\nService=other@%i.service\n";
+    expect(load(text, "echo@.socket").diagnostics).toEqual([]);
+    expect(load(text, "echo@.socket").unit?.socket?.service).toBe("other@.service");
+    expect(load(text, "echo@1.socket").unit?.socket?.service).toBe("other@1.service");
+    expect(codes(load(text, "echo.socket"))).toContain("3:9 warning bad-value");
+  });
+
+  it("never throws, whatever a specifier expands to", () => {
+    const values = [
+      "%i",
+      "a%i",
+      "/%i",
+      "/a%i",
+      "/%i.a",
+      "/a/%I",
+      "/a%f",
+      "/a%j",
+      "/a%n",
+      "A=%i",
+    ].concat(
+      ...["service", "slice", "socket"].map((type) => [
+        `a@%i.${type}`,
+        `%i.${type}`,
+        `aaaaaaaaa%i%i.${type}`,
+      ]),
+    );
+    const names = ["a", "a@", "a@b", "a@..", "a@--x", "a@\\x2f..", "a-", `a@${"b".repeat(240)}`];
+    const thrown = new Set();
+    for (const [section, { keys, types = ["service"] }] of Object.entries(SECTIONS)) {
+      for (const [key, { type }] of Object.entries(keys)) {
+        // Other values are parsed at once, and so cannot fail later.
+        if (type.isPlain === undefined) continue;
+        for (const value of values) {
+          const file = parseUnitFile(`[${section}]\n${key}=${value}\n`);
+          for (const name of names) {
+            for (const options of [{}, { specifiers: {} }]) {
+              try {
+                readSettings(`${name}.${types[0]}`, file, options);
+              } catch {
+                thrown.add(`${key}=${value}`);
+              }
+            }
+          }
+        }
+      }
+    }
+    expect([...thrown]).toEqual([]);
+  });
+
   it("never throws, whatever the text", () => {
     const line = fc.oneof(
       fc.constantFrom("[Unit]", "[Service]", "[X-Fleet]", "[X-Flotilla]", "[Install]", "\\"),
