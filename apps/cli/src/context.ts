@@ -1,9 +1,9 @@
 import type { Client, Connection } from "@flotilla/client";
+import type { SshOptions } from "@flotilla/client/ssh";
 import type { Command } from "commander";
 import type { CredentialFiles } from "./global-options.js";
 import type { Output } from "./output/output.js";
 import type { Paint } from "./output/terminal.js";
-import type { SshOptions } from "./ssh/ssh-options.js";
 
 /** The API client, output and settings that a command uses. */
 export interface Context {

@@ -1,12 +1,16 @@
 import { Connection, type ConnectionOptions, createClient } from "@flotilla/client";
+import {
+  CONTEXT_OPTIONS,
+  endpointsOf,
+  readCredentials,
+  resolveSettings,
+} from "@flotilla/client/context";
+import { throughTunnel } from "@flotilla/client/ssh";
 import type { Command } from "commander";
 import type { Context } from "./context.js";
-import { chooseContext, isContextOption } from "./contexts/contexts-file.js";
 import { followCa } from "./contexts/renewal.js";
-import { endpointsOf } from "./endpoints.js";
 import {
   credentialFiles,
-  credentials,
   type Environment,
   type GlobalOptions,
   seconds,
@@ -17,26 +21,19 @@ import { Output } from "./output/output.js";
 import { forStream } from "./output/printable.js";
 import { clearProgress, painter } from "./output/terminal.js";
 import { otherGates } from "./ssh/logins.js";
-import { throughTunnel } from "./ssh/tunnel.js";
 
-/**
- * Merges the global options. The precedence is: command line, a context named there, environment,
- * current context. The current context applies only as a whole, so that its token is not sent to
- * another endpoint.
- */
+/** Completes the global options from the environment and the saved contexts. */
 function withContext(program: Command, environment: Environment): GlobalOptions {
-  const all = program.opts<GlobalOptions>();
-  const typed = Object.fromEntries(
-    Object.entries(all).filter(([name]) => program.getOptionValueSource(name) === "cli"),
+  const settings: readonly string[] = ["context", ...CONTEXT_OPTIONS];
+  const all = Object.entries(program.opts<GlobalOptions>());
+  const others = all.filter(([name]) => !settings.includes(name));
+  const typed = all.filter(
+    ([name]) => settings.includes(name) && program.getOptionValueSource(name) === "cli",
   );
-  if (all.context !== undefined) {
-    const named = chooseContext(environment, all.context);
-    if (typed["context"] === undefined) return { ...named, ...all };
-    // Likewise, a token from the environment must not be sent to the named context's cluster.
-    const others = Object.entries(all).filter(([name]) => !isContextOption(name));
-    return { ...(Object.fromEntries(others) as unknown as GlobalOptions), ...named, ...typed };
-  }
-  return all.endpoint === undefined ? { ...chooseContext(environment, undefined), ...all } : all;
+  return {
+    ...(Object.fromEntries(others) as unknown as GlobalOptions),
+    ...resolveSettings(environment, Object.fromEntries(typed)),
+  };
 }
 
 /** Creates a command's context from its own options and the global ones. */
@@ -71,7 +68,7 @@ export function createContext(
     onCa,
     endpoints: endpointsOf(global.endpoint, ssh.tunnel),
     timeoutMs,
-    ...credentials(global),
+    ...readCredentials(global),
     // A context that connects through its first machine must survive the loss of that one.
     ...throughTunnel(ssh, () => {
       const given = sshOptions(program.opts<GlobalOptions>());

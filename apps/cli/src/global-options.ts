@@ -1,9 +1,6 @@
-import { readFileSync } from "node:fs";
-import type { ConnectionOptions } from "@flotilla/client";
-import { messageOf } from "@flotilla/internal";
+import type { SshOptions } from "@flotilla/client/ssh";
 import { type Command, Option } from "commander";
 import { CliError } from "./errors.js";
-import type { SshOptions } from "./ssh/ssh-options.js";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
@@ -110,30 +107,6 @@ export function credentialFiles({ caFile, certFile, keyFile }: GlobalOptions): C
     ...(certFile === undefined ? {} : { certFile }),
     ...(keyFile === undefined ? {} : { keyFile }),
   };
-}
-
-/** Returns the token and TLS settings of a connection, reading the PEM files. */
-export function credentials(
-  options: Pick<GlobalOptions, "token" | keyof CredentialFiles>,
-): Pick<ConnectionOptions, "token" | "tls"> {
-  const { token, caFile, certFile, keyFile } = options;
-  if ((certFile === undefined) !== (keyFile === undefined)) {
-    throw new CliError("--cert-file and --key-file must be given together", { exitCode: 2 });
-  }
-  const tls = {
-    ...(caFile === undefined ? {} : { ca: read("--ca-file", caFile) }),
-    ...(certFile === undefined ? {} : { cert: read("--cert-file", certFile) }),
-    ...(keyFile === undefined ? {} : { key: read("--key-file", keyFile) }),
-  };
-  return { token, tls };
-}
-
-function read(option: string, file: string): string {
-  try {
-    return readFileSync(file, "utf8");
-  } catch (error) {
-    throw new CliError(`${option}: ${messageOf(error)}`, { exitCode: 2, cause: error });
-  }
 }
 
 export function seconds(option: string, text: string): number {

@@ -72,6 +72,6 @@ function endWithPipe(error: NodeJS.ErrnoException): void {
 function report(error: unknown, debug: boolean): number {
   const stack = debug && error instanceof Error ? `${error.stack}\n` : "";
   process.stderr.write(forStream(process.stderr, `${errorText(error)}\n${stack}`));
-  if (ClientError.is(error) && error.code === "bad-endpoint") return 2;
+  if (ClientError.is(error) && ["bad-endpoint", "bad-context"].includes(error.code)) return 2;
   return error instanceof CliError ? error.exitCode : 1;
 }

@@ -47,6 +47,7 @@ import { MembershipClient } from "./membership.js";
 import { pathOf } from "./path.js";
 import { PoolClient } from "./pools.js";
 import { ProjectClient } from "./projects.js";
+import { followRollout, outcomeOf } from "./rollouts.js";
 import { ScalingClient } from "./scaling.js";
 import { SecretClient } from "./secrets.js";
 import { StoreClient } from "./stores.js";
@@ -281,6 +282,22 @@ export class Client {
   /** Returns the latest rolling update of a template or unit. */
   rollout(name: string, options?: CallOptions): Promise<RolloutInfo> {
     return this.#call("GET /flotilla/v1/rollouts/:name", { ...options, parameters: { name } });
+  }
+
+  /**
+   * Yields the latest rolling update's state about twice a second, until it has ended or paused. After
+   * the first response, it tolerates half a minute without a node or the store.
+   */
+  followRollout(name: string, options: CallOptions = {}): AsyncGenerator<RolloutInfo> {
+    return followRollout(() => this.rollout(name, options), options.signal);
+  }
+
+  /**
+   * Waits until the latest rolling update is done, or paused after its canaries. Rejects with
+   * `rollout-failed` if it failed or was rolled back. Aborting the wait does not stop the rollout.
+   */
+  waitForRollout(name: string, options?: CallOptions): Promise<RolloutInfo> {
+    return outcomeOf(this.followRollout(name, options));
   }
 
   /** Lists the latest version of a template or unit and up to ten earlier ones, oldest first. */

@@ -30,7 +30,7 @@ export function isActiveDeployment({ phase }: Pick<DeploymentInfo, "phase">): bo
  * ```ts
  * const id = crypto.randomUUID();
  * await api.deployments.submit("shop", id, { request: { action: "restart" } });
- * for await (const { phase } of api.deployments.follow("shop", id)) console.log(phase);
+ * await api.deployments.wait("shop", id);
  * ```
  */
 export class DeploymentClient {
@@ -110,5 +110,26 @@ export class DeploymentClient {
     }
     let isFirst = true;
     return resumed({ open, endless: false, signal });
+  }
+
+  /**
+   * Waits until a deployment is done. Rejects with `deployment-failed` if it failed or was cancelled.
+   * Aborting the wait does not stop the deployment.
+   */
+  async wait(name: string, id: string, options?: CallOptions): Promise<DeploymentInfo> {
+    let last!: DeploymentInfo;
+    for await (last of this.follow(name, id, options));
+    const { action, phase, failure } = last;
+    if (phase === "done") return last;
+    const outcome = phase === "cancelled" ? "was cancelled" : "failed";
+    const cause = failure === undefined ? "" : `: ${failure.message}`;
+    throw new ClientError(
+      "deployment-failed",
+      `the ${action} of project ${name} ${outcome}${cause}`,
+      {
+        hint: failure?.hint,
+        details: failure?.details ?? [],
+      },
+    );
   }
 }

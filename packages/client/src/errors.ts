@@ -17,6 +17,10 @@ export interface ClientErrorOptions extends ErrorOptions {
  * - `uncertain`: a change was sent, but no response arrived.
  * - `not-flotilla`: the server is not a Flotilla node.
  * - `bad-endpoint`: an endpoint is invalid.
+ * - `bad-context`: a context is unknown or unusable, or a credential is damaged.
+ * - `bad-contexts-file`: the file of saved contexts cannot be read.
+ * - `no-tunnel`: a context's SSH tunnel could not be opened.
+ * - `rollout-failed`, `deployment-failed`: the change that was waited for did not succeed.
  *
  * @example
  * ```ts

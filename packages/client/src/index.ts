@@ -88,6 +88,7 @@ export * from "./membership.js";
 export { MACHINE_FACT_PREFIX, type Pins, splitPins, withPins } from "./pins.js";
 export * from "./pools.js";
 export * from "./projects.js";
+export { isActiveRollout } from "./rollouts.js";
 export * from "./scaling.js";
 export * from "./secrets.js";
 export * from "./stores.js";

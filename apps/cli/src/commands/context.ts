@@ -1,13 +1,9 @@
 import { resolve } from "node:path";
+import { CONTEXT_OPTIONS, type NamedContext, readContexts } from "@flotilla/client/context";
 import type { Command } from "commander";
 import type { ContextOf } from "../context.js";
 import { deleteStoredFiles } from "../contexts/context-bundle.js";
-import {
-  CONTEXT_OPTIONS,
-  type NamedContext,
-  readContexts,
-  writeContexts,
-} from "../contexts/contexts-file.js";
+import { writeContexts } from "../contexts/contexts-file.js";
 import { CliError } from "../errors.js";
 import type { Environment } from "../global-options.js";
 import { formatOption } from "../output/format-option.js";

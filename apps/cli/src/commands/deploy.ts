@@ -1,4 +1,9 @@
-import type { JournalLine, RolloutInfo, RolloutRevision } from "@flotilla/client";
+import {
+  isActiveRollout,
+  type JournalLine,
+  type RolloutInfo,
+  type RolloutRevision,
+} from "@flotilla/client";
 import type { Command } from "commander";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
@@ -158,19 +163,19 @@ async function follow(
   const { name } = first;
   const began = Date.now();
   let reported = -1;
+  const states = api.followRollout(name);
   const last = await poll(
     context,
     `the rollout of ${name}`,
     { attempts: 0, ...wait },
     async (report) => {
-      const now = await api.rollout(name);
+      const now = (await states.next()).value as RolloutInfo;
       // Instances may be added meanwhile.
       const total = now.units.length;
       const updated = now.units.filter((unit) => unit.updated).length;
       if (updated !== reported) await report(`${name}: ${updated} of ${total} updated\n`);
       reported = updated;
-      const isActive = now.phase === "running" || now.phase === "reverting";
-      if (!isActive) return { value: now };
+      if (!isActiveRollout(now)) return { value: now };
       const why = now.reason === "" ? "" : `: ${now.reason}`;
       return { waiting: `it is ${now.phase}${why}`, share: updated / total };
     },

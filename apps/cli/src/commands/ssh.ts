@@ -1,12 +1,12 @@
 import { spawn } from "node:child_process";
 import type { MachineInfo } from "@flotilla/client";
+import { type SshOptions, sshArguments, sshHost, throughGate } from "@flotilla/client/ssh";
 import { Command } from "commander";
 import type { Context, ContextOf } from "../context.js";
 import { CliError, Exit } from "../errors.js";
 import { type Environment, type GlobalOptions, sshOptions } from "../global-options.js";
 import { findMachine, machineOfUnit } from "../ssh/find-machine.js";
 import { type Login, readLogins } from "../ssh/logins.js";
-import { type SshOptions, sshArguments, sshHost, throughGate } from "../ssh/ssh-options.js";
 
 interface SshCommandOptions {
   readonly machine?: string;

@@ -1,5 +1,5 @@
 import type { Client } from "@flotilla/client";
-import { readContexts } from "../contexts/contexts-file.js";
+import { readContexts } from "@flotilla/client/context";
 import type { Environment } from "../global-options.js";
 
 /**

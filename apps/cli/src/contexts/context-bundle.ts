@@ -1,52 +1,9 @@
-import { createHash, createPrivateKey, X509Certificate } from "node:crypto";
+import { createHash } from "node:crypto";
 import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { deflateSync, inflateSync } from "node:zlib";
-import { parseEndpoint } from "@flotilla/client";
-import { CliError } from "../errors.js";
+import type { ContextBundle, NamedContext } from "@flotilla/client/context";
 import type { Environment } from "../global-options.js";
-import { certificatesDirectory, type NamedContext } from "./contexts-file.js";
-
-const PREFIX = "flc1_";
-const BYTES_MAX = 64 * 1_024;
-
-/** Everything that a client needs to reach a cluster. Certificates and key are PEM. */
-export interface ContextBundle {
-  readonly name: string;
-  readonly endpoints: readonly string[];
-  readonly ca: string;
-  readonly certificate: string;
-  readonly key: string;
-}
-
-/** Encodes a bundle as one word that is safe in shells and CI variables. */
-export function encodeBundle(bundle: ContextBundle): string {
-  return PREFIX + deflateSync(JSON.stringify(bundle)).toString("base64url");
-}
-
-/** Decodes a bundle, given alone or with its import command. White space in it is ignored. */
-export function decodeBundle(text: string): ContextBundle {
-  try {
-    const [, encoded = ""] =
-      new RegExp(`${PREFIX}([\\w-]+)$`).exec(text.replaceAll(/\s/g, "")) ?? [];
-    const json = inflateSync(Buffer.from(encoded, "base64url"), { maxOutputLength: BYTES_MAX });
-    const bundle = JSON.parse(json.toString("utf8")) as ContextBundle;
-    const certificate = new X509Certificate(bundle.certificate);
-    const isUsable =
-      /^[\w.@-]+$/.test(bundle.name) &&
-      bundle.endpoints.every((url) => parseEndpoint(url).type === "tcp") &&
-      certificate.checkIssued(new X509Certificate(bundle.ca)) &&
-      certificate.checkPrivateKey(createPrivateKey(bundle.key));
-    if (isUsable) return bundle;
-    throw new Error("its parts do not belong together");
-  } catch (cause) {
-    throw new CliError("cannot import the context: it is incomplete or mistyped", {
-      hint: `give the whole word that starts with ${PREFIX}, as flotilla context create prints it`,
-      exitCode: 2,
-      cause,
-    });
-  }
-}
+import { certificatesDirectory } from "./contexts-file.js";
 
 /** Writes a bundle's certificates and key beside the contexts file, and returns its context. */
 export function storeBundle(environment: Environment, bundle: ContextBundle): NamedContext {

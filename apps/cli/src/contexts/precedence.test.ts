@@ -3,9 +3,9 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { readContexts } from "@flotilla/client/context";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { main } from "../main.js";
-import { readContexts } from "./contexts-file.js";
 
 /** A mock API server with no machines that records the tokens it receives. */
 async function startNode(): Promise<{ readonly url: string; readonly shown: unknown[] }> {

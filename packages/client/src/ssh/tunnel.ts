@@ -1,11 +1,11 @@
 import { spawn } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ConnectionOptions, Endpoint } from "@flotilla/client";
-import { CliError } from "../errors.js";
-import { IS_WINDOWS } from "../windows.js";
+import type { ConnectionOptions } from "../connection.js";
+import type { Endpoint } from "../endpoint.js";
+import { ClientError } from "../errors.js";
 import { type SshOptions, sshArguments, sshHost } from "./ssh-options.js";
 
 const LOOK_MS = 20;
@@ -20,10 +20,10 @@ export function throughTunnel(
 ): Pick<ConnectionOptions, "reach"> {
   const { tunnel } = ssh;
   if (tunnel === undefined) return {};
-  if (IS_WINDOWS) {
-    throw new CliError("--tunnel needs Unix sockets, which Node does not have on Windows", {
+  if (sep === "\\") {
+    const message = "--tunnel needs Unix sockets, which Node does not have on Windows";
+    throw new ClientError("bad-context", message, {
       hint: "forward the API's port with ssh -L, and give its local address with --endpoint",
-      exitCode: 2,
     });
   }
   const ways = new Map<string, Promise<Endpoint>>();
@@ -103,11 +103,10 @@ async function openTunnel(
   return { type: "unix", path, ...tls, text: `${endpoint.text} through ${tunnel}` };
 }
 
-function noTunnel({ tunnel = "", username }: SshOptions, errorText: string): CliError {
+function noTunnel({ tunnel = "", username }: SshOptions, errorText: string): ClientError {
   const { host, port } = sshHost(tunnel);
   const user = username === undefined ? "" : `${username}@`;
-  return new CliError(`--tunnel: cannot connect through ${tunnel}`, {
-    code: "unreachable",
+  return new ClientError("no-tunnel", `--tunnel: cannot connect through ${tunnel}`, {
     details: errorText.trim().split("\n").filter(Boolean),
     hint: `try: ${["ssh", ...port, `${user}${host}`].join(" ")}`,
   });

@@ -1,3 +1,4 @@
+import { ClientError } from "@flotilla/client";
 import { type Command, Option } from "commander";
 import type { ContextOf } from "../../context.js";
 import { CliError, Exit } from "../../errors.js";
@@ -39,6 +40,9 @@ export function addDocker(program: Command, context: ContextOf, environment: Env
         context,
         environment,
       )(load)(...given).catch((error: unknown) => {
+        if (ClientError.is(error) && error.code === "bad-context") {
+          throw new CliError(error.message, { hint: error.hint, cause: error });
+        }
         throw error instanceof CliError && error.exitCode === 2
           ? Object.assign(error, { exitCode: 1 })
           : error;

@@ -1,15 +1,11 @@
 import { generateKeyPairSync } from "node:crypto";
 import { text as readAll } from "node:stream/consumers";
 import type { ClientCertificateInfo, Role } from "@flotilla/client";
+import { decodeBundle, encodeBundle, readContexts } from "@flotilla/client/context";
 import { type Command, Option } from "commander";
 import type { Context, ContextOf } from "../../context.js";
-import {
-  decodeBundle,
-  deleteStoredFiles,
-  encodeBundle,
-  storeBundle,
-} from "../../contexts/context-bundle.js";
-import { readContexts, writeContexts } from "../../contexts/contexts-file.js";
+import { deleteStoredFiles, storeBundle } from "../../contexts/context-bundle.js";
+import { writeContexts } from "../../contexts/contexts-file.js";
 import { isRenewable, renewFiles } from "../../contexts/renewal.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";

@@ -3,10 +3,10 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import type { UpdateStatus } from "@flotilla/client";
+import { contextsPath } from "@flotilla/client/context";
 import { messageOf } from "@flotilla/internal";
 import { createSigningKey, type PublicKey, parsePublicKey } from "@flotilla/update";
 import type { Context } from "../../context.js";
-import { contextsPath } from "../../contexts/contexts-file.js";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 

@@ -1,15 +1,16 @@
 import { hostname } from "node:os";
 import type { Client } from "@flotilla/client";
+import { decodeBundle } from "@flotilla/client/context";
+import type { SshOptions } from "@flotilla/client/ssh";
 import type { Command } from "commander";
 import type { Context } from "../../../context.js";
-import { decodeBundle, storeBundle } from "../../../contexts/context-bundle.js";
+import { storeBundle } from "../../../contexts/context-bundle.js";
 import { createOutput } from "../../../create-context.js";
 import { CliError } from "../../../errors.js";
 import { type Environment, type GlobalOptions, sshOptions } from "../../../global-options.js";
 import type { Output } from "../../../output/output.js";
 import { printable } from "../../../output/printable.js";
 import { readLogins, saveLogin } from "../../../ssh/logins.js";
-import type { SshOptions } from "../../../ssh/ssh-options.js";
 import { droppedWarning, ufwWarning, webServerWarning } from "./obstacles.js";
 import {
   daemonSettings,

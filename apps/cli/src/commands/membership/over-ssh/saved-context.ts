@@ -1,13 +1,18 @@
 import { existsSync, readFileSync } from "node:fs";
 import { type Client, createClient } from "@flotilla/client";
+import {
+  endpointsOf,
+  type NamedContext,
+  readContexts,
+  readCredentials,
+} from "@flotilla/client/context";
+import type { SshOptions } from "@flotilla/client/ssh";
+import { throughTunnel } from "@flotilla/client/ssh";
 import { messageOf } from "@flotilla/internal";
 import { deleteStoredFiles } from "../../../contexts/context-bundle.js";
-import { type NamedContext, readContexts, writeContexts } from "../../../contexts/contexts-file.js";
-import { endpointsOf } from "../../../endpoints.js";
+import { writeContexts } from "../../../contexts/contexts-file.js";
 import { CliError } from "../../../errors.js";
-import { credentials, type Environment } from "../../../global-options.js";
-import type { SshOptions } from "../../../ssh/ssh-options.js";
-import { throughTunnel } from "../../../ssh/tunnel.js";
+import type { Environment } from "../../../global-options.js";
 import type { Server } from "./server.js";
 
 const REQUEST_MS = 10_000;
@@ -36,7 +41,7 @@ export function clientOf(context: NamedContext, ssh: SshOptions): Client {
   return createClient({
     endpoints: endpointsOf(endpoint),
     timeoutMs: REQUEST_MS,
-    ...credentials(context),
+    ...readCredentials(context),
     ...throughTunnel({ ...direct, ...(tunnel && { tunnel }), ...(username && { username }) }),
   });
 }

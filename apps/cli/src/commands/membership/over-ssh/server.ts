@@ -2,16 +2,16 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { pipeline } from "node:stream/promises";
-import { CliError } from "../../../errors.js";
-import { printable } from "../../../output/printable.js";
-import type { Login } from "../../../ssh/logins.js";
 import {
   directHost,
   type SshOptions,
   sshArguments,
   sshHost,
   throughGate,
-} from "../../../ssh/ssh-options.js";
+} from "@flotilla/client/ssh";
+import { CliError } from "../../../errors.js";
+import { printable } from "../../../output/printable.js";
+import type { Login } from "../../../ssh/logins.js";
 
 /** A script's output starts after this line. A login shell may print anything before it. */
 const STARTED = "flotilla-script-started";

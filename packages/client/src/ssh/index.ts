@@ -1,0 +1,9 @@
+export {
+  directHost,
+  type SshOptions,
+  type SshUse,
+  sshArguments,
+  sshHost,
+  throughGate,
+} from "./ssh-options.js";
+export { throughTunnel } from "./tunnel.js";
