@@ -26,13 +26,61 @@ export function protectionTests(started: () => Awaited<ReturnType<typeof startCa
     expect(await status("a.test", { from: "127.0.0.2", headers })).toBe(403);
   });
 
+  it("refuses a client whose address a trusted proxy gives in an unreadable form", async () => {
+    const { serve, status } = started();
+    const settings = { trustedProxies: ["127.0.0.8/29"] };
+    await serve(["a.test allow=127.0.0.0/8,10.0.0.0/8,2001:db8:1::/48", "b.test"], { settings });
+    const from = (chain: string) => ({ from: "127.0.0.9", headers: { "x-forwarded-for": chain } });
+    const expected = {
+      "[2001:db8:2::5]:50000": 403,
+      "[2001:db8:1::5]:50000": 200,
+      "10.0.0.1, [2001:db8:2::5]:50000": 403,
+      "10.0.0.1, [2001:db8:2::5]": 403,
+      unknown: 403,
+      "10.0.0.1, unknown": 403,
+      "10.0.0.1, 10.0.0.256": 403,
+      "10.0.0.1, unknown, 127.0.0.10": 403,
+      "unknown, 127.0.0.9": 403,
+      [`192.0.2.1${", 127.0.0.10".repeat(8)}`]: 403,
+      "unknown, 10.0.0.1:80, 127.0.0.10": 200,
+      "127.0.0.10": 200,
+    };
+    const statuses = {};
+    for (const chain of Object.keys(expected))
+      statuses[chain] = await status("a.test", from(chain));
+    expect(statuses).toEqual(expected);
+    expect(await status("b.test", from("unknown"))).toBe(200);
+  });
+
+  it("asks the authentication service on a new connection each time", async () => {
+    const { serve, status, backend } = started();
+    const asked = [];
+    await serve([`a.test ${AUTH}`], { auth: [await backend(authService(asked))] });
+    await status("a.test");
+    expect(asked).toMatchObject([{ headers: { connection: "close" } }]);
+  });
+
+  it("sets its own limit for request headers", async () => {
+    const config = await started().serve(["a.test"]);
+    expect(config.apps.http.servers.http.max_header_bytes).toBe(2 ** 20);
+  });
+
+  it("adds no slash to the redirect of a stripped path", async () => {
+    const { serve, get } = started();
+    await serve(["a.test/old strip=yes redirect=https://b.test/new"]);
+    for (const rest of ["", "?a=b", "/", "/x?y"]) {
+      expect((await get(`a.test/old${rest}`)).headers.location).toBe(`https://b.test/new${rest}`);
+    }
+  });
+
   it("asks the authentication service, and passes on only its headers", async () => {
     const { serve, get, backend } = started();
     const asked = [];
     await serve([`a.test/app strip=yes ${AUTH}`, "a.test"], {
       auth: [await backend(authService(asked))],
     });
-    const claims = { "remote-user": "root", "remote-groups": "admins", remote_user: "root" };
+    const spellings = { remote_user: "root", "remote.user": "root" };
+    const claims = { "remote-user": "root", "remote-groups": "admins", ...spellings };
     const refused = await get("a.test/app", { headers: claims });
     expect(refused).toMatchObject({ status: 401, headers: { "x-login": "here" } });
 

@@ -45,6 +45,14 @@ it("reports a missing Caddy only while a unit declares a host name", () => {
   expect(findings()).toEqual([]);
 });
 
+it("does not advise installing Caddy while machines are unreachable", () => {
+  const { view, put } = cluster();
+  view.machines.clear();
+  put(view.records.roster, "m", { name: "n1" });
+  const [{ hint }] = ingressFindings(view, new ClusterRoutes(view, new UnitModels()), 0);
+  expect(hint).toBe("bring back the machines that are down: n1");
+});
+
 it("reports the younger of two units that were accepted concurrently", () => {
   const { view, put, findings } = cluster();
   put(view.units, "api.service", view.units.get("web.service").value);

@@ -1,6 +1,7 @@
 import { type Finding, INGRESS_UNIT, machineDown, unitDown } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { downMachines } from "../../state/roster.js";
 import { dnsFor, wantedBy } from "./certificates/wanted.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { olderMachines, UPGRADE_HINT } from "./older-machines.js";
@@ -35,6 +36,17 @@ function proxyFindings(view: ClusterView): Finding[] {
   const machines = [...view.machines.values()]
     .map(({ value }) => value)
     .filter(({ capabilities }) => capabilities?.includes(INGRESS_CAPABILITY));
+  const down = downMachines(view);
+  if (machines.length === 0 && down.length > 0) {
+    // The capabilities of a machine that is down are not known.
+    const names = down.map(({ name }) => name);
+    const what = "units declare Ingress=, but no reachable machine can run Caddy";
+    const hint = `bring back the machines that are down: ${names.join(", ")}`;
+    const causedBy = names.map((name) => machineDown(name));
+    return [
+      { severity: "error", code: "ingress-no-caddy", where: "cluster", what, hint, causedBy },
+    ];
+  }
   if (machines.length === 0) {
     const what = "units declare Ingress=, but no machine can run Caddy";
     const hint =

@@ -18,7 +18,15 @@ it.each([
   [`${both}hunter2`, "line 3 is not of the form USER:HASH"],
   [
     "ann:$apr1$r31.....$HqJZimcKQFAMYayBlzkrA/",
-    "line 1 has no bcrypt hash with a cost from 4 to 17",
+    "line 1 has an MD5 hash, which htpasswd makes without -B",
+  ],
+  [
+    both.split("$").join("$$"),
+    "line 1 has $$ in its hash, as in a Traefik label; write each $ once",
+  ],
+  [
+    both.replace("\n", ","),
+    "line 1 has users that are joined by commas; write one user on each line",
   ],
   [`ann:${password.replace("04", "31")}`, "line 1 has no bcrypt hash with a cost from 4 to 17"],
   [`{env.HOME}:${password}`, "line 1 has an invalid user name"],

@@ -10,6 +10,18 @@ const BCRYPT = /^\$2[aby]\$(0[4-9]|1[0-7])\$[./A-Za-z0-9]{53}$/;
 /** Caddy would expand a placeholder in a name. */
 const NAME = /^[^{}\p{Cc}\ufffd]+$/u;
 
+/** The usual mistakes, by what they leave in the place of the hash. */
+const MISTAKES: readonly (readonly [RegExp, string])[] = [
+  [/^\$+(apr)?1\$/, "has an MD5 hash, which htpasswd makes without -B"],
+  [/^\$\$/, "has $$ in its hash, as in a Traefik label; write each $ once"],
+  [/^\$.*,/, "has users that are joined by commas; write one user on each line"],
+];
+
+function hashProblem(hash: string): string {
+  const [, problem] = MISTAKES.find(([pattern]) => pattern.test(hash)) ?? [];
+  return problem ?? "has no bcrypt hash with a cost from 4 to 17";
+}
+
 /** Reads htpasswd lines. Its errors quote nothing, because a wrong line may be a password. */
 export function readHtpasswd(value: Uint8Array): Account[] {
   const isUtf16 = value[0] === 0xff && value[1] === 0xfe;
@@ -23,7 +35,7 @@ export function readHtpasswd(value: Uint8Array): Account[] {
     const problem =
       (!line.includes(":") && "is not of the form USER:HASH") ||
       (!NAME.test(username) && "has an invalid user name") ||
-      (!BCRYPT.test(password) && "has no bcrypt hash with a cost from 4 to 17") ||
+      (!BCRYPT.test(password) && hashProblem(password)) ||
       (accounts.has(username) && "repeats a user name");
     if (problem) throw new Error(`line ${index + 1} ${problem}`);
     accounts.set(username, { username, password });

@@ -32,6 +32,8 @@ const LOCAL = "POST /flotilla/v1/local/ingress-log";
 const LINES_MAX = 10_000;
 /** Reading both files of a log takes a few seconds on a slow machine. */
 const READ_MS = 15_000;
+/** In a cursor, this name has the time of the first call. Older managers pass it on as a machine's. */
+const BEGAN = "began";
 
 const Selection = v.object({
   lines: v.number(),
@@ -73,8 +75,11 @@ export function logRoutes(router: Router, options: LogRoutesOptions): void {
     );
 }
 
-/** A cursor is `MACHINE:INODE:OFFSET,…`. A machine that does not answer keeps its position. */
-async function collect(
+/**
+ * A cursor is `MACHINE:INODE:OFFSET,…`. A machine that does not answer keeps its position. One
+ * that has none yet contributes only its requests since the first call.
+ */
+export async function collect(
   { view, peers }: LogRoutesOptions,
   selection: v.InferOutput<typeof Selection>,
   cursor: string | null,
@@ -84,6 +89,8 @@ async function collect(
   for (const [, id = "", ...rest] of (cursor ?? "").matchAll(/([^:,]+):(\d+):(\d+)/g)) {
     positions.set(id, [Number(rest[0]), Number(rest[1])]);
   }
+  const [, sinceMs = 0] = positions.get(BEGAN) ?? [];
+  if (sinceMs === 0) positions.set(BEGAN, [0, Date.now()]);
   const parts: IngressRequest[][] = [];
   const errors: string[] = [];
   const ask = async (machine: string): Promise<void> => {
@@ -94,7 +101,7 @@ async function collect(
     const body = { ...selection, from: positions.get(machine) };
     const answer = await peers.open(machine, { route: LOCAL, body, signal, timeoutMs: READ_MS });
     const { requests, position } = JSON.parse(await readText(answer)) as Part;
-    parts.push(requests);
+    parts.push(body.from ? requests : requests.filter(({ time }) => time >= sinceMs));
     positions.set(machine, position);
   };
   const proxies = [...view.records.ingressProxy.keys()];

@@ -47,6 +47,8 @@ export const ADMIN_HOST = "localhost";
 
 const ACCESS_LOGGER = "http.log.access";
 const LOG_FILE_MB = 10;
+/** The default of Caddy up to 2.11.4. Later versions have 16 KiB, which sign-on cookies can exceed. */
+const HEADER_BYTES_MAX = 2 ** 20;
 
 /** The configuration with which Caddy starts. `persist` would write the private keys to a file. */
 export function bootstrapConfig({ adminSocket }: ProxyPaths): object {
@@ -76,6 +78,7 @@ export function caddyConfig(input: CaddyInput): CaddyConfig {
     automatic_https: { disable: true },
     protocols: ["h1", "h2"],
     read_header_timeout: "30s",
+    max_header_bytes: HEADER_BYTES_MAX,
     ...(logFile !== undefined && { logs: {} }),
     ...context.client.server,
   };

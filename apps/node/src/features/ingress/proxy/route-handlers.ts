@@ -43,12 +43,22 @@ export function routeHandlers(rule: IngressRule, context: RouteContext): object[
     ...protection(rule, context),
     ...bodyLimit(rule),
     ...(rule.compress ? [{ handle: [encode()] }] : []),
+    ...(redirect && strip.length > 0 ? redirectOfPrefix(path, redirect) : []),
   ];
   const after = redirect ? [{ handle: [redirectTo(`${redirect}{http.request.uri}`)] }] : [];
   const isSpecial = !redirect && (rule.protocol ?? rule.affinity ?? rule.forwardAuth);
   const own = isSpecial ? forward(context, rule) : after;
   if (before.length + own.length === 0) return select;
   return [{ handler: "subroute", routes: [...before, { handle: select }, ...own] }];
+}
+
+/** Caddy turns the empty path that is left after stripping into a slash. */
+function redirectOfPrefix(path: string, location: string): object[] {
+  const query = "{http.request.uri.query}";
+  return [
+    { match: [{ path: [path], expression: `${query} == ''` }], handle: [redirectTo(location)] },
+    { match: [{ path: [path] }], handle: [redirectTo(`${location}?${query}`)] },
+  ];
 }
 
 function protection(rule: IngressRule, context: RouteContext): object[] {
@@ -68,8 +78,8 @@ function protection(rule: IngressRule, context: RouteContext): object[] {
     .filter((other) => other.host === host)
     .flatMap((other) => other.forwardAuth?.headers ?? [])
     .filter((name) => !/^(authorization|cookie)$/i.test(name));
-  // CGI and WSGI servers read an underscore as a dash.
-  if (trusted.length > 0) routes.push(removeHeaders([...trusted, "*_*"]));
+  // CGI and WSGI servers read an underscore as a dash, and PHP also a dot.
+  if (trusted.length > 0) routes.push(removeHeaders([...trusted, "*_*", "*.*"]));
   return forwardAuth ? [...routes, ...askService(forwardAuth, context)] : routes;
 }
 
@@ -91,6 +101,9 @@ function askService(auth: IngressForwardAuth, context: RouteContext): object[] {
   };
   const ask = {
     ...proxy(context, "auth", {
+      // Caddy keeps the address to dial in the request, where the backend's proxy overwrites it. A
+      // late dial would put a connection to the backend into this pool (caddyserver/caddy#7859).
+      transport: { keep_alive: { enabled: false } },
       set: {
         "X-Forwarded-Method": ["{http.request.method}"],
         "X-Forwarded-Uri": ["{http.request.uri}"],
