@@ -1,8 +1,10 @@
 import { isActiveDeployment } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
-import { IMAGE, service, startWorld } from "../../../test/support/deployment-world.js";
+import { startCheckpointWorld } from "../../../test/support/checkpoint-world.js";
+import { IMAGE, service } from "../../../test/support/deployment-world.js";
 import { digestOf } from "../../../test/support/image-state.js";
 import { resolveUnit } from "../../state/unit-resolver.js";
+import { projectData } from "../deployments/checkpoints/project-data.js";
 import { describeDeployment } from "../deployments/progress.js";
 import { isDue, judge } from "./decisions.js";
 import { autoUpdateFindings } from "./findings.js";
@@ -20,14 +22,14 @@ function app(name: string, setting?: string, more = {}) {
 }
 
 /** `registry.digest` is the registry's tag, and `tags.base` the cluster's. */
-async function startWatching(services) {
-  const world = await startWorld();
+async function startWatching(services, more = {}) {
+  const world = await startCheckpointWorld();
   for (const digest of [SECOND, THIRD])
     await world.put("image", digest, { platforms: [], size: 1 });
-  world.resolvers[0] = async ({ pins }) => ({
-    [`image:${TAG}`]: pins[`image:${TAG}`] ?? world.tags.base,
-  });
-  await world.up(services);
+  world.resolvers[0] = async ({ pins, content }) =>
+    content.includes(TAG) ? { [`image:${TAG}`]: pins[`image:${TAG}`] ?? world.tags.base } : {};
+  await world.up(services, more);
+  world.write("one");
   const registry = { digest: IMAGE, checks: 0, error: undefined };
   const tags = {
     async latest() {
@@ -47,6 +49,7 @@ async function startWatching(services) {
     ...world,
     tags,
     deploymentsOf,
+    dataOf: (project) => projectData(project, world),
     now: () => nowMs,
     signal: new AbortController().signal,
   };
@@ -59,13 +62,15 @@ async function startWatching(services) {
       await step();
       await eachTick();
       await world.tick();
+      await world.view.refresh();
     } while (
+      [...world.view.records.checkpoint.values()].some(({ value }) => value.staged) ||
       world.view.records.autoUpdate.get("shop").value.attempt ||
       deploymentsOf("shop").some(isActiveDeployment)
     );
   }
   const digests = () =>
-    new Set(Object.values(world.files()).map((one) => /sha256:\w+/.exec(one)[0]));
+    new Set(Object.values(world.files()).flatMap((one) => /sha256:\w+/.exec(one)?.[0] ?? []));
   /** Fails the first container that starts with this digest, before it is healthy. */
   const failing = (digest: string) => async () => {
     const { content, hash } = world.view.units.get("shop-web@1.service").value;
@@ -115,6 +120,25 @@ describe("automatic updates", () => {
     expect([world.digests(), world.findings()]).toEqual([new Set([THIRD]), []]);
   });
 
+  it("restart the dependants that up restarts, but none that is stopped", async () => {
+    const after = (name) => ({ needs: { [name]: "healthy" }, restartsAfter: [name] });
+    const world = await startWatching([
+      app("web", "hourly"),
+      service("proxy", after("web")),
+      service("edge", after("proxy")),
+      service("idle", after("web")),
+      service("other", { needs: { web: "healthy" } }),
+    ]);
+    await world.deploy({ action: "stop", services: ["idle"] });
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect(world.events.filter((one) => one.startsWith("start"))).toEqual([
+      "start web@1 v1",
+      "start proxy@1 v1",
+      "start edge@1 v1",
+    ]);
+  });
+
   it("only report with notify, and report a registry that fails", async () => {
     const world = await startWatching([app("web", "notify hourly"), app("api", "hourly")]);
     world.registry.error = new Error("no route");
@@ -156,6 +180,80 @@ describe("automatic updates", () => {
   });
 });
 
+describe("a failed automatic update", () => {
+  const DATA = "HealthCmd=true\nVolume=shop_uploads:/uploads";
+  const uploads = (world) => world.data()[1];
+  /** The new version changes the data, and then fails. */
+  async function failAfterMigration(world) {
+    world.registry.digest = SECOND;
+    await world.nextHour(async () => {
+      if (world.files()["shop-web@1.service"].includes(SECOND)) world.write("migrated");
+      await world.failing(SECOND)();
+    });
+    return world.findings()[0];
+  }
+
+  it("restores the data if only the new version has run since the checkpoint", async () => {
+    const proxy = service("proxy", { needs: { web: "healthy" } });
+    const world = await startWatching([app("web", "hourly", { lines: DATA }), proxy]);
+    const atCheckpoint = [];
+    world.hooks.around = (name, work) => {
+      if (name === "copy m1") atCheckpoint.push([...world.events]);
+      return work();
+    };
+    const { what } = await failAfterMigration(world);
+    expect(what).toContain("the previous version and its data were restored");
+    expect([uploads(world), world.digests()]).toEqual(["one", new Set([IMAGE])]);
+    // The old container takes no write that the checkpoint lacks.
+    expect(atCheckpoint[0]).toEqual(["stop web@1"]);
+  });
+
+  it("starts the old version again if the checkpoint fails", async () => {
+    const world = await startWatching([app("web", "hourly", { lines: DATA })]);
+    world.hooks.around = (name, work) =>
+      name === "copy m1" ? Promise.reject(new Error("no room")) : work();
+    expect((await failAfterMigration(world)).code).toBe("auto-update-blocked");
+    expect(world.view.desired.get("shop-web@1.service").value.state).toBe("launched");
+    expect(world.digests()).toEqual(new Set([IMAGE]));
+  });
+
+  it.for([
+    ["orders could write", [app("web", "hourly"), service("orders", { lines: DATA })], {}],
+    ["web could write", [app("web", "hourly", { lines: DATA, replicas: 2 })], {}],
+    [
+      "shop_uploads, which no checkpoint holds",
+      [app("web", "hourly", { lines: `${DATA}\nVolume=shop_db:/db` })],
+      { checkpointPolicy: { exclude: ["shop_uploads"] } },
+    ],
+  ])("only alerts, because %s", async ([why, services, more]) => {
+    const world = await startWatching(services, more);
+    const { what, hint } = await failAfterMigration(world);
+    expect([what, uploads(world)]).toEqual([expect.stringContaining(why), "migrated"]);
+    expect(hint).toMatch(/rollback 1 restores the code.*rollback --data 1 restores the data too/);
+  });
+
+  it("only alerts if a one-off container has written meanwhile", async () => {
+    const world = await startWatching([app("web", "hourly", { lines: DATA })]);
+    const content = `[Unit]\nDescription=One-off of Compose service web of project shop\n[Container]\nImage=localhost/base\nEnvironment=V=1 ACT=serve\n${DATA}\n`;
+    world.hooks.around = async (name, work) => {
+      if (name !== "copy m1") return work();
+      await world.put("unit", "shop-web-run.service", { content, hash: "run" });
+      await world.put("desired", "shop-web-run.service", { state: "launched" });
+      return work();
+    };
+    expect((await failAfterMigration(world)).what).toContain("was not rolled back");
+  });
+
+  it("restores only the code of a service that cannot reach the data", async () => {
+    const orders = service("orders", { lines: DATA });
+    const apart = { ...orders, content: orders.content.replace("shop_default", "shop_back") };
+    const world = await startWatching([app("web", "hourly"), apart]);
+    expect((await failAfterMigration(world)).what).toContain("the previous version was restored");
+    expect([uploads(world), world.digests()]).toEqual(["migrated", new Set([IMAGE])]);
+    expect(world.events).not.toContain("stop orders@1");
+  });
+});
+
 it.each([
   ["02:59", undefined, false],
   ["03:00", undefined, true],
@@ -180,7 +278,6 @@ const failed = {
 
 it.each([
   [[failed], { type: "restore", data: true }],
-  [[{ ...failed, checkpointOf: undefined }], { type: "restore", data: false }],
   [[{ ...failed, services: [{}, { wasHealthy: true }] }], { type: "kept" }],
   [[failed, { id: "b", phase: "done" }], { type: "kept" }],
   [[failed, { id: "a-undo", phase: "failed" }], { type: "kept" }],
@@ -188,5 +285,5 @@ it.each([
   [[{ ...failed, failure: { code: "checkpoint-failed" } }], { type: "unchanged" }],
   [[], { type: "unchanged" }],
 ])("case %# of a failed update has its verdict", (deployments, verdict) => {
-  expect(judge({ id: "a" }, deployments)).toMatchObject(verdict);
+  expect(judge({ id: "a" }, deployments, { type: "data" })).toMatchObject(verdict);
 });

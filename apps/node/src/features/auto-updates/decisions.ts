@@ -1,6 +1,7 @@
 import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
 import { nextDate, parseCalendar } from "@flotilla/units";
 import type { Attempt, ImageRecord } from "./records.js";
+import type { Recourse } from "./recourse.js";
 
 /** An update is for the chosen hour, so a time that was missed is made up for only this long. */
 const GRACE_MS = 3_600_000;
@@ -19,6 +20,11 @@ export function isDue(schedules: readonly string[], record: ImageRecord, now: nu
   return hasElapsed(failedAt) || (now >= failedAt + RETRY_MS && hasElapsed(checkedAt));
 }
 
+/** Returns the revision that an update has replaced. */
+export function revisionBefore(attempt: Attempt, update: DeploymentInfo | undefined): number {
+  return update?.checkpointOf ?? (update?.revision ?? attempt.revision + 1) - 1;
+}
+
 /** The next step of an update, or its result. */
 export type Verdict =
   | { readonly type: "wait" | "updated" | "cancelled" }
@@ -31,6 +37,7 @@ export type Verdict =
 export function judge(
   { id }: Pick<Attempt, "id">,
   deployments: readonly DeploymentInfo[],
+  recourse: Recourse,
 ): Verdict {
   const update = deployments.find((one) => one.id === id);
   const undo = deployments.find((one) => one.id === `${id}-undo`);
@@ -52,5 +59,6 @@ export function judge(
   if (deployments.at(-1) !== update || code === "superseded") {
     return kept("it was not rolled back, because another client has changed the project");
   }
-  return { type: "restore", cause, data: update.checkpointOf !== undefined };
+  if (recourse.type === "none") return kept(`it was not rolled back, because ${recourse.why}`);
+  return { type: "restore", cause, data: recourse.type === "data" };
 }

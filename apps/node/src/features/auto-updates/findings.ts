@@ -1,7 +1,7 @@
 import type { DeploymentInfo, Finding } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
-import type { Verdict } from "./decisions.js";
-import type { ImageRecord } from "./records.js";
+import { revisionBefore, type Verdict } from "./decisions.js";
+import type { Attempt, ImageRecord } from "./records.js";
 import type { Watch } from "./watches.js";
 
 type Notice = NonNullable<ImageRecord["notice"]>;
@@ -11,6 +11,7 @@ type Image = Pick<Watch, "reference" | "pinned">;
 export interface UpdateFacts extends Image {
   readonly project: string;
   readonly digest: string;
+  readonly attempt: Attempt;
   readonly update: DeploymentInfo | undefined;
   readonly undo: DeploymentInfo | undefined;
 }
@@ -53,25 +54,45 @@ export function blockedNotice({ reference, pinned }: Image, cause: string): Noti
 
 /** Describes a new version that has failed. */
 export function failedNotice(
-  { project, reference, digest, pinned, update, undo }: UpdateFacts,
+  facts: UpdateFacts,
   verdict: Extract<Verdict, { cause: string }>,
 ): Notice {
-  const compose = `flotilla compose -p ${project}`;
-  const rollback = `${compose} rollback${update?.checkpointOf ? ` --data ${update.checkpointOf}` : ""}`;
-  const hasData = undo?.checkpointOf !== undefined;
+  const { project, reference, digest, pinned, update, undo } = facts;
   const failed = update?.services.find(({ failure }) => failure)?.service;
-  const logs = `${compose} logs${failed ? ` ${failed}` : ""} shows why it failed`;
+  const logs = `flotilla compose -p ${project} logs${failed ? ` ${failed}` : ""} shows why it failed`;
+  const hasData = undo?.checkpointOf !== undefined;
   const replaced = hasData ? `; the data that it left is checkpoint ${undo.checkpointOf}` : "";
   const [result, hint] =
     verdict.type === "kept"
-      ? [verdict.why, `${logs}; ${rollback} returns to the state before it`]
+      ? [verdict.why, [logs, ...waysBack(facts)].join("; ")]
       : [
           `the previous version${hasData ? " and its data were" : " was"} restored`,
           `nothing needs doing; ${logs}${replaced}`,
         ];
   const what = `the update to ${reference} (${short(digest)}) failed, and ${result}: ${verdict.cause}`;
   return {
-    ...{ code: "auto-update-failed", digest, pinned, what: what.slice(0, TEXT_MAX) },
+    code: "auto-update-failed",
+    digest,
+    pinned,
+    what: what.slice(0, TEXT_MAX),
     hint: `${hint}; this image is not tried again`,
   };
+}
+
+/** Returns the commands among which a person must choose. */
+function waysBack({ project, update, attempt }: UpdateFacts): string[] {
+  const compose = `flotilla compose -p ${project}`;
+  const revision = revisionBefore(attempt, update);
+  const ways = [`${compose} rollback ${revision} restores the code and keeps the present data`];
+  // A service that was stopped for the checkpoint stays so if the job before it has failed.
+  const skipped = update?.services.filter(({ state }) => state === "skipped") ?? [];
+  if (attempt.recourse?.type === "data" && skipped.length > 0) {
+    const names = skipped.map(({ service }) => service).join(" ");
+    ways.push(`after that, ${compose} start ${names} starts what the update has stopped`);
+  }
+  if (update?.checkpointOf !== undefined) {
+    const effect = "restores the data too, and discards what was written since";
+    ways.push(`${compose} rollback --data ${revision} ${effect}`);
+  }
+  return ways;
 }

@@ -1,6 +1,7 @@
 import { messageOf } from "@flotilla/internal";
 import type { Controller } from "../../engine/engine.js";
 import { backupsFeature, isPaused } from "../backups/index.js";
+import { dataFeature } from "../data/index.js";
 import { type Deployments, deploymentsFeature } from "../deployments/index.js";
 import type { Feature, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
@@ -28,6 +29,7 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
   kinds: AUTO_UPDATE_KINDS,
   needs: {
     backups: backupsFeature,
+    data: dataFeature,
     deployments: deploymentsFeature,
     images: imagesFeature,
     projects: projectsFeature,
@@ -43,6 +45,7 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
           log: context.log.child({ part: "auto-updates" }),
           deployer: deployments.deployer(resolvers),
           deploymentsOf: deployments.list,
+          dataOf: deployments.dataOf,
         };
         engine?.addController("auto-updates", autoUpdateController(parts));
       },

@@ -1,5 +1,6 @@
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
+import type { Recourse } from "./recourse.js";
 
 const ImageSchema = fields({
   /** The last successful check, in milliseconds since the epoch. */
@@ -20,6 +21,12 @@ const ImageSchema = fields({
   ),
 });
 
+const RecourseSchema: v.GenericSchema<Recourse> = v.union([
+  fields({ type: v.literal("code") }),
+  fields({ type: v.literal("data"), stopFirst: v.array(v.string()) }),
+  fields({ type: v.literal("none"), why: v.string() }),
+]);
+
 const AttemptSchema = fields({
   reference: v.string(),
   /** The new digest, and the one that it replaces. */
@@ -30,6 +37,11 @@ const AttemptSchema = fields({
   /** The revision before it. */
   revision: v.number(),
   isConfined: v.boolean(),
+  /** When it began, in milliseconds since the epoch. */
+  at: v.exactOptional(v.number()),
+  /** The services that get the new image, and how their failure can be undone. */
+  updated: v.exactOptional(v.array(fields({ unit: v.string(), overlaps: v.boolean() }))),
+  recourse: v.exactOptional(RecourseSchema),
 });
 
 const AutoUpdateSchema = fields({

@@ -7,13 +7,14 @@ import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, putOp } from "../../state/registry.js";
-import type { Deployer } from "../deployments/index.js";
+import type { Deployer, ProjectData } from "../deployments/index.js";
 import type { FeatureContext } from "../feature.js";
 import type { ImageTags } from "../images/index.js";
 import { deployedGroups, type Ownership, type UnitGroup } from "../projects/index.js";
-import { isDue, judge, type Verdict } from "./decisions.js";
+import { isDue, judge, revisionBefore, type Verdict } from "./decisions.js";
 import { availableNotice, blockedNotice, failedNotice } from "./findings.js";
 import type { Attempt, AutoUpdateRecord, ImageRecord } from "./records.js";
+import { type Recourse, recourseOf, weaker } from "./recourse.js";
 import { servicesToUpdate, type Watch, watchesOf } from "./watches.js";
 
 /** The parts of the daemon that {@link Updater} uses. */
@@ -24,6 +25,7 @@ export interface UpdaterOptions
   readonly deployer: Pick<Deployer, "submit">;
   /** Lists a project's last deployments, oldest first. */
   readonly deploymentsOf: (project: string) => readonly DeploymentInfo[];
+  readonly dataOf: (project: string) => ProjectData;
   /** Milliseconds since the epoch. */
   readonly now: () => number;
   readonly signal: AbortSignal;
@@ -111,22 +113,43 @@ export class Updater {
     digest: string,
     groups: readonly UnitGroup[],
   ): Promise<void> {
-    const { view, ownership, tags, deployer, deploymentsOf, signal } = this.#options;
+    const { view, ownership, tags, deployer, deploymentsOf, dataOf, signal } = this.#options;
     const { reference, pinned: previous, isConfined } = watch;
     const project = this.#project;
     const after = deploymentsOf(project).at(-1)?.id ?? "";
-    const revision = ownership.project(project)?.revision ?? 0;
-    const attempt = { reference, digest, previous, id: randomUUID(), revision, isConfined };
-    const services = servicesToUpdate(groups, reference, (unit) => {
+    const { revision = 0, services: settings = {} } = ownership.project(project) ?? {};
+    const services = servicesToUpdate(groups, reference, settings, (unit) => {
       const { atOnce, surge = false } = view.rollouts.get(unit)?.value.strategy ?? {};
       return atOnce === undefined ? undefined : { atOnce, surge };
     });
+    const updated = services.updated.map(({ unit, instances, update }) => ({
+      unit,
+      overlaps: instances.length > 1 || instances.includes(unit) || update?.surge === true,
+    }));
+    const attempt = {
+      reference,
+      digest,
+      previous,
+      id: randomUUID(),
+      revision,
+      isConfined,
+      updated,
+    };
     await this.#write({ ...record, attempt });
     try {
       const caller = this.#caller(attempt);
       if ((await tags.pull(reference, caller, signal)) !== digest)
         throw new Error("the tag has moved again");
-      const request = { action: "up", services, checkpoint: true } as const;
+      const at = this.#options.now();
+      const recourse = recourseOf(updated, dataOf(project), at);
+      await this.#write({ ...record, attempt: { ...attempt, at, recourse } });
+      const request = {
+        action: "up",
+        services: [...services.updated, ...services.dependants],
+        checkpoint: true,
+        isUnattended: true,
+        stopFirst: recourse.type === "data" ? recourse.stopFirst : [],
+      } as const;
       await deployer.submit(project, attempt.id, { request, after }, caller);
     } catch (error) {
       signal.throwIfAborted();
@@ -139,12 +162,13 @@ export class Updater {
   async #follow(record: AutoUpdateRecord, attempt: Attempt): Promise<void> {
     const { view, deployer, deploymentsOf } = this.#options;
     const deployments = deploymentsOf(this.#project);
-    const verdict = judge(attempt, deployments);
+    const recourse = this.#recourse(attempt);
+    const verdict = judge(attempt, deployments, recourse);
     if (verdict.type === "wait") return;
     if (verdict.type !== "restore") return this.#finish(record, attempt, verdict);
     const { id } = attempt;
     const update = deployments.find((one) => one.id === id);
-    const revision = update?.checkpointOf ?? (update?.revision ?? attempt.revision + 1) - 1;
+    const revision = revisionBefore(attempt, update);
     const request = { action: "rollback", revision, data: verdict.data } as const;
     try {
       await deployer.submit(
@@ -156,7 +180,7 @@ export class Updater {
     } catch (error) {
       if (!NodeError.is(error) || error.code === "store-unavailable") throw error;
       await view.refresh();
-      if (judge(attempt, deploymentsOf(this.#project)).type !== "restore") return;
+      if (judge(attempt, deploymentsOf(this.#project), recourse).type !== "restore") return;
       const why = `its rollback was refused: ${error.message}`;
       return this.#finish(record, attempt, { type: "kept", cause: verdict.cause, why });
     }
@@ -177,7 +201,7 @@ export class Updater {
       deploymentsOf(project).find((d) => d.id === one),
     );
     const tried = { ...known, tried: [...known.tried, digest].slice(-TRIED_MAX) };
-    const facts = { project, reference, digest, pinned, update, undo };
+    const facts = { project, reference, digest, pinned, update, undo, attempt };
     const image =
       verdict.type === "unchanged"
         ? { ...known, failedAt: now(), notice: blockedNotice(facts, verdict.cause) }
@@ -199,6 +223,10 @@ export class Updater {
     );
     if (to !== digest && (to !== previous || (isWanted && !isConfined))) return;
     await tags.move(reference, to === digest ? previous : digest, to, this.#caller(attempt));
+  }
+
+  #recourse({ recourse, updated = [], at = 0 }: Attempt): Recourse {
+    return weaker(recourse, recourseOf(updated, this.#options.dataOf(this.#project), at));
   }
 
   #isHealthy(unit: string): boolean {

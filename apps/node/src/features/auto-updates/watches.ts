@@ -1,11 +1,12 @@
-import { splitPins, type WantedService } from "@flotilla/client";
+import { type ServiceUpdate, splitPins, type WantedService } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { type AutoUpdate, parseUnitFile, readAutoUpdate, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import { isConfined } from "../../state/confined.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { UnitResolver } from "../../state/unit-resolver.js";
-import type { UnitGroup } from "../projects/index.js";
+import type { ServiceSettings } from "../deployments/index.js";
+import { describeServices, type UnitGroup } from "../projects/index.js";
 
 /** An image tag that services of a project ask to have checked. */
 export interface Watch {
@@ -57,42 +58,76 @@ export function watchesOf(groups: readonly UnitGroup[]): Watch[] {
   return [...watches.values()];
 }
 
-/**
- * Returns the services that an update deploys: all that use the tag and are not stopped, so that a
- * job migrates the data for the version that follows it.
- */
+/** The services of an update. */
+export interface UpdateServices {
+  /** All that use the tag and are not stopped, so that a job migrates the data for its version. */
+  readonly updated: WantedService[];
+  /** Those that `depends_on` restarts after them. They keep their files. */
+  readonly dependants: WantedService[];
+}
+
+/** Returns the services that an update of a tag deploys, with the settings of the last `up`. */
 export function servicesToUpdate(
   groups: readonly UnitGroup[],
   reference: string,
-  lastPace: (
-    unit: string,
-  ) => Pick<NonNullable<WantedService["update"]>, "atOnce" | "surge"> | undefined,
-): WantedService[] {
-  return usersOf(groups, reference).flatMap((group): WantedService | [] => {
-    const { name, service, content, units } = group;
-    const timer = groups.find((one) => one.service === service && one.name.endsWith(".timer"));
-    if (!Object.values((timer ?? group).units).includes("launched")) return [];
-    const models = containersOf(group).map(({ model }) => model);
-    const isJob = models.every((model) => model.service?.type === "oneshot");
-    const checks = models.map(({ container }) => container?.health);
-    const checksMs = checks.map(
-      (one) => (one?.startPeriodMs ?? 0) + (one?.intervalMs ?? 0) * (one?.retries ?? 3),
-    );
+  settings: ServiceSettings,
+  lastPace: (unit: string) => Pick<ServiceUpdate, "atOnce" | "surge"> | undefined,
+): UpdateServices {
+  const timerOf = ({ service }: UnitGroup): UnitGroup | undefined =>
+    groups.find((one) => one.service === service && one.name.endsWith(".timer"));
+  const running = groups
+    .filter(({ name }) => !name.endsWith(".timer"))
+    .filter((group) => Object.values((timerOf(group) ?? group).units).includes("launched"));
+  const wanted = (group: UnitGroup): WantedService => {
+    const { name, content, units } = group;
+    const timer = timerOf(group);
+    const { update = guessedUpdate(group, lastPace(name)), ...rest } = settings[name] ?? {};
     return {
+      ...rest,
       unit: name,
       content: splitPins(content).source,
       instances: Object.keys(units),
       ...(timer && { timer: { unit: timer.name, content: splitPins(timer.content).source } }),
-      update: {
-        ...{ atOnce: 1, surge: false, ...lastPace(name) },
-        healthyMs: isJob ? JOB_DEADLINE_MS : MONITOR_MS,
-        deadlineMs: isJob ? JOB_DEADLINE_MS : Math.max(DEADLINE_MS, ...checksMs),
-        // The old version must not start on data that the new one has migrated.
-        revert: false,
-        strict: checks.some((one) => one?.startPeriodMs !== undefined),
-      },
+      // The old version must not start on data that the new one has migrated.
+      update: { ...update, revert: false },
     };
-  });
+  };
+  const users = usersOf(running, reference);
+  const affected = new Set(users);
+  // The loop also visits the groups that it adds.
+  for (const group of affected) {
+    const names = describeServices([group]).map(({ service }) => service);
+    for (const other of running) {
+      const { restartsAfter = [] } = settings[other.name] ?? {};
+      if (restartsAfter.some((name) => names.includes(name))) affected.add(other);
+    }
+  }
+  const dependants = [...affected].filter((group) => !users.includes(group));
+  return {
+    updated: users.map(wanted),
+    dependants: dependants.map((group) => ({ ...wanted(group), recreate: "never" })),
+  };
+}
+
+/** An earlier release has stored no settings, until the project's next `up`. */
+function guessedUpdate(
+  group: UnitGroup,
+  lastPace: Pick<ServiceUpdate, "atOnce" | "surge"> | undefined,
+): ServiceUpdate {
+  const models = containersOf(group).map(({ model }) => model);
+  const isJob = models.every((model) => model.service?.type === "oneshot");
+  const checks = models.map(({ container }) => container?.health);
+  const checksMs = checks.map(
+    (one) => (one?.startPeriodMs ?? 0) + (one?.intervalMs ?? 0) * (one?.retries ?? 3),
+  );
+  return {
+    atOnce: lastPace?.atOnce ?? 1,
+    surge: lastPace?.surge ?? false,
+    healthyMs: isJob ? JOB_DEADLINE_MS : MONITOR_MS,
+    deadlineMs: isJob ? JOB_DEADLINE_MS : Math.max(DEADLINE_MS, ...checksMs),
+    revert: false,
+    strict: checks.some((one) => one?.startPeriodMs !== undefined),
+  };
 }
 
 function usersOf(groups: readonly UnitGroup[], reference: string): UnitGroup[] {

@@ -18,7 +18,7 @@ import {
 export type { Hold, UnitFilter } from "./machine/holds.js";
 export { requireWhole, UNFINISHED } from "./machine/marks.js";
 export { mountsWithin } from "./machine/mounts.js";
-export { isWithin, isWriter, whyNotData, writesTo } from "./places.js";
+export { isWithin, isWriter, type Place, whyNotData, writesTo } from "./places.js";
 export { type Operation, type Report, SESSION_MS } from "./protocol.js";
 export {
   CHECKPOINT_CAPABILITY,

@@ -1,11 +1,5 @@
-import {
-  type CheckpointPolicy,
-  type DeploymentPlan,
-  type DeploymentRequest,
-  isActiveDeployment,
-  type PutDeployment,
-  type RollbackRequest,
-} from "@flotilla/client";
+import { isDeepStrictEqual } from "node:util";
+import { type DeploymentPlan, isActiveDeployment, type RollbackRequest } from "@flotilla/client";
 import type { Caller } from "../../api/auth/caller.js";
 import { describeError } from "../../api/http-errors.js";
 import { NodeError } from "../../errors.js";
@@ -25,6 +19,8 @@ import type { Program } from "./program.js";
 import type { ProjectReader } from "./project-reader.js";
 import type { DeploymentRecord } from "./records.js";
 import { rollbackTarget } from "./rollback-target.js";
+import { settingsAfter } from "./service-settings.js";
+import { afterStopping, type Request, type Submission, type UnattendedUp } from "./unattended.js";
 import { vindicateRevision } from "./vindicate.js";
 
 /** The parts of the daemon that {@link Deployer} uses. */
@@ -52,7 +48,7 @@ export class Deployer {
   }
 
   /** Plans a deployment, and changes nothing. */
-  async plan(project: string, request: DeploymentRequest, caller: Caller): Promise<DeploymentPlan> {
+  async plan(project: string, request: Request, caller: Caller): Promise<DeploymentPlan> {
     const { program, copy } = await this.#plan(project, request, caller);
     return { ...program.plan, ...(copy?.plan && { copy: copy.plan }) };
   }
@@ -74,12 +70,7 @@ export class Deployer {
   }
 
   /** Plans, checks and stores a deployment. Throws NodeError before any unit changes if it is refused. */
-  async submit(
-    project: string,
-    id: string,
-    body: PutDeployment,
-    caller: Caller,
-  ): Promise<Submitted> {
+  async submit(project: string, id: string, body: Submission, caller: Caller): Promise<Submitted> {
     const { deployments, view } = this.#options;
     const { request, expected, after } = body;
     await view.refresh();
@@ -131,7 +122,10 @@ export class Deployer {
       const [first, ...rest] = known.tasks ?? [];
       if (!isSwitchingData(known) || first?.state === "failed" || first === undefined)
         return undefined;
-      const failure = { code: "cancelled", message: "the rollback was cancelled" };
+      const failure = {
+        code: "cancelled",
+        message: `the ${known.action === "up" ? "update" : "rollback"} was cancelled`,
+      };
       return { ...known, tasks: [{ ...first, state: "failed", failure }, ...rest] };
     });
     if (isSwitchingData(stored.record)) return stored;
@@ -165,11 +159,7 @@ export class Deployer {
     return deployments.reserve(project, id, record, reservation);
   }
 
-  async #plan(
-    project: string,
-    given: DeploymentRequest,
-    caller: Caller,
-  ): Promise<Omit<Candidate, "id">> {
+  async #plan(project: string, given: Request, caller: Caller): Promise<Omit<Candidate, "id">> {
     const { view, reader, digestOf } = this.#options;
     await view.refresh();
     const asked = given.action === "rollback" ? await this.#target(project, given) : given;
@@ -191,7 +181,7 @@ export class Deployer {
     const warnings = checkDefinitions(this.#options, project, defines).map(
       (one) => `warning: ${one}`,
     );
-    const steps = planDeployment(request, state);
+    const steps = planDeployment(request, afterStopping(given, state));
     const planned = await withData(steps, { given, request }, state, this.#options);
     const program = withCopy(planned, copy, this.#options);
     return {
@@ -226,7 +216,8 @@ export class Deployer {
     if (!(await deployments.saveProgram(stored, program))) {
       throw new NodeError("project-conflict", `deployment ${id} is being submitted already`);
     }
-    if (request.action === "up") await this.#savePolicy(project, request.checkpointPolicy);
+    if (request.action === "up")
+      await this.#saveSettings({ ...request, action: "up" }, candidate.state);
     if (isRevision && request.action === "up")
       await vindicateRevision(candidate.state, this.#options);
     if (isRevision) await revisions.begin(project, caller.name, restores);
@@ -249,14 +240,18 @@ export class Deployer {
     return { stored: updated, program };
   }
 
-  async #savePolicy(project: string, policy: CheckpointPolicy | undefined): Promise<void> {
-    if (policy === undefined) return;
-    await this.#options.writer.update(project, (known) => {
-      if (isSamePolicy(known.checkpointPolicy, policy)) return { record: known };
-      const { keep, exclude = [] } = policy;
-      return {
-        record: { ...known, checkpointPolicy: { ...(keep && { keep }), exclude: [...exclude] } },
-      };
+  async #saveSettings(request: UnattendedUp, state: ProjectState): Promise<void> {
+    // An automatic update overrides some settings, for itself only.
+    if (request.isUnattended) return;
+    await this.#options.writer.update(state.project, (known) => {
+      const { checkpointPolicy: policy = known.checkpointPolicy } = request;
+      const services = settingsAfter(request, known.services ?? {}, state);
+      const isSame =
+        isSamePolicy(known.checkpointPolicy, policy) && isDeepStrictEqual(known.services, services);
+      if (isSame) return { record: known };
+      const { keep, exclude = [] } = policy ?? {};
+      const checkpointPolicy = { ...(keep && { keep }), exclude: [...exclude] };
+      return { record: { ...known, services, checkpointPolicy } };
     });
   }
 
@@ -289,10 +284,10 @@ export class Deployer {
   }
 }
 
-/** Tells whether a rollback may have stopped the containers, and has not switched their data yet. */
+/** Tells whether a deployment may have stopped containers, and has not committed their data yet. */
 function isSwitchingData({ action, phase, tasks: [first] = [] }: DeploymentRecord): boolean {
-  const isRunning = action === "rollback" && phase === "running";
-  return isRunning && first?.role === "data" && first.state !== "done";
+  const stops = action === "rollback" || first?.stopsServices === true;
+  return stops && phase === "running" && first?.role === "data" && first.state !== "done";
 }
 
 function refuseEnded({ id, record }: Pick<StoredDeployment, "id" | "record">): void {

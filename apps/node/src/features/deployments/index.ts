@@ -11,6 +11,7 @@ import { scalingFeature } from "../scaling/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { type Volumes, volumesFeature } from "../volumes/index.js";
 import { openCheckpoints } from "./checkpoints/index.js";
+import { type ProjectData, projectData } from "./checkpoints/project-data.js";
 import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects } from "./controller/effects.js";
 import { CopyController } from "./copies/controller.js";
@@ -24,12 +25,16 @@ import { ProjectReader } from "./project-reader.js";
 import { DEPLOYMENT_KINDS, DEPLOYMENTS_CAPABILITY } from "./records.js";
 import { deploymentRoutes } from "./routes.js";
 
-export type { Deployer };
+export { templateOf } from "./names.js";
+export type { ProjectUnit } from "./project-reader.js";
+export type { ServiceSettings } from "./service-settings.js";
+export type { Deployer, ProjectData };
 
 /** The services that deployments offer to other features. */
 export interface Deployments extends Feature {
   /** Lists a project's last deployments, oldest first, without their containers. */
   readonly list: (project: string) => DeploymentInfo[];
+  readonly dataOf: (project: string) => ProjectData;
   deployer(resolvers: readonly UnitResolver[]): Deployer;
 }
 
@@ -78,6 +83,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     resolver: copyResolver(parts),
     list: (project) =>
       parts.deployments.list(project).map((one) => describeDeployment(one, context)),
+    dataOf: (project) => projectData(project, parts),
     deployer,
     start(running) {
       const { router, engine, resolvers } = running;

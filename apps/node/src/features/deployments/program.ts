@@ -97,7 +97,10 @@ export interface Gate {
 
 /** A sequence of steps for one service. Tasks run concurrently, as far as their gates allow. */
 export interface Task
-  extends Pick<TaskRecord, "service" | "unit" | "action" | "deadlineMs" | "patient" | "role"> {
+  extends Pick<
+    TaskRecord,
+    "service" | "unit" | "action" | "deadlineMs" | "patient" | "role" | "stopsServices"
+  > {
   readonly after: readonly Gate[];
   /** The task is given up, even in progress, as soon as one of these has not succeeded. */
   readonly unless?: readonly number[];

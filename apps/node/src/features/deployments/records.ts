@@ -17,6 +17,8 @@ const TaskSchema = fields({
   patient: v.exactOptional(v.boolean()),
   /** A `data` task precedes all changes. The `undo` task after it runs only if it has failed. */
   role: v.exactOptional(v.picklist(["data", "undo"])),
+  /** The `data` task stops services, so cancelling it must run the `undo` task. */
+  stopsServices: v.exactOptional(v.boolean()),
   /** A container with the new file has been healthy, or may have been while no leader watched. */
   wasHealthy: v.exactOptional(v.boolean()),
   state: v.picklist(["waiting", "applying", "done", "failed", "reverted", "skipped"]),

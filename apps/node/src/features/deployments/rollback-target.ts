@@ -58,7 +58,10 @@ export async function rollbackTarget(
   }
   const services = groups
     .filter(({ name }) => !isTimer(name))
-    .map((group) => restored(group, groups, deployed, options));
+    .map((group) => ({
+      ...restored(group, groups, deployed, options),
+      restartsAfter: restartsAfter(project, group, deployed, options),
+    }));
   return { services, remove: deployed.map(({ service }) => service), restores };
 }
 
@@ -101,6 +104,18 @@ function restored(
     update: updateOf(group, options),
     ...(timer && { timer: { unit: timer.name, content: timer.content } }),
   };
+}
+
+/** A dependant restarts as it does in an `up`. One that is stopped stays so. */
+function restartsAfter(
+  project: string,
+  { name }: UnitGroup,
+  deployed: readonly UnitGroup[],
+  { ownership }: RollbackOptions,
+): readonly string[] {
+  const states = Object.values(deployed.find((one) => one.name === name)?.units ?? {});
+  if (!states.every((state) => state === "launched")) return [];
+  return ownership.project(project)?.services?.[name]?.restartsAfter ?? [];
 }
 
 /** A revision has no update policy, so a service goes back at the pace of its last rollout. */

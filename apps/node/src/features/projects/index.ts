@@ -15,12 +15,13 @@ import { projectRoutes } from "./routes.js";
 
 export { checkDefinitions } from "./conflicts.js";
 export { readHost } from "./grants.js";
-export type { CopyRecord } from "./records.js";
+export type { CopyRecord, ProjectRecord } from "./records.js";
 export { cannotRemove, type ProjectLeftovers, removeProject } from "./removal.js";
 export { inNamespace, resourcesOf } from "./resources.js";
 export {
   changedServices,
   deployedGroups,
+  describeServices,
   type UnitGroup,
   versionOf,
 } from "./revisions/deployed-state.js";

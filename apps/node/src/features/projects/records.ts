@@ -19,6 +19,21 @@ const copy = fields({
 /** The settings of a project that is a copy of another. */
 export type CopyRecord = v.InferOutput<typeof copy>;
 
+const serviceSettings = fields({
+  update: v.exactOptional(
+    fields({
+      atOnce: v.number(),
+      healthyMs: v.number(),
+      deadlineMs: v.number(),
+      revert: v.boolean(),
+      surge: v.boolean(),
+      strict: v.exactOptional(v.boolean()),
+    }),
+  ),
+  restartsAfter: v.exactOptional(names),
+  onePerMachine: v.exactOptional(v.boolean()),
+});
+
 const project = fields({
   createdAt: v.number(),
   grants: fields({
@@ -44,6 +59,8 @@ const project = fields({
   checkpointPolicy: v.exactOptional(
     fields({ keep: v.exactOptional(v.number()), exclude: v.exactOptional(names) }),
   ),
+  /** The settings of the last `up` that unit files do not have, by template or global unit. */
+  services: v.exactOptional(v.record(v.string(), serviceSettings)),
   /** The number of the newest revision. */
   revision: v.exactOptional(v.number()),
   /** A deployment that was announced and has no revision yet. */

@@ -30,8 +30,9 @@ export function withDataFirst(
     readonly next?: readonly Step[];
   },
 ): Program {
+  const stopsServices = steps.data.some(({ type }) => type === "put");
   const first = [
-    plainTask(steps.data, { role: "data" }),
+    plainTask(steps.data, { role: "data", ...(stopsServices && { stopsServices }) }),
     plainTask(steps.undo, { role: "undo", after: [{ task: 0, required: false }] }),
     plainTask(steps.next ?? [], { after: [{ task: 0, required: true }] }),
   ];

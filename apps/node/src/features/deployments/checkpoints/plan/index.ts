@@ -1,8 +1,10 @@
-import type { CheckpointPolicy, DeploymentRequest } from "@flotilla/client";
+import type { CheckpointPolicy } from "@flotilla/client";
 import { checkpointsOf } from "../../../data/index.js";
 import type { PlanRequest } from "../../plan/index.js";
 import type { ProjectState } from "../../plan/project-state.js";
 import type { Program } from "../../program.js";
+import { changesUpdateSettings } from "../../service-settings.js";
+import type { Request } from "../../unattended.js";
 import { findCheckpoint } from "./choose.js";
 import { withDrops } from "./extend-program.js";
 import { withCheckpoint } from "./plan-checkpoint.js";
@@ -19,15 +21,18 @@ export function isSamePolicy(a: CheckpointPolicy = {}, b: CheckpointPolicy = {})
 /** Extends the program of a request by the checkpoints that it takes, restores or deletes. */
 export async function withData(
   program: Program,
-  { given, request }: { readonly given: DeploymentRequest; readonly request: PlanRequest },
+  { given, request }: { readonly given: Request; readonly request: PlanRequest },
   state: ProjectState,
   options: PlanOptions,
 ): Promise<Program> {
   const { project } = state;
   if (given.action === "up") {
     // A client submits nothing that is settled, so a new policy would not be stored.
-    const stored = options.ownership.project(project)?.checkpointPolicy;
-    const settled = program.plan.settled && isSamePolicy(stored, given.checkpointPolicy ?? stored);
+    const { checkpointPolicy: stored, services = {} } = options.ownership.project(project) ?? {};
+    const settled =
+      program.plan.settled &&
+      isSamePolicy(stored, given.checkpointPolicy ?? stored) &&
+      !changesUpdateSettings(given, services, state);
     return withCheckpoint(
       { ...program, plan: { ...program.plan, settled } },
       given,

@@ -1,4 +1,3 @@
-import type { UpRequest } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
 import { withContainers } from "../../../../state/pods.js";
 import { checkpointsOf, isWriter, type Part } from "../../../data/index.js";
@@ -6,7 +5,9 @@ import { retainedBy, type StoredRevision } from "../../../projects/index.js";
 import { hasStatus, type ProjectState } from "../../plan/project-state.js";
 import { changesFile } from "../../plan/service-steps.js";
 import { isJob, readWanted, type Wanted } from "../../plan/wanted.js";
-import type { Program, Step } from "../../program.js";
+import type { DataJob, Program, Step } from "../../program.js";
+import type { ProjectUnit } from "../../project-reader.js";
+import { afterStopping, stoppedFirst, type UnattendedUp } from "../../unattended.js";
 import { removalOfNew, withDataFirst, withDrops, withFacts } from "./extend-program.js";
 import {
   describeParts,
@@ -23,7 +24,7 @@ const CHECKPOINTS_MAX = 20;
 /** Makes an `up` take a checkpoint first, if the request or the project's policy asks for one. */
 export async function withCheckpoint(
   program: Program,
-  request: UpRequest,
+  request: UnattendedUp,
   state: ProjectState,
   options: PlanOptions,
 ): Promise<Program> {
@@ -52,19 +53,34 @@ export async function withCheckpoint(
       hint: `flotilla compose -p ${project} rm-checkpoint ${earlier[0]?.revision} deletes the oldest`,
     });
   }
+  const job = { project, verb, revision, parts, retains: retainedBy([last]).references };
+  const { data, undo } = checkpointSteps(job, stoppedFirst(request, state));
   const extended = withDataFirst(program, {
-    data: [
-      {
-        type: "data",
-        job: { project, verb, revision, parts, retains: retainedBy([last]).references },
-      },
-    ],
-    undo: removalOfNew(program),
-    next: awaitStopped(parts, state),
+    data,
+    undo: [...removalOfNew(program), ...undo],
+    next: awaitStopped(parts, afterStopping(request, state)),
   });
   const checkpoint = { revision, data: describeParts(parts, state.units, options), omitted };
   const dropped = earlier.slice(0, Math.max(0, earlier.length + 1 - (keep ?? KEPT_BY_DEFAULT)));
   return withDrops(withFacts(extended, { checkpoint }), dropped);
+}
+
+/** Nothing stops before the machines have confirmed that the checkpoint fits. */
+function checkpointSteps(
+  job: DataJob,
+  stopped: readonly ProjectUnit[],
+): { data: Step[]; undo: Step[] } {
+  if (stopped.length === 0) return { data: [{ type: "data", job }], undo: [] };
+  const whole = stopped.filter(({ pod }) => pod === undefined).map(({ name }) => name);
+  return {
+    data: [
+      { type: "data", job, isTrial: true },
+      { type: "put", units: whole, desired: "loaded" },
+      { type: "await", until: "stopped", units: stopped.map(({ name }) => name) },
+      { type: "data", job },
+    ],
+    undo: [{ type: "put", units: whole, desired: "launched" }],
+  };
 }
 
 /** After `down`, every service is new, so the last revision tells whether its image has changed. */

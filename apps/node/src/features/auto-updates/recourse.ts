@@ -1,0 +1,102 @@
+import type { ContainerStatus } from "@flotilla/client";
+import { attachmentOf, type UnitModel } from "@flotilla/units";
+import { withContainers } from "../../state/pods.js";
+import { isWriter, type Place } from "../data/index.js";
+import { type ProjectData, type ProjectUnit, templateOf } from "../deployments/index.js";
+
+/** What the cluster may undo without asking, if an update fails before a new container is healthy. */
+export type Recourse =
+  /** The new version cannot change any data. */
+  | { readonly type: "code" }
+  /** Only the new version can change the data, provided that these services stop before the checkpoint. */
+  | { readonly type: "data"; readonly stopFirst: string[] }
+  /** `why` completes "it was not rolled back, because". */
+  | { readonly type: "none"; readonly why: string };
+
+/** A service that gets the new image. */
+export interface Updated {
+  /** Its template or global unit. */
+  readonly unit: string;
+  /** Old containers keep running while a new one starts. */
+  readonly overlaps: boolean;
+}
+
+const ENDED: readonly ContainerStatus[] = ["stopped", "exited", "completed", "failed"];
+
+/**
+ * Decides how a failed update of these services can be undone without losing anyone's writes.
+ * `sinceMs` is the start of the update, in milliseconds since the epoch.
+ */
+export function recourseOf(
+  updated: readonly Updated[],
+  data: ProjectData,
+  sinceMs: number,
+): Recourse {
+  const { units, kept, omitted } = data;
+  const updateOf = ({ name, pod }: ProjectUnit): Updated | undefined =>
+    updated.find(({ unit }) => unit === templateOf(pod ?? name));
+  const containers = units.filter(({ role }) => role !== "template" && role !== "timer");
+  const writers = containers.filter((unit) => writes(unit, [...kept, ...omitted]) || hasKeys(unit));
+  const touchesData = containers
+    .filter(updateOf)
+    .some((unit) => writers.some((writer) => writer === unit || canReach(unit, writer)));
+  if (!touchesData) return { type: "code" };
+
+  const uncovered = omitted.find((place) => writers.some((unit) => writes(unit, [place])));
+  if (uncovered) return none(`it may have changed ${uncovered.name}, which no checkpoint holds`);
+  if (writers.some(hasKeys)) return none("it may have changed the project's keys in the store");
+  const isScheduled = ({ service }: ProjectUnit): boolean =>
+    units.some(
+      (one) => one.role === "timer" && one.service === service && one.desired === "launched",
+    );
+  const other = writers.find((unit) => {
+    const update = updateOf(unit);
+    return isScheduled(unit) || (update === undefined ? hasRun(unit, sinceMs) : update.overlaps);
+  });
+  if (other !== undefined) {
+    return none(`it may have changed the data, and ${other.service} could write to that meanwhile`);
+  }
+  const stopFirst = writers.flatMap((unit) => updateOf(unit)?.unit ?? []);
+  return { type: "data", stopFirst: [...new Set(stopFirst)] };
+}
+
+/** Returns the recourse that holds both for the start of an update and for the present. */
+export function weaker(before: Recourse | undefined, now: Recourse): Recourse {
+  if (before === undefined) return none("an earlier release began the update");
+  if (before.type === "none") return before;
+  if (now.type === "none" || now.type === before.type) return now;
+  return none("the project's data has changed meanwhile");
+}
+
+function none(why: string): Recourse {
+  return { type: "none", why };
+}
+
+function writes({ model }: ProjectUnit, places: readonly Place[]): boolean {
+  return modelsOf(model).some((one) => isWriter(one, places));
+}
+
+function hasKeys({ model }: ProjectUnit): boolean {
+  return modelsOf(model).some(({ flotilla }) => flotilla.store !== undefined);
+}
+
+/** Tells whether a container runs, is meant to, or has ended since that time. */
+function hasRun({ role, desired, finished, containers }: ProjectUnit, sinceMs: number): boolean {
+  if (containers.some(({ state }) => (state?.changedAt ?? 0) >= sinceMs)) return true;
+  if (role !== "one-off") return desired === "launched" && !finished;
+  return containers.some(({ status }) => !ENDED.includes(status));
+}
+
+/** A program can migrate a database without `depends_on`, so a common network is enough. */
+function canReach(from: ProjectUnit, to: ProjectUnit): boolean {
+  const [own, other] = [from, to].map(({ model }) => model && attachmentOf(model));
+  if (own === undefined || other === undefined) return true;
+  if (own.network === "none" || other.network === "none") return false;
+  if (own.network === "host" || other.network === "host") return true;
+  if (other.publishedPorts.length > 0) return true;
+  return own.networks.some(({ name }) => other.networks.some((one) => one.name === name));
+}
+
+function modelsOf(model: UnitModel | undefined): UnitModel[] {
+  return model === undefined ? [] : [...withContainers(model)];
+}

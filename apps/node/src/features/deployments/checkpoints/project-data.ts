@@ -1,0 +1,26 @@
+import type { Place } from "../../data/index.js";
+import { listVolumes } from "../../volumes/index.js";
+import type { ProjectUnit } from "../project-reader.js";
+import { type PlanOptions, selectData } from "./plan/select-data.js";
+
+/** A project's units and data as they are now. */
+export interface ProjectData {
+  readonly units: readonly ProjectUnit[];
+  /** The data that a checkpoint would hold. */
+  readonly kept: readonly Place[];
+  /** The data that it would leave out. */
+  readonly omitted: readonly Place[];
+}
+
+/** Reads what a checkpoint of a project would hold under its stored policy. */
+export function projectData(project: string, options: PlanOptions): ProjectData {
+  const { exclude = [] } = options.ownership.project(project)?.checkpointPolicy ?? {};
+  const { parts, omitted } = selectData(project, { exclude }, options);
+  const anonymous = listVolumes(options).filter((volume) => volume.anonymous);
+  const places = omitted.map(({ name }): Place => {
+    const { units: [unit] = [], destination = "" } =
+      anonymous.find((volume) => volume.name === name) ?? {};
+    return { name, ...(unit && { owner: { unit, destination } }) };
+  });
+  return { units: options.reader.units(project), kept: parts, omitted: places };
+}

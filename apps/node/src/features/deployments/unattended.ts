@@ -1,0 +1,46 @@
+import type { DeploymentRequest, PutDeployment, UpRequest } from "@flotilla/client";
+import { templateOf } from "./names.js";
+import type { ProjectState } from "./plan/project-state.js";
+import { isJob } from "./plan/wanted.js";
+import type { ProjectUnit } from "./project-reader.js";
+
+/** An `up` of the cluster's own. The API does not accept its additional fields. */
+export interface UnattendedUp extends UpRequest {
+  readonly isUnattended?: boolean;
+  /**
+   * The templates and global units that stop before the checkpoint, and start again only with their
+   * new files. Restoring the checkpoint then discards no write of their old containers.
+   */
+  readonly stopFirst?: readonly string[];
+}
+
+/** A request of a client or of the cluster. */
+export type Request = Exclude<DeploymentRequest, UpRequest> | UnattendedUp;
+
+/** Submits a {@link Request}. */
+export interface Submission extends PutDeployment {
+  readonly request: Request;
+}
+
+/** Returns the containers and pods that a request stops before its checkpoint. */
+export function stoppedFirst(request: Request, { units }: ProjectState): ProjectUnit[] {
+  const { stopFirst = [] } = request.action === "up" ? request : {};
+  return units.filter(
+    ({ name, pod, role, desired, model }) =>
+      stopFirst.includes(templateOf(pod ?? name)) &&
+      (role === "container" || role === "pod") &&
+      desired === "launched" &&
+      !(model && isJob({ model })),
+  );
+}
+
+/** Returns a project as it is once the request has stopped those units. */
+export function afterStopping(request: Request, state: ProjectState): ProjectState {
+  const stopped = stoppedFirst(request, state);
+  const units = state.units.map((unit): ProjectUnit => {
+    if (!stopped.includes(unit)) return unit;
+    const containers = unit.containers.map((one) => ({ ...one, status: "stopped" as const }));
+    return { ...unit, desired: "loaded", containers };
+  });
+  return { ...state, units };
+}
