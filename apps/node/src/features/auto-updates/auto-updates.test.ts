@@ -283,6 +283,7 @@ it.each([
   [[failed, { id: "a-undo", phase: "failed" }], { type: "kept" }],
   [[failed, { id: "a-undo", phase: "running" }], { type: "wait" }],
   [[{ ...failed, failure: { code: "checkpoint-failed" } }], { type: "unchanged" }],
+  [[{ ...failed, services: [{ state: "skipped" }] }], { type: "unchanged" }],
   [[], { type: "unchanged" }],
 ])("case %# of a failed update has its verdict", (deployments, verdict) => {
   expect(judge({ id: "a" }, deployments, { type: "data" })).toMatchObject(verdict);

@@ -46,9 +46,8 @@ export function judge(
   if (update.phase === "done") return { type: "updated" };
   if (update.phase === "cancelled") return { type: "cancelled" };
   const { code, message: cause = "it failed" } = update.failure ?? {};
-  if (code === "checkpoint-failed" || update.services.length === 0) {
-    return { type: "unchanged", cause };
-  }
+  const hasBegun = update.services.some(({ state }) => state !== "skipped");
+  if (code === "checkpoint-failed" || !hasBegun) return { type: "unchanged", cause };
   if (undo?.phase === "done") return { type: "restored", cause };
   const kept = (why: string): Verdict => ({ type: "kept", cause, why });
   if (undo !== undefined)
