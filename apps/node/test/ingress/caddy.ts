@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { buffer, text } from "node:stream/consumers";
 import { freePorts, waitFor } from "@flotilla/test-support";
 import { readIngressRule } from "@flotilla/units";
-import { claimsOf } from "../../src/features/ingress/cluster-routes.js";
+import { claimsOf } from "../../src/features/ingress/claims.js";
 import { readHtpasswd } from "../../src/features/ingress/htpasswd.js";
 import {
   authFolder,

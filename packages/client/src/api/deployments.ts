@@ -80,6 +80,8 @@ export interface RollbackRequest {
   readonly revision?: number;
   /** Also restores the revision's checkpoint. The replaced data becomes a checkpoint too. */
   readonly data?: boolean;
+  /** Also restores the revision's protection of routes. By default each path keeps its present one. */
+  readonly revertProtection?: boolean;
 }
 
 /** Changes whether deployed services run. For a scheduled job, `start` and `stop` apply to the schedule. */
@@ -150,6 +152,17 @@ export interface PlannedContainer {
   readonly action: "create" | "replace" | "restart" | "start" | "stop" | "remove";
 }
 
+/** A path whose requests are less protected, or reach another project, after a deployment. */
+export interface RouteChange {
+  /** A host name or wildcard. */
+  readonly host: string;
+  /** A prefix; `/` for the whole host. */
+  readonly path: string;
+  /** Any of `allow`, `basic-auth` and `forward-auth`. An `allow` that lets more clients in counts. */
+  readonly loses: readonly string[];
+  readonly changesProject: boolean;
+}
+
 /** Everything that a deployment changes. */
 export interface DeploymentPlan {
   /** Equal for equal plans: see {@link PutDeployment.expected}. */
@@ -162,6 +175,8 @@ export interface DeploymentPlan {
   /** There is nothing to change and nothing to wait for. */
   readonly settled: boolean;
   readonly warnings: readonly string[];
+  /** Absent if there are none. Each is also one of the warnings. */
+  readonly routes?: readonly RouteChange[];
   /** The revision that a rollback restores. */
   readonly restores?: number;
   /** Present if a checkpoint is wanted. That of a rollback has the data that it replaces. */

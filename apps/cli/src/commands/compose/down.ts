@@ -60,7 +60,7 @@ export async function down(
     ...(deletesData && { volumes: named }),
   };
   // The cluster also deletes checkpoints, and the anonymous volumes of one-off containers.
-  const isPlanned = deletesData && (await deploymentsOn(api, project)) !== undefined;
+  const isPlanned = (deletesData || dryRun) && (await deploymentsOn(api, project)) !== undefined;
   const plan = isPlanned ? await api.deployments.plan(project, request).catch(ifAbsent) : undefined;
   const volumes = [...new Set([...named, ...(plan?.volumes ?? [])])];
   const { dropsCheckpoints: checkpoints = [] } = plan ?? {};
@@ -75,6 +75,7 @@ export async function down(
     (image) => rmi === "all" || (rmi === "local" && image.startsWith(`localhost/${project}-`)),
   );
   if (dryRun) {
+    for (const warning of plan?.warnings ?? []) context.warn(printable(warning));
     const lines = [
       ...result.services.map((service) => `  remove ${printable(service)}\n`),
       ...oneOffs.map(({ name }) => `  remove ${printable(name)}\n`),

@@ -1,7 +1,13 @@
-import type { ProjectRollback, SubmittedDeployment } from "@flotilla/client";
+import type {
+  DeploymentPlan,
+  ProjectRollback,
+  RollbackRequest,
+  SubmittedDeployment,
+} from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../number-option.js";
+import { printable } from "../../output/printable.js";
 import { shortTime } from "../../output/times.js";
 import { nameOf, omittedRow } from "./checkpoints.js";
 import { confirm } from "./confirm.js";
@@ -19,6 +25,7 @@ import { servicesText } from "./up/plan-text.js";
 export interface RollbackOptions {
   readonly detach?: boolean;
   readonly data?: boolean;
+  readonly revertProtection?: boolean;
   readonly yes?: boolean;
 }
 
@@ -26,7 +33,7 @@ export interface RollbackOptions {
 export async function rollback(
   invocation: Invocation,
   [given]: readonly (string | undefined)[],
-  { detach = false, data = false, yes = false }: RollbackOptions,
+  { detach = false, data = false, revertProtection = false, yes = false }: RollbackOptions,
 ): Promise<void> {
   const { context } = invocation;
   const { api, output } = context;
@@ -36,8 +43,13 @@ export async function rollback(
     if (data) throw needsNewerManagers("--data");
     return (await olderManagers()).rollback(context, project, body, detach);
   }
-  if (data) return rollbackData(context, project, body, { detach, yes });
-  const submitted = await submitInTurn(context, project, { action: "rollback", ...body });
+  const request = {
+    action: "rollback",
+    ...body,
+    ...(revertProtection && { revertProtection }),
+  } as const;
+  if (data) return rollbackData(context, project, { ...request, data }, { detach, yes });
+  const submitted = await submitInTurn(context, project, request);
   const result = resultOf(submitted);
   const { restores, revision } = result;
   if (revision === undefined) {
@@ -46,7 +58,10 @@ export async function rollback(
   }
   const heading = `Restoring revision ${restores} of project ${project} as revision ${revision}\n`;
   await output.say(heading + servicesText(submitted.plan.services));
-  if (detach) return output.show(result, () => "");
+  if (detach) {
+    printWarnings(context, submitted.plan);
+    return output.show(result, () => "");
+  }
   await follow(context, submitted);
   const text = `Project ${project} runs revision ${restores} again. The data in volumes was not rolled back.\n`;
   const isKept = (await api.projects.revisions(project)).some(
@@ -60,11 +75,10 @@ export async function rollback(
 async function rollbackData(
   context: Context,
   project: string,
-  body: { readonly revision?: number },
+  request: RollbackRequest,
   { detach, yes }: RollbackOptions,
 ): Promise<void> {
   const { api, output } = context;
-  const request = { action: "rollback", data: true, ...body } as const;
   const plan = await api.deployments.plan(project, request);
   const { restores, restoresData: { at = 0, data = [], omitted = [] } = {} } = plan;
   const rows = data.map((one) => ["restore", nameOf(one), `on ${one.machineName}`]);
@@ -81,6 +95,8 @@ async function rollbackData(
   // The question must not come without its subject, even with -o json.
   if (yes) await output.say(text);
   else process.stderr.write(text);
+  // Otherwise they are printed when the deployment ends.
+  if (!yes || detach) printWarnings(context, plan);
   if (!yes && !(await confirm())) {
     throw new CliError("the rollback was not confirmed; nothing was changed", {
       code: "cancelled",
@@ -95,6 +111,10 @@ async function rollbackData(
   await follow(context, submitted);
   const done = `Project ${project} runs revision ${result.restores} again, with its data.\n`;
   await output.show(result, () => done + advice);
+}
+
+function printWarnings({ warn }: Context, { warnings }: DeploymentPlan): void {
+  for (const warning of warnings) warn(printable(warning));
 }
 
 function resultOf({ deployment: { revision }, plan }: SubmittedDeployment): ProjectRollback {

@@ -1,4 +1,4 @@
-import { parseUnitName } from "@flotilla/units";
+import { type IngressRule, parseUnitName } from "@flotilla/units";
 import type { Caller } from "../../api/auth/caller.js";
 import { checkUnit } from "../../api/unit-routes.js";
 import { NodeError } from "../../errors.js";
@@ -28,6 +28,8 @@ export interface Candidate {
   readonly program: Program;
   readonly caller: Caller;
   readonly copy?: CopyChange;
+  /** The protected routes that must stay closed while it runs. Absent if it cannot change routes. */
+  readonly held?: readonly IngressRule[];
 }
 
 /**

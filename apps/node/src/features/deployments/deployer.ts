@@ -17,6 +17,7 @@ import { type PlanRequest, planDeployment } from "./plan/index.js";
 import type { ProjectState } from "./plan/project-state.js";
 import type { Program } from "./program.js";
 import type { ProjectReader } from "./project-reader.js";
+import { RouteGuard } from "./protection/route-guard.js";
 import type { DeploymentRecord } from "./records.js";
 import { rollbackTarget } from "./rollback-target.js";
 import { settingsAfter } from "./service-settings.js";
@@ -26,7 +27,7 @@ import { vindicateRevision } from "./vindicate.js";
 /** The parts of the daemon that {@link Deployer} uses. */
 export interface DeployerOptions
   extends AdmissionOptions,
-    Pick<FeatureContext, "keys" | "models">,
+    Pick<FeatureContext, "store" | "keys" | "models">,
     Pick<Projects, "writer" | "revisions">,
     Pick<Images, "digestOf"> {
   readonly deployments: DeploymentLog;
@@ -42,9 +43,11 @@ export interface Submitted {
 /** Accepts deployments on any manager. The leader's controller runs them. */
 export class Deployer {
   readonly #options: DeployerOptions;
+  readonly #routes: RouteGuard;
 
   constructor(options: DeployerOptions) {
     this.#options = options;
+    this.#routes = new RouteGuard(options);
   }
 
   /** Plans a deployment, and changes nothing. */
@@ -184,19 +187,24 @@ export class Deployer {
     const steps = planDeployment(request, afterStopping(given, state));
     const planned = await withData(steps, { given, request }, state, this.#options);
     const program = withCopy(planned, copy, this.#options);
-    return {
+    return this.#routes.review({
       request,
       state,
       caller,
       copy,
       program: { ...program, plan: { ...program.plan, warnings } },
-    };
+    });
   }
 
-  async #target(project: string, { revision, data }: RollbackRequest): Promise<PlanRequest> {
+  async #target(project: string, request: RollbackRequest): Promise<PlanRequest> {
+    const { revision, data, revertProtection } = request;
     const options = this.#options;
     const number = data ? (await chooseCheckpoint(project, revision, options)).revision : revision;
-    return { ...(await rollbackTarget(project, number, options, data)), action: "rollback" };
+    const target = await rollbackTarget(project, number, options, data);
+    return {
+      ...(revertProtection ? target : this.#routes.keep(project, target)),
+      action: "rollback",
+    };
   }
 
   async #accept(stored: StoredDeployment, candidate: Candidate, hold: boolean): Promise<Submitted> {
@@ -204,6 +212,8 @@ export class Deployer {
     const { project, id } = stored;
     const { request, caller } = candidate;
     const { program, warnings } = await admit(candidate, this.#options);
+    // Only for an `up` do all clients show the plan first.
+    if (request.action !== "up") warnings.push(...program.plan.warnings);
     const { services, restores } = program.plan;
     const checkpointOf = program.plan.checkpoint?.revision;
     const isRevision =
@@ -221,6 +231,7 @@ export class Deployer {
     if (isRevision && request.action === "up")
       await vindicateRevision(candidate.state, this.#options);
     if (isRevision) await revisions.begin(project, caller.name, restores);
+    await this.#routes.hold(candidate);
     await this.#submitNew(stored, program);
     const tasks = program.tasks.map(({ after: _, unless: _unless, steps: _steps, ...task }) => ({
       ...task,

@@ -4,6 +4,7 @@ import { containerStoreFeature } from "../container-store/index.js";
 import { type Data, dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
+import { ingressFeature } from "../ingress/index.js";
 import { podsFeature } from "../pods/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import { restartsFeature } from "../restarts/index.js";
@@ -22,6 +23,7 @@ import { DeploymentLog } from "./deployment-log.js";
 import { deploymentLeftovers } from "./leftovers.js";
 import { describeDeployment } from "./progress.js";
 import { ProjectReader } from "./project-reader.js";
+import { holdController } from "./protection/route-guard.js";
 import { DEPLOYMENT_KINDS, DEPLOYMENTS_CAPABILITY } from "./records.js";
 import { deploymentRoutes } from "./routes.js";
 
@@ -54,6 +56,7 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
     containerStore: containerStoreFeature,
     data: dataFeature,
     images: imagesFeature,
+    ingress: ingressFeature,
     pods: podsFeature,
     projects: projectsFeature,
     restarts: restartsFeature,
@@ -91,6 +94,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       deploymentRoutes(router, { ...parts, resolvers, digestOf: needs.images.digestOf });
       const copies = { ...parts, deployer: deployer(resolvers), now: Date.now };
       engine?.addController("copies", new CopyController(copies));
+      engine?.addController("route holds", holdController(parts));
       const effects = clusterEffects({ ...parts, coordinator, vault: needs.secrets.vault });
       const now = (): number => performance.now();
       engine?.addController("deployments", new DeploymentController({ ...parts, effects, now }));

@@ -75,7 +75,12 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
       }),
     ),
   }),
-  v.strictObject({ action: v.literal("rollback"), revision: optional(count(1)), data: flag }),
+  v.strictObject({
+    action: v.literal("rollback"),
+    revision: optional(count(1)),
+    data: flag,
+    revertProtection: flag,
+  }),
   v.strictObject({
     action: v.picklist(["start", "stop", "restart"]),
     services: optional(names),

@@ -2,9 +2,7 @@ import type { IngressBackend } from "@flotilla/client";
 import {
   attachmentOf,
   type IngressForwardAuth,
-  type IngressRule,
   isValidUnitName,
-  parseUnitName,
   type UnitModel,
 } from "@flotilla/units";
 import { formatAddress } from "../../address.js";
@@ -14,16 +12,17 @@ import { instancesOf } from "../../state/instances.js";
 import { modelOf } from "../../state/ties.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
-import { isProtected } from "./protection.js";
-import { buildRoutes, type Claim, type Route, type RouteTable, routeName } from "./route-table.js";
+import { type Claim, claimsIn } from "./claims.js";
+import { isProtected, stricter } from "./protection.js";
+import { buildRoutes, type Hold, type Route, type RouteTable, routeName } from "./route-table.js";
 
 /** This unit's routes are only for the proxies of older releases. */
 export const GUARD_UNIT = "flotilla-ingress-guard.service";
 
-/** The claims of one unit or template. */
-export function claimsOf(unit: string, rules: readonly IngressRule[]): Claim[] {
-  const owner = parseUnitName(unit).template ?? unit;
-  return rules.map((rule) => ({ unit, owner, rule }));
+/** The claims in one record, and the revision that created it. */
+interface FileClaims {
+  readonly age: number;
+  readonly claims: readonly Claim[];
 }
 
 /** Derives routes and backends from the view. The cost depends only on the units with `Ingress=`. */
@@ -32,30 +31,51 @@ export class ClusterRoutes {
   readonly #models: UnitModels;
   readonly #units: TrackedNames;
   #cached: { readonly version: string; readonly table: RouteTable } | undefined;
+  #last = new Map<string, FileClaims>();
   #instances = { version: -1, byTemplate: new Map<string, string[]>() };
 
   constructor(view: ClusterView, models: UnitModels) {
     this.#view = view;
     this.#models = models;
-    this.#units = new TrackedNames(view, "units", (name) => this.#rulesOf(name).length > 0);
+    this.#units = new TrackedNames(view, "units", (name) => this.#claimsOf(name).length > 0);
   }
 
-  /** The claims of all units, oldest unit first. A template claims nothing until it has an instance. */
+  /** The claims of all units and templates, in the order in which they win conflicts. */
   claims(): Claim[] {
-    const age = (name: string): number => this.#view.units.get(name)?.createRevision ?? 0;
-    return [...this.#units.current()]
-      .sort((a, b) => age(a) - age(b) || (a < b ? -1 : 1))
-      .flatMap((unit) => claimsOf(unit, this.#rulesOf(unit)));
+    const files = [...this.#files()].sort(([a, x], [b, y]) => x.age - y.age || (a < b ? -1 : 1));
+    const all = files.flatMap(([, { claims }]) => claims);
+    const isTemplate = ({ unit }: Claim): boolean => unit.includes("@.");
+    const running = new Set(all.filter((claim) => !isTemplate(claim)).map(({ owner }) => owner));
+    // Instances decide how a route is served, but their template's protection applies as well.
+    const kept = all.filter(
+      (claim) => !isTemplate(claim) || !running.has(claim.owner) || isProtected(claim.rule),
+    );
+    // Earlier releases let a unit take the route of a template without instances. It keeps an open one.
+    const yields = (claim: Claim): boolean =>
+      isTemplate(claim) && (running.has(claim.owner) || !isProtected(claim.rule));
+    return [...kept.filter((claim) => !yields(claim)), ...kept.filter(yields)];
+  }
+
+  /** The protected routes that unfinished deployments keep. */
+  holds(): Hold[] {
+    return [...this.#view.records.ingressHold].flatMap(([project, { value }]) =>
+      value.rules.map((rule) => ({ project, rule })),
+    );
   }
 
   /** The current routes. */
   table(): RouteTable {
-    const { units, rollouts } = this.#view;
-    const version = [...this.#units.current()]
-      .map((name) => `${name} ${units.get(name)?.modRevision} ${rollouts.get(name)?.modRevision}`)
-      .join();
+    const { units, rollouts, records, unreadableValues } = this.#view;
+    const version = [
+      ...[...this.#units.current()].map(
+        (name) => `${name} ${units.get(name)?.modRevision} ${rollouts.get(name)?.modRevision}`,
+      ),
+      ...[...records.ingressHold, ...unreadableValues].map(
+        ([name, { modRevision }]) => `${name} ${modRevision}`,
+      ),
+    ].join();
     if (this.#cached?.version !== version) {
-      this.#cached = { version, table: buildRoutes(this.claims()) };
+      this.#cached = { version, table: buildRoutes(this.claims(), this.holds()) };
     }
     return this.#cached.table;
   }
@@ -63,7 +83,8 @@ export class ClusterRoutes {
   /** The instances of a route that are loaded on a live machine. */
   backends(route: Route): IngressBackend[] {
     const name = routeName(route.rule);
-    const units = route.rule.redirect === undefined ? route.claims.map(({ unit }) => unit) : [];
+    const forwards = route.rule.redirect === undefined && route.closed === undefined;
+    const units = forwards ? route.claims.map(({ unit }) => unit) : [];
     return this.#backends(units, (model) => {
       const rule = model?.flotilla.ingress?.find((each) => routeName(each) === name);
       return rule?.redirect === undefined ? rule?.port : undefined;
@@ -115,19 +136,60 @@ export class ClusterRoutes {
     return backends;
   }
 
-  #rulesOf(name: string): readonly IngressRule[] {
+  /** Returns the claims by the name of their record. A damaged record keeps those that it last had. */
+  #files(): Map<string, FileClaims> {
+    const { units, unreadableValues } = this.#view;
+    const files = new Map<string, FileClaims>();
+    for (const name of this.#units.current()) {
+      files.set(name, { age: units.get(name)?.createRevision ?? 0, claims: this.#claimsOf(name) });
+    }
+    for (const [key, { value, createRevision: age }] of unreadableValues) {
+      const name = key.replace(/^units\//, "");
+      if (name === key || !isValidUnitName(name)) continue;
+      const content = contentIn(value);
+      const claims = content
+        ? ownClaims(name, claimsIn(name, content))
+        : this.#last.get(name)?.claims;
+      files.set(name, { age, claims: claims ?? [] });
+    }
+    this.#last = files;
+    return files;
+  }
+
+  #claimsOf(name: string): readonly Claim[] {
     const unit = this.#view.units.get(name)?.value;
     if (!unit?.content.includes("Ingress") || !isValidUnitName(name)) return [];
-    if (parseUnitName(name).isTemplate || name === GUARD_UNIT) return [];
-    const rulesIn = (file: { hash: string; content: string }): readonly IngressRule[] =>
-      this.#models.get(name, file).model?.flotilla.ingress ?? [];
+    if (name === GUARD_UNIT) return [];
+    const inFile = (file: { hash: string; content: string }): Claim[] =>
+      ownClaims(name, claimsIn(name, file.content, this.#models.get(name, file)));
+    const own = inFile(unit);
     const rollout = this.#view.rollouts.get(name)?.value;
+    if (rollout === undefined || name.includes("@.")) return own;
     // The machines of a global unit get its next file before the unit does.
-    const given = [...new Set(Object.values(rollout ? givenIn(rollout, name, this.#view) : {}))]
-      .flatMap((hash) => rulesIn({ hash, content: rollout?.contents[hash] ?? "" }))
-      .filter(isProtected);
-    const own = rulesIn(unit);
-    const rules = new Map([...own, ...given].map((rule) => [routeName(rule), rule]));
-    return given.length === 0 || own.length === 0 ? own : [...rules.values()];
+    const given = [...new Set(Object.values(givenIn(rollout, name, this.#view)))]
+      .flatMap((hash) => inFile({ hash, content: rollout.contents[hash] ?? "" }))
+      .filter(({ rule }) => isProtected(rule));
+    if (given.length === 0 || own.length === 0) return own;
+    const claims = new Map(own.map((claim) => [routeName(claim.rule), claim]));
+    for (const claim of given) {
+      const earlier = claims.get(routeName(claim.rule))?.rule ?? {};
+      claims.set(routeName(claim.rule), { ...claim, rule: stricter(claim.rule, earlier) });
+    }
+    return [...claims.values()];
+  }
+}
+
+/** A pod's containers have records of their own, but a pod's template must claim for them. */
+function ownClaims(name: string, claims: Claim[]): Claim[] {
+  return name.includes("@.") ? claims : claims.filter(({ unit }) => unit === name);
+}
+
+/** A unit's record in a newer format may still have its file. */
+function contentIn(record: string): string | undefined {
+  try {
+    const { content } = JSON.parse(record) as { content?: unknown };
+    return typeof content === "string" ? content : undefined;
+  } catch {
+    return undefined;
   }
 }

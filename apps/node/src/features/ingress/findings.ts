@@ -3,12 +3,13 @@ import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { downMachines } from "../../state/roster.js";
 import { dnsFor, wantedBy } from "./certificates/wanted.js";
+import type { Claim } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { olderMachines, UPGRADE_HINT } from "./older-machines.js";
 import { isReadableByOlder } from "./protection.js";
 import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
 import { PROXY_SETTINGS } from "./records.js";
-import { type Claim, type Route, routeName, rulesByHost } from "./route-table.js";
+import { type Route, routeName, rulesByHost } from "./route-table.js";
 import { certificateOf, whyClosed } from "./status.js";
 
 /** A certificate is reported this long before it expires, or for the last quarter of a shorter life. */
@@ -114,10 +115,13 @@ function versionFindings(view: ClusterView, routes: readonly Route[]): Finding[]
 
 function closedFindings(view: ClusterView, routes: ClusterRoutes, route: Route): Finding[] {
   const wanted = launchedClaim(view, route);
-  const reason = wanted && whyClosed(view, routes, route.rule);
-  if (wanted === undefined || reason === undefined) return [];
+  const reason = (wanted ?? route.closed) && whyClosed(view, routes, route);
+  if (reason === undefined) return [];
   const key = routeName(route.rule);
-  const [where, what] = [wanted.owner, `${key} refuses all requests: ${reason.what}`];
+  const [where, what] = [
+    (wanted ?? route.claims[0])?.owner ?? key,
+    `${key} refuses all requests: ${reason.what}`,
+  ];
   return [{ severity: "error", code: "ingress-route-closed", where, key, what, hint: reason.hint }];
 }
 
@@ -127,16 +131,21 @@ function launchedClaim(view: ClusterView, { claims }: Route): Claim | undefined 
 
 function backendFindings(view: ClusterView, routes: ClusterRoutes, route: Route): Finding[] {
   const backends = routes.backends(route);
-  const wanted = route.rule.redirect === undefined ? launchedClaim(view, route) : undefined;
+  const wanted =
+    (route.rule.redirect ?? route.closed) === undefined ? launchedClaim(view, route) : undefined;
   if (wanted === undefined || backends.some(({ healthy }) => healthy)) return [];
   // A container gets its address when it starts.
   const lacksAddress = backends.some(
     ({ unit, machine, address }) =>
       address === undefined && view.states.get(unit)?.get(machine)?.value.active === "active",
   );
+  const { compose } = wanted;
+  const command = compose
+    ? `compose -p ${compose.project} logs ${compose.service}`
+    : `status ${wanted.unit}`;
   const hint = lacksAddress
     ? "a container has no address: turn on flotillad's --network, or use Network=host"
-    : `see flotilla status ${wanted.unit}`;
+    : `see flotilla ${command}`;
   const key = routeName(route.rule);
   const what = `${key} has no healthy backend`;
   const causedBy = route.claims.map(({ unit }) => unitDown(unit));

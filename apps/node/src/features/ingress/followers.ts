@@ -1,6 +1,6 @@
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience, Link } from "../../state/kinds/kind.js";
-import { observerTopics, withTemplate } from "../../state/topics.js";
+import { observerTopics, unitTopic, withTemplate } from "../../state/topics.js";
 
 /** A machine that can run Caddy follows this topic: routes, backends, certificates and addresses. */
 export const PROXY_TOPIC = "ingress";
@@ -12,7 +12,11 @@ const addressTopic = (unit: string): string => `ingress-auth:${unit}`;
 export const INGRESS_FOLLOWERS: FollowerRules = {
   unit({ name, value, models }) {
     const model = /Ingress|Pod=/.test(value.content) ? models.get(name, value).model : undefined;
-    if (model === undefined || model.name.isTemplate) return { topics: [] };
+    if (model === undefined || model.name.isTemplate) {
+      // A template's routes outlive its instances, and those of an invalid file are closed.
+      const links: Link[] = [[PROXY_TOPIC, [unitTopic(name)]]];
+      return { topics: [], ...(value.content.includes("Ingress") && { links }) };
+    }
     const units = [name, model.container?.pod?.unit ?? []].flat().flatMap(observerTopics);
     const links = withTemplate(name).map((one): Link => [addressTopic(one), units]);
     const rules = model.flotilla.ingress;

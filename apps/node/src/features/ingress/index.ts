@@ -32,6 +32,12 @@ import { INGRESS_KINDS } from "./records.js";
 import { ingressResolver } from "./resolver.js";
 import { ingressRoutes } from "./routes.js";
 
+export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
+export { hostsOverlap, isProtected, protectionOf } from "./protection.js";
+export { compareRoutes, riskyChanges, rulesToHold } from "./route-changes.js";
+export { buildRoutes, exposes, type Route, routeFor, routeName } from "./route-table.js";
+export { ClusterRoutes };
+
 interface Needs {
   readonly secrets: Secrets;
   readonly network: Network;

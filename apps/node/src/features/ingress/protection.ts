@@ -1,3 +1,4 @@
+import { BlockList } from "node:net";
 import type { IngressOptions, IngressRule } from "@flotilla/units";
 
 /** Machines whose release knows the options of routes advertise this capability. */
@@ -6,6 +7,52 @@ export const OPTIONS_CAPABILITY = "ingress-options";
 /** Tells whether a route refuses some requests. */
 export function isProtected({ basicAuth, forwardAuth, allow }: IngressOptions): boolean {
   return (basicAuth ?? forwardAuth ?? allow) !== undefined;
+}
+
+/** Returns the names of a route's protections. */
+export function protectionOf({ allow, basicAuth, forwardAuth }: IngressOptions): string[] {
+  const options = { allow, "basic-auth": basicAuth, "forward-auth": forwardAuth };
+  return Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : name));
+}
+
+/** Returns the protections of `before` that `after` lacks. An `allow` that lets more clients in counts. */
+export function lostProtection(before: IngressOptions, after: IngressOptions): string[] {
+  const kept = protectionOf(after);
+  const isWider = after.allow?.some((range) => !isWithin(range, before.allow ?? []));
+  return protectionOf(before).filter(
+    (name) => !kept.includes(name) || (name === "allow" && isWider),
+  );
+}
+
+/** Adds the protections of `other` to a rule. If both have a password or a service, the rule's applies. */
+export function stricter(rule: IngressRule, other: IngressOptions): IngressRule {
+  const { allow, basicAuth, forwardAuth } = { ...other, ...rule };
+  const [ours = [], theirs = []] = [rule.allow ?? allow, other.allow ?? allow];
+  const common = [
+    ...ours.filter((range) => isWithin(range, theirs)),
+    ...theirs.filter((range) => isWithin(range, ours)),
+  ];
+  return {
+    ...rule,
+    ...(basicAuth && { basicAuth }),
+    ...(forwardAuth && { forwardAuth }),
+    ...(allow && { allow: [...new Set(common)] }),
+  };
+}
+
+/** Two ranges in CIDR notation are either nested or disjoint. */
+function isWithin(range: string, ranges: readonly string[]): boolean {
+  if (ranges.includes(range)) return true;
+  const [address = "", bits] = range.split("/");
+  const family = address.includes(":") ? "ipv6" : "ipv4";
+  return ranges.some((outer) => {
+    const [network = "", prefix] = outer.split("/");
+    if (network.includes(":") !== address.includes(":") || Number(prefix) > Number(bits))
+      return false;
+    const list = new BlockList();
+    list.addSubnet(network, Number(prefix), family);
+    return list.check(address, family);
+  });
 }
 
 /** Returns the options that release b23d775c does not know. */
@@ -34,4 +81,9 @@ export function covers(outer: IngressRule, inner: IngressRule): boolean {
 /** Tells whether `outer` is the host name `inner`, or a wildcard that matches it. */
 export function hostCovers(outer: string, inner: string): boolean {
   return outer === inner || outer === inner.replace(/^[^.]+/, "*");
+}
+
+/** Tells whether some request matches both host names. */
+export function hostsOverlap(a: string, b: string): boolean {
+  return hostCovers(a, b) || hostCovers(b, a);
 }

@@ -1,3 +1,4 @@
+import type { IngressRule } from "@flotilla/units";
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
 import { proxyFollowers } from "./followers.js";
@@ -43,6 +44,13 @@ const schemas = {
     id: v.exactOptional(v.string()),
     /** The reason why the route is closed, such as "does not exist". */
     error: v.exactOptional(v.string()),
+  }),
+  hold: fields({
+    /** The ID of the deployment whose success ends it. */
+    deployment: v.string(),
+    rules: v.array(
+      fields({ host: v.string(), path: v.string() }) as unknown as v.GenericSchema<IngressRule>,
+    ),
   }),
   signer: fields({
     key: storedKey,
@@ -121,6 +129,13 @@ export const INGRESS_KINDS = {
   ingressLogin: {
     folder: "ingress-logins",
     schema: schemas.login,
+    writer: "manager",
+    followers: proxyFollowers,
+  },
+  /** By project: the protected routes that its latest deployment removes or moves to another service. */
+  ingressHold: {
+    folder: "ingress-holds",
+    schema: schemas.hold,
     writer: "manager",
     followers: proxyFollowers,
   },

@@ -2,9 +2,11 @@ import { INGRESS_UNIT, type Pins } from "@flotilla/client";
 import type { IngressRule, UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest, UnitResolver } from "../../state/unit-resolver.js";
 import { currentVersion, referenceOf } from "../secrets/index.js";
-import { type ClusterRoutes, claimsOf } from "./cluster-routes.js";
+import { claimsOf } from "./claims.js";
+import type { ClusterRoutes } from "./cluster-routes.js";
 import { olderMachines, requireCurrentManagers, UPGRADE_HINT } from "./older-machines.js";
 import { isProtected, isReadableByOlder } from "./protection.js";
 import { buildRoutes, routeName } from "./route-table.js";
@@ -15,36 +17,45 @@ const OPTIONS_PIN = "ingress:options";
 /** Refuses a unit whose `Ingress=` lines cannot work or contradict another unit's. */
 export function ingressResolver(view: ClusterView, routes: ClusterRoutes): UnitResolver {
   return async (request) => {
-    const { name, model, alongside = new Map<string, undefined>() } = request;
+    const { name, model, copyOf, alongside = new Map<string, undefined>() } = request;
     const rules = model.flotilla.ingress;
     if (rules === undefined) return {};
     checkKind(name, model);
+    const { compose } = parseUnit(name, request.content);
+    const subject = compose ? `service ${compose.service}` : name;
     const secrets = rules.flatMap(({ secrets, basicAuth }) =>
       [secrets?.cert, secrets?.key, basicAuth].flatMap((one) => one ?? []),
     );
     const missing = (): string | undefined => secrets.find((one) => !view.records.secret.has(one));
+    // The files of one deployment are named after their project and service.
+    const composeOf = (unit: string): typeof compose =>
+      compose && {
+        project: compose.project,
+        service: unit.slice(compose.project.length + 1).replace(/@?\.service$/, ""),
+      };
     const conflict = () => {
       const staying = routes.claims().filter(({ owner }) => !alongside.has(owner));
       const coming = [...alongside].flatMap(([unit, next]) =>
-        claimsOf(unit, next?.flotilla.ingress ?? []),
+        claimsOf(unit, next?.flotilla.ingress ?? [], { compose: composeOf(unit), copyOf }),
       );
       const others = [...staying, ...coming].filter(
         ({ unit, owner }) => unit !== name && owner !== name,
       );
-      const { conflicts } = buildRoutes([...others, ...claimsOf(name, rules)]);
+      const { conflicts } = buildRoutes([...others, ...claimsOf(name, rules, { compose, copyOf })]);
       return conflicts.find(({ claim }) => claim.unit === name);
     };
     // The cause may have been fixed a moment ago through another machine.
     if ((missing() ?? conflict()) !== undefined) await view.refresh();
     const secret = missing();
     if (secret !== undefined) {
-      throw new NodeError("bad-unit", `${name}: secret ${secret} does not exist`, {
+      throw new NodeError("bad-unit", `${subject}: secret ${secret} does not exist`, {
         hint: `create it first: flotilla secret set ${secret} FILE`,
       });
     }
     const found = conflict();
     if (found === undefined) return optionPins(view, routes, request, rules);
-    throw new NodeError("bad-unit", `${name}: Ingress= ${found.message}`, { hint: found.hint });
+    const message = `${subject}: ${compose ? "" : "Ingress= "}${found.message}`;
+    throw new NodeError("bad-unit", message, { hint: found.hint });
   };
 }
 

@@ -1,6 +1,6 @@
 import { readIngressRule } from "@flotilla/units";
 import { expect, it } from "vitest";
-import { claimsOf } from "./cluster-routes.js";
+import { claimsOf } from "./claims.js";
 import { buildRoutes, routeName } from "./route-table.js";
 
 /** Each line is a unit's name followed by its rule. */
@@ -43,11 +43,31 @@ it.each([
   [["a x.test 1", "b x.test 1 shared=yes"], "already served"],
   [["a x.test 1", "a x.test 2"], "declared twice"],
   [["a x.test/a 1 shared=yes", "b x.test/a 1 shared=yes strip=yes"], "another strip="],
-  [["a x.test 1 shared=yes", "b x.test 1 shared=yes allow=::1"], "other options"],
-  [["a x.test 1", "b x.test/b 1 tls=off"], "serves x.test with tls=auto"],
-  [["a x.test 1 cert=c", "a x.test/b 1 cert=d"], "with cert=c key=c"],
+  [["a x.test 1 shared=yes", "b x.test 1 shared=yes compress=yes"], "other options"],
+  [["a x.test 1", "b x.test 1 allow=::1"], "already served"],
 ])("keeps the older of %j", (lines, message) => {
   const { routes, conflicts } = table(...lines);
   expect(routes).toEqual(table(lines[0]).routes);
   expect(conflicts).toMatchObject([{ message: expect.stringContaining(message) }]);
+});
+
+it.each([
+  [["a x.test 1", "b x.test/b 1 tls=off allow=::1"], "serves x.test with tls=auto"],
+  [["a x.test 1 cert=c", "a x.test/b 1 cert=d allow=::1"], "with cert=c key=c"],
+])("closes the younger path of %j, so that the older gets none of its requests", (lines, text) => {
+  const { routes, conflicts } = table(...lines);
+  const message = expect.stringContaining(text);
+  const { tls } = routes[1].rule;
+  expect(routes[0]).toMatchObject({ rule: { path: "/b", tls }, closed: { message } });
+  expect(conflicts).toMatchObject([{ message }]);
+});
+
+it.each([
+  ["allow=::1", "basic-auth=users", { allow: ["::1/128"], basicAuth: "users" }],
+  ["allow=10.0.0.0/8,::1", "allow=10.1.0.0/16,192.0.2.1", { allow: ["10.1.0.0/16"] }],
+  ["allow=10.0.0.0/8", "allow=::/0", { allow: [] }],
+])("applies both %s and %s during a change", (old, next, rule) => {
+  expect(table(`web@1 x.test 1 ${old}`, `web@2 x.test 1 ${next}`).routes).toMatchObject([{ rule }]);
+  const shared = table(`a x.test 1 shared=yes ${old}`, `b x.test 1 shared=yes ${next}`);
+  expect(shared.routes).toMatchObject([{ rule }]);
 });

@@ -1,28 +1,35 @@
 import type { IngressRule } from "@flotilla/units";
-import { isProtected, optionsOf } from "./protection.js";
-
-/** One `Ingress=` line of one unit. */
-export interface Claim {
-  readonly unit: string;
-  /** The unit's template, or the unit itself if it has none. */
-  readonly owner: string;
-  readonly rule: IngressRule;
-}
+import { type Claim, ownerText } from "./claims.js";
+import { hostCovers, hostsOverlap, lostProtection, optionsOf, stricter } from "./protection.js";
 
 /**
- * A host name and path prefix, with the accepted claims. `rule` is that of the oldest, but
- * during a rolling update a protected rule takes precedence.
+ * A host name and path prefix, with the accepted claims. `rule` is that of the oldest, with the
+ * protections of all.
  */
 export interface Route {
   readonly rule: IngressRule;
+  /** Empty if only a {@link Hold} keeps the route. */
   readonly claims: readonly Claim[];
+  readonly project?: string | undefined;
+  /** The reason why it may have no backends. It exists so that no other route gets its requests. */
+  readonly closed?: Reason;
 }
 
-/** A claim that contradicts an older one. */
-export interface Conflict {
-  readonly claim: Claim;
+/** A protected route that a deployment removes or moves to another service. */
+export interface Hold {
+  readonly project: string;
+  readonly rule: IngressRule;
+}
+
+/** A problem and its fix. */
+export interface Reason {
   readonly message: string;
   readonly hint: string;
+}
+
+/** A claim that contradicts an older one, or that of a copy's source. */
+export interface Conflict extends Reason {
+  readonly claim: Claim;
 }
 
 /** The result of {@link buildRoutes}. */
@@ -32,52 +39,151 @@ export interface RouteTable {
   readonly conflicts: readonly Conflict[];
 }
 
+/** A host name or wildcard, and a path prefix. */
+export type Place = Pick<IngressRule, "host" | "path">;
+
 /** Identifies a route. Caddy matches paths without regard to case. */
-export function routeName({ host, path }: IngressRule): string {
+export function routeName({ host, path }: Place): string {
   return path === "/" ? host : `${host}${path.toLowerCase()}`;
 }
 
+/** Returns the route that gets the requests for a place. `routes` are in matching order. */
+export function routeFor(routes: readonly Route[], { host, path }: Place): Route | undefined {
+  const below = `${path.toLowerCase()}/`;
+  return routes.find(
+    ({ rule }) =>
+      hostCovers(rule.host, host) &&
+      (rule.path === "/" || below.startsWith(`${rule.path.toLowerCase()}/`)),
+  );
+}
+
 /** Groups claims into routes. They must be ordered oldest first, because the older claim wins a conflict. */
-export function buildRoutes(claims: readonly Claim[]): RouteTable {
-  const routes = new Map<string, { rule: IngressRule; claims: Claim[] }>();
+export function buildRoutes(claims: readonly Claim[], holds: readonly Hold[] = []): RouteTable {
+  const routes = new Map<string, Route>();
   const firstOfHost = new Map<string, Claim>();
   const conflicts: Conflict[] = [];
+  const refused: Conflict[] = [];
   for (const claim of claims) {
     const { rule } = claim;
-    const route = routes.get(routeName(rule)) ?? { rule, claims: [] };
+    const route = routes.get(routeName(rule));
+    const ofSource = copyConflict(claim, claims);
     const conflict =
-      routeConflict(claim, route.claims) ?? hostConflict(claim, firstOfHost.get(rule.host));
+      ofSource ??
+      routeConflict(claim, route?.claims ?? []) ??
+      hostConflict(claim, firstOfHost.get(rule.host));
     if (conflict !== undefined) {
       conflicts.push({ claim, ...conflict });
+      if (ofSource === undefined) refused.push({ claim, ...conflict });
       continue;
     }
-    route.claims.push(claim);
-    if (isProtected(rule) && !isProtected(route.rule)) route.rule = rule;
-    routes.set(routeName(rule), route);
+    routes.set(routeName(rule), withClaim(route, claim));
     if (!firstOfHost.has(rule.host)) firstOfHost.set(rule.host, claim);
+  }
+  const onHost = (rule: IngressRule): IngressRule => {
+    const { tls, secrets } = firstOfHost.get(rule.host)?.rule ?? rule;
+    const { secrets: _, ...rest } = rule;
+    return { ...rest, tls, ...(secrets && { secrets }) };
+  };
+  for (const { claim, ...closed } of refused) {
+    const name = routeName(claim.rule);
+    const route = routes.get(name);
+    if (route === undefined) {
+      routes.set(name, { ...withClaim(undefined, claim), rule: onHost(claim.rule), closed });
+    } else if (route.claims.some((other) => mayShareRequests(claim, other))) {
+      routes.set(name, { ...route, rule: stricter(route.rule, claim.rule) });
+    }
+  }
+  for (const { project, rule } of holds) {
+    const current = routeFor([...routes.values()].sort(byMatchingOrder), rule);
+    if (current === undefined || !exposes(rule, current)) continue;
+    const route = routes.get(routeName(rule));
+    const held = route ? stricter(route.rule, rule) : onHost(rule);
+    routes.set(routeName(rule), {
+      claims: [],
+      project,
+      ...route,
+      rule: held,
+      closed: heldBy(project),
+    });
   }
   return { routes: [...routes.values()].sort(byMatchingOrder), conflicts };
 }
 
-type Reason = Omit<Conflict, "claim">;
+/** Tells whether a route would pass requests to a backend that `rule` refuses. */
+export function exposes(rule: IngressRule, route: Route): boolean {
+  return route.rule.redirect === undefined && lostProtection(rule, route.rule).length > 0;
+}
+
+function withClaim(route: Route | undefined, claim: Claim): Route {
+  const closed = route?.closed ?? (claim.isUnreadable ? unreadable(claim) : undefined);
+  return {
+    rule: route ? stricter(route.rule, claim.rule) : claim.rule,
+    claims: [...(route?.claims ?? []), claim],
+    project: (route?.claims[0] ?? claim).compose?.project,
+    ...(closed && { closed }),
+  };
+}
+
+/** Such claims contradict each other only during a change. Any other must not impose a protection. */
+function mayShareRequests(a: Claim, b: Claim): boolean {
+  const isSameProject = a.compose !== undefined && a.compose.project === b.compose?.project;
+  return a.owner === b.owner || isSameProject || (a.rule.shared && b.rule.shared);
+}
+
+function unreadable(claim: Claim): Reason {
+  return {
+    message: `the file of ${ownerText(claim)} is invalid, or from a newer release`,
+    hint: "update all machines, or deploy it again",
+  };
+}
+
+function heldBy(project: string): Reason {
+  return {
+    message: `a deployment of project ${project} that changes it has not succeeded yet`,
+    hint: `wait for it, or repeat it; flotilla compose -p ${project} follow shows its state`,
+  };
+}
+
+/** The source always has precedence, even if it declares the name later. */
+function copyConflict({ copyOf, rule }: Claim, claims: readonly Claim[]): Reason | undefined {
+  if (copyOf === undefined) return undefined;
+  const other = claims.find(
+    (one) => one.compose?.project === copyOf && hostsOverlap(one.rule.host, rule.host),
+  );
+  if (other === undefined) return undefined;
+  return {
+    message: `${copyOf}, the source of this copy, serves ${other.rule.host}`,
+    hint: `give the copy another name with flotilla compose up --from ${copyOf} --host NAME`,
+  };
+}
 
 function routeConflict(claim: Claim, accepted: readonly Claim[]): Reason | undefined {
   const name = routeName(claim.rule);
   if (accepted.some(({ unit }) => unit === claim.unit)) {
-    return { message: `${name} is declared twice`, hint: "remove one of the Ingress= lines" };
+    const lines = claim.compose ? "entries of x-flotilla.ingress" : "Ingress= lines";
+    return { message: `${name} is declared twice`, hint: `remove one of the ${lines}` };
   }
   const other = accepted.find(({ owner }) => owner !== claim.owner);
   if (other === undefined) return undefined;
   if (!other.rule.shared || !claim.rule.shared) {
-    return {
-      message: `${name} is already served by ${other.owner}`,
-      hint: `use another host or path, destroy ${other.owner}, or add shared=yes to both to balance over them`,
-    };
+    const message = `${name} is already served by ${ownerText(other)}`;
+    return { message, hint: takenHint(claim, other) };
   }
   const [own, others] = [claim, other].map(({ rule }) => JSON.stringify(optionsOf(rule)));
   if (other.rule.strip === claim.rule.strip && own === others) return undefined;
   const difference = own === others ? "another strip=" : "other options";
-  return { message: `${other.owner} serves ${name} with ${difference}`, hint: "make them equal" };
+  const message = `${ownerText(other)} serves ${name} with ${difference}`;
+  return { message, hint: "make them equal" };
+}
+
+function takenHint(claim: Claim, { owner, compose, copyOf }: Claim): string {
+  const remove = compose
+    ? `run flotilla compose -p ${compose.project} down ${compose.service}`
+    : `destroy ${owner}`;
+  // A copy's data is thrown away, so it must not get a share of the requests.
+  if (claim.copyOf ?? copyOf) return `use another host or path, or ${remove}`;
+  const share = claim.compose ? "shared: true" : "shared=yes";
+  return `use another host or path, ${remove}, or add ${share} to both to balance over them`;
 }
 
 /** Instances of one template may differ, as they do during a rolling update. */
@@ -85,8 +191,8 @@ function hostConflict(claim: Claim, first: Claim | undefined): Reason | undefine
   if (first === undefined || tlsText(first.rule) === tlsText(claim.rule)) return undefined;
   if (first.owner === claim.owner && first.unit !== claim.unit) return undefined;
   return {
-    message: `${first.owner} serves ${claim.rule.host} with ${tlsText(first.rule)}`,
-    hint: "a host name has one certificate: give all of its Ingress= lines the same TLS options",
+    message: `${ownerText(first)} serves ${claim.rule.host} with ${tlsText(first.rule)}`,
+    hint: "a host name has one certificate: give all of its routes the same TLS options",
   };
 }
 

@@ -4,9 +4,10 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { canBePublic } from "./certificates/next-action.js";
 import { ACME_SETTINGS, currentValueId, wantedBy } from "./certificates/wanted.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
+import { protectionOf } from "./protection.js";
 import { routeId } from "./proxy/backend-files.js";
 import { NOT_GRANTED, PROXY_SETTINGS } from "./records.js";
-import { routeName, rulesByHost } from "./route-table.js";
+import { type Route, routeName, rulesByHost } from "./route-table.js";
 
 /** Describes the cluster's ingress. `now` is in milliseconds since the epoch. */
 export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: number): IngressInfo {
@@ -17,7 +18,7 @@ export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: numbe
     routes: all.map((route) => {
       const { host, path, redirect, basicAuth: secret } = route.rule;
       const protection = protectionOf(route.rule);
-      const closed = whyClosed(view, routes, route.rule)?.what;
+      const closed = whyClosed(view, routes, route)?.what;
       const certificate = certificateOf(view, rules.get(host) ?? route.rule, now);
       const owners = [...new Set(route.claims.map(({ owner }) => owner))];
       const backends = routes.backends(route);
@@ -49,24 +50,23 @@ function isChecked(view: ClusterView, rule: IngressRule, secret: string): boolea
   return login !== undefined && login.id === currentValueId(view, secret);
 }
 
-function protectionOf({ allow, basicAuth, forwardAuth }: IngressRule): string[] {
-  const options = { allow, "basic-auth": basicAuth, "forward-auth": forwardAuth };
-  return Object.entries(options).flatMap(([name, value]) => (value === undefined ? [] : name));
-}
-
-/** Returns the reason why a protected route refuses all requests, and the fix. */
+/** Returns the reason why a route refuses all requests, and the fix. */
 export function whyClosed(
   view: ClusterView,
   routes: ClusterRoutes,
-  rule: IngressRule,
+  { rule, closed, project }: Route,
 ): { readonly what: string; readonly hint: string } | undefined {
+  if (closed !== undefined) return { what: closed.message, hint: closed.hint };
   const { basicAuth: secret, forwardAuth } = rule;
   const login = view.records.ingressLogin.get(routeId(routeName(rule)))?.value;
   if (login?.error !== undefined && login.secret === secret) {
+    const store = secret?.startsWith(`compose.${project}.`)
+      ? "put them in the secret's file, and run flotilla compose up"
+      : `flotilla secret set ${secret} FILE`;
     const hint =
       login.error === NOT_GRANTED
         ? `deploy it with a secret of its own, or ask an admin to grant ${secret}`
-        : `store the lines that htpasswd -nB USER prints: flotilla secret set ${secret} FILE`;
+        : `store the lines that htpasswd -nB USER prints: ${store}`;
     return { what: `secret ${secret} ${login.error}`, hint };
   }
   if (!forwardAuth || routes.authBackends(forwardAuth).some(({ healthy }) => healthy)) return;

@@ -9,6 +9,7 @@ import {
   type UnitModel,
 } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import { hostsOverlap } from "../../ingress/index.js";
 
 /** Everything that decides how a copy's unit files differ from those that were submitted. */
 export interface CopyRules {
@@ -85,7 +86,7 @@ const ingress: Edit = ({ value, rules, model, note }) => {
       .join(" ");
     return rest.replace(/^("?)[^\s/"]+/, `$1${rules.hosts[host]}`);
   }
-  if (!rules.withheld.hosts.includes(host)) return value;
+  if (!rules.withheld.hosts.some((one) => hostsOverlap(one, host))) return value;
   note("omit", `host ${host}`, `${rules.from} serves it; --host gives the copy a name`);
   return undefined;
 };

@@ -1,8 +1,11 @@
 import type { CopyPlan, CopyRequest, ProjectResources } from "@flotilla/client";
+import type { UnitModel } from "@flotilla/units";
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
+import { withContainers } from "../../../state/pods.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import { parseUnit } from "../../../state/unit-models.js";
+import { hostsOverlap } from "../../ingress/index.js";
 import {
   type CopyRecord,
   type ProjectLeftovers,
@@ -183,7 +186,7 @@ async function recordFor(
   return {
     ...{ ...kept, from, allowEgress, withheld, state: known?.state ?? "filling" },
     // A client may plan without services, to learn which volumes the copy gets.
-    hosts: wanted.length === 0 ? {} : readHosts(hosts, addressesOf(wanted).hosts, withheld.hosts),
+    hosts: wanted.length === 0 ? {} : readHosts(hosts, wanted, withheld.hosts),
     ...(revision && { checkpointOf: revision }),
     ...(expireMs && { expiresAt: Date.now() + expireMs }),
   };
@@ -202,26 +205,32 @@ function olderManager({ view }: CopySource): string | undefined {
 
 function readHosts(
   given: readonly string[],
-  inFiles: readonly string[],
+  wanted: readonly UnitModel[],
   withheld: readonly string[],
 ): Record<string, string> {
+  const inFiles = addressesOf(wanted).hosts;
+  const rules = wanted.flatMap(withContainers).flatMap(({ flotilla }) => flotilla.ingress ?? []);
+  const served = inFiles.filter((host) => rules.some((one) => one.host === host && !one.redirect));
+  // A bare name replaces the only one that has a backend.
+  const candidates = served.length > 0 ? served : inFiles;
   const pairs = given.map((text) => {
     const refuse = (cause: string, hint: string): never => {
       throw new NodeError("bad-request", `cannot use the host name ${text}: ${cause}`, { hint });
     };
     const names = text.split("=").map(readHost);
-    const [old, next] = names.length === 1 ? [inFiles[0], names[0]] : names;
+    const [old, next] = names.length === 1 ? [candidates[0], names[0]] : names;
     if (names.length > 2 || names.includes(undefined) || next === undefined) {
       return refuse("it is not valid", "write it like try.example.com, or as OLD=NEW");
     }
     if (inFiles.length === 0) {
       refuse("no service has x-flotilla.ingress", "add it to the service that the name is for");
     }
-    if (!inFiles.includes(old ?? "") || (names.length === 1 && inFiles.length > 1)) {
-      const hint = `name the one that it replaces, as in --host ${inFiles[0]}=${next}`;
+    if (!inFiles.includes(old ?? "") || (names.length === 1 && candidates.length > 1)) {
+      const hint = `name the one that it replaces, as in --host ${candidates[0]}=${next}`;
       refuse(`the services have ${inFiles.join(", ")}`, hint);
     }
-    if (withheld.includes(next)) refuse(`the source has ${next}`, "choose another name");
+    const taken = withheld.find((host) => hostsOverlap(host, next));
+    if (taken !== undefined) refuse(`the source has ${taken}`, "choose another name");
     return [old, next];
   });
   return Object.fromEntries(pairs);

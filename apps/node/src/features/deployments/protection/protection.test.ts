@@ -1,0 +1,241 @@
+import { randomUUID } from "node:crypto";
+import { isActiveDeployment } from "@flotilla/client";
+import { describe, expect, it } from "vitest";
+import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
+import { ClusterRoutes } from "../../ingress/cluster-routes.js";
+import { protectionOf } from "../../ingress/protection.js";
+import { ingressResolver } from "../../ingress/resolver.js";
+import { routeFor } from "../../ingress/route-table.js";
+import { CopyController } from "../copies/controller.js";
+import { COPIES_CAPABILITY, copyResolver } from "../copies/rules.js";
+import { holdController } from "./route-guard.js";
+
+const ADMIN_PATH = "a.test/admin 80 basic-auth=users";
+
+const serving = (name: string, rules: string[], more = {}) =>
+  service(name, {
+    ...more,
+    lines: `${more.lines ?? ""}\n[X-Flotilla]\n${rules.map((rule) => `Ingress=${rule}\n`).join("")}`,
+  });
+const web = serving("web", ["a.test 80"]);
+const admin = serving("admin", [ADMIN_PATH], { needs: { web: "started" } });
+const inProject = (project: string, one) =>
+  JSON.parse(JSON.stringify(one).replaceAll("shop", project));
+
+async function start() {
+  const world = await startWorld();
+  const { view, models, put } = world;
+  const capabilities = [COPIES_CAPABILITY, "ingress-options"];
+  await put("machine", "m1", { ...view.machines.get("m1").value, capabilities });
+  await put("secret", "users", { versions: ["1"], createdAt: 0, updatedAt: 0 });
+  const routes = new ClusterRoutes(view, models);
+  world.resolvers.push(ingressResolver(view, routes), copyResolver(world));
+  world.more.controllers = () => [
+    holdController(world),
+    new CopyController({ ...world, now: Date.now }),
+  ];
+  await world.changeLeader();
+
+  /** Describes the route of an address, such as `shop-web@.service basic-auth`. */
+  function answer(address: string): string {
+    const [, host, path] = /^([^/]*)(.*)/.exec(address);
+    const route = routeFor(routes.table().routes, { host, path: path || "/" });
+    if (route === undefined) return "no route";
+    return route.closed ? "closed" : [route.claims[0].owner, ...protectionOf(route.rule)].join(" ");
+  }
+  /** Runs a deployment, and returns the answers for an address after each write. */
+  async function watch(address: string, request) {
+    const answers = new Set([answer(address)]);
+    const stop = view.onChange(() => answers.add(answer(address)));
+    const result = await world.deploy(request);
+    await world.tick();
+    stop();
+    return { ...result, answers: [...answers] };
+  }
+  async function deployIn(project: string, services, more = {}) {
+    const request = { action: "up", services: inProject(project, services), ...more };
+    const { program } = await world.deployer.submit(project, randomUUID(), { request }, ADMIN);
+    const isBusy = () => world.deployments.list(project).some((d) => isActiveDeployment(d.record));
+    for (let ticks = 0; ticks < 100 && isBusy(); ticks++) await world.tick();
+    return program.plan;
+  }
+  return { ...world, routes, answer, watch, deployIn };
+}
+
+describe("a protected path", () => {
+  it("keeps its route while its service has no replica", async () => {
+    const world = await start();
+    await world.up([web, admin]);
+    const services = [web, { ...admin, instances: [] }];
+    const { answers, plan } = await world.watch("a.test/admin", { action: "up", services });
+    expect(world.view.units.has("shop-admin@1.service")).toBe(false);
+    expect(answers).toEqual(["shop-admin@.service basic-auth"]);
+    expect(plan.warnings).toEqual([]);
+  });
+
+  it("stays closed while it moves to a service with another name", async () => {
+    const world = await start();
+    await world.up([web, admin]);
+    const services = [web, serving("office", [ADMIN_PATH])];
+    const request = { action: "up", services, remove: ["admin"] };
+    expect((await world.watch("a.test/admin", request)).answers).toEqual([
+      "shop-admin@.service basic-auth",
+      "closed",
+      "shop-office@.service basic-auth",
+    ]);
+    expect(world.view.records.ingressHold.size).toBe(0);
+  });
+
+  it("stays closed after a failed deployment, until a plan opens it", async () => {
+    const world = await start();
+    await world.up([web, admin]);
+    const db = service("db", { act: "fail" });
+    const office = serving("office", [ADMIN_PATH], { needs: { db: "healthy" } });
+    expect((await world.up([web, db, office], { remove: ["admin"] })).phase).toBe("failed");
+    await world.tick();
+    expect(world.answer("a.test/admin")).toBe("closed");
+    const { plan } = await world.up([web], { remove: ["db"] });
+    expect(plan.routes).toMatchObject([{ path: "/admin", loses: ["basic-auth"] }]);
+    expect(world.answer("a.test/admin")).toBe("shop-web@.service");
+  });
+
+  it("does not fall to the wider route while the whole project is removed", async () => {
+    const world = await start();
+    await world.up([web, admin]);
+    const { answers } = await world.watch("a.test/admin", { action: "down" });
+    expect(answers).toEqual(["shop-admin@.service basic-auth", "closed", "no route"]);
+  });
+});
+
+describe("a plan", () => {
+  it("names the path that the removal of a service opens", async () => {
+    const world = await start();
+    await world.up([web, admin]);
+    const { plan, warnings } = await world.deploy({ action: "down", services: ["admin"] });
+    expect(plan.routes).toEqual([
+      { host: "a.test", path: "/admin", loses: ["basic-auth"], changesProject: false },
+    ]);
+    expect(warnings).toEqual(["warning: a.test/admin loses its protection (basic-auth)"]);
+  });
+
+  it.each([
+    ["a.test 80 allow=10.0.0.0/8", ["a.test 80 allow=10.1.0.0/16"], []],
+    ["a.test 80 allow=10.1.0.0/16", ["a.test 80 allow=10.0.0.0/8"], ["a.test/"]],
+    ["a.test 80 allow=::1", ["a.test 80 allow=::1", "a.test/open 80"], ["a.test/open"]],
+    [
+      "*.a.test/admin 80 allow=::1",
+      ["*.a.test/admin 80 allow=::1", "b.a.test 80"],
+      ["b.a.test/admin"],
+    ],
+    ["a.test 80 allow=::1", ["a.test redirect=https://b.test"], []],
+  ])("from %s to %j opens %j", async (before, after, opened) => {
+    const world = await start();
+    await world.up([serving("web", [before])]);
+    const { routes = [] } = await world.plan({ action: "up", services: [serving("web", after)] });
+    expect(routes.map(({ host, path }) => host + path)).toEqual(opened);
+  });
+
+  it("names a path that goes to another project", async () => {
+    const world = await start();
+    await world.up([web]);
+    const { warnings } = await world.deployIn("blog", [serving("web", ["a.test/blog 80"])]);
+    expect(warnings).toEqual(["warning: a.test/blog goes to another project"]);
+  });
+
+  it("warns if a protected service publishes its port", async () => {
+    const world = await start();
+    const warningsWith = async (lines: string) =>
+      (await world.plan({ action: "up", services: [serving("web", [ADMIN_PATH], { lines })] }))
+        .warnings;
+    expect(await warningsWith("PublishPort=8080:80")).toEqual([
+      expect.stringContaining("service web publishes port 80, which bypasses"),
+    ]);
+    expect(await warningsWith("PublishPort=127.0.0.1:8080:80\nPublishPort=22:22")).toEqual([]);
+  });
+
+  it("names services, not units, if a route is taken", async () => {
+    const world = await start();
+    await world.up([web]);
+    await expect(world.deployIn("blog", [web])).rejects.toMatchObject({
+      message: "service web: a.test is already served by service web of project shop",
+      hint: expect.stringContaining("flotilla compose -p shop down web"),
+    });
+  });
+});
+
+describe("a rollback", () => {
+  it.each([
+    ["a.test", [serving("web", ["a.test 80 basic-auth=users"], { version: 2 })]],
+    ["a.test/admin", [serving("web", ["a.test 80"], { version: 2 }), admin]],
+  ])("keeps the password of %s", async (address, services) => {
+    const world = await start();
+    await world.up([web]);
+    await world.up(services);
+    const { answers, phase, warnings } = await world.watch(address, { action: "rollback" });
+    expect(phase).toBe("done");
+    expect(world.files()["shop-web@1.service"]).toContain("V=1");
+    expect(answers.filter((one) => !/basic-auth|closed/.test(one))).toEqual([]);
+    expect(world.answer(address)).toBe("shop-web@.service basic-auth");
+    expect(warnings).toEqual([expect.stringContaining(`${address} keeps its present protection`)]);
+  });
+
+  it("is refused if it would remove the authentication service, unless the user reverts that too", async () => {
+    const world = await start();
+    await world.up([web]);
+    const rule = "a.test 80 forward-auth=shop-sso@.service:1/check";
+    await world.up([serving("web", [rule]), service("sso")]);
+    await expect(world.plan({ action: "rollback" })).rejects.toMatchObject({
+      hint: expect.stringContaining("--revert-protection"),
+    });
+    const { warnings } = await world.deploy({ action: "rollback", revertProtection: true });
+    expect(warnings).toEqual(["warning: a.test loses its protection (forward-auth)"]);
+    expect(world.answer("a.test")).toBe("shop-web@.service");
+  });
+
+  it("is refused if no line can carry the protection", async () => {
+    const world = await start();
+    const api = serving("web", ["a.test/api 80 strip=yes"]);
+    await world.up([api]);
+    await world.up([api, serving("admin", ["a.test/api/admin 80 allow=::1"])]);
+    await expect(world.plan({ action: "rollback" })).rejects.toMatchObject({
+      diagnostics: ["a.test/api/admin loses its protection (allow)"],
+    });
+  });
+});
+
+describe("a copy", () => {
+  const copy = { from: "shop" };
+
+  it("gets no name that its source serves through a wildcard", async () => {
+    const world = await start();
+    await world.up([serving("web", ["*.a.test 80"])]);
+    const next = [serving("web", ["*.a.test 80", "api.a.test 80"])];
+    const named = world.deployIn("try", [web], { copy: { ...copy, hosts: ["try.a.test"] } });
+    await expect(named).rejects.toThrow("the source has *.a.test");
+    await world.deployIn("try", next, { copy });
+    expect(world.files()["try-web@1.service"]).not.toContain("Ingress");
+    expect((await world.up(next)).phase).toBe("done");
+  });
+
+  it("gives up a name as soon as its source declares it", async () => {
+    const world = await start();
+    await world.up([web]);
+    const next = [serving("web", ["a.test 80", "new.test 80"])];
+    await world.deployIn("try", next, { copy });
+    expect(world.answer("new.test")).toBe("try-web@.service");
+    const { phase, plan } = await world.up(next);
+    expect([phase, world.answer("new.test")]).toEqual(["done", "shop-web@.service"]);
+    expect(plan.warnings).toEqual(["warning: new.test goes to another project"]);
+    expect(world.routes.table().conflicts[0].hint).not.toContain("shared");
+  });
+
+  it("gives a bare --host to the only name that has a backend", async () => {
+    const world = await start();
+    const site = [serving("web", ["www.a.test redirect=https://a.test", "a.test 80"])];
+    await world.up(site);
+    await world.deployIn("try", site, { copy: { ...copy, hosts: ["pr-12.b.test"] } });
+    expect(world.files()["try-web@1.service"].match(/Ingress=.*/g)).toEqual([
+      "Ingress=pr-12.b.test 80",
+    ]);
+  });
+});

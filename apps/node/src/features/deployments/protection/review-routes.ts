@@ -1,0 +1,83 @@
+import type { RouteChange } from "@flotilla/client";
+import { attachmentOf, type IngressRule } from "@flotilla/units";
+import { withContainers } from "../../../state/pods.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import {
+  buildRoutes,
+  type Claim,
+  claimsIn,
+  compareRoutes,
+  isProtected,
+  type Route,
+  riskyChanges,
+  routeName,
+  rulesToHold,
+} from "../../ingress/index.js";
+import type { ProjectState } from "../plan/project-state.js";
+import type { Program } from "../program.js";
+
+/** The cluster's routes before a deployment. */
+export interface PresentRoutes {
+  readonly claims: readonly Claim[];
+  readonly routes: readonly Route[];
+}
+
+/** The effect of a program on the cluster's routes. */
+export interface RouteReview {
+  readonly changes: readonly RouteChange[];
+  /** These stay protected until the deployment has succeeded. */
+  readonly held: readonly IngressRule[];
+}
+
+/** Compares the route table before and after a program. It is a pure function. */
+export function reviewRoutes(
+  { tasks, files }: Program,
+  { project, units }: Pick<ProjectState, "project" | "units">,
+  present: PresentRoutes,
+  copyOf: string | undefined,
+): RouteReview {
+  const withMembers = (name: string): string[] => {
+    const model = units.find((one) => one.name === name)?.model;
+    return model ? withContainers(model).map((one) => one.name.name) : [name];
+  };
+  const steps = tasks
+    .flatMap((task) => task.steps)
+    .flatMap((step) => (step.type === "data" ? (step.units ?? []) : step));
+  const removed = new Set(
+    steps.flatMap((step) => (step.type === "destroy" ? step.units : [])).flatMap(withMembers),
+  );
+  const gone = new Set([...removed, ...Object.keys(files).flatMap(withMembers)]);
+  const staying = present.claims.filter(({ unit, owner }) => !gone.has(unit) && !gone.has(owner));
+  const coming = Object.entries(files)
+    .flatMap(([name, content]) => claimsIn(name, content))
+    .map((claim) => ({ ...claim, copyOf }));
+  const after = buildRoutes([...staying, ...coming]).routes;
+  const transitions = compareRoutes(project, present.routes, after);
+  return { changes: riskyChanges(transitions), held: rulesToHold(transitions, removed) };
+}
+
+/** Describes a change. It does not name the other project, which a limited caller must not learn. */
+export function changeText({ loses, changesProject, ...place }: RouteChange): string {
+  const effects = [
+    ...(loses.length > 0 ? [`loses its protection (${loses.join(", ")})`] : []),
+    ...(changesProject ? ["goes to another project"] : []),
+  ];
+  return `${routeName(place)} ${effects.join(" and ")}`;
+}
+
+/** Warns of each protected route whose port the same file also publishes. */
+export function publishedPortWarnings(unit: string, content: string): string[] {
+  const guarded = claimsIn(unit, content).filter(({ rule }) => isProtected(rule));
+  const model = guarded.length > 0 ? parseUnit(unit, content).model : undefined;
+  const published = (model && attachmentOf(model)?.publishedPorts) ?? [];
+  return guarded.flatMap(({ rule, compose }) => {
+    const isOpen = published.some(
+      ({ ip = "", container: { first, last }, protocol }) =>
+        protocol === "tcp" && first <= rule.port && rule.port <= last && !/^(127\.|::1$)/.test(ip),
+    );
+    const service = `service ${compose?.service ?? unit}`;
+    return isOpen
+      ? `warning: ${service} publishes port ${rule.port}, which bypasses the protection of ${routeName(rule)}; use expose instead of ports`
+      : [];
+  });
+}
