@@ -23,9 +23,7 @@ class Counter implements StateMachine<number, number> {
 }
 
 const network = new MemoryNetwork();
-const members = [1, 2, 3].map((id) => {
-  return { id, address: "", context: new Uint8Array(), learner: false };
-});
+const members = [1, 2, 3].map((id) => ({ id, address: "" }));
 const counters = members.map(() => new Counter());
 const groups = await Promise.all(
   members.map(({ id }) =>
@@ -36,10 +34,6 @@ const groups = await Promise.all(
       storage: "memory", // or { directory: "…" }
       transport: network.transport(id), // or new GrpcTransport({ … })
       stateMachine: counters[id - 1]!,
-      codec: {
-        encode: (amount) => Buffer.from(`${amount}`),
-        decode: (bytes) => Number(Buffer.from(bytes).toString()),
-      },
     }),
   ),
 );

@@ -1,7 +1,7 @@
 import type { NodeId } from "../core/types.js";
 import type { Disk } from "./disk/disk.js";
 import type { RaftMetrics } from "./metrics/types.js";
-import type { Clock, Codec, Member, StateMachine, Transport } from "./types.js";
+import type { Clock, Codec, Member, MemberOptions, StateMachine, Transport } from "./types.js";
 
 /** Options of `RaftGroup.open`. */
 export interface RaftGroupOptions<Command, Result> {
@@ -11,14 +11,15 @@ export interface RaftGroupOptions<Command, Result> {
   /**
    * The initial members, identical on each. Used only if the storage is empty and `join` is false.
    */
-  readonly members: readonly Member[];
+  readonly members: readonly MemberOptions[];
   /** True for a member that was added to a running group: it starts empty and learns from the leader. */
   readonly join?: boolean;
   /** A directory used only by this member, or "memory", which persists nothing. */
   readonly storage: DirectoryStorage | "memory";
   readonly transport: Transport;
   readonly stateMachine: StateMachine<Command, Result>;
-  readonly codec: Codec<Command>;
+  /** JSON by default, which refuses commands that it would change, such as those with bytes. */
+  readonly codec?: Codec<Command>;
   /** Tick length in milliseconds; 100 by default. */
   readonly tickMs?: number;
   /** Election timeout in ticks, randomized within [n, 2n); 10 by default. */
@@ -101,9 +102,9 @@ export interface SnapshotEvent {
 /** One change of membership among several that take effect together. */
 export type MemberChange =
   /** Adds a voter. Start it with `join: true`. */
-  | { readonly type: "add"; readonly member: Omit<Member, "learner"> }
+  | { readonly type: "add"; readonly member: Omit<MemberOptions, "learner"> }
   /** Adds a member that receives the log but does not vote. */
-  | { readonly type: "add-learner"; readonly member: Omit<Member, "learner"> }
+  | { readonly type: "add-learner"; readonly member: Omit<MemberOptions, "learner"> }
   /** Makes a learner a voter. */
   | { readonly type: "promote"; readonly id: NodeId }
   /** Makes a voter a learner. */

@@ -9,6 +9,9 @@ export interface Member {
   readonly learner: boolean;
 }
 
+/** A member as a caller gives it. By default its `context` is empty, and it is a voter. */
+export type MemberOptions = Pick<Member, "id" | "address"> & Partial<Member>;
+
 /** One committed entry for the state machine. `command` is null for the leader's mark of a new term and for membership changes. */
 export interface AppliedEntry<Command> {
   readonly index: number;

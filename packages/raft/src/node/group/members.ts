@@ -8,7 +8,13 @@ import {
   fromCbor,
   toCbor,
 } from "../transport/cbor.js";
-import type { Member } from "../types.js";
+import type { Member, MemberOptions } from "../types.js";
+
+/** Fills in a member's defaults. */
+export function completeMember(given: MemberOptions): Member {
+  const { id, address, context = new Uint8Array(), learner = false } = given;
+  return { id, address, context, learner };
+}
 
 /** Returns a member's fields as stored in the log and snapshots. Only append new fields. */
 export function memberFields(member: Member): unknown[] {

@@ -6,8 +6,9 @@ import {
   RaftError,
 } from "../../index.js";
 import type { MemberChange, MembershipOptions } from "../options.js";
-import type { Member } from "../types.js";
+import type { Member, MemberOptions } from "../types.js";
 import type { MemberRuntime } from "./member-runtime.js";
+import { completeMember } from "./members.js";
 import { encodeChangeContext } from "./membership.js";
 
 /** A single change for the core, with the member's data. */
@@ -23,9 +24,10 @@ export class MembershipCalls<Command, Result> {
     this.#runtime = runtime;
   }
 
-  /** Changes a member's address or context. */
-  async update(given: Omit<Member, "learner">, options: MembershipOptions): Promise<void> {
-    const member = { ...given, learner: this.#known(given.id).learner };
+  /** Changes a member's address or context. Without a context, it keeps the present one. */
+  async update(given: Omit<MemberOptions, "learner">, options: MembershipOptions): Promise<void> {
+    const { context, learner } = this.#known(given.id);
+    const member = { ...given, context: given.context ?? context, learner };
     await this.#propose([stepOf(ConfChangeType.UpdateNode, member)], options);
   }
 
@@ -44,9 +46,12 @@ export class MembershipCalls<Command, Result> {
   #stepOf(change: MemberChange): Step {
     switch (change.type) {
       case "add":
-        return stepOf(ConfChangeType.AddNode, { ...change.member, learner: false });
+        return stepOf(ConfChangeType.AddNode, completeMember({ ...change.member, learner: false }));
       case "add-learner":
-        return stepOf(ConfChangeType.AddLearnerNode, { ...change.member, learner: true });
+        return stepOf(
+          ConfChangeType.AddLearnerNode,
+          completeMember({ ...change.member, learner: true }),
+        );
       case "promote":
         return stepOf(ConfChangeType.AddNode, { ...this.#known(change.id), learner: false });
       case "demote":

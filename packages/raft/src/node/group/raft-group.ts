@@ -10,7 +10,7 @@ import type {
   WaitOptions,
 } from "../options.js";
 import { type OpenedStorage, openStorage } from "../storage/storage.js";
-import type { GroupStatus, Member } from "../types.js";
+import type { GroupStatus, Member, MemberOptions } from "../types.js";
 import { EntryMemory } from "./entry-memory.js";
 import { MemberRuntime } from "./member-runtime.js";
 import { MembershipCalls } from "./membership-calls.js";
@@ -30,8 +30,8 @@ import { resolveSettings } from "./settings.js";
  * @example
  * ```ts
  * const group = await RaftGroup.open({
- *   id: 1, clusterId: "demo", members: [{ id: 1, address: "", context: new Uint8Array(), learner: false }],
- *   storage: "memory", transport: new MemoryNetwork().transport(1), stateMachine, codec,
+ *   id: 1, clusterId: "demo", members: [{ id: 1, address: "" }],
+ *   storage: "memory", transport: new MemoryNetwork().transport(1), stateMachine,
  * });
  * await group.propose("add 1");
  * await group.readBarrier();
@@ -175,7 +175,10 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * @throws RaftError as `propose` does; also `proposal-dropped` while another change is in
    * progress
    */
-  async addMember(member: Omit<Member, "learner">, options: MembershipOptions = {}): Promise<void> {
+  async addMember(
+    member: Omit<MemberOptions, "learner">,
+    options: MembershipOptions = {},
+  ): Promise<void> {
     await this.#membership.change([{ type: "add", member }], options);
   }
 
@@ -185,7 +188,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * @throws RaftError as `addMember` does
    */
   async addLearner(
-    member: Omit<Member, "learner">,
+    member: Omit<MemberOptions, "learner">,
     options: MembershipOptions = {},
   ): Promise<void> {
     await this.#membership.change([{ type: "add-learner", member }], options);
@@ -220,7 +223,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
 
   /** Changes a member's address or context. @throws RaftError as `promote` does */
   async updateMember(
-    member: Omit<Member, "learner">,
+    member: Omit<MemberOptions, "learner">,
     options: MembershipOptions = {},
   ): Promise<void> {
     await this.#membership.update(member, options);

@@ -1,15 +1,20 @@
 import { RaftError } from "../../index.js";
 import type { RaftGroupOptions } from "../options.js";
 import { LOG_MEMORY_BYTES } from "../storage/stored-entries.js";
+import type { Member } from "../types.js";
 import { realClock } from "./clock.js";
+import { jsonCodec } from "./json-codec.js";
+import { completeMember } from "./members.js";
 
 const MEBIBYTE = 1024 * 1024;
 
 type Given<Command, Result> = Omit<RaftGroupOptions<Command, Result>, "join" | "random">;
 
 /** The options with their defaults. */
-export type Settings<Command, Result> = Required<Omit<Given<Command, Result>, "metrics">> &
-  Pick<Given<Command, Result>, "metrics">;
+export type Settings<Command, Result> = Required<
+  Omit<Given<Command, Result>, "metrics" | "members">
+> &
+  Pick<Given<Command, Result>, "metrics"> & { readonly members: readonly Member[] };
 
 /** Fills in the defaults. @throws RaftError `invalid-config` */
 export function resolveSettings<Command, Result>(
@@ -31,6 +36,8 @@ export function resolveSettings<Command, Result>(
     requestTimeoutMs: 5_000 + 2 * electionTicks * tickMs,
     clock: realClock,
     ...options,
+    members: options.members.map(completeMember),
+    codec: options.codec ?? jsonCodec<Command>(),
     tickMs,
     electionTicks,
   };

@@ -2,10 +2,10 @@ import { type NodeId, RaftError } from "../../index.js";
 import type { Disk } from "../disk/disk.js";
 import { namesIn } from "../disk/disk.js";
 import { NodeDisk } from "../disk/node-disk.js";
-import { encodeMembers } from "../group/members.js";
+import { completeMember, encodeMembers } from "../group/members.js";
 import { SnapshotStore } from "../snapshot/snapshot-store.js";
 import { lockFolder } from "../storage/lock.js";
-import type { Member } from "../types.js";
+import type { MemberOptions } from "../types.js";
 import { Wal } from "../wal/wal.js";
 import { discardStaged, finishReplacement, replaceFiles, stagedFolder } from "./replacement.js";
 
@@ -16,7 +16,7 @@ export interface SeedFolderOptions {
   readonly clusterId: string;
   readonly id: NodeId;
   /** The initial members, identical on each. */
-  readonly members: readonly Member[];
+  readonly members: readonly MemberOptions[];
   /** The state from which the state machine is restored, identical on each member. */
   readonly state: AsyncIterable<Uint8Array>;
   /** The real disk by default. */
@@ -64,9 +64,10 @@ export async function seedFolder(options: SeedFolderOptions): Promise<void> {
 /** Stages a snapshot of the initial state and members, and a log that starts after it. */
 async function stage(
   disk: Disk,
-  { directory, clusterId, id, members, state, segmentBytes }: SeedFolderOptions,
+  { directory, clusterId, id, members: given, state, segmentBytes }: SeedFolderOptions,
 ): Promise<void> {
   const staged = stagedFolder(directory);
+  const members = given.map(completeMember);
   const [index, term] = [members.length, 1];
   const of = (learner: boolean): NodeId[] =>
     members.filter((member) => member.learner === learner).map((member) => member.id);

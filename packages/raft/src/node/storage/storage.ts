@@ -11,6 +11,7 @@ import {
 import { type Disk, errorCode, namesIn } from "../disk/disk.js";
 import { MemoryDisk } from "../disk/memory-disk.js";
 import { NodeDisk } from "../disk/node-disk.js";
+import { completeMember } from "../group/members.js";
 import { encodeChangeContext } from "../group/membership.js";
 import { NO_LOG } from "../inspect/damages.js";
 import type { RaftGroupOptions } from "../options.js";
@@ -158,7 +159,10 @@ async function startEmpty(
   if (options.members.length === 0) {
     throw new RaftError("invalid-config", "members is empty; list the initial members or set join");
   }
-  const entries = [...options.members].sort((a, b) => a.id - b.id).map(firstEntry);
+  const entries = options.members
+    .map(completeMember)
+    .sort((a, b) => a.id - b.id)
+    .map(firstEntry);
   const hardState = { term: 1, vote: 0, commit: entries.length };
   await log.append({ entries, hardState, sync: true });
   memory.append(entries);
