@@ -1,5 +1,5 @@
 import { Scheduler } from "./scheduler.js";
-import type { ClusterState, Machine, UnitJob } from "./types.js";
+import type { Job, MachineInput, StateInput } from "./types.js";
 
 /**
  * Returns the sorted names of the global units that must run on the machine. Such a unit is not
@@ -11,13 +11,14 @@ import type { ClusterState, Machine, UnitJob } from "./types.js";
  * const here = [...globalUnitsFor(machine, state)]; // ["node-exporter.service"]
  * ```
  */
-export function globalUnitsFor(machine: Machine, state: ClusterState): readonly string[] {
+export function globalUnitsFor(machine: MachineInput, state: StateInput): readonly string[] {
+  const { placements: all = new Map<string, string>() } = state;
   const units = state.units.filter(
     ({ name, desired, fleet }) =>
-      desired !== "inactive" && (fleet.global || state.placements.get(name) === machine.id),
+      desired !== "inactive" && (fleet?.global || all.get(name) === machine.id),
   );
   const present = new Set(units.map(({ name }) => name));
-  const placements = new Map([...state.placements].filter(([name]) => present.has(name)));
+  const placements = new Map([...all].filter(([name]) => present.has(name)));
   return Scheduler.of({ ...state, machines: [machine], units, placements }).globalUnits(machine.id);
 }
 
@@ -29,6 +30,6 @@ export function globalUnitsFor(machine: Machine, state: ClusterState): readonly 
  * const machines = state.machines.filter((machine) => canRunGlobal(unit, machine, state));
  * ```
  */
-export function canRunGlobal(unit: UnitJob, machine: Machine, state: ClusterState): boolean {
+export function canRunGlobal(unit: Job, machine: MachineInput, state: StateInput): boolean {
   return globalUnitsFor(machine, state).includes(unit.name);
 }

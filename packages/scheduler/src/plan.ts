@@ -1,5 +1,5 @@
 import { Scheduler } from "./scheduler.js";
-import type { ClusterState, ExplainedPlan, MachineVerdict } from "./types.js";
+import type { ExplainedPlan, MachineVerdict, StateInput } from "./types.js";
 
 /**
  * Returns the actions needed to place every wanted unit and remove all others. It applies fleet's
@@ -18,7 +18,7 @@ import type { ClusterState, ExplainedPlan, MachineVerdict } from "./types.js";
  * for (const { unit, reason } of unplaced) console.log(`${unit} has no machine: ${reason}`);
  * ```
  */
-export function plan(state: ClusterState): ExplainedPlan {
+export function plan(state: StateInput): ExplainedPlan {
   const scheduler = Scheduler.of(state);
   return { ...scheduler.plan(), unplaced: scheduler.unplaced() };
 }
@@ -33,6 +33,6 @@ export function plan(state: ClusterState): ExplainedPlan {
  * }
  * ```
  */
-export function explain(state: ClusterState, unit: string): readonly MachineVerdict[] {
+export function explain(state: StateInput, unit: string): readonly MachineVerdict[] {
   return Scheduler.of(state).explain(unit);
 }

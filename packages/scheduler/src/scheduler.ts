@@ -13,10 +13,10 @@ import { actions } from "./session/actions.js";
 import { Base } from "./session/base.js";
 import type {
   Action,
-  Changes,
-  ClusterState,
+  ChangesInput,
   MachineVerdict,
   Plan,
+  StateInput,
   Strategy,
   Unplaced,
 } from "./types.js";
@@ -55,14 +55,14 @@ export class Scheduler {
   }
 
   /** Creates a session from a complete state. */
-  static of(state: ClusterState): Scheduler {
+  static of(state: StateInput): Scheduler {
     const scheduler = new Scheduler({ strategy: state.strategy });
     scheduler.#base.begin(state);
     return scheduler;
   }
 
   /** Applies changes. An unchanged entry costs one comparison. */
-  apply(changes: Changes): void {
+  apply(changes: ChangesInput): void {
     if (this.#base.apply(changes)) this.#plan = undefined;
   }
 

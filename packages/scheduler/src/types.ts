@@ -131,6 +131,30 @@ export interface Changes {
   readonly placements?: ReadonlyMap<string, string | undefined>;
 }
 
+/**
+ * A unit as a caller gives it. Only `name` is required: by default it is `launched`, and has no
+ * placement rules.
+ */
+export interface Job extends Omit<UnitJob, "desired" | "fleet"> {
+  readonly desired?: DesiredState;
+  readonly fleet?: Partial<FleetSection>;
+}
+
+/** A machine as a caller gives it. By default it has no metadata. */
+export type MachineInput = Pick<Machine, "id"> & Partial<Machine>;
+
+/** A {@link ClusterState} with optional parts. By default nothing is placed. */
+export interface StateInput extends Partial<Pick<ClusterState, "placements" | "strategy">> {
+  readonly machines: readonly MachineInput[];
+  readonly units: readonly Job[];
+}
+
+/** {@link Changes} whose machines and units may leave out what has a default. */
+export interface ChangesInput extends Pick<Changes, "placements"> {
+  readonly machines?: ReadonlyMap<string, MachineInput | undefined>;
+  readonly units?: ReadonlyMap<string, Job | undefined>;
+}
+
 /** One step of a plan: scheduling a unit on a machine, or unscheduling it. */
 export interface Action {
   readonly type: "schedule" | "unschedule";

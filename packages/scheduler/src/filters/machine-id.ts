@@ -23,7 +23,7 @@ export const machineId: Filter = {
   passes: ({ machineId: wanted }, { id }) => names(wanted, id),
   explain: ({ job: { fleet, tie } }, { id, machine }) => {
     if (tie !== undefined && tie.machine !== id) return tie.reason;
-    const wanted = fleet.machineId ?? "";
+    const wanted = fleet?.machineId ?? "";
     return machine.metadata[NAME_KEY] === wanted
       ? `MachineID= takes an ID, not a name: use Machine=${wanted} in [X-Flotilla]`
       : `needs MachineID=${wanted}, which does not match`;

@@ -1,4 +1,4 @@
-import type { UnitJob } from "../types.js";
+import type { Job, UnitJob } from "../types.js";
 
 const NONE: readonly never[] = [];
 
@@ -7,7 +7,7 @@ export type NormalizedJob = Required<UnitJob>;
 
 const DEFAULTS: NormalizedJob = {
   name: "",
-  desired: "inactive",
+  desired: "launched",
   fleet: { machineMetadata: new Map(), machineOf: NONE, conflicts: NONE, global: false },
   requests: {},
   priority: 50,
@@ -24,10 +24,11 @@ const DEFAULTS: NormalizedJob = {
  * ...job, spread }`, its own hidden class. Reading two properties of such objects then takes longer
  * than copying all of them.
  */
-export function normalizeJob(job: UnitJob): NormalizedJob {
-  const copy: UnitJob = { ...DEFAULTS, ...job };
+export function normalizeJob(job: Job): NormalizedJob {
+  const copy: Job = { ...DEFAULTS, ...job };
   // Callers without exactOptionalPropertyTypes may pass `priority: undefined`.
   const {
+    desired = DEFAULTS.desired,
     requests = DEFAULTS.requests,
     priority = DEFAULTS.priority,
     affinity = DEFAULTS.affinity,
@@ -36,11 +37,11 @@ export function normalizeJob(job: UnitJob): NormalizedJob {
     finished = DEFAULTS.finished,
     ports = DEFAULTS.ports,
   } = copy;
-  const { name, desired, fleet, tie } = copy;
+  const { name, fleet, tie } = copy;
   return {
     name,
     desired,
-    fleet,
+    fleet: completeRules(fleet),
     requests,
     priority,
     affinity,
@@ -50,6 +51,20 @@ export function normalizeJob(job: UnitJob): NormalizedJob {
     tie,
     ports,
   };
+}
+
+function completeRules(fleet: Job["fleet"] = DEFAULTS.fleet): UnitJob["fleet"] {
+  // Large clusters give complete rules, which need no copy.
+  if (fleet.machineMetadata && fleet.machineOf && fleet.conflicts && fleet.global !== undefined) {
+    return fleet as UnitJob["fleet"];
+  }
+  const {
+    machineMetadata = DEFAULTS.fleet.machineMetadata,
+    machineOf = NONE,
+    conflicts = NONE,
+    global = false,
+  } = fleet;
+  return { ...fleet, machineMetadata, machineOf, conflicts, global };
 }
 
 /** Returns the job without constraints or requests, so that it blocks no other unit. */

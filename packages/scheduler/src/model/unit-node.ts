@@ -1,5 +1,5 @@
 import type { RefusalMemory } from "../cluster/refusal-memory.js";
-import type { DesiredState, PortClaim, UnitJob } from "../types.js";
+import type { DesiredState, Job, PortClaim } from "../types.js";
 import type { Glob } from "./glob-index.js";
 import type { MachineNode } from "./machine-node.js";
 import type { Requests } from "./requests.js";
@@ -56,7 +56,7 @@ export interface UnitRules {
 /** A unit and its placement. A changed job gets a new node. */
 export class UnitNode {
   readonly name: string;
-  readonly job: UnitJob;
+  readonly job: Job;
   /** Instances with equal constraints share this object. */
   readonly #rules: UnitRules;
   /** The globs of any unit's Conflicts= and Replaces= that match this unit's name. */
@@ -78,7 +78,7 @@ export class UnitNode {
   /** Its equivalence class, cached while it is pending. */
   kind: Kind | undefined;
 
-  constructor(name: string, job: UnitJob, rules: UnitRules) {
+  constructor(name: string, job: Job, rules: UnitRules) {
     this.name = name;
     this.job = job;
     this.#rules = rules;

@@ -1,6 +1,6 @@
 import { RefusalMemory } from "../cluster/refusal-memory.js";
 import { onlyMachine } from "../filters/machine-id.js";
-import type { UnitJob, UnitRequests } from "../types.js";
+import type { Job, UnitRequests } from "../types.js";
 import { type Glob, GlobIndex } from "./glob-index.js";
 import { Interner } from "./interner.js";
 import { type NormalizedJob, normalizeJob, withoutRules } from "./normalize-job.js";
@@ -66,7 +66,7 @@ export class Units {
   }
 
   /** Adds new units, and updates the glob matches of both new and existing units. */
-  add(jobs: readonly UnitJob[]): UnitNode[] {
+  add(jobs: readonly Job[]): UnitNode[] {
     const fresh: Glob[] = [];
     let last: NormalizedJob | undefined;
     let rules: UnitRules | undefined;

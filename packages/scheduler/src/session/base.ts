@@ -4,7 +4,7 @@ import type { MachineNode } from "../model/machine-node.js";
 import type { UnitNode } from "../model/unit-node.js";
 import { validAssignedMachine } from "../passes/eviction.js";
 import { Queue, queueOrder } from "../passes/queue.js";
-import type { ClusterState, Machine, Strategy, UnitJob } from "../types.js";
+import type { Job, Machine, MachineInput, StateInput, Strategy } from "../types.js";
 import { sameJob, sameMachine } from "./same.js";
 
 /** Pairs of a unique unit name and its machine's ID. */
@@ -12,8 +12,8 @@ type Placements = Iterable<readonly [string, string | undefined]>;
 
 /** Like Changes, but the placements can be any iterable. */
 interface BaseChanges {
-  readonly machines?: ReadonlyMap<string, Machine | undefined> | undefined;
-  readonly units?: ReadonlyMap<string, UnitJob | undefined> | undefined;
+  readonly machines?: ReadonlyMap<string, MachineInput | undefined> | undefined;
+  readonly units?: ReadonlyMap<string, Job | undefined> | undefined;
   readonly placements?: Placements | undefined;
 }
 
@@ -38,7 +38,7 @@ export class Base {
   }
 
   /** Loads a complete state. The instance must be empty. */
-  begin({ machines, units, placements }: ClusterState): void {
+  begin({ machines, units, placements = new Map() }: StateInput): void {
     this.#applyMachines(new Map(machines.map((machine) => [machine.id, machine])));
     this.#applyPlacements(placements);
     this.#addUnits(units);
@@ -56,12 +56,13 @@ export class Base {
     return changes.includes(true);
   }
 
-  #applyMachines(changes: ReadonlyMap<string, Machine | undefined>): boolean {
+  #applyMachines(changes: ReadonlyMap<string, MachineInput | undefined>): boolean {
     const { machines } = this.cluster;
     const touched = new Set<UnitNode>();
     const added: Machine[] = [];
     let changed = false;
-    for (const [id, machine] of changes) {
+    for (const [id, given] of changes) {
+      const machine = given && withMetadata(given);
       const known = machines.byId.get(id);
       if (known === undefined) {
         if (machine !== undefined) added.push(machine);
@@ -113,9 +114,9 @@ export class Base {
     return changed;
   }
 
-  #applyUnits(changes: ReadonlyMap<string, UnitJob | undefined>): boolean {
+  #applyUnits(changes: ReadonlyMap<string, Job | undefined>): boolean {
     const { units } = this.cluster;
-    const added: UnitJob[] = [];
+    const added: Job[] = [];
     let changed = false;
     for (const [name, job] of changes) {
       const known = units.byName.get(name);
@@ -130,7 +131,7 @@ export class Base {
     return changed;
   }
 
-  #addUnits(jobs: readonly UnitJob[]): void {
+  #addUnits(jobs: readonly Job[]): void {
     for (const unit of this.cluster.units.add(jobs)) {
       if (this.orphanedPlacements.size > 0) {
         unit.assigned = this.orphanedPlacements.get(unit.name);
@@ -194,4 +195,8 @@ export class Base {
     if (unit.placeable && home === undefined && !unit.finished) this.queue.add(unit);
     else this.queue.delete(unit);
   }
+}
+
+function withMetadata(machine: MachineInput): Machine {
+  return machine.metadata === undefined ? { ...machine, metadata: {} } : (machine as Machine);
 }

@@ -1,10 +1,10 @@
-import type { Machine, UnitJob } from "../types.js";
+import type { Job, Machine } from "../types.js";
 
 export function sameMachine(a: Machine, b: Machine): boolean {
   return a === b || equal(a, b);
 }
 
-export function sameJob(a: UnitJob, b: UnitJob): boolean {
+export function sameJob(a: Job, b: Job): boolean {
   return a === b || equal(a, b);
 }
 
