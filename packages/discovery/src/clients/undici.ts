@@ -19,6 +19,13 @@ export interface ServiceDispatcherOptions extends Omit<Pool.Options, "connect"> 
 }
 
 /**
+ * A dispatcher for undici and for the global `fetch`. `@types/node` declares the latter with its own
+ * copy of undici's types, which may be older. The dispatcher handles both interfaces.
+ */
+export type FetchDispatcher = Dispatcher &
+  (RequestInit extends { dispatcher?: infer Own } ? NonNullable<Own> : unknown);
+
+/**
  * Returns an undici dispatcher that sends each request for `SERVICE.flotilla.internal` to one of the
  * service's endpoints, by priority and weight. The endpoint's port replaces the URL's. If a
  * connection fails, the request goes to another endpoint; a request that was sent is never repeated.
@@ -35,9 +42,9 @@ export interface ServiceDispatcherOptions extends Omit<Pool.Options, "connect"> 
 export function createServiceDispatcher(
   store: KeyValue,
   options: ServiceDispatcherOptions = {},
-): Dispatcher {
+): FetchDispatcher {
   checkStore(store);
-  return new ServiceDispatcher(store, options);
+  return new ServiceDispatcher(store, options) as Dispatcher as FetchDispatcher;
 }
 
 class ServiceDispatcher extends Dispatcher {
