@@ -1,4 +1,5 @@
 export { convertProject } from "./convert-project.js";
+export { copyOptions, localFiles, OPEN_TO_ALL } from "./local-files.js";
 export { bindVolumePrefix, isSharedUploadVolume, storedFilePrefix } from "./names.js";
 export { formatKeyPath } from "./report.js";
 export type * from "./types.js";

@@ -1,10 +1,11 @@
 import { readdir, readFile, realpath, stat } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, sep } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { createGzip } from "node:zlib";
-import type { BindContent, LocalFiles, PathFacts } from "@flotilla/compose/convert";
 import { type PackPathOptions, packPath } from "@flotilla/image/build/context";
-import { IS_WINDOWS } from "../../windows.js";
+import type { BindContent, LocalFiles, PathFacts } from "./types.js";
+
+const IS_WINDOWS = sep === "\\";
 
 /** Archives are unpacked on every start, so bound their size before compression too. */
 const UNPACKED_FACTOR = 16;
@@ -12,7 +13,7 @@ const UNPACKED_FACTOR = 16;
 /** On macOS and Windows, Docker lets every user of a container use a mounted path. */
 export const OPEN_TO_ALL: boolean = process.platform !== "linux";
 
-/** The file system of the machine that runs the command. */
+/** The file system of this machine, for the `files` option of `convertProject`. */
 export const localFiles: LocalFiles = {
   inspect,
   resolve,
@@ -23,7 +24,10 @@ export const localFiles: LocalFiles = {
 };
 
 /** Returns the options that pack a local path as a container should see it. */
-export function copyOptions({ skip, create }: BindContent): PackPathOptions {
+export function copyOptions({
+  skip,
+  create,
+}: BindContent): BindContent & { readonly openToAll: boolean } {
   return { skip, create: ["", ...create], openToAll: OPEN_TO_ALL };
 }
 

@@ -1,6 +1,5 @@
-import { convertProject } from "@flotilla/compose/convert";
+import { convertProject, localFiles } from "@flotilla/compose/convert";
 import { type Invocation, loadWithSelection } from "./invocation.js";
-import { localFiles } from "./local-files.js";
 import { printNotices } from "./notices.js";
 
 /** `flotilla compose convert`. Stored files are named without the suffix that `up` gives them. */

@@ -1,12 +1,16 @@
 import type { Project, Service } from "@flotilla/compose";
-import { type BuildPlan, type ConvertedService, convertProject } from "@flotilla/compose/convert";
+import {
+  type BuildPlan,
+  type ConvertedService,
+  convertProject,
+  localFiles,
+} from "@flotilla/compose/convert";
 import { tryParseReference } from "@flotilla/image/reference";
 import { Exit, errorText } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { transfer } from "../images/manage.js";
 import { assignments, toCliError } from "../images/shared.js";
 import { type Invocation, loadWithSelection } from "./invocation.js";
-import { localFiles } from "./local-files.js";
 import { digestOf, fetchImages } from "./up/images.js";
 
 /** The options that `pull`, `build` and `push` share. */

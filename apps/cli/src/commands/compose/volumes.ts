@@ -1,6 +1,6 @@
 import { type Client, ClientError } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import { type BindPlan, bindVolumePrefix } from "@flotilla/compose/convert";
+import { type BindPlan, bindVolumePrefix, copyOptions } from "@flotilla/compose/convert";
 import { packPath } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../context.js";
@@ -8,7 +8,6 @@ import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { TransferProgress } from "../images/progress.js";
 import type { DeployedService } from "./deployed.js";
-import { copyOptions } from "./local-files.js";
 import { ifAbsent, ownedBy } from "./ownership.js";
 
 /**

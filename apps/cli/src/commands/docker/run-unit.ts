@@ -1,12 +1,11 @@
 import { devNull } from "node:os";
 import { Readable } from "node:stream";
 import { loadProject } from "@flotilla/compose";
-import { convertProject } from "@flotilla/compose/convert";
+import { convertProject, localFiles } from "@flotilla/compose/convert";
 import { Option } from "commander";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { localFiles } from "../compose/local-files.js";
 import type { MountPlan } from "../images/run-mounts.js";
 import type { ProcessOptions } from "./exec.js";
 import { runDescription } from "./names.js";

@@ -6,12 +6,13 @@ import {
   type Conversion,
   type ConvertedService,
   convertProject,
+  localFiles,
+  OPEN_TO_ALL,
 } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import { deployedFiles } from "../conversion.js";
 import type { Invocation } from "../invocation.js";
-import { localFiles, OPEN_TO_ALL } from "../local-files.js";
 import { loadComposeProject } from "../project.js";
 import type { StoredFiles } from "../stored-files.js";
 import { comingVolumes } from "../up/copy.js";
