@@ -12,6 +12,8 @@ const IPC_SYSCTL =
 const NETWORK_SYSCTL = /^net(?:\.[\w-]+)+$/;
 const TMPFS_OPTION =
   /^(?:r[ow]|(?:no)?(?:exec|suid|atime)|nodev|(?:rel|strict)atime|(?:size|nr_inodes|nr_blocks)=\d+[kmg%]?|mode=[0-7]{1,5}|[ug]id=\d+)$/i;
+/** `@flotilla/image` names the top layer under this key, in each list that it returns. */
+const TOP_LAYER = Symbol.for("flotilla.topLayer");
 const WORD = /^[!-~]+$/;
 
 /** Throws "invalid-argument" for a specification that no machine can run. */
@@ -63,6 +65,11 @@ function checkAddress(address: string): void {
 function checkRoot({ layers, upper, work }: ContainerRoot): void {
   if (layers.length > LAYERS_MAX) {
     refuse(`the image has ${layers.length} layers; the limit is ${LAYERS_MAX}`);
+  }
+  if (layers.length > 1 && Reflect.get(layers, TOP_LAYER) === layers[0]) {
+    refuse(
+      "root.layers has the top layer first; pass the layers of unpack's result, not its lowerDirectories",
+    );
   }
   for (const path of [...layers, upper, work]) checkPath("overlay directory", path);
   // The work directory is emptied, so it must not hold anything else.

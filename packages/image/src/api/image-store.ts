@@ -7,6 +7,7 @@ import type {
   Lease,
   ResolvedImage,
   RootFilesystem,
+  UnpackedImage,
 } from "./image.js";
 import type {
   ChangesOptions,
@@ -88,7 +89,7 @@ export interface ImageStore extends AsyncDisposable {
   unpack(
     image: string | readonly Layer[],
     options?: TransferOptions & LeaseOptions,
-  ): Promise<RootFilesystem>;
+  ): Promise<UnpackedImage>;
   /**
    * Reads a regular file of at most 16 MiB, such as `/etc/passwd`, without a mount. Symbolic links
    * resolve inside the root. Returns undefined if there is no such file.

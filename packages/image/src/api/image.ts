@@ -47,6 +47,12 @@ export interface RootFilesystem {
   readonly lowerDirectories: readonly string[];
 }
 
+/** The result of `unpack`. */
+export interface UnpackedImage extends RootFilesystem {
+  /** The same directories, base layer first, as `root.layers` of `@flotilla/container` takes them. */
+  readonly layers: readonly string[];
+}
+
 /** One path that differs between a container and its image. */
 export interface Change {
   readonly kind: "added" | "modified" | "deleted";

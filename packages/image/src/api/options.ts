@@ -49,7 +49,7 @@ export interface ResolveOptions extends AbortOptions {
 export interface PullOptions extends ResolveOptions, TransferOptions, LeaseOptions {
   /** A local name for the image. */
   readonly tag?: string | undefined;
-  /** Default: true. With false, only the blobs are fetched. */
+  /** Default: true for root on Linux with Perl, where that is possible. With false, only the blobs are fetched. */
   readonly unpack?: boolean | undefined;
 }
 
@@ -57,7 +57,7 @@ export interface PullOptions extends ResolveOptions, TransferOptions, LeaseOptio
 export interface LoadOptions extends ResolveOptions, TransferOptions, LeaseOptions {
   /** Maps each name in the archive to a local tag, or to undefined to drop it. Default: unchanged. */
   readonly mapTag?: ((name: string) => string | undefined) | undefined;
-  /** Default: true, which also verifies the layers' content. */
+  /** Default: as for `pull`. Unpacking also verifies the layers' content. */
   readonly unpack?: boolean | undefined;
 }
 
@@ -94,8 +94,13 @@ export interface CreateImageOptions extends LeaseOptions {
   readonly parent?: string | undefined;
   /** Layers to add, lowest first. */
   readonly layers?: readonly Layer[] | undefined;
-  /** Replaces the parent's container configuration as a whole. */
+  /** Replaces the parent's container configuration as a whole. To keep it, use `extendConfig`. */
   readonly config?: ContainerConfig | undefined;
+  /**
+   * Changes the configuration as a Dockerfile would. Variables, labels, ports and volumes are added,
+   * and other given fields replaced. A new `Entrypoint` drops the inherited `Cmd`.
+   */
+  readonly extendConfig?: ContainerConfig | undefined;
   /** Entries to add to the parent's history. Default: one for each new layer. */
   readonly history?: readonly HistoryEntry[] | undefined;
   /** RFC 3339 time. Default: now. */

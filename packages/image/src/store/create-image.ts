@@ -3,6 +3,7 @@ import type { CreateImageOptions, CreateLayerOptions } from "../api/options.js";
 import { ImageError } from "../errors.js";
 import { digestOf } from "../oci/digest.js";
 import { describeImage, MAX_CONFIG_BYTES } from "../oci/documents.js";
+import { extendConfig } from "../oci/extend-config.js";
 import { MediaType } from "../oci/media-types.js";
 import type { Descriptor, HistoryEntry, ImageConfig, Manifest } from "../oci/types.js";
 import { publish } from "../system/files.js";
@@ -98,7 +99,7 @@ export async function createImage(op: Operation, options: CreateImageOptions): P
     architecture,
     os,
     variant,
-    config: options.config ?? parent?.config.config ?? {},
+    config: extendConfig(options.config ?? parent?.config.config ?? {}, options.extendConfig),
     rootfs: { type: "layers", diff_ids: layers.map((layer) => layer.diffId) },
     history: [
       ...(parent ? completeHistory(parent) : []),

@@ -1,5 +1,5 @@
 import { dirname } from "node:path";
-import type { Layer, RootFilesystem } from "../api/image.js";
+import type { Layer, UnpackedImage } from "../api/image.js";
 import type { ImageStore } from "../api/image-store.js";
 import type { ChangesOptions, LeaseOptions } from "../api/options.js";
 import type { TransferOptions } from "../api/transfer.js";
@@ -19,6 +19,7 @@ import { holdImage, type Operation, type StoreContext } from "./context.js";
 import { createImage, createLayer } from "./create-image.js";
 import { prune, removeImage } from "./garbage.js";
 import { historyOf } from "./history.js";
+import { checkTopFirst, inBothOrders } from "./layer-order.js";
 import { localSource } from "./local-source.js";
 import { Operations } from "./operations.js";
 import { chainOf, checkLayers, unpackLayers } from "./snapshots.js";
@@ -27,16 +28,17 @@ async function unpack(
   op: Operation,
   image: string | readonly Layer[],
   { lease, onProgress }: TransferOptions & LeaseOptions,
-): Promise<RootFilesystem> {
+): Promise<UnpackedImage> {
   const layers = typeof image === "string" ? (await holdImage(op, image, lease)).layers : image;
   checkLayers(op, layers);
   for (const chainId of chainOf(layers)) await lease?.add(chainId);
-  return { lowerDirectories: await unpackLayers(op, layers, new Progress(onProgress)) };
+  return inBothOrders(await unpackLayers(op, layers, new Progress(onProgress)));
 }
 
 /** Selects the options that can be sent to a worker thread. */
 function upperOptions(options: ChangesOptions): UpperOptions {
   const { upperDirectory, lowerDirectories, exclude, unshift } = options;
+  checkTopFirst(lowerDirectories);
   return { upperDirectory, lowerDirectories, exclude, unshift };
 }
 
@@ -105,14 +107,18 @@ export function createStore(context: StoreContext, unlock: () => Promise<void>):
 
     unpack: (image, options = {}) => run(options.signal, (op) => unpack(op, image, options)),
     readFile: ({ lowerDirectories }, path) =>
-      run(undefined, ({ signal }) =>
-        slots.inspect.run(() => workers.run("readRootFile", { lowerDirectories, path }), signal),
-      ),
+      run(undefined, ({ signal }) => {
+        checkTopFirst(lowerDirectories);
+        return slots.inspect.run(
+          () => workers.run("readRootFile", { lowerDirectories, path }),
+          signal,
+        );
+      }),
     changes: (options) =>
       run(options.signal, ({ signal }) =>
         slots.pack.run(() => workers.run("listChanges", upperOptions(options), { signal }), signal),
       ),
-    diff: (options) => {
+    diff: async (options) => {
       const upper = { ...upperOptions(options), maxMtimeSeconds: options.maxMtimeSeconds };
       return run(options.signal, (op) => createLayer(op, { upper }, options));
     },

@@ -36,6 +36,8 @@ function classify(error: unknown): ImageError {
   const needsRoot = (code === "EPERM" || code === "EACCES") && process.geteuid?.() !== 0;
   return new ImageError("io", messageOf(error), {
     cause: error,
-    hint: needsRoot ? "check the permissions; unpacking layers requires root" : undefined,
+    hint: needsRoot
+      ? "check the permissions; unpacking layers requires root, so pull without it (unpack: false)"
+      : undefined,
   });
 }

@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { readSync, writeSync } from "node:fs";
-import { open, rename, rm } from "node:fs/promises";
+import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { IS_WINDOWS } from "./windows.js";
 
 /** The size of reads and writes of bulk data. */
 export const CHUNK_BYTES: number = 512 * 1024;
@@ -13,7 +14,9 @@ export function temporaryPath(directory: string): string {
 
 /** Flushes a file's content or a directory's entries to disk. */
 export async function syncPath(path: string): Promise<void> {
-  const file = await open(path, "r");
+  // Windows flushes only files, and only those that are open for writing.
+  if (IS_WINDOWS && (await stat(path)).isDirectory()) return;
+  const file = await open(path, IS_WINDOWS ? "r+" : "r");
   try {
     await file.sync();
   } finally {

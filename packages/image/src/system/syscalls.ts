@@ -1,4 +1,5 @@
 import { spawn } from "node:child_process";
+import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { getSystemErrorName } from "node:util";
@@ -21,6 +22,13 @@ export type Syscall =
 export type Xattrs = ReadonlyMap<ByteString, ByteString>;
 
 const MAX_OUTPUT_BYTES = 256 * 1024 * 1024;
+
+const SEARCH_PATH = ["/usr/local/bin", "/usr/bin", "/bin"];
+
+/** Tells whether this machine has what the helper needs: Linux and Perl. */
+export function hasHelper(): boolean {
+  return process.platform === "linux" && SEARCH_PATH.some((path) => existsSync(`${path}/perl`));
+}
 
 /** Returns the path of a file of this package, whether it runs from `src` or from `dist`. */
 export function packageFile(path: string): string {
@@ -50,10 +58,11 @@ export function runSyscalls(calls: readonly Syscall[], fd?: number): Promise<Buf
   return new Promise((resolve, reject) => {
     const child = spawn("perl", [packageFile("helper/syscalls.pl"), process.arch], {
       stdio: ["pipe", "pipe", "pipe", fd ?? "ignore"],
-      env: { PATH: "/usr/local/bin:/usr/bin:/bin" },
+      env: { PATH: SEARCH_PATH.join(":") },
     });
     child.on("error", (cause) => {
-      const hint = "install Perl (Debian: perl-base)";
+      const hint =
+        "unpack, diff and changes need Linux and Perl (Debian: perl-base); to add a directory without them, use createLayer with packPath";
       reject(new ImageError("io", `cannot start perl: ${cause.message}`, { cause, hint }));
     });
     const output: Buffer[] = [];

@@ -1,4 +1,4 @@
-// Only the client's side of builds and copies runs on Windows.
+// Nothing that unpacks layers runs on Windows.
 import { sep } from "node:path";
 
 export const IS_WINDOWS: boolean = sep === "\\";

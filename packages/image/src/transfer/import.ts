@@ -6,6 +6,7 @@ import { commitImage, type Operation } from "../store/context.js";
 import { contentOf, discard } from "../store/garbage.js";
 import { checkLayers, unpackLayers } from "../store/snapshots.js";
 import { toImageError } from "../system/failures.js";
+import { hasHelper } from "../system/syscalls.js";
 import { Progress } from "./progress.js";
 import type { Resolution } from "./resolve.js";
 
@@ -26,6 +27,7 @@ export async function importImage(
   options: ImportOptions,
 ): Promise<Image> {
   const { layers } = image;
+  const { unpack = process.geteuid?.() === 0 && hasHelper() } = options;
   checkLayers(outer, layers);
   const op = { ...outer, lease: outer.leases.create() };
   const progress = new Progress(options.onProgress);
@@ -36,9 +38,9 @@ export async function importImage(
       const group = { ...op, signal };
       const downloads = layers.map(async (layer) => {
         await options.fetchLayer(group, layer, progress.step(layer, "downloading"));
-        if (options.unpack === false) progress.finish(layer);
+        if (!unpack) progress.finish(layer);
       });
-      if (options.unpack === false) return downloads;
+      if (!unpack) return downloads;
       return [...downloads, unpackLayers(group, layers, progress, downloads)];
     });
     for (const [digest, bytes] of documents) await op.content.writeDocument(digest, bytes);

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { closeSync, fsyncSync, ftruncateSync, openSync } from "node:fs";
+import { closeSync, fsyncSync, openSync, truncateSync } from "node:fs";
 import type { Digest } from "../../oci/types.js";
 import { readChunksSync } from "../../system/files.js";
 import type { JobContext } from "../protocol.js";
@@ -24,7 +24,8 @@ export function ingest(args: IngestArguments, context: JobContext): Digest {
   const hash = createHash(args.algorithm);
   const fd = openSync(args.path, "a+", 0o600);
   try {
-    ftruncateSync(fd, args.offset);
+    // By path, because Windows cannot truncate through a descriptor that appends.
+    truncateSync(args.path, args.offset);
     for (const chunk of readChunksSync(fd, args.offset)) {
       context.throwIfAborted();
       hash.update(chunk);
