@@ -1,4 +1,3 @@
-// Prints what is wrong in the unit files that are named on the command line.
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 import { formatDiagnostic, loadUnit, parseUnitFile } from "@flotilla/units";
