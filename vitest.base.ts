@@ -68,6 +68,7 @@ export function clusterTests(defaultPatience = 1): TestOptions {
  * the end. Vitest orders the other files by their last duration, or by size.
  */
 const LONG_FILES = [
+  "applications/",
   ...["soak/", "failover/", "fleet/adoption", "openstack/", "pools/", "updates/", "compose/"],
   ...["compatibility/", "engine.", "demo/", "docs/getting-started", "autoscaling/", "durability/"],
 ]

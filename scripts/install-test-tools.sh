@@ -1,7 +1,8 @@
 #!/bin/sh
 # Installs the Debian programs that tests compare with, where that can be done: as root, with apt-get.
 # Elsewhere the tests that need them say so and are skipped. --list only prints the missing packages.
-# --full adds the programs of `npm run test:full`: Docker, a Debian server, OpenStack, Patroni and kube-apiserver.
+# --full adds the programs of `npm run test:full`: Docker, a Debian server, OpenStack, Patroni, kube-apiserver
+# and the images of real applications.
 set -u
 missing=""
 need() { command -v "$1" >/dev/null 2>&1 || missing="$missing $2"; }
@@ -51,6 +52,8 @@ need fish fish
 [ "${1:-}" != --full ] || need lego lego
 [ "${1:-}" != --full ] || need knotd knot
 [ "${1:-}" != --full ] || need sqlite3 sqlite3
+[ "${1:-}" != --full ] || need mergerfs mergerfs
+[ "${1:-}" != --full ] || need git git
 [ -x /usr/sbin/sshd ] || missing="$missing openssh-server"
 if [ "${1:-}" = --list ]; then
   echo "$missing"
@@ -84,5 +87,6 @@ fi
 command -v patroni >/dev/null 2>&1 || sh "$repository/scripts/apt-install.sh" patroni python3-etcd || skipped Patroni
 sh "$repository/scripts/unpack-docker.sh" || skipped Docker
 sh "$repository/scripts/unpack-debian-server.sh" || skipped "a Debian server"
+sh "$repository/scripts/application-images/build.sh" || skipped "the images of real applications"
 sh "$repository/apps/harness/test/openstack/install.sh" || skipped OpenStack
 ls /usr/lib/*/faketime >/dev/null 2>&1 || sh "$repository/scripts/apt-install.sh" libfaketime || skipped libfaketime

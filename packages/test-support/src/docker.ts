@@ -54,6 +54,11 @@ export class TestDocker implements AsyncDisposable {
     }
   }
 
+  /** Prefix this to a command to run it with the daemon's network and mounts. */
+  get enter(): readonly string[] {
+    return this.#engine.enter;
+  }
+
   /** The text of a shell script that acts as `docker`, with its caller's directory and variables. */
   get script(): string {
     const { enter, environment, socket } = this.#engine;

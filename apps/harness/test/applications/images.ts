@@ -1,0 +1,50 @@
+import { spawnSync } from "node:child_process";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { type TestHost, waitFor } from "@flotilla/test-support";
+import { REPOSITORY } from "../../src/cluster/executables.js";
+import { RealProcess } from "../../src/index.js";
+import { runOn } from "../network/cluster.js";
+import type { Application } from "./application.js";
+
+const STORAGE = join(REPOSITORY, ".cache/application-images/registry");
+
+const hasImage = (name: string) =>
+  existsSync(join(STORAGE, "docker/registry/v2/repositories", name, "_manifests/tags/2"));
+const hasProgram = (name: string) => spawnSync("sh", ["-c", `command -v ${name}`]).status === 0;
+
+/** Whether an application's images and programs are installed. If not, it prints the reason. */
+export function isInstalled({ name, images, programs = [] }: Application, ...more: string[]) {
+  const missing = [
+    ...images.filter((image) => !hasImage(image)).map((image) => `the image ${image}`),
+    ...["docker-registry", "curl", ...programs, ...more].filter((each) => !hasProgram(each)),
+  ];
+  if (missing.length === 0) return true;
+  console.warn(
+    `skipped: ${name} needs ${missing.join(", ")}; run scripts/install-test-tools.sh --full, ` +
+      "with the official start scripts in ../shared/conformance/entrypoints",
+  );
+  return false;
+}
+
+/** Serves the images, read-only, as localhost:5000 of a host. Its files go into `directory`. */
+export async function serveImages(host: TestHost, directory: string): Promise<RealProcess> {
+  const settings = join(directory, "registry.yml");
+  const maintenance = { readonly: { enabled: true }, uploadpurging: { enabled: false } };
+  writeFileSync(
+    settings,
+    JSON.stringify({
+      version: "0.1",
+      storage: { filesystem: { rootdirectory: STORAGE }, maintenance },
+      http: { addr: "127.0.0.1:5000" },
+    }),
+  );
+  const [command, ...args] = [...host.enter, "docker-registry", "serve", settings];
+  const registry = new RealProcess({ command, args, log: join(directory, "registry.log") });
+  const answers = async () => (await runOn(host, "curl", "-f", "127.0.0.1:5000/v2/")).code === 0;
+  await waitFor("the image registry", answers, { intervalMs: 200 }).catch(async (error) => {
+    await registry.kill();
+    throw error;
+  });
+  return registry;
+}
