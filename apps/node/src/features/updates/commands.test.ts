@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { rollback, start } from "./commands.js";
 import { LATEST, UPDATES_CAPABILITY, type Update } from "./context.js";
+import { nextPrevious, predecessorOf } from "./previous-release.js";
 import { knownMachines, progressOf } from "./progress.js";
 
 const OLD = { id: "old", version: "1.0.0", format: 1 };
@@ -59,4 +60,35 @@ it.each([
   set("updateReport", "b", { ...PLATFORM, current: OLD, step: "idle", failed });
   const b = knownMachines(view).find(({ id }) => id === "b")!;
   expect(progressOf(b, view.records.update.get(LATEST)!.value, view).target).toEqual(target);
+});
+
+it("refuses a rollback to a release that lacks a capability in use, and names the users", () => {
+  const turns = { a: { at: 1, outcome: "done", release: NEW.id, from: OLD } } as const;
+  const view = viewOf({ ...REQUEST, phase: "done", reason: "", startedAt: 0, skipped: [], turns });
+  const machine = view.machines.get("a").value;
+  const handedOver = predecessorOf({ step: "restarting", current: OLD }, { ...machine });
+  machine.capabilities = [UPDATES_CAPABILITY, "pods", "alerts"];
+  const report = { ...view.records.updateReport.get("a").value };
+  report.previous = nextPrevious(handedOver, report, machine);
+  // A program that is installed later does not count against the earlier release.
+  machine.capabilities.push("backups");
+  report.previous = nextPrevious(report.previous, report, machine);
+  const records = { updateReport: table({ a: report }), backupSettings: table({ all: {} }) };
+  Object.assign(view.records, records, { alertReceiver: table({}) });
+  Object.assign(view, { units: table({}), states: new Map() });
+  expect(rollback(view, 2).restore).toEqual({ a: OLD });
+
+  const content = "[X-Compose]\nProject=shop\nService=web\nMachineMetadata=flotilla.pods=yes\n";
+  view.units.set("shop-web@1.service", { value: { content } });
+  view.records.alertReceiver.set("chat", {});
+  const diagnostics = [
+    "release 1.0.0 lacks pods, used by service web of project shop",
+    "release 1.0.0 lacks alerts, used by alert receiver chat",
+  ];
+  expect(() => rollback(view, 2)).toThrow(expect.objectContaining({ diagnostics }));
+
+  // A worker needs only the capabilities of its own units.
+  machine.worker = true;
+  view.records.alertReceiver.clear();
+  expect(rollback(view, 2).restore).toEqual({ a: OLD });
 });

@@ -5,6 +5,7 @@ import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { encodeRecord } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";
+import { usersOf } from "./capability-users.js";
 import {
   conflict,
   LATEST,
@@ -17,6 +18,8 @@ import { type KnownMachine, knownMachines, type MachineProgress, progressOf } fr
 
 const ATTEMPTS_MAX = 10;
 const EARLIER_MAX = 8;
+/** The most users of one capability that a refusal names. */
+const USERS_MAX = 10;
 
 /** Applies a command to the newest state of the cluster. */
 export async function changeUpdate(
@@ -155,13 +158,38 @@ export function rollback(view: ClusterView, now: number): Update {
     throw conflict(message, "update to a fixed release, or restore a backup");
   }
   const policy = { ...update.policy, windows: [] };
-  return {
+  const next = {
     ...update,
     ...fresh(now),
     restore: Object.fromEntries(restore),
     allowDowngrade: true,
     policy,
   };
+  refuseLostCapabilities(view, next);
+  return next;
+}
+
+function refuseLostCapabilities(view: ClusterView, update: Update): void {
+  const problems = knownMachines(view).flatMap((machine) => {
+    const { progress, target } = progressOf(machine, update, view);
+    const { id, lacks = [] } = machine.report?.previous ?? {};
+    if (progress !== "pending" || target === undefined || target.id !== id) return [];
+    return lacks.flatMap((capability) => {
+      const users = usersOf(capability, machine, view);
+      if (users.length === 0) return [];
+      const more = users.length > USERS_MAX ? ` and ${users.length - USERS_MAX} more` : "";
+      return `release ${target.version} lacks ${capability}, used by ${users.slice(0, USERS_MAX).join(", ")}${more}`;
+    });
+  });
+  if (problems.length === 0) return;
+  throw new NodeError(
+    "update-conflict",
+    "cannot roll back: the release lacks capabilities in use",
+    {
+      diagnostics: [...new Set(problems)],
+      hint: "remove these uses first, or update to a fixed release",
+    },
+  );
 }
 
 function fresh(now: number): Pick<Update, "phase" | "reason" | "startedAt" | "skipped" | "turns"> {

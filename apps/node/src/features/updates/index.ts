@@ -13,6 +13,7 @@ import { ChannelController } from "./controller/channel-controller.js";
 import { UpdateController } from "./controller/update-controller.js";
 import { updateFindings } from "./findings.js";
 import { launchedSlots, launcherPath } from "./launcher.js";
+import { predecessorOf } from "./previous-release.js";
 import { UPDATE_KINDS } from "./records.js";
 import { ReleaseStore } from "./release-store.js";
 import { releasePeers, updateRoutes } from "./routes/update-routes.js";
@@ -43,6 +44,10 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
     resolve(directory.path, "releases"),
     releasePeers(peers, view),
   );
+  const predecessor = predecessorOf(
+    view.records.updateReport.get(given.machineId)?.value,
+    view.machines.get(given.machineId)?.value,
+  );
   const closing = new AbortController();
   const tasks: AsyncDisposable[] = [];
   // The agent reports slots that cannot be read.
@@ -61,7 +66,9 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
       if (slots !== undefined) {
         const isJoined = (): boolean => presence.validMs > 0;
         const statuses = () => units.supervisor.list();
-        tasks.push(new UpdateAgent({ ...context, slots, releases, isJoined, statuses }));
+        tasks.push(
+          new UpdateAgent({ ...context, slots, releases, predecessor, isJoined, statuses }),
+        );
       }
       engine?.addController("updates", new UpdateController(context, () => member.describe()));
       const channels = new ChannelController({

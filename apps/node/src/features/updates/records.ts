@@ -72,6 +72,14 @@ const report = fields({
   architecture: v.string(),
   current: slotRelease,
   passive: v.exactOptional(slotRelease),
+  /** The release before the latest switch. `lacks` has the capabilities that its successor added. */
+  previous: v.exactOptional(
+    fields({
+      id: slotRelease.entries.id,
+      capabilities: v.array(v.string()),
+      lacks: v.exactOptional(v.array(v.string())),
+    }),
+  ),
   step: v.picklist(["idle", "downloading", "installing", "restarting", "verifying"]),
   /** The reason for each release that was rolled back here, by ID. */
   failed: v.record(v.string(), v.string()),

@@ -22,6 +22,7 @@ import {
   type Update,
   type UpdateContext,
 } from "./context.js";
+import { nextPrevious } from "./previous-release.js";
 import type { ReleaseStore } from "./release-store.js";
 import { healthyUnits, type LocalUnits, unitProblem } from "./unit-health.js";
 
@@ -38,6 +39,8 @@ type Progress = Pick<Report, "step" | "error" | "trial">;
 export interface UpdateAgentOptions extends UpdateContext {
   readonly slots: Slots;
   readonly releases: ReleaseStore;
+  /** The release that has handed the machine over to this process, if one has. */
+  readonly predecessor: Report["previous"];
   /** Whether the store answers this machine's heartbeats. */
   readonly isJoined: () => boolean;
   readonly models: LocalUnits["models"];
@@ -52,9 +55,12 @@ export class UpdateAgent implements AsyncDisposable {
   readonly #stopListening: () => void;
   /** The failure of the latest turn, in case it could not be reported. */
   #error: Report["error"];
+  /** It is kept until it has been reported. */
+  #predecessor: Report["previous"];
 
   constructor(options: UpdateAgentOptions) {
     this.#options = options;
+    this.#predecessor = options.predecessor;
     const { view, log } = options;
     this.#loop = new PassLoop({ pass: () => this.#pass(), intervalMs: 5_000, log });
     let seen: Update | undefined;
@@ -192,10 +198,18 @@ export class UpdateAgent implements AsyncDisposable {
   async #report(progress: Progress, revision?: number): Promise<boolean> {
     const { slots, store, keys, view, machineId } = this.#options;
     const status = await slots.status();
+    const current = currentOf(status);
+    const known = this.#predecessor ?? this.#reported()?.previous;
+    const previous = nextPrevious(
+      known,
+      { ...progress, current },
+      view.machines.get(machineId)?.value,
+    );
     const record: Report = {
       kind: slots.kind,
       architecture: ociArchitecture(process.arch),
-      current: currentOf(status),
+      current,
+      ...(previous && { previous }),
       ...(status.passive && { passive: status.passive }),
       failed: status.failed,
       ...progress,
@@ -208,6 +222,7 @@ export class UpdateAgent implements AsyncDisposable {
     ];
     const result = await store.txn({ compare, success }, { signal });
     await view.reaches(result.revision, signal);
+    if (result.succeeded) this.#predecessor = undefined;
     return result.succeeded;
   }
 
