@@ -2,6 +2,7 @@ import { type Finding, INGRESS_UNIT, machineDown, unitDown } from "@flotilla/cli
 import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { downMachines } from "../../state/roster.js";
+import { LEGO_DOWNLOAD } from "./certificates/lego.js";
 import { dnsFor, wantedBy } from "./certificates/wanted.js";
 import type { Claim } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
@@ -155,7 +156,7 @@ function backendFindings(view: ClusterView, routes: ClusterRoutes, route: Route)
 
 const HINTS = {
   acme: "check that the name resolves to a machine with ingress, that port 80 is open, and the settings of flotilla ingress acme; setting them again retries at once",
-  dns: "install lego on every manager, and check --dns and its credentials in flotilla ingress acme; setting them again retries at once",
+  dns: `install ${LEGO_DOWNLOAD} on every manager, and check --dns and its credentials in flotilla ingress acme; setting them again retries at once`,
   internal: "check that a manager has the cluster key",
   secret: "store a valid certificate and key with flotilla secret set",
 };

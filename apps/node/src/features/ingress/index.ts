@@ -114,7 +114,9 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Featu
     },
     events: addressEvents,
     start({ router, engine, presence, units }) {
-      ingressRoutes(router, parts);
+      const tmpfs = findTmpfs();
+      const lego = new Lego(tmpfs && join(tmpfs, `flotilla-lego-${context.machineId}`));
+      ingressRoutes(router, { ...parts, lego });
       logRoutes(router, { ...parts, directory, ownedSince: (...id) => ownership.since(...id) });
       addressRoutes(router, context);
       if (proxy !== undefined) {
@@ -125,8 +127,6 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Featu
       if (engine === undefined) return;
       const read = (id: string): Promise<Uint8Array> => delivery.fetch(id, closing.signal);
       const certificates = new CertificateStore({ ...parts, sealer: secrets.sealer, read });
-      const tmpfs = findTmpfs();
-      const lego = new Lego(tmpfs && join(tmpfs, `flotilla-lego-${context.machineId}`));
       const issuer = new Issuer({ ...parts, certificates, read, lego });
       const controller = new CertificateController({ ...parts, certificates, issuer });
       closing.signal.addEventListener("abort", () => controller.close());

@@ -10,6 +10,8 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { parseChain } from "./certificates/key-pair.js";
+import type { Lego } from "./certificates/lego.js";
+import { tryProvider } from "./certificates/try-provider.js";
 import { ACME_SETTINGS, secretProblem } from "./certificates/wanted.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { requireCurrentManagers } from "./older-machines.js";
@@ -22,6 +24,7 @@ export interface IngressRoutesOptions {
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
   readonly routes: ClusterRoutes;
+  readonly lego: Lego;
   /** Returns the project that owns a secret. */
   readonly projectOfSecret: (secret: string) => string | undefined;
 }
@@ -93,8 +96,10 @@ export function ingressRoutes(router: Router, options: IngressRoutesOptions): vo
     .on("GET /flotilla/v1/ingress", ({ response }) => {
       sendJson(response, 200, ingressInfo(view, routes, Date.now()));
     })
-    .on("PUT /flotilla/v1/ingress/acme", async ({ request, response }) => {
-      const record = await acmeRecord(options, checked(Settings, await readJson(request)));
+    .on("PUT /flotilla/v1/ingress/acme", async ({ request, response, signal }) => {
+      const given = checked(Settings, await readJson(request));
+      const record = await acmeRecord(options, given);
+      if (given.dns) await tryProvider(options.lego, given.dns.provider, signal);
       const key = keys.of("ingressSettings", ACME_SETTINGS);
       const { revision } = await store.put(key, encodeRecord("ingressSettings", record));
       await view.reaches(revision);
