@@ -40,6 +40,7 @@ export class MachinePresence {
   readonly #beatListeners = new Set<() => void>();
   /** The previous process's lease, to which that process's keys are still attached. */
   #predecessor: bigint | undefined;
+  #replaced: MachineRecord | undefined;
   #lease: bigint | undefined;
   /** The revision of this process's last registration. */
   #registeredAt = 0;
@@ -66,6 +67,11 @@ export class MachinePresence {
   /** The lease for all of this machine's keys. Undefined before registration and after expiry. */
   get lease(): bigint | undefined {
     return this.#lease;
+  }
+
+  /** The previous process's record, if the first registration has taken one over. */
+  get replaced(): MachineRecord | undefined {
+    return this.#replaced;
   }
 
   /** The last error, while the machine is not registered. */
@@ -288,6 +294,7 @@ export class MachinePresence {
       throw new NodeError("failed", `the record of machine ${machine} was changed concurrently`);
     }
     if (known !== null && known.lease !== 0n) this.#predecessor = known.lease;
+    if (which === "first") this.#replaced = other;
     // When registering again, this process knows its units. On the first time it has yet to adopt
     // them.
     if (which === "again") await this.forgetPredecessor();

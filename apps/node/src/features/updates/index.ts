@@ -44,10 +44,6 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
     resolve(directory.path, "releases"),
     releasePeers(peers, view),
   );
-  const predecessor = predecessorOf(
-    view.records.updateReport.get(given.machineId)?.value,
-    view.machines.get(given.machineId)?.value,
-  );
   const closing = new AbortController();
   const tasks: AsyncDisposable[] = [];
   // The agent reports slots that cannot be read.
@@ -66,6 +62,8 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
       if (slots !== undefined) {
         const isJoined = (): boolean => presence.validMs > 0;
         const statuses = () => units.supervisor.list();
+        const report = view.records.updateReport.get(given.machineId)?.value;
+        const predecessor = predecessorOf(report, presence.replaced);
         tasks.push(
           new UpdateAgent({ ...context, slots, releases, predecessor, isJoined, statuses }),
         );

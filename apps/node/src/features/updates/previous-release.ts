@@ -5,8 +5,8 @@ type Previous = Report["previous"];
 type Capabilities = Pick<Records["machine"], "capabilities"> | undefined;
 
 /**
- * Returns the release that has just handed the machine over. Call it before this daemon replaces the
- * machine's record. Releases up to 05786415 do not report their capabilities themselves.
+ * Returns the release that has just handed the machine over, from its last report and its record.
+ * Releases up to 05786415 do not report their capabilities themselves.
  */
 export function predecessorOf(report: Report | undefined, machine: Capabilities): Previous {
   if (report?.step !== "restarting" || machine === undefined) return undefined;
