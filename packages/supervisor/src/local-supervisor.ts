@@ -11,6 +11,11 @@ export interface ServiceControl {
   /** Replaces TimeoutStopSec= until the current run ends. */
   setStopTimeout(ms: number): void;
   /**
+   * Gives an inactive service the exit status of a run that this supervisor did not see, such as one
+   * before a reboot. No command runs.
+   */
+  restoreExit(exit: { readonly code: number; readonly failed: boolean }): void;
+  /**
    * Calls `work` with the PID of the container's first process. A stopped container is mounted for
    * that time, and its next start waits. Throws `conflict` while it is starting or stopping.
    */

@@ -173,6 +173,10 @@ export interface UnitStatus {
   readonly restarts: number;
   /** In `failed` or `inactive`: true if the unit is about to enter `auto-restart`. */
   readonly willRestart?: boolean;
+  /** A container has a main process, which is still setting up its mounts and its user. */
+  readonly isSettingUp?: boolean;
+  /** The service's program ran and ended without being stopped, and Restart= does not start it again. */
+  readonly hasFinished?: boolean;
   readonly stateChangedAt: number;
   /** For a timer: its next elapse. */
   readonly nextTriggerAt?: number;

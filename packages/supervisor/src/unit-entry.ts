@@ -242,6 +242,8 @@ export function statusOf(entry: UnitEntry): UnitStatus {
     ...(state.container?.healthCheck && { healthCheck: state.container.healthCheck }),
     ...(entry.healthFailure && { healthFailure: entry.healthFailure }),
     ...(state.willRestart && { willRestart: true }),
+    ...(state.isSettingUp && { isSettingUp: true }),
+    ...(state.hasFinished && { hasFinished: true }),
     ...(ofTemplate !== undefined && { ofTemplate }),
     ...(exit?.type === "exited" && { exitCode: exit.code }),
     ...(exit?.type === "signaled" && { exitSignal: exit.signal }),

@@ -109,6 +109,9 @@ export interface UnitState {
   readonly restarts: number;
   readonly stateChangedAt: number;
   readonly willRestart: boolean;
+  /** For a service: see `UnitStatus`. */
+  readonly isSettingUp?: boolean;
+  readonly hasFinished?: boolean;
   /** For a service: the ID of its newest activation. */
   readonly invocationId?: string;
   /** For a container unit that has been prepared. */

@@ -93,7 +93,7 @@ export class Agent implements AsyncDisposable {
   }
 
   #worker(name: string, adopted?: LoadedUnit): UnitWorker {
-    const { supervisor, log, onLoaded, launches, beforeStop } = this.#options;
+    const { supervisor, log, onLoaded, launches, beforeStop, runs } = this.#options;
     return new UnitWorker({
       name,
       supervisor,
@@ -102,6 +102,7 @@ export class Agent implements AsyncDisposable {
       onLoaded,
       beforeStop,
       onLaunched: (unit, launched) => launches.set(unit, launched),
+      onRestored: (unit, launch, exit) => runs?.restore(unit, launch, exit),
       onSettled: () => this.#loop.wake(),
     });
   }

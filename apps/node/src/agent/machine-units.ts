@@ -7,7 +7,7 @@ import type { Closer } from "../closers.js";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
-import type { ClusterView } from "../state/cluster-view.js";
+import { ClusterView } from "../state/cluster-view.js";
 import { isElsewhere } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
 import type { RegistryKeys } from "../state/keys.js";
@@ -23,11 +23,15 @@ import { HealthMonitor, type HealthState } from "./health/health-monitor.js";
 import { healthSettings } from "./health/settings.js";
 import { HeldStarts } from "./held-starts.js";
 import { HostUnits } from "./host-units.js";
+import { readLastState } from "./last-state.js";
 import { LeavingUnits } from "./leaving-units.js";
 import { MachineEndpoints } from "./machine-endpoints.js";
 import type { MachinePresence } from "./machine-presence.js";
 import { PodMonitor } from "./pod-monitor.js";
 import { PreparationFailures } from "./preparation-failures.js";
+import { recoverEarlierRuns } from "./runs/earlier-runs.js";
+import { RunLog } from "./runs/run-log.js";
+import { RunRecorder } from "./runs/run-recorder.js";
 import { ServiceRegistrar } from "./service-registrar.js";
 import { ServingUnits } from "./serving-units.js";
 import { Sidekicks } from "./sidekicks.js";
@@ -90,7 +94,13 @@ export interface MachineUnits {
 export async function startMachineUnits(options: MachineUnitsOptions): Promise<MachineUnits> {
   const { config, directory, store, keys, view, models, planner, presence, log } = options;
   const { machineId } = directory;
+  const runLog = await RunLog.open(directory.path, log);
+  // The daemon replaces that file soon after it has registered.
+  const earlier = runLog.isNew ? await readLastState(directory.path, log) : undefined;
   const held = new HeldStarts();
+  let beforeStart: RunRecorder["beforeStart"] = () => undefined;
+  const afterRecord = (name: string, may: boolean): boolean | Promise<boolean> =>
+    may && (beforeStart(name)?.then(() => true) ?? true);
   const failures = new PreparationFailures();
   let wakeAgent = (): void => {};
   const hostUnits = new HostUnits({
@@ -103,7 +113,11 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     directory,
     presence,
     isElsewhere: (name) => isElsewhere(name, machineId, view) || hostUnits.isActive(name),
-    mayStart: (name, signal) => held.ask(name, signal),
+    mayStart(name, signal) {
+      const may = held.ask(name, signal);
+      if (typeof may === "boolean") return afterRecord(name, may);
+      return may.then((answer) => afterRecord(name, answer));
+    },
     hooks: options.hooks?.map((hook) => failures.watch(hook)),
     log,
   });
@@ -112,6 +126,24 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     const unit = fileOn(view, name, machineId);
     return unit && models.get(name, unit);
   };
+  // The file in the cluster may be the next version already.
+  const loadedFile = (name: string): ParsedUnit | undefined => {
+    const content = supervisor.content(name) ?? "";
+    const isCurrent = fileOn(view, name, machineId)?.content === content;
+    return isCurrent ? parsed(name) : parseUnit(name, content);
+  };
+  if (runLog.isNew) {
+    const saved = new ClusterView({ store, keys });
+    saved.showSaved(earlier ?? []);
+    await recoverEarlierRuns(runLog, saved, machineId, supervisor);
+  }
+  const runs = new RunRecorder({
+    runs: runLog,
+    view,
+    supervisor,
+    launchOf: (name) => agent.loadedUnit(name)?.launch,
+    parsed: loadedFile,
+  });
 
   const health = new HealthMonitor({
     supervisor,
@@ -127,7 +159,8 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     log: log.child({ part: "health" }),
   });
   const hasGivenUp = (status: UnitStatus): boolean =>
-    health.gaveUp(status.name) || gaveUp(status, parsed(status.name)?.model);
+    health.gaveUp(status.name) ||
+    (gaveUp(status, parsed(status.name)?.model) && !runs.hasFinished(status.name));
   const pods: PodMonitor = new PodMonitor({
     supervisor,
     loadedUnit: (name) => agent.loadedUnit(name),
@@ -144,12 +177,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
   const healthOf = (name: string): HealthState | undefined =>
     pods.health(name) ?? health.state(name);
   const isHealthy = (name: string): boolean => (healthOf(name) ?? "healthy") === "healthy";
-  // The file in the cluster may be the next version already.
-  const loadedModel = (name: string): UnitModel | undefined => {
-    const content = supervisor.content(name) ?? "";
-    const isCurrent = fileOn(view, name, machineId)?.content === content;
-    return (isCurrent ? parsed(name) : parseUnit(name, content))?.model;
-  };
+  const loadedModel = (name: string): UnitModel | undefined => loadedFile(name)?.model;
   const serving = new ServingUnits({
     supervisor,
     isReady: isHealthy,
@@ -199,6 +227,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     models,
     planner,
     hostUnits,
+    runs,
     machineId,
     onLoaded(name) {
       const loaded = agent.loadedUnit(name);
@@ -208,6 +237,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
           : undefined;
       if (model || !loaded) host.setSurvivor(name, !!model && survivesDaemon(model, view, models));
       sidekicks.refresh(name);
+      runs.loaded(name, loaded?.hash);
       if (loaded === undefined) health.forget(name);
       else if (loaded.launch === undefined) health.resetRestarts(name);
       publisher.changed(name);
@@ -225,6 +255,8 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     log: log.child({ part: "agent" }),
   });
   wakeAgent = () => agent.wake();
+  beforeStart = (name) => runs.beforeStart(name);
+  runs.observeAll();
   const publisher: StatePublisher = new StatePublisher({
     store,
     keys,
@@ -240,6 +272,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     isUnprepared: (status) => failures.isUnprepared(status),
     onUnloaded: (name) => failures.forget(name),
     isDone: (status, loaded) => isDone(status, loaded, parsed(status.name)?.model),
+    runOf: (name, launch) => runs.recordOf(name, launch),
     completionOf: (status, loaded) =>
       completionOf(status, loaded, { view, models, keys, machineId }),
     placeOf: (name) => unchanged(keys.schedule(name), view.schedule.get(name)?.modRevision ?? 0),
@@ -276,6 +309,10 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     log,
   });
 
+  const closeRuns = (): Promise<void> => {
+    runs[Symbol.dispose]();
+    return runLog.synced();
+  };
   const beforeHandOver: MachineUnits["beforeHandOver"] = [];
 
   return {
@@ -307,6 +344,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       { what: "discovery", close: () => registrar[Symbol.asyncDispose](), needsStore: true },
       { what: "serving", close: async () => serving[Symbol.dispose]() },
       { what: "states", close: () => publisher[Symbol.asyncDispose]() },
+      { what: "runs", close: closeRuns },
       { what: "units", close: () => host.shutdown() },
       { what: "sidekicks", close: async () => sidekicks[Symbol.dispose]() },
       { what: "pods", close: async () => pods[Symbol.dispose]() },
@@ -321,6 +359,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       sidekicks[Symbol.dispose]();
       await agent[Symbol.asyncDispose]();
       await publisher[Symbol.asyncDispose]();
+      await closeRuns();
       let keptMs: number;
       try {
         keptMs = await presence.handOver(HANDOVER_SECONDS, async (lease) => {

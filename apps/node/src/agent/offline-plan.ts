@@ -1,4 +1,10 @@
-import { NEEDS, namedBy, parseUnitName, type UnitModel } from "@flotilla/units";
+import {
+  NEEDS,
+  namedBy,
+  parseUnitName,
+  type StartCondition,
+  type UnitModel,
+} from "@flotilla/units";
 import type { ClusterView } from "../state/cluster-view.js";
 import { isBatch } from "../state/launch.js";
 import { unmetConditions } from "../state/start-conditions.js";
@@ -34,15 +40,15 @@ function ownReason(model: UnitModel, view: ClusterView, machineId: string): stri
 }
 
 /**
- * Tells whether a unit has to wait for a WaitFor= condition without a quorum. Only the units in
+ * Returns the WaitFor= conditions that a unit waits for without a quorum. Only the units in
  * `awaitable` count, because the state of the others cannot change before the quorum returns.
  */
-export function waitsOffline(
+export function awaitedOffline(
   model: UnitModel,
   view: ClusterView,
   awaitable: readonly string[],
-): boolean {
-  return unmetConditions(model, view).some(({ unit }) =>
+): StartCondition[] {
+  return unmetConditions(model, view).filter(({ unit }) =>
     awaitable.some((name) => name === unit || parseUnitName(name).template === unit),
   );
 }

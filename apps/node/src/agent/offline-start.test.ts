@@ -13,7 +13,7 @@ import { unitHash } from "../state/registry.js";
 import { modelOf } from "../state/ties.js";
 import { UnitModels } from "../state/unit-models.js";
 import { LastStateWriter, readLastState } from "./last-state.js";
-import { leftOutOffline, waitsOffline } from "./offline-plan.js";
+import { awaitedOffline, leftOutOffline } from "./offline-plan.js";
 
 const keys = registryKeys("/flotilla", VOLUME_KINDS);
 const log = pino({ level: "silent" });
@@ -106,8 +106,8 @@ it("saves no file of another machine's unit, and does not wait for that unit", a
   expect([...view.units]).toMatchObject([["web.service", { createRevision: 7 }]]);
   expect([view.listed, view.connected]).toEqual([false, false]);
   expect(isElsewhere("far.service", "own", view)).toBe(true);
-  expect(waitsOffline(here[0], view, ["web.service"])).toBe(false);
-  expect(waitsOffline(here[0], view, ["web.service", "db.service"])).toBe(true);
+  expect(awaitedOffline(here[0], view, ["web.service"])).toEqual([]);
+  expect(awaitedOffline(here[0], view, ["web.service", "db.service"])).toHaveLength(1);
 });
 
 it("keeps the units that a shutdown gives away", async () => {

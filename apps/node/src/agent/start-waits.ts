@@ -1,11 +1,11 @@
-import { NEEDS, namedBy } from "@flotilla/units";
+import { NEEDS, namedBy, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import { awaitedElsewhere, isElsewhere } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
-import { unmetConditions } from "../state/start-conditions.js";
+import { isHopeless, unmetConditions } from "../state/start-conditions.js";
 import type { ConnectionTemplates } from "./connection-templates.js";
 import type { HostUnits } from "./host-units.js";
-import { waitsOffline } from "./offline-plan.js";
+import { awaitedOffline } from "./offline-plan.js";
 import { unitStatus } from "./unit-status.js";
 import type { TargetSources } from "./unit-targets.js";
 import type { UnitTarget, UnitWorker } from "./unit-worker.js";
@@ -21,6 +21,8 @@ export interface StartWaitsOptions extends Omit<TargetSources, "planner"> {
 
 /** Maximum wait for an ordering-only dependency on another machine, in milliseconds. */
 const EARLIER_MS = 90_000;
+/** Maximum wait of a container that ran before for its WaitFor= conditions, in milliseconds. */
+const RETURN_MS = 60_000;
 
 /** Decides whether a loaded unit must wait for other units before it starts. */
 export class StartWaits {
@@ -33,6 +35,8 @@ export class StartWaits {
   readonly #templates: ConnectionTemplates;
   /** The time at which each unit began waiting for dependencies on other machines. */
   readonly #heldSince = new Map<string, number>();
+  /** The time at which each unit that ran before began waiting for its WaitFor= conditions. */
+  readonly #returningSince = new Map<string, number>();
 
   constructor(
     options: StartWaitsOptions,
@@ -46,7 +50,9 @@ export class StartWaits {
 
   /** Forgets the waits of units that this machine no longer has. */
   keepOnly(targets: ReadonlyMap<string, UnitTarget>): void {
-    for (const name of this.#heldSince.keys()) if (!targets.has(name)) this.#heldSince.delete(name);
+    for (const since of [this.#heldSince, this.#returningSince]) {
+      for (const name of since.keys()) if (!targets.has(name)) since.delete(name);
+    }
   }
 
   /** Counts the dependencies of an unstarted unit that belong to other machines. */
@@ -75,15 +81,13 @@ export class StartWaits {
     const model = isNext ? models.get(name, target).model : undefined;
     if (model === undefined) {
       this.#heldSince.delete(name);
+      this.#returningSince.delete(name);
       return false;
     }
     // Otherwise BindsTo= would start a pod that is stopped or has conditions of its own.
     const pod = model.container?.pod?.unit;
     if (pod !== undefined && !this.#isRunning(pod)) return true;
-    const isUnmet = view.isSaved
-      ? waitsOffline(model, view, this.awaitable)
-      : unmetConditions(model, view, this.#trustedRevision()).length > 0;
-    if (isUnmet) return true;
+    if (this.#awaitsConditions(model, target?.launch ?? "")) return true;
     const holder = model.socket?.service;
     const isLeaving = (one: string): boolean =>
       this.#workers.get(one)?.isLeaving ?? this.#templates.isLeaving(one);
@@ -99,6 +103,25 @@ export class StartWaits {
       log.info({ unit: name, needed, earlier, onHost }, "waiting for dependencies");
     }
     return needed.length > 0 || now - (since ?? now) < EARLIER_MS;
+  }
+
+  /**
+   * The first start of a Compose container waits for its conditions. A later one only keeps the order:
+   * the members of a database cluster may need each other, and a job may have been stopped since.
+   */
+  #awaitsConditions(model: UnitModel, launch: string): boolean {
+    const { view, runs, log } = this.#options;
+    const { name } = model.name;
+    const unmet = view.isSaved
+      ? awaitedOffline(model, view, this.awaitable)
+      : unmetConditions(model, view, this.#trustedRevision());
+    if (unmet.length === 0 || !runs?.hasRun(name, launch)) return unmet.length > 0;
+    const now = performance.now();
+    const since = this.#returningSince.get(name) ?? now;
+    this.#returningSince.set(name, since);
+    if (now - since < RETURN_MS && !unmet.every((one) => isHopeless(one, view))) return true;
+    log.warn({ unit: name, unmet }, "starting a unit that ran before, without its dependencies");
+    return false;
   }
 
   #isRunning(unit: string): boolean {

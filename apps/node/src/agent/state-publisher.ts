@@ -36,6 +36,8 @@ export interface StatePublisherOptions {
   readonly onUnloaded?: (name: string) => void;
   /** Whether the unit has finished here, so that its dependents can start. */
   readonly isDone: (status: UnitStatus, loaded: LoadedUnit) => boolean;
+  /** Returns the machine's durable record of a launch. */
+  readonly runOf?: (name: string, launch: string | undefined) => StateRecord["run"];
   /** Returns the completion to write together with a final state. */
   readonly completionOf: (status: UnitStatus, loaded: LoadedUnit) => Completion | undefined;
   /** Returns a comparison that succeeds while the unit's placement matches this machine's view. */
@@ -247,6 +249,7 @@ export class StatePublisher implements AsyncDisposable {
       return { name, record: undefined, compare: [], success: [deleteOp(key)] };
     }
     const health = healthOf(name);
+    const run = this.#options.runOf?.(name, loaded.launch);
     const record = encodeRecord("state", {
       ...toRecord(status, loaded),
       ...(health === undefined ? {} : { health }),
@@ -254,6 +257,7 @@ export class StatePublisher implements AsyncDisposable {
       ...(gaveUp(status) ? { gaveUp: true } : {}),
       ...(this.#options.isUnprepared?.(status) ? { unprepared: true } : {}),
       ...(isDone(status, loaded) ? { done: true } : {}),
+      ...(run && { run }),
     });
     const known = this.#published.get(name);
     const completion = completionOf(status, loaded);
@@ -288,6 +292,7 @@ function toRecord(status: UnitStatus, loaded: LoadedUnit): StateRecord {
     launched: launch !== undefined,
     ...state,
     ...start,
+    ...(status.isSettingUp && { settingUp: true }),
     ...(progress && { progress }),
   };
 }

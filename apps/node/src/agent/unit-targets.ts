@@ -9,6 +9,7 @@ import { isTrial } from "../state/trial.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { unreadableOfUnit } from "../state/unreadable.js";
 import { isFrozen } from "./frozen-target.js";
+import type { RunRecorder } from "./runs/run-recorder.js";
 import type { UnitTarget, UnitWorker } from "./unit-worker.js";
 
 /** The parts of the daemon that {@link unitTargets} reads. */
@@ -19,6 +20,8 @@ export interface TargetSources {
   /** Selects the global units for this machine. */
   readonly planner: ClusterPlanner;
   readonly machineId: string;
+  /** Knows which launches have run already. */
+  readonly runs?: Pick<RunRecorder, "exitOf" | "hasRun" | "restore">;
 }
 
 /** Returns the units that this machine should have. It looks only at its own units and the global ones. */
@@ -38,8 +41,10 @@ export function unitTargets(
     if (model.fleet.global && !globals.has(name)) continue;
     const { hash, content } = file;
     const launch = model.timer && isTrial(view) ? undefined : launchOf(view, name, hash);
-    const finished = isBatch(model) ? isFinished(view, name) : hasExited(view, name);
-    targets.set(name, { hash, content, launch, finished });
+    const exit = launch && options.runs?.exitOf(name, launch, models.get(name, file));
+    const hasSucceeded = isBatch(model) ? isFinished(view, name) : hasExited(view, name);
+    const finished = hasSucceeded || !!exit;
+    targets.set(name, { hash, content, launch, finished, ...(exit && { exit }) });
   }
   for (const [name, { loaded }] of workers) {
     const content = targets.has(name) ? undefined : options.supervisor.content(name);

@@ -1,6 +1,7 @@
 import { messageOf } from "@flotilla/internal";
 import type { JobResult, LocalSupervisor, Supervisor } from "@flotilla/supervisor";
 import type { Logger } from "pino";
+import type { Exit } from "./runs/run-recorder.js";
 import { unitStatus } from "./unit-status.js";
 
 /** The desired state of one unit on this machine. */
@@ -9,8 +10,10 @@ export interface UnitTarget {
   readonly content: string;
   /** The desired launch. Undefined if the unit should only be loaded. */
   readonly launch: string | undefined;
-  /** Whether that launch has completed, here or on another machine. */
+  /** Whether that launch has ended permanently, here or on another machine. */
   readonly finished: boolean;
+  /** How it has ended, if that is known. */
+  readonly exit?: Exit;
 }
 
 /** The local state of a loaded unit. */
@@ -39,6 +42,8 @@ export interface UnitWorkerOptions {
   readonly beforeStop: (name: string) => Promise<void>;
   /** Called when a start begins and when it ends, and with undefined when the unit is stopped. */
   readonly onLaunched: (name: string, launched: Launched | undefined) => void;
+  /** Called in place of a start, for a launch that has ended before. */
+  readonly onRestored?: (name: string, launch: string, exit: Exit) => void;
   /** Called when a background operation ends, so that the agent reconciles again. */
   readonly onSettled: () => void;
 }
@@ -58,6 +63,7 @@ export class UnitWorker {
   readonly #onLoaded: (name: string) => void;
   readonly #onSettled: () => void;
   readonly #onLaunched: UnitWorkerOptions["onLaunched"];
+  readonly #onRestored: UnitWorkerOptions["onRestored"];
   readonly #beforeStop: UnitWorkerOptions["beforeStop"];
   #loaded: string | undefined;
   #launched: string | undefined;
@@ -79,6 +85,7 @@ export class UnitWorker {
     this.#onLoaded = options.onLoaded;
     this.#onSettled = options.onSettled;
     this.#onLaunched = options.onLaunched;
+    this.#onRestored = options.onRestored;
     this.#beforeStop = options.beforeStop;
     const { adopted } = options;
     this.#loaded = adopted?.hash;
@@ -136,14 +143,15 @@ export class UnitWorker {
   launch(target: UnitTarget | undefined, loads: number): void {
     if (target === undefined || this.#unloading || this.#loaded !== target.hash) return;
     if (this.#pausing) return;
-    const { launch, finished } = target;
+    const { launch, finished, exit } = target;
     if (launch === undefined) {
       if (this.#refusedAt !== undefined) this.#forgetRefusal();
       if (this.#launched !== undefined) this.#stop();
     } else if (this.#launched === launch) return;
     else if (finished) {
-      this.#started = "done";
+      this.#started = exit?.failed ? "failed" : "done";
       this.#setLaunched(launch);
+      if (exit !== undefined) this.#onRestored?.(this.#name, launch, exit);
       this.#onLoaded(this.#name);
     } else if (this.#refusedAt !== loads) this.#start(launch, loads);
   }

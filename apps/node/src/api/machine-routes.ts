@@ -121,7 +121,8 @@ async function localStatus(call: CallOf<PeerRoute>, options: MachineRoutesOption
   for await (const entry of supervisor.journal(name, { lines: STATUS_LINES })) {
     lines.push(withJournalEvent({ machine: machineId, ...entry }));
   }
-  const { stateChangedAt, diagnostics: _, healthCheck: _check, address, ...rest } = status;
+  const { stateChangedAt, diagnostics: _, healthCheck: _check, address, ...shown } = status;
+  const { isSettingUp: _isSettingUp, hasFinished: _hasFinished, ...rest } = shown;
   const isUp = status.active === "active" || status.active === "reloading";
   const health = view.states.get(name)?.get(machineId)?.value.health;
   const report: UnitStatusReport = {

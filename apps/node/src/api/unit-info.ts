@@ -57,6 +57,7 @@ export class UnitReader {
         unprepared: _unprepared,
         done: _done,
         ended: _ended,
+        run: _run,
         ...state
       } = value;
       return { name, machine, ...state, ...(launched && { launched }) };

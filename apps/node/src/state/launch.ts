@@ -24,6 +24,12 @@ export function hashOfLaunch(launch: string): string {
   return launch.split("/", 1)[0] ?? "";
 }
 
+/** Whether two launches follow from one request to start, even if the unit's file changed since. */
+export function isSameRun(a: string, b: string): boolean {
+  const run = a.slice(hashOfLaunch(a).length);
+  return a === b || (run !== "" && run === b.slice(hashOfLaunch(b).length));
+}
+
 /**
  * Whether a unit is a batch job, which runs once per cluster and not again on each machine that it
  * moves to. A unit that leaves state for others (RemainAfterExit=) or follows others (MachineOf=)
@@ -51,6 +57,12 @@ export function hasExited(view: ClusterView, unit: string): boolean {
   return exited !== undefined && exited === launchOf(view, unit);
 }
 
+/** Whether the current launch of a container of `compose` or `run` has failed permanently. */
+export function hasFailed(view: ClusterView, unit: string): boolean {
+  const { launch, exit } = view.desired.get(unit)?.value.lastRun ?? {};
+  return exit?.failed === true && launch === launchOf(view, unit);
+}
+
 /**
  * Whether the current launch has ended on a machine: the unit failed, exited, or was stopped with a
  * dependency. Completed work does not count.
@@ -58,7 +70,7 @@ export function hasExited(view: ClusterView, unit: string): boolean {
 export function isDown(view: ClusterView, unit: string): boolean {
   const launch = launchOf(view, unit);
   if (launch === undefined || isFinished(view, unit)) return false;
-  if (hasExited(view, unit)) return true;
+  if (hasExited(view, unit) || hasFailed(view, unit)) return true;
   const states = [...(view.states.get(unit)?.values() ?? [])];
   return states.some(({ value }) => value.ended === launch && value.done !== true);
 }

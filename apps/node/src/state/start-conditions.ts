@@ -1,6 +1,7 @@
 import type { StartCondition, UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
-import { hasExited, isFinished, launchOf } from "./launch.js";
+import { hasExited, hasFailed, isDown, isFinished, launchOf } from "./launch.js";
+import { withContainers } from "./pods.js";
 import type { StateRecord } from "./records.js";
 
 /**
@@ -15,16 +16,32 @@ export function unmetConditions(
   return (flotilla.waitFor ?? []).filter((condition) => !isMet(condition, view, sinceRevision));
 }
 
+/** Returns the start conditions of a unit and of its pod's containers. */
+export function conditionsOf(model: UnitModel | undefined): StartCondition[] {
+  return (model ? withContainers(model) : []).flatMap(({ flotilla }) => flotilla.waitFor ?? []);
+}
+
+/** Tells whether an unmet condition stays so until a command starts its unit. */
+export function isHopeless({ unit, state }: StartCondition, view: ClusterView): boolean {
+  const launched = namesOf(unit, view).filter((name) => launchOf(view, name) !== undefined);
+  // The cluster tries such a unit again, on another machine if it can.
+  const isRetried = (name: string): boolean =>
+    [...(view.states.get(name)?.values() ?? [])].some(({ value }) => value.gaveUp);
+  const isOver = (name: string): boolean => isDown(view, name) && !isRetried(name);
+  return launched.every(isOver) || (state === "completed" && launched.some(isOver));
+}
+
 /** Describes conditions, as in "db@.service to be healthy". */
 export function describeConditions(conditions: readonly StartCondition[]): string {
   const verbs = { started: "start", healthy: "be healthy", completed: "complete" };
   return conditions.map(({ unit, state }) => `${unit} to ${verbs[state]}`).join(", ");
 }
 
-function isMet(
+/** Tells whether a condition is met. The deployments and the machines both decide by it. */
+export function isMet(
   { unit, state, optional }: StartCondition,
   view: ClusterView,
-  sinceRevision: number,
+  sinceRevision = 0,
 ): boolean {
   const names = namesOf(unit, view);
   const launched = names.filter((name) => launchOf(view, name) !== undefined);
@@ -32,7 +49,9 @@ function isMet(
     [...(view.states.get(name)?.values() ?? [])]
       .filter(({ modRevision }) => modRevision >= sinceRevision)
       .map(({ value }) => value);
-  if (optional && launched.every((name) => statesOf(name).some(hasFailed))) return true;
+  const hasEnded = (name: string): boolean => hasExited(view, name) || hasFailed(view, name);
+  if (optional && launched.every((name) => hasEnded(name) || statesOf(name).some(isFailing)))
+    return true;
   if (state === "completed") {
     const isDone = (name: string): boolean =>
       isFinished(view, name) ||
@@ -41,7 +60,7 @@ function isMet(
   }
   if (state === "healthy") return launched.some((name) => statesOf(name).some(isHealthy));
   return launched.some(
-    (name) => isFinished(view, name) || hasExited(view, name) || statesOf(name).some(hasStarted),
+    (name) => isFinished(view, name) || hasEnded(name) || statesOf(name).some(hasStarted),
   );
 }
 
@@ -68,6 +87,6 @@ function hasStarted({ active, sub, mainPid, ended, notStarted }: StateRecord): b
   return ended !== undefined && notStarted === undefined;
 }
 
-function hasFailed({ active, health, ended }: StateRecord): boolean {
+function isFailing({ active, health, ended }: StateRecord): boolean {
   return active === "failed" || health === "unhealthy" || ended !== undefined;
 }

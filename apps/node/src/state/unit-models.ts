@@ -7,6 +7,7 @@ import {
   parseUnitName,
   readHealth,
 } from "@flotilla/units";
+import { ONE_OFF_LABEL } from "./launch.js";
 
 const NOTHING_READ: ReturnType<typeof readPlacement> = {
   placement: { requests: {} },
@@ -23,6 +24,8 @@ export interface ParsedUnit {
   readonly diagnostics: readonly Diagnostic[];
   /** The [X-Compose] section of a unit that `flotilla compose` generated. */
   readonly compose?: { readonly project: string; readonly service: string };
+  /** It is a container of `flotilla run`, `compose run` or `docker run`. */
+  readonly isOneOff?: boolean;
 }
 
 interface CachedUnit {
@@ -85,12 +88,17 @@ function parseUncached(name: string, content: string): ParsedUnit {
   const [project, service] = ["Project", "Service"].map((key) =>
     file.values("X-Compose", key).at(-1),
   );
+  // `docker run` writes an [X-Compose] section that names no project.
+  const isOfDockerRun = !project && file.values("X-Compose", "Format").length > 0;
+  const labels = model?.container?.labels;
+  const isOneOff = labels !== undefined && (isOfDockerRun || ONE_OFF_LABEL in labels);
   return {
     model,
     placement,
     health: checks.health,
     diagnostics: [...diagnostics, ...own],
     ...(project && service ? { compose: { project, service } } : {}),
+    ...(isOneOff && { isOneOff }),
   };
 }
 

@@ -68,6 +68,8 @@ export interface UnitStateInfo {
   readonly health?: "starting" | "healthy" | "unready" | "unhealthy";
   /** The result of a start job that did not succeed, such as `dependency` or `canceled`. */
   readonly notStarted?: string;
+  /** The container has a process, but its program has not started yet. */
+  readonly settingUp?: boolean;
   /** The progress of the preparation phase, such as an image pull. */
   readonly progress?: string;
 }

@@ -109,9 +109,11 @@ export abstract class StartingMachine extends StoppingMachine {
   }
 
   protected execSucceeded(pid: number): void {
-    if (this.service.type !== "exec" || pid !== this.mainPid || this.executed) return;
+    if (pid !== this.mainPid || this.executed) return;
+    const { isSettingUp } = this;
     this.executed = true;
-    if (this.sub === "start") this.enterStartPost();
+    if (this.sub === "start" && this.service.type === "exec") this.enterStartPost();
+    else if (isSettingUp) this.changed(true);
   }
 
   /** A dbus service is started once it owns its name, and stops when it releases it. */

@@ -33,6 +33,9 @@ export interface SavedMachine {
   readonly limit: SavedStartLimit;
 }
 
+/** The lowest exit code of a process that could not be set up (systemd.exec(5)). */
+const FIRST_SETUP_CODE = 200;
+
 /** The fields that are saved verbatim. Deadlines are monotonic times, and absent if unset. */
 const KEPT = [
   "sub",
@@ -129,6 +132,23 @@ export abstract class MachineState {
     return this.sub === "dead" || this.sub === "failed" || this.sub === "auto-restart";
   }
 
+  /** True while a prepared main process, such as a container's, has not executed its program. */
+  protected get isSettingUp(): boolean {
+    const isStarting = this.sub === "start" && this.mainPid > 0;
+    return isStarting && this.service.prepares === true && !this.executed;
+  }
+
+  /** True if the program ran, ended without being asked to, and is not going to be restarted. */
+  get #hasFinished(): boolean {
+    const { sub, exit } = this;
+    const isAtRest = (sub === "dead" || sub === "failed" || sub === "exited") && !this.willRestart;
+    if (!isAtRest || exit === undefined) return false;
+    // Earlier releases saved `executed` only for Type=exec.
+    const hasRun = this.executed || (exit.type === "exited" && exit.code < FIRST_SETUP_CODE);
+    // The last automatic restart begins with a stop, and then hits the start limit.
+    return hasRun && (!this.stopAsked || this.startLimitHit);
+  }
+
   snapshot(): ServiceSnapshot {
     return {
       active: activeState(this.sub),
@@ -144,6 +164,8 @@ export abstract class MachineState {
       willRestart: this.willRestart,
       reloadResult: this.reloadResult,
       startLimitHit: this.startLimitHit,
+      ...(this.isSettingUp && { isSettingUp: true }),
+      ...(this.#hasFinished && { hasFinished: true }),
     };
   }
 

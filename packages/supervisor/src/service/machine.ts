@@ -35,6 +35,9 @@ export class ServiceMachine extends StartingMachine {
       case "reset-failed":
         this.resetFailed();
         break;
+      case "restore-exit":
+        this.restoreExit(event.code, event.failed);
+        break;
       case "redefined":
         this.redefined(event.service, event.limit);
         break;
@@ -102,6 +105,15 @@ export class ServiceMachine extends StartingMachine {
     this.reloadResult = "success";
     if (this.sub === "failed") this.setState("dead");
     else this.changed(false);
+  }
+
+  protected restoreExit(code: number, failed: boolean): void {
+    if (this.sub !== "dead") return;
+    this.exit = { type: "exited", code };
+    this.executed = true;
+    this.stopAsked = false;
+    this.result = failed ? "exit-code" : "success";
+    this.setState(failed ? "failed" : "dead");
   }
 
   protected exited(pid: number, exit: ProcessExit): void {

@@ -33,6 +33,8 @@ export type ServiceEvent =
   | { readonly type: "stop"; readonly restarts?: boolean }
   | { readonly type: "reload" }
   | { readonly type: "reset-failed" }
+  /** A run that this machine did not see has ended with this exit code. */
+  | { readonly type: "restore-exit"; readonly code: number; readonly failed: boolean }
   /** The definition was reloaded. */
   | { readonly type: "redefined"; readonly service: ServiceSettings; readonly limit: StartLimit }
   /** The machine was restored from saved state. */
@@ -95,6 +97,9 @@ export interface ServiceSnapshot {
   readonly reloadResult: ServiceResult;
   /** The latest start attempt hit the start limit. */
   readonly startLimitHit: boolean;
+  /** See `UnitStatus`. */
+  readonly isSettingUp?: boolean;
+  readonly hasFinished?: boolean;
 }
 
 /** Answer with `spawned` or `spawn-failed` before anything else. */

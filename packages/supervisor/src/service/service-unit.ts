@@ -70,6 +70,7 @@ export class ServiceUnit implements ManagedUnit {
     setStopTimeout: (ms) => {
       if (this.#activation) this.#stopTimeoutMs = ms;
     },
+    restoreExit: ({ code, failed }) => this.#post({ type: "restore-exit", code, failed }),
     withContainer: async (signal, work) => {
       const { mainPid } = this.#snapshot;
       if (this.#activation && mainPid > 0) return work(mainPid);

@@ -5,6 +5,7 @@ import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
+import { muted } from "../docker/shared.js";
 import { runOneOff } from "../images/one-off.js";
 import { type MountPlan, parseRunMount, planMounts, type RunMount } from "../images/run-mounts.js";
 import { credentialsFor } from "../images/shared.js";
@@ -13,6 +14,7 @@ import { type Invocation, loadWithSelection } from "./invocation.js";
 import { type Overrides, oneOffUnit, withOneOff } from "./one-off-unit.js";
 import { ownMachine } from "./own-machine.js";
 import { provideService } from "./provide.js";
+import { startContainers } from "./start-containers.js";
 import type { ImageOptions } from "./up/images.js";
 import { up } from "./up/index.js";
 
@@ -68,7 +70,8 @@ export async function runInService(
   const plan = await place(invocation, change(binds), converted, others);
   const content = oneOffUnit(converted.content, { project: project.name, service }, plan, options);
   const name = options.name ?? generated;
-  if (options.detach) return detach(given, `${name}.service`, content, plan, options);
+  const unit = `${name}.service`;
+  if (options.detach) return detach(given, { service, unit }, content, plan, options);
   const image = converted.image.reference;
   const credentials = await credentialsFor([image], environment, context);
   const body = { image, credentials, content, name, remove: options.rm === true };
@@ -142,19 +145,31 @@ async function place(
 }
 
 async function detach(
-  { context: { api, output, warn } }: Invocation,
-  unit: string,
+  { context }: Invocation,
+  { service, unit }: { readonly service: string; readonly unit: string },
   content: string,
   { copies }: MountPlan,
   { rm }: RunInServiceOptions,
 ): Promise<void> {
+  const { api, output, warn } = context;
   if (copies.length > 0) {
     throw new CliError(`cannot copy ${copies[0]?.source} back from a detached container`, {
       hint: "leave out -d, or mount a named volume",
     });
   }
   if (await api.findUnit(unit)) throw new CliError(`unit ${unit} exists already`);
-  await api.put(unit, { content, desired: "launched" });
+  await api.put(unit, { content, desired: "loaded" });
+  const created = await api.unit(unit);
+  const name = unit.replace(/\.service$/, "");
+  const container = { service, name, unit: created, state: undefined, isOneOff: true };
+  const services = [{ service, units: [created], instances: [created] }];
+  try {
+    await startContainers(muted(context), services, [{ ...container, status: "stopped" }]);
+  } catch (error) {
+    // A command that was reported as failed must not run once a machine turns up.
+    await api.put(unit, { desired: "loaded" });
+    throw error;
+  }
   if (rm) warn("warning: a detached container stays until flotilla compose rm or down");
   await output.write(`${unit}\n`);
 }

@@ -1,12 +1,14 @@
+import { isDeepStrictEqual } from "node:util";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
-import { hasExited, launchOf } from "../../state/launch.js";
-import { encodeRecord, type StateRecord } from "../../state/records.js";
+import type { Run } from "../../state/kinds/core.js";
+import { isBatch, launchOf } from "../../state/launch.js";
+import { encodeRecord, type Records, type StateRecord } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";
 import { TrackedNames } from "../../state/tracked-names.js";
-import type { UnitModels } from "../../state/unit-models.js";
+import type { ParsedUnit, UnitModels } from "../../state/unit-models.js";
 import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
 import { commit } from "../commit.js";
@@ -22,8 +24,8 @@ export interface ExitControllerOptions {
 }
 
 /**
- * Records that a Compose container has exited successfully with no restart to come. Its state goes
- * with its machine, and without this record it would run again after a failover or a reboot.
+ * Copies how the containers of `compose` and `run` have started and ended from their states to their
+ * desired records. A state goes with its machine, so a container would run again after a failover.
  */
 export class ExitController implements Controller {
   readonly #options: ExitControllerOptions;
@@ -38,38 +40,78 @@ export class ExitController implements Controller {
 
   run(leadership: number): Promise<number | undefined> {
     const names = [...this.#outdated.current()].filter((name) => this.#isOutdated(name));
-    return this.#attempts.each(names, (name) => this.#toggle(name, leadership));
+    return this.#attempts.each(names, (name) => this.#record(name, leadership));
   }
 
-  /** `flotilla restart` runs a container again within the same launch, which clears the record. */
   #isOutdated(name: string): boolean {
+    return this.#updated(name) !== undefined;
+  }
+
+  /** Returns the unit's desired record with its latest run, or undefined if it has that already. */
+  #updated(name: string): Records["desired"] | undefined {
     const { view, models } = this.#options;
     const state = view.states.get(name)?.get(view.schedule.get(name)?.value.machine ?? "")?.value;
-    if (state === undefined) return false;
-    if (hasExited(view, name)) return state.active !== "inactive";
-    if (!isExit(state, launchOf(view, name))) return false;
+    const known = view.desired.get(name)?.value;
     const file = view.units.get(name)?.value;
-    const { model, compose } = (file && models.get(name, file)) ?? {};
-    // Jobs have their own record, and a pod's containers run wherever the pod does.
-    const { container, service } = model ?? {};
-    const isPlain = container !== undefined && !container.pod && service?.type !== "oneshot";
-    return compose !== undefined && isPlain && service?.restart !== "always";
+    const launch = launchOf(view, name);
+    if (!state || !known || !file || launch === undefined) return undefined;
+    const parsed = models.get(name, file);
+    if (!parsed.compose && !parsed.isOneOff) return undefined;
+    const { exited: _exited, lastRun: _lastRun, ...rest } = known;
+    const lastRun = lastRunOf(parsed, state, launch, known.lastRun);
+    // `flotilla restart` runs a container again within the same launch, which clears the record.
+    const hasExited =
+      known.exited === launch
+        ? state.active === "inactive"
+        : isPlain(parsed) && isExit(state, launch);
+    const record = { ...rest, ...(hasExited && { exited: launch }), ...(lastRun && { lastRun }) };
+    return isDeepStrictEqual(record, known) ? undefined : record;
   }
 
-  async #toggle(name: string, leadership: number): Promise<undefined> {
+  async #record(name: string, leadership: number): Promise<undefined> {
     const { keys, view } = this.#options;
-    const desired = view.desired.get(name);
-    const launch = launchOf(view, name);
-    if (!desired || !launch || !this.#isOutdated(name) || unreadableOfUnit(view, name)) return;
-    const { exited, ...rest } = desired.value;
-    const record = exited === launch ? rest : { ...rest, exited: launch };
+    const record = this.#updated(name);
+    if (record === undefined || unreadableOfUnit(view, name)) return;
     await commit(this.#options, leadership, {
-      compare: [unchanged(keys.desired(name), desired.modRevision)],
+      compare: [unchanged(keys.desired(name), view.desired.get(name)?.modRevision ?? 0)],
       success: [putOp(keys.desired(name), encodeRecord("desired", record))],
     });
   }
 }
 
-function isExit({ active, ended, notStarted }: StateRecord, launch: string | undefined): boolean {
-  return active === "inactive" && launch !== undefined && ended === launch && !notStarted;
+function lastRunOf(
+  { model, isOneOff }: ParsedUnit,
+  state: StateRecord,
+  launch: string,
+  known: Run | undefined,
+): Run | undefined {
+  const reported = state.run?.launch === launch ? state.run : undefined;
+  if (isOneOff) return reported ?? earlierRun(state, launch, known) ?? known;
+  const run = reported ?? known;
+  if (run === undefined || model === undefined) return run;
+  // Jobs have their own record, and a pod's containers run wherever the pod does.
+  const isLocal = model.container?.pod || (isBatch(model) && !run.exit?.failed);
+  // A version that was rolled back has the same launch if it is deployed again.
+  return isLocal || run.launch !== launch ? { launch: run.launch } : run;
+}
+
+/** Tells whether a unit is a Compose container that may exit, and is neither a job nor in a pod. */
+function isPlain({ compose, model }: ParsedUnit): boolean {
+  const { container, service } = model ?? {};
+  if (compose === undefined || container === undefined || container.pod) return false;
+  return service?.type !== "oneshot" && service?.restart !== "always";
+}
+
+function isExit({ active, ended, notStarted, run }: StateRecord, launch: string): boolean {
+  return active === "inactive" && ended === launch && !notStarted && !run?.exit?.failed;
+}
+
+/** Machines of earlier releases report no runs, and no exit codes. */
+function earlierRun(state: StateRecord, launch: string, known: Run | undefined): Run | undefined {
+  const hasSucceeded = isExit(state, launch) || (state.launched && state.sub === "exited");
+  if (state.run !== undefined) return undefined;
+  if (hasSucceeded) return { launch, exit: { code: 0, failed: false } };
+  // A container also looks exited for a moment between two restarts.
+  const isRestarted = known?.launch === launch && state.launched && state.active !== "inactive";
+  return state.ended === launch || isRestarted ? { launch } : undefined;
 }

@@ -25,6 +25,14 @@ export const FailureSchema = fields({
   machine: v.exactOptional(v.string()),
 });
 
+/** A launch of a container of `compose` or `run` that has started on a machine. */
+export const RunSchema = fields({
+  launch: v.string(),
+  /** Present once its command has ended permanently. A signal counts as 128 plus its number. */
+  exit: v.exactOptional(fields({ code: v.number(), failed: v.boolean() })),
+});
+export type Run = v.InferOutput<typeof RunSchema>;
+
 const schemas = {
   unit: fields({ content: v.string(), hash: v.string() }),
   desired: fields({
@@ -33,6 +41,8 @@ const schemas = {
     run: v.exactOptional(v.string()),
     /** The launch of a Compose container that has exited successfully: see `hasExited`. */
     exited: v.exactOptional(v.string()),
+    /** The leader's copy of the latest `run` in the unit's state. It outlives the machine. */
+    lastRun: v.exactOptional(RunSchema),
   }),
   schedule: fields({ machine: v.string(), reason: v.string() }),
   machine: fields({
@@ -197,6 +207,10 @@ const schemas = {
     unprepared: v.exactOptional(v.boolean()),
     /** The launch that has ended on this machine, whatever the outcome. */
     ended: v.exactOptional(v.string()),
+    /** The machine's durable record of this launch, if it keeps one: see `RunLog`. */
+    run: v.exactOptional(RunSchema),
+    /** The container has a process, but its program has not started yet. */
+    settingUp: v.exactOptional(v.boolean()),
     /** The result of a failed start job: `dependency`, `canceled`, … */
     notStarted: v.exactOptional(v.string()),
     /** The unit has completed there and is inactive again. Its dependents treat it as active. */

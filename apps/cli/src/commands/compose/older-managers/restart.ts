@@ -5,9 +5,9 @@ import { containersOf, isStopped } from "../containers.js";
 import { readDependencies } from "../dependencies.js";
 import type { DeployedService } from "../deployed.js";
 import { setStopTimeouts } from "../kill.js";
+import { startContainers } from "../start-containers.js";
 import { readSnapshot } from "../up/cluster-poller.js";
 import { finishRestart } from "./finish-restart.js";
-import { startContainers } from "./start.js";
 import { inStopOrder } from "./stop-order.js";
 
 /** Restarts services after their dependencies. */

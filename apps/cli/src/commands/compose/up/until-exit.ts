@@ -65,12 +65,13 @@ export async function untilExit(
 async function firstExit(
   invocation: Invocation,
   names: readonly string[],
-  { exitCodeFrom, abortOnContainerExit }: UpOptions,
+  { exitCodeFrom, abortOnContainerExit, abortOnContainerFailure }: UpOptions,
 ): Promise<{ readonly container: Container; readonly code: number }> {
   const { api } = invocation.context;
   const { services, snapshot } = await readTargets(invocation, names);
   const unscheduled = services.filter((service) => timerOf(service) === undefined);
-  const abortsOnSuccess = abortOnContainerExit || exitCodeFrom !== undefined;
+  // `--exit-code-from` implies `--abort-on-container-exit`, unless the other option is given.
+  const abortsOnSuccess = abortOnContainerExit || (!!exitCodeFrom && !abortOnContainerFailure);
   using poller = new ClusterPoller(api);
   for (let now = snapshot; ; now = await poller.next()) {
     const containers = containersOf(unscheduled, now);

@@ -85,7 +85,7 @@ const JUDGES: Readonly<Record<"created" | "started" | "ready", Judge>> = {
     const { status, state } = container;
     if (status === "completed" || status === "exited") return READY;
     if (/^(starting|running|healthy|unhealthy)$/.test(status)) {
-      return state?.mainPid || state?.active === "active" ? READY : WAITING;
+      return (state?.mainPid && !state.settingUp) || state?.active === "active" ? READY : WAITING;
     }
     if (status !== "failed" && status !== "restarting") return judge(unit, container, step, run);
     const answer = exitCodeOf(unit, container, run);

@@ -1,8 +1,8 @@
 import type { ContainerStatus, ServiceUpdate } from "@flotilla/client";
-import type { StartCondition, UnitModel } from "@flotilla/units";
-import { withContainers } from "../../../state/pods.js";
 import { templateOf } from "../names.js";
 import type { ProjectUnit } from "../project-reader.js";
+
+export { conditionsOf } from "../../../state/start-conditions.js";
 
 /** Everything that the planner knows about the cluster. */
 export interface ProjectState {
@@ -35,11 +35,6 @@ export function hasStatus(unit: ProjectUnit, ...statuses: ContainerStatus[]): bo
 /** Tells whether a container does not run, is not about to, and has not completed. */
 export function isDown(unit: ProjectUnit): boolean {
   return hasStatus(unit, "stopped", "exited", "failed");
-}
-
-/** Returns the start conditions of a unit and of its pod's containers. */
-export function conditionsOf(model: UnitModel | undefined): StartCondition[] {
-  return (model ? withContainers(model) : []).flatMap(({ flotilla }) => flotilla.waitFor ?? []);
 }
 
 /** Returns the deployed service that a start condition names. */

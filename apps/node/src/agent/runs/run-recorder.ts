@@ -1,0 +1,143 @@
+import { constants } from "node:os";
+import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { Run } from "../../state/kinds/core.js";
+import { hashOfLaunch, isSameRun } from "../../state/launch.js";
+import { conditionsOf } from "../../state/start-conditions.js";
+import type { ParsedUnit } from "../../state/unit-models.js";
+import { unitStatus } from "../unit-status.js";
+import type { RunLog } from "./run-log.js";
+
+/** How a launch has ended. */
+export type Exit = NonNullable<Run["exit"]>;
+
+/** Docker reports this code for a container that was running when its host went down. */
+const INTERRUPTED: Exit = { code: 255, failed: true };
+const KILLED = 128 + constants.signals.SIGKILL;
+
+/** The parts of the daemon that {@link RunRecorder} uses. */
+export interface RunRecorderOptions {
+  readonly runs: RunLog;
+  readonly view: ClusterView;
+  readonly supervisor: LocalSupervisor;
+  /** Returns the launch that the agent has started a unit for. */
+  readonly launchOf: (unit: string) => string | undefined;
+  /** Returns the file of a loaded unit. */
+  readonly parsed: (unit: string) => ParsedUnit | undefined;
+}
+
+/**
+ * Records how the containers of `compose` and `run` start and end, so that a reboot or a move
+ * repeats no command that has finished. Other units follow systemd, and start at each boot.
+ */
+export class RunRecorder implements Disposable {
+  readonly #options: RunRecorderOptions;
+  readonly #stopListening: () => void;
+
+  constructor(options: RunRecorderOptions) {
+    this.#options = options;
+    this.#stopListening = options.supervisor.onChange((status) => this.#observe(status));
+  }
+
+  /** Records the units that were adopted, which may have ended while no flotillad ran. */
+  observeAll(): void {
+    for (const status of this.#options.supervisor.list()) this.#observe(status);
+  }
+
+  /** Returns this machine's record of a launch. */
+  recordOf(unit: string, launch: string | undefined): Run | undefined {
+    const run = this.#options.runs.get(unit);
+    return run?.launch === launch ? run : undefined;
+  }
+
+  /** Returns how a launch has ended, here or on another machine, if it must not be started again. */
+  exitOf(unit: string, launch: string, parsed: ParsedUnit): Exit | undefined {
+    // A one-off's file changes only with the version of a secret, which must not repeat its command.
+    const runs = this.#known(unit).filter((run) =>
+      parsed.isOneOff ? isSameRun(run.launch, launch) : run.launch === launch,
+    );
+    const exit = runs.find((run) => run.exit)?.exit;
+    return exit ?? (runs.length > 0 && startsOnce(parsed) ? INTERRUPTED : undefined);
+  }
+
+  /** Tells whether a unit has run, here or on another machine, since it was last asked to start. */
+  hasRun(unit: string, launch: string): boolean {
+    return this.#known(unit).some((run) => isSameRun(run.launch, launch));
+  }
+
+  /** Makes an exit the status of a unit that the agent does not start. */
+  restore(unit: string, launch: string, exit: Exit): void {
+    this.#options.runs.set(unit, { launch, exit });
+    this.#options.supervisor.control?.(unit)?.restoreExit(exit);
+  }
+
+  /** Call this before each start. The start must wait for the promise, if there is one. */
+  beforeStart(unit: string): Promise<void> | undefined {
+    const { runs, launchOf, parsed } = this.#options;
+    const launch = launchOf(unit);
+    const file = parsed(unit);
+    if (launch === undefined || file === undefined || !startsOnce(file)) return undefined;
+    runs.set(unit, { launch });
+    return runs.synced();
+  }
+
+  /** Call this with the hash of a unit's file when it is loaded, and without when it is unloaded. */
+  loaded(unit: string, hash: string | undefined): void {
+    const { runs, view, parsed } = this.#options;
+    const { launch, exit } = runs.get(unit) ?? {};
+    if (launch === undefined) return;
+    if (hash === undefined) {
+      // Each one-off has a new name, so their entries would pile up.
+      if (!unit.includes("@") && !view.desired.has(unit)) runs.set(unit, undefined);
+    } else if (exit && hashOfLaunch(launch) !== hash && !parsed(unit)?.isOneOff) {
+      // A version that was rolled back has the same launch if it is deployed again.
+      runs.set(unit, { launch });
+    }
+  }
+
+  /** Tells whether a container has finished, so that no other machine must try it. */
+  hasFinished(unit: string): boolean {
+    const { supervisor, parsed } = this.#options;
+    const status = unitStatus(supervisor, unit);
+    return status !== undefined && exitIn(status, parsed(unit)) !== undefined;
+  }
+
+  [Symbol.dispose](): void {
+    this.#stopListening();
+  }
+
+  #known(unit: string): Run[] {
+    const { runs, view } = this.#options;
+    return [runs.get(unit), view.desired.get(unit)?.value.lastRun].flatMap((run) => run ?? []);
+  }
+
+  #observe(status: UnitStatus): void {
+    const { runs, launchOf, parsed } = this.#options;
+    const { name, mainPid, hasFinished, isSettingUp, active } = status;
+    const isRunning = mainPid > 0 && !isSettingUp && active !== "deactivating";
+    const launch = isRunning || hasFinished ? launchOf(name) : undefined;
+    const file = launch === undefined ? undefined : parsed(name);
+    if (launch === undefined || !(file?.compose || file?.isOneOff)) return;
+    const exit = exitIn(status, file);
+    const known = this.recordOf(name, launch);
+    // Most starts need no record. One that repeats a launch replaces its exit: `flotilla restart` does.
+    const isNeeded = known || file.isOneOff || conditionsOf(file.model).length > 0;
+    if (exit !== undefined) runs.set(name, { launch, exit });
+    else if (isRunning && isNeeded) runs.set(name, { launch });
+  }
+}
+
+/** As in Docker, a one-off without a restart policy is not started again even if it was interrupted. */
+export function startsOnce({ isOneOff, model }: ParsedUnit): boolean {
+  return isOneOff === true && model?.service?.restart === "no";
+}
+
+function exitIn(status: UnitStatus, file: ParsedUnit | undefined): Exit | undefined {
+  const { hasFinished, exitCode, exitSignal, active, result } = status;
+  if (!hasFinished || !file?.model?.container || !(file.compose || file.isOneOff)) return undefined;
+  const code = exitCode ?? 128 + (constants.signals[exitSignal as NodeJS.Signals] ?? 0);
+  // The helper kills the units of a machine that has lost its lease. Their work is not finished.
+  const isInterrupted = code === KILLED && result !== "oom-kill" && result !== "start-limit-hit";
+  if (isInterrupted && !startsOnce(file)) return undefined;
+  return { code, failed: active === "failed" };
+}

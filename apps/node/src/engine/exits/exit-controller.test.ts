@@ -1,0 +1,52 @@
+import { pino } from "pino";
+import { expect, it } from "vitest";
+import { startImageState } from "../../../test/support/image-state.js";
+import { hasExited, isDown } from "../../state/launch.js";
+import { ExitController } from "./exit-controller.js";
+
+const UNIT = "shop-app@1.service";
+const launch = "hash/run";
+const FAILED = { code: 3, failed: true };
+
+async function withContainer(sections: string) {
+  const state = await startImageState("m1");
+  const { store, keys, view, put } = state;
+  const content = `[Container]\nImage=localhost/app\n${sections}\n`;
+  await put("unit", UNIT, { content, hash: "hash" });
+  await put("desired", UNIT, { state: "launched", run: "run" });
+  await put("schedule", UNIT, { machine: "m1", reason: "" });
+  const { revision: leadership } = await store.put(keys.engine, "m1");
+  const controller = new ExitController({ ...state, log: pino({ level: "silent" }) });
+  /** Publishes a state, and then loses it with its machine. Returns the run that the cluster keeps. */
+  async function report(more: object) {
+    const common = { hash: "hash", launched: true, load: "loaded", restarts: 0, changedAt: 0 };
+    await put("state", `${UNIT}/m1`, { ...common, sub: "dead", mainPid: 0, ...more });
+    await controller.run(leadership);
+    await view.reaches((await store.delete(keys.state(UNIT, "m1"))).revision);
+    return view.desired.get(UNIT).value.lastRun;
+  }
+  return { view, put, content, report };
+}
+
+it("keeps the failure of a service until another version is deployed", async () => {
+  const { view, put, content, report } = await withContainer(
+    "[X-Compose]\nProject=shop\nService=app",
+  );
+  const run = { launch, exit: FAILED };
+  expect(await report({ active: "failed", ended: launch, run })).toEqual(run);
+  expect([isDown(view, UNIT), hasExited(view, UNIT)]).toEqual([true, false]);
+  await put("unit", UNIT, { content, hash: "earlier" });
+  expect(await report({ hash: "earlier", active: "active" })).toEqual({ launch });
+});
+
+it("keeps the start of a one-off, but not that of an earlier run", async () => {
+  const { report } = await withContainer("[X-Compose]\nFormat=2");
+  expect(await report({ active: "active", run: { launch: "hash/earlier" } })).toBeUndefined();
+  expect(await report({ active: "active", run: { launch } })).toEqual({ launch });
+});
+
+it("keeps the end of a one-off on a machine of an earlier release", async () => {
+  const { report } = await withContainer("Label=flotilla.one-off=yes");
+  expect(await report({ active: "active", sub: "exited" })).toMatchObject({ exit: { code: 0 } });
+  expect(await report({ active: "active", sub: "running" })).toEqual({ launch });
+});
