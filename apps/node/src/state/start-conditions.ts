@@ -1,6 +1,6 @@
 import type { StartCondition, UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
-import { hasExited, hasFailed, isDown, isFinished, launchOf } from "./launch.js";
+import { hasExited, hasFailed, isFinished, launchOf } from "./launch.js";
 import { withContainers } from "./pods.js";
 import type { StateRecord } from "./records.js";
 
@@ -24,10 +24,13 @@ export function conditionsOf(model: UnitModel | undefined): StartCondition[] {
 /** Tells whether an unmet condition stays so until a command starts its unit. */
 export function isHopeless({ unit, state }: StartCondition, view: ClusterView): boolean {
   const launched = namesOf(unit, view).filter((name) => launchOf(view, name) !== undefined);
-  // The cluster tries such a unit again, on another machine if it can.
-  const isRetried = (name: string): boolean =>
-    [...(view.states.get(name)?.values() ?? [])].some(({ value }) => value.gaveUp);
-  const isOver = (name: string): boolean => isDown(view, name) && !isRetried(name);
+  // The cluster tries a unit again that a machine has given up on, or could not prepare.
+  const isFinal = ({ active, ended, gaveUp, unprepared }: StateRecord, name: string): boolean =>
+    active === "failed" && ended === launchOf(view, name) && !gaveUp && !unprepared;
+  const isOver = (name: string): boolean =>
+    hasExited(view, name) ||
+    hasFailed(view, name) ||
+    [...(view.states.get(name)?.values() ?? [])].some(({ value }) => isFinal(value, name));
   return launched.every(isOver) || (state === "completed" && launched.some(isOver));
 }
 
@@ -37,11 +40,10 @@ export function describeConditions(conditions: readonly StartCondition[]): strin
   return conditions.map(({ unit, state }) => `${unit} to ${verbs[state]}`).join(", ");
 }
 
-/** Tells whether a condition is met. The deployments and the machines both decide by it. */
-export function isMet(
+function isMet(
   { unit, state, optional }: StartCondition,
   view: ClusterView,
-  sinceRevision = 0,
+  sinceRevision: number,
 ): boolean {
   const names = namesOf(unit, view);
   const launched = names.filter((name) => launchOf(view, name) !== undefined);

@@ -107,10 +107,13 @@ describe("up", () => {
     expect((await world.plan(request)).services[0]).toMatchObject({ changed: ["Image"] });
   });
 
-  it("keeps changed containers with recreate: never, and gives new replicas their file", async () => {
+  it("keeps changed containers with recreate: never, and adds no replicas of their version", async () => {
     const world = await startWorld();
     await world.up([service("web")]);
-    await world.up([service("web", { version: 2, replicas: 2, recreate: "never" })]);
+    const web = (version, replicas) => [service("web", { version, replicas, recreate: "never" })];
+    expect((await world.up(web(2, 1))).plan.settled).toBe(true);
+    await expect(world.up(web(2, 2))).rejects.toThrow("cannot add replicas of web");
+    await world.up(web(1, 2));
     expect(world.events).toEqual(["start web@2 v1", "up web@2 v1"]);
   });
 

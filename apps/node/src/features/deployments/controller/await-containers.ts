@@ -4,6 +4,7 @@ import { containerChanges } from "../../pods/index.js";
 import { containerName } from "../names.js";
 import type { AwaitStep } from "../program.js";
 import type { Container, ProjectUnit } from "../project-reader.js";
+import { blockedStart } from "./dependencies.js";
 import { Readiness, UNPLACED_MS, type Verdict } from "./readiness.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
 
@@ -43,6 +44,8 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
       const message = `cannot start ${task.service}: ${name} was destroyed`;
       return { type: "fail", failure: { code: "superseded", message } };
     }
+    const failure = until === "created" ? undefined : blockedStart(unit, run);
+    if (failure !== undefined) return { type: "fail", failure };
     for (const container of unit.containers) {
       const verdict = JUDGES[until](unit, container, step, run);
       if (verdict.type === "failed") return failed(unit, container, verdict.reason, step, run);

@@ -17,6 +17,7 @@ import { isJob } from "../plan/wanted.js";
 import { isWrite, type Program, type Task } from "../program.js";
 import type { ProjectReader } from "../project-reader.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
+import { awaitDependencies } from "./await-dependencies.js";
 import { failureOf, runStep } from "./run-step.js";
 import { servingServices } from "./served.js";
 import { type Effects, type Outcome, StepMemory } from "./step-run.js";
@@ -208,7 +209,10 @@ export class DeploymentController implements Controller {
     const fence = [unchanged(key, modRevision)];
     const origin = { deployment: `${project}/${id}`, term };
     const run = { origin, project, id: `${id}.${name}`, task, files, fence, memory, nowMs };
-    return runStep(step, { ...this.#options, ...run });
+    const stepRun = { ...this.#options, ...run };
+    const isRollback = stored.record.action === "rollback";
+    const held = position === 0 ? awaitDependencies(stepRun, isRollback) : undefined;
+    return held ?? runStep(step, stepRun);
   }
 
   async #finish(stored: StoredDeployment, tasks: TaskRecord[], leadership: number): Promise<void> {

@@ -1,5 +1,6 @@
 import { type ServicePlan, splitPins } from "@flotilla/client";
 import { parseUnitFile } from "@flotilla/units";
+import { NodeError } from "../../../errors.js";
 import { versionOf } from "../../projects/index.js";
 import type { ProjectUnit } from "../project-reader.js";
 import { hasStatus, isDown, type ProjectState } from "./project-state.js";
@@ -73,7 +74,16 @@ function compareUnits(
     return { ...plan, action: "create" };
   }
   const keysOf = (content: string): string[] => changedKeys(wanted, content, state);
-  const changed = recreate === "never" ? [] : keysOf((own ?? kept[0])?.content ?? "");
+  const differing = keysOf((own ?? kept[0])?.content ?? "");
+  if (recreate === "never" && add.length > 0 && kept.length > 0 && differing.length > 0) {
+    const message = `cannot add replicas of ${service} without recreating the others: it has changed (${differing.join(", ")})`;
+    throw new NodeError("project-conflict", message, {
+      hint: "leave out --no-recreate; deploy.update_config.order: start-first updates it without downtime",
+    });
+  }
+  // A service without containers has none to keep.
+  const isKept = recreate === "never" && (kept.length > 0 || add.length === 0);
+  const changed = isKept ? [] : differing;
   const incoming = state.incomingFile(unit);
   const isMixed =
     kept.some(({ hash }) => hash !== own?.hash) || (incoming && keysOf(incoming).length > 0);

@@ -51,7 +51,10 @@ it.each([1, 2])(
       await world.deploy({ action: "stop", services: one.stopped });
       const before = containers();
       const request = { action: "up", services: servicesOf(one), remove: ["b"] };
-      const plan = await world.plan(request);
+      const plan = await world.plan(request).catch((error) => {
+        expect(error.message).toMatch(/^cannot add replicas of . without recreating/);
+      });
+      if (plan === undefined) continue;
       const context = JSON.stringify(one);
       expect(
         (await world.deploy(request, { expected: plan.digest })).failure,

@@ -1,0 +1,38 @@
+import type { StartCondition, UnitModel } from "@flotilla/units";
+import { withContainers } from "../../../state/pods.js";
+import { isHopeless, unmetConditions } from "../../../state/start-conditions.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import { templateOf } from "../names.js";
+import { inTime } from "./await-containers.js";
+import { dependencyFailure, describeCondition } from "./dependencies.js";
+import type { Outcome, StepRun } from "./step-run.js";
+
+/**
+ * Holds a task back that would stop running containers while their machines could not start the new
+ * ones. Returns undefined if it may begin.
+ */
+export function awaitDependencies(run: StepRun, isRollback: boolean): Outcome | undefined {
+  const { view, task, files } = run;
+  const { unit = "", action, service } = task;
+  if (!/^(update|replace)$/.test(action) || files[unit] === undefined) return undefined;
+  const { model } = parseUnit(unit, files[unit]);
+  // A container that ran before does not wait for a stopped service, and a rollback starts none.
+  const unmet = unmetOutside(model, run).filter((one) => !isRollback || !isHopeless(one, view));
+  const [first] = unmet;
+  const isRunning = (name: string): boolean =>
+    templateOf(name) === unit &&
+    [...(view.states.get(name)?.values() ?? [])].some(({ value }) => value.mainPid > 0);
+  if (first === undefined || ![...view.states.keys()].some(isRunning)) return undefined;
+  const failure = dependencyFailure(unmet, `cannot update ${service}`, run);
+  const kept = `${service} keeps running as it was`;
+  if (failure) return { type: "fail", failure: { ...failure, details: [kept] } };
+  return inTime(run, describeCondition(first, run), { details: [kept] });
+}
+
+/** The containers of a pod are replaced together, so they wait for each other only afterwards. */
+function unmetOutside(model: UnitModel | undefined, { view }: StepRun): StartCondition[] {
+  const parts = model ? withContainers(model) : [];
+  return parts
+    .flatMap((part) => unmetConditions(part, view))
+    .filter(({ unit }) => !parts.some(({ name }) => name.name === unit));
+}

@@ -1,0 +1,60 @@
+import type { DeploymentFailure } from "@flotilla/client";
+import type { StartCondition } from "@flotilla/units";
+import { isSameRun, launchOf } from "../../../state/launch.js";
+import { isHopeless, namesOf, unmetConditions } from "../../../state/start-conditions.js";
+import type { ProjectUnit } from "../project-reader.js";
+import { UNPLACED_MS } from "./readiness.js";
+import type { StepRun } from "./step-run.js";
+
+const GOALS = { started: "start", healthy: "be healthy", completed: "complete" };
+
+/** Returns the failure of a container whose first start waits for a condition that cannot be met. */
+export function blockedStart(unit: ProjectUnit, run: StepRun): DeploymentFailure | undefined {
+  const { name, model, service, containers } = unit;
+  const { view } = run;
+  const isHeld = containers.some(({ state }) => state !== undefined && !state.launched);
+  const launch = launchOf(view, name);
+  const earlier = view.desired.get(name)?.value.lastRun?.launch;
+  if (!isHeld || launch === undefined || (earlier && isSameRun(earlier, launch))) return undefined;
+  const unmet = model ? unmetConditions(model, view) : [];
+  const hopeless = unmet.filter((one) => isHopeless(one, view));
+  return dependencyFailure(hopeless, `cannot start ${service}`, run);
+}
+
+/** Returns the failure for the first of these conditions that waiting will not meet. */
+export function dependencyFailure(
+  unmet: readonly StartCondition[],
+  operation: string,
+  run: StepRun,
+): DeploymentFailure | undefined {
+  const { view, reader, project, memory, nowMs } = run;
+  for (const condition of unmet) {
+    const service = serviceOf(condition, run);
+    const launched = namesOf(condition.unit, view)
+      .flatMap((name) => reader.unit(project, name) ?? [])
+      .filter(({ desired }) => desired === "launched");
+    const fail = (reason: string, hint: string): DeploymentFailure => ({
+      code: "service-failed",
+      message: `${operation}: it waits for ${describeCondition(condition, run)}, but ${service} ${reason}`,
+      hint,
+    });
+    if (isHopeless(condition, view)) {
+      const reason = launched.length > 0 ? "has ended" : "is not running";
+      return fail(reason, `run flotilla compose -p ${project} up ${service} first`);
+    }
+    const isLost = launched.every(({ containers }) => containers[0]?.status === "unplaced");
+    if (isLost && launched[0] && nowMs - memory.sinceMs > UNPLACED_MS) {
+      return fail("has no machine", `flotilla explain ${launched[0].name} shows why`);
+    }
+  }
+  return undefined;
+}
+
+function serviceOf({ unit }: StartCondition, { project }: StepRun): string {
+  return unit.replace(`${project}-`, "").replace(/@?\.service$/, "");
+}
+
+/** Describes a condition, as in "db to be healthy". */
+export function describeCondition(condition: StartCondition, run: StepRun): string {
+  return `${serviceOf(condition, run)} to ${GOALS[condition.state]}`;
+}
