@@ -39,6 +39,19 @@ export interface ComposeErrorOptions extends ErrorOptions {
   readonly location?: SourceLocation | undefined;
   /** Further lines to print below the message, such as other problems of the same kind. */
   readonly details?: readonly string[] | undefined;
+  /** The keys that a conversion has refused. */
+  readonly refusals?: readonly Refusal[] | undefined;
+}
+
+/** A key that cannot be converted. */
+export interface Refusal {
+  /** Such as `services.web.pid`. */
+  readonly key: string;
+  /** The key is Flotilla's own. Otherwise Docker may accept the file. */
+  readonly isExtension: boolean;
+  readonly message: string;
+  readonly hint: string | undefined;
+  readonly location: SourceLocation;
 }
 
 const BRAND = Symbol.for("@flotilla/compose.ComposeError");
@@ -60,6 +73,8 @@ export class ComposeError extends Error {
   readonly location: SourceLocation | undefined;
   /** Further lines to print below the message. */
   readonly details: readonly string[];
+  /** The keys that a conversion has refused. Empty for other errors. */
+  readonly refusals: readonly Refusal[];
 
   constructor(code: ComposeErrorCode, message: string, options: ComposeErrorOptions = {}) {
     const { location } = options;
@@ -70,6 +85,7 @@ export class ComposeError extends Error {
     this.hint = options.hint;
     this.location = location;
     this.details = options.details ?? [];
+    this.refusals = options.refusals ?? [];
   }
 
   /** Returns true for a ComposeError from any copy of this package. */

@@ -1,5 +1,5 @@
 export { dependencyOrder } from "./dependency-order.js";
-export type { ComposeErrorCode, ComposeErrorOptions, SourceLocation } from "./errors.js";
+export type { ComposeErrorCode, ComposeErrorOptions, Refusal, SourceLocation } from "./errors.js";
 export { ComposeError, formatLocation } from "./errors.js";
 export { formatProject, type ProjectFormat } from "./format-project.js";
 export { LIMITS } from "./limits.js";

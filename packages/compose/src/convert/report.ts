@@ -53,8 +53,12 @@ export class Report {
     const problems = [...this.#problems.values()];
     const [first] = problems;
     if (first === undefined) return;
+    const refusals = problems.map(({ path, message, hint }) => ({
+      ...{ key: formatKeyPath(path), message, hint, location: locate(path) },
+      isExtension: path.includes("x-flotilla"),
+    }));
     if (problems.length === 1) {
-      const options = { location: locate(first.path), hint: first.hint };
+      const options = { location: locate(first.path), hint: first.hint, refusals };
       throw new ComposeError(
         "unsupported",
         `${formatKeyPath(first.path)}: ${first.message}`,
@@ -66,7 +70,7 @@ export class Report {
       ...(hint === undefined ? [] : [`  hint: ${hint}`]),
     ]);
     const message = `cannot run project ${name}: it has ${problems.length} problems`;
-    throw new ComposeError("unsupported", message, { details });
+    throw new ComposeError("unsupported", message, { details, refusals });
   }
 
   #notice(kind: Notice["kind"], path: KeyPath, message: string): void {

@@ -60,3 +60,18 @@ it("prints warnings with their line", async () => {
   expect(code).toBe(0);
   expect(text).toMatch(/^WARNING: .*0\.yaml:2: variable TAG is not set/);
 });
+
+it("fails for a mistake in x-flotilla, and warns of Docker's keys that up refuses", async () => {
+  const docker = "services:\n  db:\n    image: a\n    pid: host\n  web: {image: UPPER}\n";
+  const warned = await compose("config -q", [docker]);
+  expect(warned.code).toBe(0);
+  expect(warned.text).toMatch(
+    /^WARNING: .*0\.yaml:4: services\.db\.pid: .*up refuses it\n {2}hint/,
+  );
+  expect(warned.text).toMatch(/0\.yaml:5: services\.web\.image: /);
+  const own = "services:\n  db:\n    x-flotilla: {schedule: often, machin: m1}\n";
+  const { code, text } = await compose("config -q", [docker, own]);
+  expect(code).toBe(1);
+  expect(text).toMatch(/1\.yaml:3: services\.db\.x-flotilla\.machin/);
+  expect(text).toMatch(/1\.yaml:3: services\.db\.x-flotilla\.schedule/);
+});

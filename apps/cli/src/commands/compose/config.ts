@@ -3,7 +3,7 @@ import { type Command, Option } from "commander";
 import { createOutput } from "../../create-context.js";
 import type { Environment } from "../../global-options.js";
 import { formatOption } from "../../output/format-option.js";
-import { loadComposeProject } from "./project.js";
+import { loadComposeProject, withComposeErrors } from "./project.js";
 
 /** The options that print a list instead of the project, with their help. */
 const LISTS = {
@@ -42,10 +42,14 @@ export function addConfig(compose: Command, environment: Environment): void {
   }
   config.action(async (services: string[], options: ConfigOptions, command: Command) => {
     const project = await loadComposeProject(command, environment, { services });
+    const list = lists.find((name) => options[name]);
+    if (list === undefined) {
+      const { checkProject } = await import("./check-project.js");
+      await withComposeErrors(() => checkProject(project));
+    }
     if (options.quiet) return;
     const { dependencyOrder, formatProject } = await import("@flotilla/compose");
     const output = createOutput(command);
-    const list = lists.find((name) => options[name]);
     if (list === undefined) {
       const format = options.format ?? (options.output === "json" ? "json" : "yaml");
       return await output.write(formatProject(project, format));

@@ -174,6 +174,18 @@ describe("the machine of run", () => {
     expect((await plan("other:/data")).machine).toBe("m1");
   });
 
+  it.each([`${tmpdir()}/flotilla-absent-source`, "/absent/here"])(
+    "refuses the missing source %s of a bind mount",
+    async (source) => {
+      const volumes = { identify: async () => ({}) };
+      const { context } = invocationWith({ volumes, machines });
+      const mounts = mountsOf({ mount: [`type=bind,src=${source},dst=/data`] });
+      const options = { isAttached: true, project: "shop" };
+      const planning = planRunMounts(context, mounts, { volumes: new Map() }, options);
+      await expect(planning).rejects.toThrow(`bind source path does not exist: ${source}`);
+    },
+  );
+
   it("refuses volumes on two machines, and names the move", async () => {
     const hint = expect.stringContaining("flotilla volume move shop.bind.state m1");
     await expect(plan("a_1:/a", "shop.bind.state:/b")).rejects.toMatchObject({ hint });

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { machineNames } from "../../output/machine-names.js";
 import { ago } from "../../output/times.js";
-import { hasProcess } from "../compose/containers.js";
+import { hasProcess, isStopped } from "../compose/containers.js";
 import { publishedPorts } from "../compose/endpoints.js";
 import { dockerStatus, healthOf, labelsText, stateOf, wantedStates } from "../compose/ps.js";
 import { familiar } from "../images/shared.js";
@@ -40,6 +40,8 @@ const PS: Listing<Detailed & { machine: string; ports: string[] }> = {
   },
   filters: {
     ancestor: ({ imageName }, value) => familiar(imageName) === familiar(value),
+    // A service may need a stopped container, as it needs a completed job. Nothing needs these.
+    dangling: (one, value) => (one.isOneOff && isStopped(one)) === /^(true|1)$/.test(value),
     exited: ({ exitCode }, value) => `${exitCode}` === value,
     health: (one, value) => (healthOf(one) ?? "none") === value,
     id: ({ id }, value) => id.startsWith(value),

@@ -4,7 +4,13 @@ import type { Client } from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { ownMachine } from "../compose/own-machine.js";
-import { type MountPlan, parseRunMount, planMounts, type RunMount } from "../images/run-mounts.js";
+import {
+  type MountPlan,
+  parseRunMount,
+  planMounts,
+  type RunMount,
+  refuseMissing,
+} from "../images/run-mounts.js";
 import type { RunOptions } from "./run-unit.js";
 import type { Inherited } from "./volumes-from.js";
 
@@ -14,8 +20,9 @@ export const OF_MACHINE: RegExp =
 
 /** Parses `--volume` and `--mount`. A path is local if it exists here, or is in the user's directories. */
 export function mountsOf({ volume = [], mount = [] }: RunOptions): RunMount[] {
-  return [...volume, ...mount.map(shortForm)].map((text) => {
-    const parsed = parseRunMount(text, process.cwd());
+  const parse = (text: string): RunMount => parseRunMount(text, process.cwd());
+  const strict = mount.map((text) => ({ ...parse(shortForm(text)), mustExist: true }));
+  return [...volume.map(parse), ...strict].map((parsed): RunMount => {
     const { kind, source = "" } = parsed;
     if (kind !== "host" || OF_MACHINE.test(source)) return parsed;
     const isOwn = [homedir(), tmpdir()].some((parent) => source.startsWith(`${parent}/`));
@@ -55,11 +62,33 @@ export async function planRunMounts(
     const hint = "use a named volume, or a Compose file, whose paths flotilla compose up sends";
     throw new CliError(`cannot mount ${plan.copies[0]?.source} on another computer`, { hint });
   }
+  const remote = plan.machine !== undefined && plan.machine === own ? [] : mounts;
+  await refuseMissingOnMachines(context.api, remote, plan.machine);
   const taken = new Set(mounts.map(({ target }) => target));
   const others = [...inherited.volumes].flatMap(([target, line]) =>
     taken.has(target) ? [] : line,
   );
   return { ...plan, volumes: [...others, ...plan.volumes] };
+}
+
+/** Without a chosen machine, the container may run on any, so each must have the path. */
+async function refuseMissingOnMachines(
+  api: Client,
+  mounts: readonly RunMount[],
+  chosen: string | undefined,
+): Promise<void> {
+  const paths = mounts.flatMap((one) => (one.kind === "host" && one.mustExist && one.source) || []);
+  if (paths.length === 0) return;
+  const machines = (await api.machines()).filter(({ id, availability }) =>
+    chosen === undefined ? availability === "active" : id === chosen,
+  );
+  for (const { id, name } of machines) {
+    for (const path of paths) {
+      // A limited caller may not ask, and neither can one whose machine is too old.
+      const answer = await api.volumes.identify({ machine: id, path }).catch(() => undefined);
+      if (answer && answer.identity === undefined) refuseMissing(`${path} on ${name}`);
+    }
+  }
 }
 
 /**

@@ -197,7 +197,8 @@ export const LACKING: Options = {
   pause: "flotilla docker stop CONTAINER",
   port: "flotilla docker ps shows the published ports",
   wait: "flotilla compose wait SERVICE, or flotilla docker logs -f CONTAINER",
-  "container prune": "flotilla docker ps -f status=exited lists what flotilla docker rm can remove",
+  "container prune":
+    "flotilla docker ps -a -f dangling=true lists the stopped containers of run, for flotilla docker rm; flotilla compose rm removes those of a project",
   "network connect": "name the network in the Compose file, or in flotilla docker run --network",
   "network prune": "leave it out; an unused network takes no resources",
   "volume prune": "flotilla docker volume ls -f dangling=true lists the unused volumes",

@@ -40,3 +40,8 @@ it("keeps a build's output from controlling a terminal", async () => {
   ];
   expect(await show(true, events)).toBe("red\t\\x1b]0;title\\x07\\x9b2J\nStep\\x0d\\x1b[2J\n");
 });
+
+it("does not go back when a layer is unpacked", async () => {
+  const events = [layer("downloading", 4096), layer("unpacking", 1024)];
+  expect(await show(false, events)).toBe("  unpacking 4.0K of 4.0K\n");
+});

@@ -65,7 +65,9 @@ export class TransferProgress implements Disposable {
       const outcome = status === "done" ? `done, ${bytes(total)}` : "already present";
       this.#line(`  ${shortDigest(digest)}: ${outcome}`);
     }
-    this.#layers.set(digest, layer);
+    // A layer counts its bytes again when it is unpacked, and when its download is retried.
+    const before = this.#layers.get(digest)?.current ?? 0;
+    this.#layers.set(digest, { ...layer, current: Math.max(before, layer.current) });
     const all = [...this.#layers.values()].filter((each) => each.status !== "exists");
     const active = all.find((each) => !isFinal(each) && each.status !== "waiting");
     if (active === undefined) return;

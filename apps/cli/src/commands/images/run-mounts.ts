@@ -13,6 +13,8 @@ export interface RunMount {
   readonly source: string | undefined;
   readonly target: string;
   readonly readOnly: boolean;
+  /** A missing path is an error, and is not created. */
+  readonly mustExist?: boolean;
 }
 
 /** A local path that is copied to a one-off container on another computer, and back. */
@@ -90,10 +92,11 @@ export async function planMounts(
   const allTargets = [...targets, ...mounts.map((one) => one.target)];
   const volumes: string[] = [];
   const copies: CopiedPath[] = [];
-  for (const { kind, source, target, readOnly } of mounts) {
+  for (const { kind, source, target, readOnly, mustExist } of mounts) {
     const path = kind === "local" || (kind === "host" && isDirect) ? source : undefined;
     // As in Docker, a missing path becomes a directory.
-    const stats = path && (await stat(path).catch(() => createDirectory(path)));
+    const ifMissing = mustExist ? refuseMissing : createDirectory;
+    const stats = path && (await stat(path).catch(() => ifMissing(path)));
     if (!path || !stats || isDirect) {
       volumes.push([source, target, source && readOnly && "ro"].filter(Boolean).join(":"));
       if (kind === "host" && !isDirect) {
@@ -117,6 +120,13 @@ export async function planMounts(
     copies.push({ source: real, target, readOnly, isDirectory, hidden });
   }
   return { volumes, copies, machine: isDirect ? own : required };
+}
+
+/** Throws the error for a bind mount whose source does not exist. */
+export function refuseMissing(path: string): never {
+  throw new CliError(printable(`bind source path does not exist: ${path}`), {
+    hint: "create it, or use --volume, which creates a missing path as a directory",
+  });
 }
 
 async function createDirectory(path: string): ReturnType<typeof stat> {

@@ -246,12 +246,16 @@ export class Containers {
 /** Returns a progress listener that reports the downloaded share of all layers. */
 function percentage(report: (percent: number) => void): (event: RunProgress) => void {
   const layers = new Map<string, { readonly current: number; readonly total: number }>();
+  let percent = 0;
   return (event) => {
     if (event.type !== "layer" || event.status === "exists") return;
     const { digest, status, current, total } = event;
-    layers.set(digest, { current: status === "done" ? total : current, total });
+    // A layer counts its bytes again when it is unpacked, and when its download is retried.
+    const most = Math.max(layers.get(digest)?.current ?? 0, current);
+    layers.set(digest, { current: status === "done" ? total : most, total });
     const sum = (field: "current" | "total"): number =>
       [...layers.values()].reduce((bytes, layer) => bytes + layer[field], 0);
-    report(Math.floor((100 * sum("current")) / Math.max(1, sum("total"))));
+    percent = Math.max(percent, Math.floor((100 * sum("current")) / Math.max(1, sum("total"))));
+    report(percent);
   };
 }
