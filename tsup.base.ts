@@ -16,6 +16,10 @@ export function esm(entry: Record<string, string>): Options {
     outDir: "dist",
     splitting: true,
     sourcemap: true,
+    // The packages contain their sources, so the maps need no second copy.
+    esbuildOptions(options) {
+      options.sourcesContent = false;
+    },
     // Declarations are made beside it.
     clean: ["!**/*.d.ts"],
     dts: false,

@@ -1,4 +1,5 @@
-// Runs publint and "Are the types wrong?" on every published package, as each package's `lint` script does.
+// Runs publint and "Are the types wrong?" on every published package, as each package's `lint` script does,
+// and checks the documentation in its tarball.
 // One process for all packages takes a fraction of the CPU time. It needs `npm run build`.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -7,6 +8,7 @@ import { join } from "node:path";
 import { checkPackage, createPackageFromTarballData } from "@arethetypeswrong/core";
 import { publint } from "publint";
 import { formatMessage } from "publint/utils";
+import { documentationProblems } from "./package/contents.mjs";
 import { root, workspaces } from "./run.mjs";
 
 /** The packages are ESM only. */
@@ -34,8 +36,16 @@ try {
     ["pack", ...flags, ...published.map((folder) => `--workspace=${folder}`)],
     { cwd: root, encoding: "utf8", maxBuffer: 2 ** 26 },
   );
-  for (const { name, filename } of JSON.parse(listing)) {
+  for (const { name, filename, files } of JSON.parse(listing)) {
     const problems = await problemsOf(new Uint8Array(readFileSync(join(directory, filename))));
+    const folder = join(root, "node_modules", name);
+    problems.push(
+      ...documentationProblems(
+        name,
+        folder,
+        files.map(({ path }) => path),
+      ),
+    );
     if (problems.length === 0) continue;
     for (const problem of problems) console.error(`${name}: ${problem}`);
     console.error(`  hint: npm run lint -w ${name}`);

@@ -1,4 +1,5 @@
 // `npm run package:check [-- WAY…]`: installs Flotilla in each supported way and runs a unit with it.
+// A library's name, or `examples` for all, runs the examples from its tarball instead. The default is everything.
 // The git installations use the last commit, need the npm registry and take minutes.
 import assert from "node:assert/strict";
 import { execFile, spawn } from "node:child_process";
@@ -11,7 +12,9 @@ import { pathToFileURL } from "node:url";
 import { promisify } from "node:util";
 import { freePorts, waitFor } from "../../packages/test-support/dist/index.js";
 import { buildArchive } from "./archives.mjs";
+import { checkExamples } from "./examples.mjs";
 import { installPackage, withoutNpmSettings } from "./install.mjs";
+import { LIBRARIES } from "./libraries.mjs";
 import { ROOT } from "./stage.mjs";
 
 const run = promisify(execFile);
@@ -87,14 +90,28 @@ async function buildImage(directory, options) {
   assert.match((await run("flotilla", ["image", "ls"], options)).stdout, /localhost\/check/);
 }
 
-const chosen = process.argv.slice(2);
-for (const name of chosen.length > 0 ? chosen : Object.keys(WAYS)) {
-  assert(name in WAYS, `unknown way ${name}; choose from ${Object.keys(WAYS).join(", ")}`);
+async function inDirectory(check) {
   const directory = await mkdtemp(join(tmpdir(), "flotilla-install-"));
   try {
-    await runUnit(directory, (await WAYS[name](directory)).join(delimiter));
-    console.log(`${name}: ok`);
+    return await check(directory);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
+}
+
+const all = [...Object.keys(WAYS), ...LIBRARIES];
+const given = process.argv.slice(2).flatMap((name) => (name === "examples" ? LIBRARIES : name));
+const chosen = given.length > 0 ? given : all;
+for (const name of chosen)
+  assert(all.includes(name), `unknown way ${name}; choose from examples, ${all.join(", ")}`);
+for (const name of chosen.filter((one) => one in WAYS)) {
+  await inDirectory(async (directory) =>
+    runUnit(directory, (await WAYS[name](directory)).join(delimiter)),
+  );
+  console.log(`${name}: ok`);
+}
+const libraries = chosen.filter((one) => LIBRARIES.includes(one));
+if (libraries.length > 0) {
+  const failed = await inDirectory((directory) => checkExamples(directory, libraries));
+  if (failed.length > 0) process.exitCode = 1;
 }

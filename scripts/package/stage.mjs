@@ -97,7 +97,8 @@ function copyWorkspace(source, target, { name, files }) {
     throw new Error(`${name} is not built\n  hint: run npm run build`);
   }
   const entries = files.filter(
-    (entry) => !/^(src|docs)$/.test(entry) && existsSync(join(source, entry)),
+    (entry) =>
+      !/^(src|docs|examples|CHANGELOG\.md)$/.test(entry) && existsSync(join(source, entry)),
   );
   for (const entry of ["package.json", ...entries]) copy(join(source, entry), join(target, entry));
 }
