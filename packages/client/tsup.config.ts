@@ -1,11 +1,16 @@
 import { defineConfig } from "tsup";
 import { esm } from "../../tsup.base.js";
 
-export default defineConfig(
-  esm({
-    index: "src/index.ts",
-    "container-status": "src/container-status.ts",
-    "context/index": "src/context/index.ts",
-    "ssh/index": "src/ssh/index.ts",
-  }),
-);
+export default defineConfig([
+  {
+    ...esm({ index: "src/index.ts", "container-status": "src/container-status.ts" }),
+    clean: ["!**/*.d.ts", "!context/**", "!ssh/**"],
+  },
+  // These import the other entry points. Shared chunks would make the main one slower to load.
+  {
+    ...esm({ "context/index": "src/context/index.ts", "ssh/index": "src/ssh/index.ts" }),
+    external: ["../index.js", "../ssh/index.js"],
+    splitting: false,
+    clean: false,
+  },
+]);

@@ -1,6 +1,5 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { parseEndpoint } from "../endpoint.js";
-import { ClientError } from "../errors.js";
+import { ClientError, parseEndpoint } from "../index.js";
 
 const PREFIX = "flc1_";
 const BYTES_MAX = 64 * 1_024;

@@ -1,6 +1,6 @@
-import { type Client, createClient } from "../client.js";
-import type { ConnectionOptions } from "../connection.js";
-import { throughTunnel } from "../ssh/tunnel.js";
+import type { ConnectionOptions } from "../index.js";
+import { type Client, createClient } from "../index.js";
+import { throughTunnel } from "../ssh/index.js";
 import { decodeBundle } from "./bundle.js";
 import type { Environment } from "./contexts-file.js";
 import { endpointsOf } from "./endpoints.js";

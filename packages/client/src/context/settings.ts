@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
-import type { ConnectionOptions } from "../connection.js";
-import { ClientError } from "../errors.js";
+import type { ConnectionOptions } from "../index.js";
+import { ClientError } from "../index.js";
 import {
   CONTEXT_OPTIONS,
   chooseContext,

@@ -3,9 +3,8 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, sep } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { ConnectionOptions } from "../connection.js";
-import type { Endpoint } from "../endpoint.js";
-import { ClientError } from "../errors.js";
+import type { ConnectionOptions, Endpoint } from "../index.js";
+import { ClientError } from "../index.js";
 import { type SshOptions, sshArguments, sshHost } from "./ssh-options.js";
 
 const LOOK_MS = 20;
