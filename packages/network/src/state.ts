@@ -41,6 +41,11 @@ export interface Container {
   readonly keepsPorts?: boolean | undefined;
   /** Ignored unless the container is local, and not internal or `keepsPorts`. */
   readonly ports?: readonly PublishedPorts[] | undefined;
+  /**
+   * By network: the address of the service of which it is the only container. The other containers of
+   * that network see its connections come from there, and so know it by one address.
+   */
+  readonly knownAs?: Readonly<Record<string, string>> | undefined;
   /** Its machine does not answer. A service that drops it also drops its established connections. */
   readonly unreachable?: boolean | undefined;
 }
@@ -104,6 +109,7 @@ export function checkState(state: HostState): void {
   for (const { address } of [...containers, ...services, ...protectedEndpoints]) {
     parseAddress(address);
   }
+  for (const { knownAs = {} } of containers) Object.values(knownAs).forEach(parseAddress);
   for (const { backends } of services) backends.forEach(parseAddress);
   for (const ports of containers.flatMap((container) => container.ports ?? [])) {
     const { ip = "0.0.0.0", host, container, count, protocol } = ports;

@@ -66,6 +66,31 @@ describe.skipIf(!canRun)("containers on two machines", () => {
     expect(await ask(other, "10.210.1.3:80")).toBe("far 10.210.0.3");
   });
 
+  it("come from their service's address if they are its only container", async () => {
+    const { containers } = site;
+    await balance("10.210.1.2");
+    site.containers = containers.map((one) =>
+      one.address === "10.210.1.2" ? { ...one, knownAs: { back: SERVICE } } : one,
+    );
+    await site.apply();
+    expect(await ask(db, "10.210.0.2:80")).toBe(`web ${SERVICE}`);
+    expect(await ask(db, "10.210.0.2:80", UDP)).toBe(`web ${SERVICE}`);
+    expect(await ask(web, `${SERVICE}:80`)).toBe("db 10.210.0.2");
+    expect(await ask(db, "10.210.0.3:80")).toBe("refused");
+    site.containers = containers;
+    await site.apply();
+    expect(await ask(db, "10.210.0.2:80")).toBe("web 10.210.1.2");
+  });
+
+  it("reach each other while a VPN has the default route", async () => {
+    const ip = (line: string) => commandRunner(web.enter)(["ip", ...line.split(" ")]);
+    expect(await ip("route show scope link")).toContain("10.210.0.0/16 dev eth0");
+    await ip("route add blackhole 0.0.0.0/1");
+    const answers = [await ask(db, "10.210.0.2:80"), await ask(web, "10.210.1.2:80")];
+    await ip("route del blackhole 0.0.0.0/1");
+    expect(answers).toEqual(["web 10.210.1.2", "db 10.210.0.2"]);
+  });
+
   it("are refused by all others, on the same machine too", async () => {
     await balance("10.210.1.2");
     for (const target of ["10.210.0.2", "10.210.1.2", SERVICE]) {

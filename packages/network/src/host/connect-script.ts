@@ -15,7 +15,7 @@ my ($USERS, $NETWORK) = (0x10000000, 0x40000000);
 my @containers;
 while (@ARGV) {
   my %one;
-  @one{qw(path address gateway needed commands publishing resolver)} = splice @ARGV, 0, 7;
+  @one{qw(path address gateway needed commands publishing resolver range)} = splice @ARGV, 0, 8;
   push @containers, \%one;
 }
 
@@ -45,7 +45,8 @@ for my $one (@containers) {
   my $namespace;
   open($namespace, '<', $one->{path}) && syscall($setns, fileno $namespace, $NETWORK) == 0
     or die "cannot enter $one->{path}: $!\n";
-  configure(map { pack 'C4', split /\./ } @$one{qw(address gateway)});
+  my ($range, $bits) = split m{/}, $one->{range} || "$one->{address}/32";
+  configure($bits, map { pack 'C4', split /\./ } @$one{qw(address gateway)}, $range);
   route_localnet('eth0');
   next if fork // die "fork: $!\n";
   exec 'nft', $one->{resolver} or die "nft: not found\n";
@@ -61,8 +62,10 @@ sub route_localnet {
 }
 
 # Sets lo and eth0 up, and adds the address and the routes. See rtnetlink(7).
+# As in Docker, eth0 shows the other containers as its subnet: VPN clients exempt that from their tunnel
+# and their firewall. The subnet's own route has a higher metric than the one through the gateway.
 sub configure {
-  my ($address, $gateway) = @_;
+  my ($bits, $address, $gateway, $range) = @_;
   my ($link, $local, $route, $index_of, $create_and_acknowledge) = (16, 20, 24, 0x8933, 0x405);
   my ($socket, $interface) = (undef, pack 'a40', 'eth0');
   socket($socket, 16, 3, 0) && ioctl($socket, $index_of, $interface) or die "cannot find eth0: $!\n";
@@ -75,9 +78,10 @@ sub configure {
       && sysread($socket, $reply, 4096) && ($! = -unpack 'x16 l', $reply) == 0 or die "cannot $what: $!\n";
   };
   $request->('set lo up', $link, pack 'x4 L3', 1, 1, 1);
-  $request->('add the address', $local, pack('C2 x2 a4', 2, 32, $eth0), 1 => $address, 2 => $address);
+  $request->('add the address', $local, pack('C2 x2 a4', 2, $bits, $eth0), 1 => $address, 2 => $address, 9 => pack 'L', 1);
   $request->('set eth0 up', $link, pack 'x4 a4 L2', $eth0, 1, 1);
   $request->('add a route', $route, pack('C2 x2 C4 x4', 2, 32, 254, 3, 253, 1), 1 => $gateway, 4 => $eth0);
   $request->('add a route', $route, pack('C2 x2 C4 x4', 2, 0, 254, 3, 0, 1), 5 => $gateway);
+  $request->('add a route', $route, pack('C2 x2 C4 x4', 2, $bits, 254, 3, 0, 1), 1 => $range, 5 => $gateway) if $bits < 32;
 }`,
 ];

@@ -107,6 +107,7 @@ export class HostNetwork {
       address,
       namespace: this.#namespaceName(address),
       mtu: this.#linked.mtu,
+      range: this.#linked.state.range,
       publishesPorts: ports.length > 0,
     });
     return this.namespacePath(address);

@@ -1,4 +1,4 @@
-import { gatewayAddress } from "../addresses.js";
+import { gatewayAddress, parseAddress } from "../addresses.js";
 import { macAddress, NAMESPACES, vethName } from "../names.js";
 import { planResolver } from "./resolver.js";
 
@@ -12,6 +12,8 @@ export interface ConnectOptions {
   readonly delegate?: boolean | undefined;
   /** The names of the kernel parameters that the container sets. */
   readonly sysctls?: readonly string[] | undefined;
+  /** A name server on the container's loopback. The host reaches it at the container's `DNS_PORT`. */
+  readonly loopbackResolver?: string | undefined;
 }
 
 /** A container that needs a network namespace and a veth pair. */
@@ -20,6 +22,8 @@ export interface Connection extends ConnectOptions {
   /** The name in /run/netns. */
   readonly namespace: string;
   readonly mtu: number;
+  /** The cluster's address range. By default, the container has only a default route. */
+  readonly range?: string | undefined;
   readonly publishesPorts: boolean;
 }
 
@@ -32,6 +36,8 @@ const DELETION_GROUP = 0x666c6f74;
 /** Returns the arguments of `CONNECT_SCRIPT` that describe one container. */
 export function planConnect(connection: Connection): string[] {
   const { address, namespace, mtu, delegate, sysctls = [], publishesPorts } = connection;
+  const { range, loopbackResolver } = connection;
+  if (loopbackResolver !== undefined) parseAddress(loopbackResolver);
   const [link, gateway] = [vethName(address), gatewayAddress(`${address}/24`)];
   const needed = [ALWAYS_NEEDED, ...sysctls]
     .filter((sysctl) => /^net(?:\.[\w-]+)+$/.test(sysctl))
@@ -44,7 +50,12 @@ export function planConnect(connection: Connection): string[] {
   ];
   return [
     ...[`${NAMESPACES}/${namespace}`, address, gateway, delegate ? needed.join(" ") : ""],
-    ...[commands.join("\n"), publishesPorts ? link : "", planResolver(address, gateway)],
+    ...[
+      commands.join("\n"),
+      publishesPorts ? link : "",
+      planResolver(address, gateway, loopbackResolver),
+    ],
+    range ?? "",
   ];
 }
 

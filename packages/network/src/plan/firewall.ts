@@ -57,6 +57,7 @@ export function planTable(state: HostState): Table {
     ...containerSets(facts),
     ...networkObjects(facts),
     ...serviceObjects(facts),
+    ...sourceObjects(facts),
     ...publishObjects(facts),
     chain("from_container", fromContainerRules(facts)),
     chain("from_tunnel", FROM_TUNNEL_RULES),
@@ -98,8 +99,7 @@ function containerSets({ local, containers }: Facts): Entry[] {
 function networkObjects({ local, containers }: Facts): Entry[] {
   const networks = new Map<string, { readonly id: string; readonly members: string[] }>();
   for (const name of new Set(local.flatMap((container) => container.networks))) {
-    const hash = createHash("sha256").update(name).digest("hex").slice(0, 24);
-    networks.set(name, { id: `net_${hash}`, members: [] });
+    networks.set(name, { id: `net_${hashOf(name)}`, members: [] });
   }
   for (const container of containers) {
     for (const name of container.networks) networks.get(name)?.members.push(container.address);
@@ -113,6 +113,37 @@ function networkObjects({ local, containers }: Facts): Entry[] {
     ...[...networks.values()].map(({ id, members }) => set(id, "ipv4_addr", members)),
     ...local.map((each) => chain(`networks_${each.address}`, each.networks.map(rule))),
     verdictMap("networks", "ipv4_addr", jumps),
+  ];
+}
+
+/**
+ * Translates the source of a connection on the receiver's machine, after all filters have seen the real
+ * one. The receiver's first network that knows the sender decides, as it does for names.
+ */
+function sourceObjects({ local, containers }: Facts): Entry[] {
+  const used = new Set(local.flatMap(({ networks }) => networks));
+  const pairs = new Map<string, Map<string, string>>();
+  for (const { address, knownAs = {} } of containers) {
+    for (const [network, service] of Object.entries(knownAs)) {
+      if (used.has(network))
+        pairs.set(network, (pairs.get(network) ?? new Map()).set(address, service));
+    }
+  }
+  const receivers = local.flatMap(({ address, networks }) => {
+    const known = networks.filter((name) => pairs.has(name));
+    const rules = known.map((name) => `snat ip to ip saddr map @known_${hashOf(name)}`);
+    return rules.length > 0 ? { address, rules } : [];
+  });
+  const jumps = receivers.map(({ address }) => [address, `jump senders_${address}`] as const);
+  return [
+    ...[...pairs].map(
+      ([name, elements]): Entry => [
+        `map known_${hashOf(name)}`,
+        { kind: "map", type: "ipv4_addr : ipv4_addr", elements },
+      ],
+    ),
+    ...receivers.map(({ address, rules }) => chain(`senders_${address}`, rules)),
+    verdictMap("senders", "ipv4_addr", jumps),
   ];
 }
 
@@ -230,6 +261,7 @@ function natChains(facts: Facts): Entry[] {
     baseChain("nat_postrouting", "nat hook postrouting priority 90", [
       `ip saddr ${subnet} ip daddr != ${range} oif != "lo" masquerade`,
       `ip saddr . ip daddr @hairpins snat ip to ${gateway}`,
+      `oifname ${VETH} ip daddr vmap @senders`,
       `oifname ${VETH} ip saddr 127.0.0.0/8 snat ip to ${gateway}`,
       // A host process may have bound an address that other machines do not route to this tunnel.
       `oifname ${TUNNEL} ip saddr != ${subnet} snat ip to ${gateway}`,
@@ -281,6 +313,10 @@ function toHostRules({ gateway }: Facts): string[] {
     "ip saddr @internal goto refuse",
     "ip saddr @outside_only goto refuse",
   ];
+}
+
+function hashOf(network: string): string {
+  return createHash("sha256").update(network).digest("hex").slice(0, 24);
 }
 
 function addressesOf(items: readonly { readonly address: string }[]): string[] {

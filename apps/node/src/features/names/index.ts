@@ -9,7 +9,12 @@ import { NodeError } from "../../errors.js";
 import { fileOn } from "../../state/file-on.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import type { MachineNetwork } from "../network/index.js";
-import { type Network, networkFeature, networkRevision } from "../network/index.js";
+import {
+  type Network,
+  networkFeature,
+  networkRevision,
+  reachableResolvers,
+} from "../network/index.js";
 import { NameService } from "./name-service.js";
 import { networkCheckRoutes } from "./network-check.js";
 import type { Update } from "./protocol.js";
@@ -129,9 +134,10 @@ function stateOf(
   cache: RecordCache | undefined,
   pids: readonly number[],
 ): Update {
-  const resolversOf = (unit: string): readonly string[] => {
+  const resolversOf = (unit: string, address: string): readonly string[] => {
     const file = fileOn(view, unit, machineId);
-    return (file && attachmentOf(models.get(unit, file).model)?.dns.servers) ?? [];
+    const servers = (file && attachmentOf(models.get(unit, file).model)?.dns.servers) ?? [];
+    return reachableResolvers(servers, file?.content ?? "", address);
   };
   return {
     table: nameTable({ view, machineId, local: network.local(), resolversOf }),

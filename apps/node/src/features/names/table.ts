@@ -5,6 +5,7 @@ import {
   liveAttachments,
   type NetworkView,
   networkSettings,
+  soleContainers,
 } from "../network/index.js";
 
 /** A container of this machine. Its address identifies it as the source of a query. */
@@ -39,7 +40,7 @@ export interface TableSource {
   readonly machineId: string;
   /** This machine's attachments. They override the view, which lags and may be cut off. */
   readonly local: readonly Attachment[];
-  readonly resolversOf: (unit: string) => readonly string[];
+  readonly resolversOf: (unit: string, address: string) => readonly string[];
 }
 
 /** Returns `web-1` for `web@1.service` and its pod. As in Docker, a host name does not replace it. */
@@ -57,20 +58,26 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
   const all = [...new Map([...stored, ...local].map((each) => [each.address, each])).values()];
   const own = all.filter(({ machine }) => machine === machineId);
   const used = new Set(own.flatMap(({ networks }) => networks.map(({ name }) => name)));
+  const near = all.filter(({ networks }) => networks.some(({ name }) => used.has(name)));
+  const { serviceAddress } = view.records;
+  const standsFor = new Map(
+    soleContainers(near).flatMap(({ service, synonyms }) => synonyms.map((one) => [one, service])),
+  );
   return {
     clients: own.map(({ unit, address, networks, links, outsideOnly }) => ({
-      ...{ address, networks, links, resolvers: resolversOf(unit) },
+      ...{ address, networks, links, resolvers: resolversOf(unit, address) },
       ...(outsideOnly && { outsideOnly }),
     })),
-    instances: all
-      .filter(({ networks }) => networks.some(({ name }) => used.has(name)))
-      .map(({ unit, address, networks, names, healthy }) => ({
-        ...{ address, networks, healthy },
-        names: [...new Set([...names, ...defaultName(unit)])],
-      })),
-    services: [...view.records.serviceAddress]
+    instances: near.map(({ unit, address, networks, names, healthy }) => ({
+      ...{ address, networks, healthy },
+      names: [...new Set([...names, ...defaultName(unit)])],
+    })),
+    services: [...serviceAddress]
       .filter(([key]) => used.has(key.slice(0, key.indexOf("/"))))
-      .map(([key, { value }]) => [key, value.address]),
+      .map(([key, own]) => [
+        key,
+        (serviceAddress.get(standsFor.get(key) ?? key) ?? own).value.address,
+      ]),
     range: networkSettings(view)?.range,
   };
 }

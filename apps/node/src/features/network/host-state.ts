@@ -10,6 +10,7 @@ import {
 import type { Records } from "../../state/records.js";
 import { type Attachment, liveAttachments, type NetworkView } from "./attachments.js";
 import { networkSettings } from "./settings.js";
+import { soleContainers } from "./sole-containers.js";
 
 type Endpoint = HostState["protectedEndpoints"][number];
 
@@ -49,6 +50,12 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
     const { endpoint, wireguardKey } = value;
     peers.push({ subnet: leased, endpoint, wireguardKey, mtu: local.pathMtus?.get(leased) });
   }
+  const sole = new Map<string, Record<string, string>>();
+  for (const { address, network, service } of soleContainers(attachments)) {
+    const known = view.records.serviceAddress.get(service)?.value.address;
+    if (known === undefined || !contains(pool, known)) continue;
+    sole.set(address, { ...sole.get(address), [network]: known });
+  }
   const containers = attachments.map(
     (attachment): Container => ({
       address: attachment.address,
@@ -59,6 +66,7 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
       ...(isInternal(attachment) && attachment.ports.length > 0 && { keepsPorts: true }),
       ports: attachment.machine === machineId ? attachment.ports : undefined,
       unreachable: unreachable.has(attachment.machine),
+      ...(sole.has(attachment.address) && { knownAs: sole.get(attachment.address) }),
     }),
   );
   const services = [...servicesOf(view, attachments, unreachable).values()]

@@ -12,6 +12,7 @@ import { clusterFindings, errorFinding, machineFindings } from "./findings.js";
 import { NETWORK_FOLLOWERS } from "./followers.js";
 import { MachineNetwork } from "./machine-network.js";
 import { NETWORK_KINDS } from "./records.js";
+import { loopbackResolver } from "./resolvers.js";
 import { networkRoutes } from "./routes.js";
 
 export {
@@ -22,7 +23,9 @@ export {
 } from "./attachments.js";
 export { releaseHost } from "./availability.js";
 export type { MachineNetwork } from "./machine-network.js";
+export { reachableResolvers } from "./resolvers.js";
 export { networkSettings } from "./settings.js";
+export { soleContainers } from "./sole-containers.js";
 
 const CAPABILITY = "network";
 
@@ -90,7 +93,8 @@ function networkHook(network: MachineNetwork): PreparationHook {
       const sysctlNames = members.flatMap(({ container }) => Object.keys(container?.sysctls ?? {}));
       const request = { ...attachmentOf(model)!, name, sysctlNames, signal, progress };
       const reach = { outsideOnly: isConfined(content), keepsPorts: isInCopy(content) };
-      return { network: await network.attach({ ...request, ...reach }) };
+      const own = { loopbackResolver: loopbackResolver(request.dns.servers, content) };
+      return { network: await network.attach({ ...request, ...reach, ...own }) };
     },
     adopt: async ({ name }) => ({ network: await network.adopt(name) }),
     release: (name) => network.detach(name),

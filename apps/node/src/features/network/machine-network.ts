@@ -54,6 +54,8 @@ export interface AttachRequest
   readonly userNamespace?: ContainerSection["userNamespace"];
   /** The names of the kernel parameters that its containers set. */
   readonly sysctlNames?: readonly string[];
+  /** The address of a name server on its own loopback. */
+  readonly loopbackResolver?: string | undefined;
   readonly signal?: AbortSignal;
   readonly progress?: (text: string) => void;
 }
@@ -198,7 +200,8 @@ export class MachineNetwork {
     try {
       const record = await reserved;
       // Creating the namespace takes longest, so it starts first.
-      const owner = { delegate: request.userNamespace !== "host", sysctls: request.sysctlNames };
+      const { userNamespace, sysctlNames: sysctls, loopbackResolver } = request;
+      const owner = { delegate: userNamespace !== "host", sysctls, loopbackResolver };
       const steps = [host.connect({ ...record, networks: [] }, owner), kernel.sync()];
       this.#wake();
       await Promise.allSettled(steps);
