@@ -9,7 +9,7 @@ import { isWindowsPath } from "../../../windows.js";
  * address may belong to another network too, so the machine must confirm that it has that directory.
  */
 export async function localMachine(
-  { api, isLocal }: Context,
+  { api, hasSocket }: Context,
   machines: readonly MachineInfo[],
   directory: string,
 ): Promise<MachineInfo | undefined> {
@@ -20,10 +20,10 @@ export async function localMachine(
   const near = able.filter(({ ip }) => addresses.includes(ip));
   // Windows can share a machine's address through WSL, but not its paths.
   if (isWindowsPath(directory)) return undefined;
-  if (directory === "/" || (!isLocal && near.length === 0)) return undefined;
+  if (directory === "/" || (!hasSocket && near.length === 0)) return undefined;
   // Several machines share a computer in a trial cluster.
   const { machine: responding } = await api.cluster();
-  const first = (isLocal ? able : near).filter(({ id }) => id === responding);
+  const first = (hasSocket ? able : near).filter(({ id }) => id === responding);
   const { dev, ino } = await stat(directory, { bigint: true });
   for (const machine of new Set([...first, ...near])) {
     const found = await api.volumes
