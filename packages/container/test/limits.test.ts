@@ -204,3 +204,13 @@ test("without cgroups, limits are listed as ignored", async () => {
   const { sandbox } = await observe(runtime, { memoryMaxBytes: 1 << 30, tasksMax: 5 });
   expect(sandbox.ignoredLimits).toEqual(["memoryMaxBytes", "tasksMax"]);
 });
+
+test("stats leave out the page cache of a file that was written once", async ({ skip }) => {
+  const { sandbox, output } = await observe(await testRuntime(), { memoryMaxBytes: 256 << 20 });
+  if (sandbox.ignoredLimits?.length) skip("needs the memory controller");
+  const file = `/var/tmp/flotilla-cache-${process.pid}`;
+  const script = `exec 3>${file}; rm ${file}; head -c 48M /dev/zero >&3; echo written; exec sleep 60`;
+  await sandbox.exec({ path: "sh", argv: ["sh", "-c", script], environment: { PATH } });
+  await until(() => output.stdout.includes("written"));
+  await until(async () => (await sandbox.stats()).memoryBytes < 24 << 20);
+});

@@ -4,7 +4,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import type { ResourceUsage } from "../runtime.js";
 import { SHARED_LIMIT } from "./shared-limits.js";
 import { childCgroups, killCgroup, removeTree } from "./tree.js";
-import { readCounters, usageOf } from "./usage.js";
+import { readCounters, usageOf, withoutIdleCache } from "./usage.js";
 
 /** A cgroup stays busy for a moment after its last process is reaped. */
 const REMOVE_TRIES = 200;
@@ -189,10 +189,15 @@ export class SandboxCgroup {
   #memory(): number | undefined {
     const directory = this.#memoryDirectory;
     if (directory === undefined) return undefined;
-    return (
+    const total =
       readNumber(join(directory, "memory.current"), /^(\d+)/) ??
-      readNumber(join(directory, "memory.usage_in_bytes"), /^(\d+)/)
-    );
+      readNumber(join(directory, "memory.usage_in_bytes"), /^(\d+)/);
+    if (total === undefined) return undefined;
+    // In v1, only the counter with the prefix includes the cgroups below.
+    const counters = readCounters(join(directory, "memory.stat"));
+    const inactive =
+      /^total_inactive_file (\d+)/m.exec(counters) ?? /^inactive_file (\d+)/m.exec(counters);
+    return withoutIdleCache(total, Number(inactive?.[1] ?? 0));
   }
 }
 

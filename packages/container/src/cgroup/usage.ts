@@ -4,9 +4,8 @@ import type { ResourceUsage } from "../runtime.js";
 
 /** Linux shows clock ticks to user space at this rate on every architecture supported here. */
 const TICKS_PER_SECOND = 100;
-const PAGE_BYTES = 4096;
 /** The processes that are read in one turn of the event loop, which takes about 1 ms. */
-const BATCH = 32;
+const BATCH = 16;
 
 /** Sums the current usage of processes from proc(5). Those that exit meanwhile count as zero. */
 export async function usageOf(pids: readonly number[]): Promise<ResourceUsage> {
@@ -18,10 +17,17 @@ export async function usageOf(pids: readonly number[]): Promise<ResourceUsage> {
     const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
     const field = (number: number): number => Number(fields[number - 3] ?? 0);
     sum.cpuUsec += ((field(14) + field(15)) / TICKS_PER_SECOND) * 1e6;
-    sum.memoryBytes += field(24) * PAGE_BYTES;
+    // `stat` counts pages, whose size depends on the kernel.
+    const resident = /^VmRSS:\s*(\d+) kB/m.exec(readCounters(`/proc/${pid}/status`))?.[1];
+    sum.memoryBytes += Number(resident ?? 0) * 1024;
     sum.tasks += field(20);
   }
   return sum;
+}
+
+/** As `docker stats` does, leaves out the page cache that the kernel would reclaim first. */
+export function withoutIdleCache(totalBytes: number, inactiveFileBytes: number): number {
+  return inactiveFileBytes < totalBytes ? totalBytes - inactiveFileBytes : totalBytes;
 }
 
 /**

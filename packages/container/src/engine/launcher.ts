@@ -1,5 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { withoutIdleCache } from "../cgroup/usage.js";
 import { ContainerError } from "../errors.js";
 import type { KeptProcess } from "../helper/kept.js";
 import { Bundle, bundlePrefix } from "../image/bundle.js";
@@ -25,7 +26,10 @@ const STATS_MS = 3_000;
 
 interface Stats {
   readonly cpu_stats?: { readonly cpu_usage?: { readonly total_usage?: number } };
-  readonly memory_stats?: { readonly usage?: number };
+  readonly memory_stats?: {
+    readonly usage?: number;
+    readonly stats?: { readonly total_inactive_file?: number; readonly inactive_file?: number };
+  };
   readonly pids_stats?: { readonly current?: number };
 }
 
@@ -103,9 +107,10 @@ export class EngineLauncher implements ExternalContainer {
     const path = `/containers/${id}/stats?stream=false&one-shot=true`;
     const signal = AbortSignal.timeout(STATS_MS);
     const stats = await this.#host.engine.call<Stats>("GET", path, { signal });
+    const { usage = 0, stats: cache } = stats.memory_stats ?? {};
     return {
       cpuUsec: Math.round((stats.cpu_stats?.cpu_usage?.total_usage ?? 0) / 1000),
-      memoryBytes: stats.memory_stats?.usage ?? 0,
+      memoryBytes: withoutIdleCache(usage, cache?.total_inactive_file ?? cache?.inactive_file ?? 0),
       tasks: stats.pids_stats?.current ?? 0,
     };
   }
