@@ -40,8 +40,9 @@ my %step = (
   join        => [1, \&join_pod],
   borrow      => [3, \&borrow_mount],
   pod         => [4, \&create_pod],
+  cgroup      => [1, \&join_cgroup],
   sysctl      => [2, \&set_sysctl],
-  sysfs       => [1, \&mount_sysfs],
+  sysfs       => [2, \&mount_sysfs],
   device      => [5, \&create_device],
   detach      => [1, sub { call('umount2', $_[0], 2) == 0 or die "cannot unmount $_[0]: $!\n" }],
   'read-only' => [1, \&make_read_only],
@@ -310,6 +311,13 @@ sub borrow_mount {
   call('close', $tree);
 }
 
+# Such a cgroup has no limit, so a refusal does no harm.
+sub join_cgroup {
+  my ($path) = @_;
+  open(my $file, '>', "$path/cgroup.procs") or return;
+  syswrite $file, "0\n";
+}
+
 sub set_sysctl {
   my ($name, $value) = @_;
   my $file;
@@ -318,9 +326,9 @@ sub set_sysctl {
 }
 
 sub mount_sysfs {
-  my ($target) = @_;
+  my ($target, $read_only) = @_;
   mkdir $target;
-  call('mount', 'sysfs', $target, 'sysfs', $READ_ONLY | $NO_SUID | $NO_DEV | $NO_EXEC, 0) == 0
+  call('mount', 'sysfs', $target, 'sysfs', ($read_only ? $READ_ONLY : 0) | $NO_SUID | $NO_DEV | $NO_EXEC, 0) == 0
     or die "cannot mount sysfs: $!\n";
 }
 

@@ -2,11 +2,23 @@ import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { expect, it, onTestFinished } from "vitest";
-import { checkContainerSupport } from "../src/index.js";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { canMountMappedOverlay } from "../src/image/mapped-overlay.js";
+import { checkContainerSupport, hasUserNamespaces } from "../src/index.js";
 import { stepsCommand } from "../src/oci/steps.js";
 
+vi.mock("node:os", async (original) => ({
+  ...(await original()),
+  release: () => "5.14.0-503.el9",
+}));
+
 const { available } = await checkContainerSupport();
+
+it.runIf(available)("tries an ID-mapped overlay on a kernel whose number is too low", () => {
+  const [major, minor] = execFileSync("uname", ["-r"]).toString().split(".").map(Number);
+  if (major * 100 + minor >= 519) expect(hasUserNamespaces()).toBe(true);
+  expect(canMountMappedOverlay("/proc")).toBe(false);
+});
 
 it.runIf(available)("sets the same mount options without mount_setattr, as on Linux 5.10", () => {
   const cwd = mkdtempSync(join(tmpdir(), "flotilla-mounts-"));

@@ -68,6 +68,20 @@ export interface ContainerSpec {
   readonly openStdin?: boolean;
   /** Adds `/.dockerenv` and the link `/etc/mtab` if the image lacks them, as Docker does. */
   readonly dockerFiles?: boolean;
+  /**
+   * `additions` allows what Docker allows and Podman does not: CAP_AUDIT_WRITE, CAP_NET_RAW on any
+   * network, and CAP_MKNOD if a user namespace or the sandbox's device rules make it harmless. A mount
+   * that cannot have an ID mapping then turns the user namespace `auto` off, and fails a `private` one.
+   * `exact` also has Docker's restrictions: only root holds added capabilities, and `readOnly` covers
+   * the generated files in /etc.
+   */
+  readonly dockerDefaults?: "additions" | "exact";
+  /** Adds the host's devices, makes /sys and /proc/sys writable, and masks no paths. */
+  readonly privileged?: boolean;
+  /** Uses the host's PID namespace. It needs the host's user namespace. */
+  readonly hostPids?: boolean;
+  /** Writes /etc/hosts and /etc/resolv.conf again, which the containers of its pod share. */
+  readonly resetsPod?: boolean;
   /** Namespaced kernel parameters, such as `net.core.somaxconn`. `net.*` needs a private network. */
   readonly sysctls?: Readonly<Record<string, string>>;
   /** Additional entries of /etc/hosts. */
@@ -138,6 +152,8 @@ export type ContainerMount =
       readonly populate?: boolean;
       /** Fails if `source` leads through a symbolic link when it is mounted. An engine ignores this. */
       readonly noLinks?: boolean;
+      /** Later mounts of the host below `source` appear too, as with `rslave`. */
+      readonly followsHost?: boolean;
     }
   | {
       readonly kind: "tmpfs";
@@ -162,7 +178,7 @@ export type ContainerMount =
       readonly mode?: number;
     };
 
-/** A host device node that a container can use. */
+/** A host device node that a container can use, or a directory that stands for all nodes below it. */
 export interface ContainerDevice {
   readonly source: string;
   /** Path in the container. Default: `source`. */

@@ -18,6 +18,7 @@ export {
 } from "./calendar/timestamp.js";
 export { healthTestCommand } from "./container/commands.js";
 export { checkContainerIntent } from "./container/detect.js";
+export { type HostUsersNeed, hostUsersNeed, type Privileges } from "./container/host-users.js";
 export { containerNameOf, podNameOf, serviceNameOf } from "./container/names.js";
 export { containerHostName, DEFAULT_NETWORK, fixedHostPorts } from "./container/network.js";
 export type * from "./container/types.js";

@@ -10,7 +10,10 @@ import { canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js
 import { hasRelease, releasedBuild } from "./release.js";
 
 const model = (version) => {
-  const common = { environment: { V: `${version}` }, healthcheck: { test: "true" } };
+  const common = {
+    environment: { V: `${version}` },
+    healthcheck: { test: "true", interval: "1s" },
+  };
   const db = script("exec sleep 1000", { ...common, volumes: ["data:/data"] });
   const depends_on = { db: { condition: "service_healthy" } };
   return {

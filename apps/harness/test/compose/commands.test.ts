@@ -62,7 +62,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
       entrypoint: ["sh", "-c", 'printf %s "$0$1" >/arguments; exec sleep 1000', LITERAL],
       command: [LITERAL],
       environment: { VALUE: LITERAL },
-      healthcheck: { test: ["CMD", "sh", "-c", 'test "$0" = "$VALUE"', LITERAL] },
+      healthcheck: { test: ["CMD", "sh", "-c", 'test "$0" = "$VALUE"', LITERAL], interval: "1s" },
       volumes: [
         "./app.conf:/app.conf",
         "./etc:/etc/old:ro",

@@ -17,7 +17,11 @@ import { limitedTo, shellProject } from "./project.js";
 import { script } from "./test-project.js";
 
 const { TRIALS = "20" } = process.env;
-const idle = (more = {}) => script("exec sleep 1000", { healthcheck: { test: "true" }, ...more });
+const idle = (more = {}) =>
+  script("exec sleep 1000", {
+    healthcheck: { test: "true", start_period: "1m", start_interval: "200ms" },
+    ...more,
+  });
 
 /** The job appends its version to a file that the database's volume keeps. */
 const chain = (version: number) => {

@@ -9,7 +9,11 @@ import { CALLERS, shellProject } from "./project.js";
 
 let cluster: NetworkCluster;
 
-const IDLE = { image: BUSYBOX, command: ["sleep", "1000"], healthcheck: { test: "true" } };
+const IDLE = {
+  image: BUSYBOX,
+  command: ["sleep", "1000"],
+  healthcheck: { test: "true", start_period: "1m", start_interval: "200ms" },
+};
 
 describe.runIf(canRunNetworkCluster).concurrent("the everyday verbs of flotilla compose", () => {
   beforeAll(async () => {

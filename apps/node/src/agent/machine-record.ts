@@ -35,6 +35,6 @@ export function machineRecord(
     schedulable: true,
     architecture: ARCHITECTURES[process.arch] ?? process.arch,
     // Every agent of this version honours WaitFor=.
-    capabilities: [...capabilities, "wait-for"].sort(),
+    capabilities: [...capabilities, "wait-for", "host-pid"].sort(),
   };
 }

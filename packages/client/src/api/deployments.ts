@@ -215,8 +215,10 @@ export interface ContainerProgress {
   readonly machine?: string;
   readonly machineName?: string;
   readonly restarts: number;
-  /** Why it has no machine, or the progress of its image's pull. */
+  /** Why it has no machine, the progress of its image's pull, or the wait for its first health check. */
   readonly detail?: string;
+  /** The settings that its machine could not apply as they are. */
+  readonly warnings?: readonly string[];
   /** The deployment's rolling restart has restarted it. */
   readonly restarted?: boolean;
 }

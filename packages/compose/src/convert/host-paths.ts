@@ -1,3 +1,4 @@
+import { posix } from "node:path";
 import { isWindowsPath, resolve } from "../local-path.js";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
@@ -12,6 +13,14 @@ import { writeVolume } from "./volume-line.js";
 /** Paths that every machine has its own version of. Writing to them ties a unit to no machine. */
 const SYSTEM_PATH =
   /^\/(dev|proc|sys|(var\/)?run|lib\/modules|etc\/(localtime|timezone))(\/|$)|^\/tmp$/;
+
+/** The kernel provides these, and a directory in place of Docker's socket would keep Docker from starting. */
+const NEVER_CREATED = /^\/(proc|sys|tmp$|dev$)|\/docker\.sock$/;
+
+/** Tells whether every machine has its own version of a path. */
+export function isSystemPath(path: string): boolean {
+  return SYSTEM_PATH.test(path);
+}
 
 /** Parts of the operating system. A container that only reads them can use any machine's. */
 const SYSTEM_FILES =
@@ -46,14 +55,23 @@ export function writeHostPath({ unit }: ServiceContext, mount: Mount, path: KeyP
   }
   const { propagation = "rprivate", recursive = "enabled" } = mount.bind ?? {};
   if (!/^r?private$/.test(propagation)) {
-    unit.warn(path, `${propagation} is ignored: later mounts below ${source} are not propagated`);
+    unit.plain("X-Compose.Follow", posix.resolve("/", mount.target), path);
+  }
+  if (/^r?shared$/.test(propagation)) {
+    const message = `${propagation} acts as rslave: the container's mounts below ${source} do not reach the machine`;
+    unit.warn(path, message);
   }
   if (recursive !== "enabled") unit.refuse([...path, "bind", "recursive"], "not supported");
   if (source.endsWith("/docker.sock")) {
-    unit.warn(path, "the machine must run Docker, whose API does not show Flotilla's containers");
+    const instead =
+      "use x-flotilla.ingress in place of a proxy, x-flotilla.auto-update in place of an updater, and flotilla dashboard to manage containers";
+    unit.warn(
+      path,
+      `the machine must run Docker, whose API does not show Flotilla's containers; ${instead}`,
+    );
   }
   writeVolume(unit, source, mount, {}, path);
-  if (SYSTEM_PATH.test(source) || !mayCreate(mount)) return;
+  if ((SYSTEM_PATH.test(source) && NEVER_CREATED.test(source)) || !mayCreate(mount)) return;
   const command = ["/bin/sh", "-c", 'test -e "$0" || mkdir -p "$0"', source];
   unit.arguments("Service.ExecStartPre", command, path);
 }

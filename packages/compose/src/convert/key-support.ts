@@ -45,7 +45,8 @@ const SERVICE: Rules<Service> = {
   develop: { ignored: "only compose watch reads it" },
   pull_refresh_after: { ignored: "images are refreshed by up --pull always" },
   ...all(REMOVE, "blkio_config", "cgroup_parent", "cpu_rt_period", "cpu_rt_runtime", "storage_opt"),
-  ...all(REMOVE, "mac_address", "models", "provider", "use_api_socket"),
+  ...all(REMOVE, "mac_address", "models", "provider"),
+  use_api_socket: { refused: "give the service a token for Flotilla's API: flotilla token create" },
   ...all({ refused: "list the device nodes under devices" }, "gpus", "device_cgroup_rules"),
   ...all({ refused: "use a job with depends_on, or the entrypoint" }, "pre_start", "post_start"),
   pre_stop: { refused: "handle stop_signal in the container's entrypoint" },
@@ -56,7 +57,7 @@ const SERVICE: Rules<Service> = {
     refused: "services share it only together with network_mode: service:NAME",
     except: /^(private|shareable)$/,
   },
-  pid: { refused: "each container has its own PID namespace" },
+  pid: { refused: "use host, or remove it for a PID namespace of its own", except: /^host$/ },
   uts: { refused: "set hostname instead" },
   runtime: { refused: "containers run under crun or runc", except: /^(crun|runc)$/ },
 };
@@ -98,15 +99,22 @@ const NETWORK: Rules<Network> = {
   ...all("converted", "name", "external", "internal", "enable_ipv4"),
   driver: { refused: "use bridge or overlay", except: /^(bridge|overlay|default)$/ },
   driver_opts: { warning: "ignored: the cluster's network settings apply" },
-  ipam: { warning: "ignored: addresses come from the cluster's range" },
-  enable_ipv6: { warning: "ignored: containers have IPv4 only" },
+  ipam: {
+    warning: "ignored: addresses come from the cluster's range; address services by their names",
+  },
+  enable_ipv6: {
+    warning: "ignored: containers have IPv4 only; network_mode: host has the machine's IPv6",
+  },
   attachable: { ignored: "any unit can join a network" },
   labels: METADATA,
 };
 
 const VOLUME: Rules<Volume> = {
   ...all("converted", "name", "external"),
-  driver: { refused: "volumes are local to a machine", except: /^local$/ },
+  driver: {
+    refused: "mount the file system on the machines, and bind its absolute path",
+    except: /^local$/,
+  },
   driver_opts: { refused: "mount the file system on the machines, and bind its absolute path" },
   labels: METADATA,
 };
@@ -149,7 +157,11 @@ export function checkProjectKeys(project: Project, report: Report): void {
   for (const [key, network] of Object.entries(networks)) {
     apply(NETWORK, network, ["networks", key], report);
     if (network.enable_ipv4 === false) {
-      report.refuse(["networks", key, "enable_ipv4"], "containers have IPv4 only", "remove it");
+      report.refuse(
+        ["networks", key, "enable_ipv4"],
+        "containers have IPv4 only",
+        "remove it, or use network_mode: host for the machine's IPv6",
+      );
     }
   }
   for (const [key, volume] of Object.entries(volumes)) {

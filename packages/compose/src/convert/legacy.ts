@@ -1,5 +1,6 @@
 import { parseUnitFile, podContainerFiles } from "@flotilla/units";
 import type { ProjectContext } from "./context.js";
+import { isSystemPath } from "./host-paths.js";
 import { withoutContainerName } from "./names.js";
 import type { ConvertedService, ConvertOptions } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";
@@ -16,7 +17,21 @@ const UNNAMED =
 
 /** Marks a unit as the work of this converter. */
 export function writeFormat(unit: UnitWriter): void {
-  unit.raw("X-Compose.Format", 2);
+  unit.raw("X-Compose.Format", 3);
+}
+
+/** The lines that format 3 has added for keys that format 2 accepted too. */
+const SINCE_FORMAT_3 = /^(?:Label=flotilla\.start-interval-ms=|Privileged=|Follow=).*\n/gm;
+const CREATES_PATH = /^ExecStartPre=.* mkdir -p \S+ "?(\/.*?)"?\n/gm;
+
+/** Returns a service as the converter of format 2 wrote it. */
+function inFormat2(service: ConvertedService): ConvertedService {
+  const content = service.content
+    .replace(/^Format=3$/m, "Format=2")
+    .replaceAll(SINCE_FORMAT_3, "")
+    .replaceAll(CREATES_PATH, (line, path: string) => (isSystemPath(path) ? "" : line))
+    .replace(/^\[Service\]\n\n/m, "");
+  return { ...service, content };
 }
 
 /** Converts the project as an earlier converter did: the first one, or one without private variables. */
@@ -35,8 +50,9 @@ export async function keepLegacyUnits(
 ): Promise<readonly ConvertedService[]> {
   const kept = new Map<string, ConvertedService>();
   const keepUnchanged = (forms: readonly ConvertedService[]): void => {
-    for (const old of [...unchanged(forms.map(unnamed), options), ...unchanged(forms, options)]) {
-      kept.set(old.service, old);
+    const earlier = forms.map(inFormat2);
+    for (const form of [earlier.map(unnamed), earlier, forms.map(unnamed), forms]) {
+      for (const old of unchanged(form, options)) kept.set(old.service, old);
     }
   };
   const keep = async (legacy: boolean): Promise<void> => {
@@ -51,10 +67,12 @@ export async function keepLegacyUnits(
     const old = kept.get(current.service);
     if (old === undefined || old.content === current.content) return current;
     const path = ["services", old.service];
-    if (old.content === unnamed(current).content)
+    if (withoutFormat(current) === withoutFormat(old)) return old;
+    if (withoutFormat(old) === withoutFormat(unnamed(current)))
       report.ignore([...path, "container_name"], UNNAMED);
-    else if (hidesVariables(current)) report.warn([...path, "environment"], KEPT_IN_CLEAR);
-    else if (withoutFormat(current) !== withoutFormat(old)) report.ignore(path, KEPT);
+    else if (hidesVariables(current) && !hidesVariables(old))
+      report.warn([...path, "environment"], KEPT_IN_CLEAR);
+    else report.ignore(path, KEPT);
     return old;
   });
 }

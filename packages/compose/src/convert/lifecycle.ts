@@ -33,8 +33,11 @@ export function writeHealth({ service: { healthcheck = {} }, mode, unit }: Servi
     unit.plain(`Container.Health${key}`, healthcheck[from], ["healthcheck", from]);
   }
   if (retries) unit.raw("Container.HealthRetries", retries, ["healthcheck", "retries"]);
-  if (healthcheck.start_interval !== undefined) {
-    unit.ignore(["healthcheck", "start_interval"], "a starting container is probed every 500 ms");
+  const startIntervalMs = durationMs(healthcheck.start_interval);
+  if (startIntervalMs > 0) {
+    // Quadlet has no such key, and earlier managers refuse unknown keys from limited callers.
+    const label = `flotilla.start-interval-ms=${startIntervalMs}`;
+    unit.raw("Container.Label", label, ["healthcheck", "start_interval"]);
   }
 }
 

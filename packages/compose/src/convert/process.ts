@@ -1,3 +1,4 @@
+import { hostUsersNeed } from "@flotilla/units";
 import { parseDuration } from "../syntax/duration.js";
 import { type ServiceContext, sortedEntries } from "./context.js";
 import { writeEnvironment } from "./environment.js";
@@ -40,11 +41,12 @@ export function writeProcess(context: ServiceContext): void {
 }
 
 /** Converts capabilities and the other keys that confine a container. */
-export function writeSecurity({ service, unit }: ServiceContext): void {
+export function writeSecurity(context: ServiceContext): void {
+  const { service, unit } = context;
   const { privileged, cap_add: added = [], cap_drop: dropped = [], userns_mode: users } = service;
   if (privileged) {
-    const message = "the container gets all capabilities, but only the devices that it lists";
-    unit.warn(["privileged"], message);
+    unit.warn(["privileged"], "the container gets all capabilities and the machine's devices");
+    unit.raw("X-Compose.Privileged", "true", ["privileged"]);
     unit.raw("Container.AddCapability", "all", ["privileged"]);
   } else {
     if (dropped.length > 0) unit.words("Container.DropCapability", dropped, ["cap_drop"]);
@@ -56,6 +58,12 @@ export function writeSecurity({ service, unit }: ServiceContext): void {
   if (privileged || managesNetwork || users === "host")
     unit.raw("Container.UserNS", "host", [cause]);
   else if (users !== undefined) unit.refuse(["userns_mode"], "only host is supported");
+  if (service.pid === "host") {
+    unit.raw("X-Compose.Pid", "host", ["pid"]);
+    // A machine of an earlier release would ignore that line.
+    unit.once("X-Fleet.MachineMetadata", "flotilla.host-pid=yes", ["pid"]);
+  }
+  if (!privileged && users !== "host") warnOfHostUsers(context);
   let noNewPrivileges = false;
   let seccomp = !privileged;
   for (const [index, option] of (service.security_opt ?? []).entries()) {
@@ -76,6 +84,28 @@ export function writeSecurity({ service, unit }: ServiceContext): void {
     unit.raw("Container.SeccompProfile", "unconfined", [
       privileged ? "privileged" : "security_opt",
     ]);
+}
+
+/** Names the key for which the machine will run a container without a user namespace. */
+function warnOfHostUsers({ service, unit }: ServiceContext): void {
+  const { cap_add: addedCapabilities = [], cap_drop: droppedCapabilities = [] } = service;
+  const need = hostUsersNeed({
+    addedCapabilities,
+    droppedCapabilities,
+    hasHostNetwork: service.network_mode === "host",
+    hasHostPids: service.pid === "host",
+  });
+  if (need === undefined) return;
+  const [key, subject] =
+    need.kind === "capability"
+      ? ["cap_add", need.name]
+      : need.kind === "network"
+        ? ["network_mode", "raw access to the machine's network"]
+        : ["pid", "access to the machine's processes"];
+  unit.warn(
+    [key],
+    `${subject} needs the machine's user namespace, so the container runs in it, as in Docker; userns_mode: host confirms this`,
+  );
 }
 
 /** Converts a duration that the loader has validated. An absent one is 0. */

@@ -15,10 +15,12 @@ export function writeVolume(
   unit: UnitWriter,
   source: Source,
   { target, read_only: readOnly }: Mount,
-  { nocopy, subpath }: { readonly nocopy?: boolean; readonly subpath?: string | undefined },
+  { nocopy, subpath: part }: { readonly nocopy?: boolean; readonly subpath?: string | undefined },
   path: KeyPath,
 ): void {
   const destination = posix.resolve("/", target);
+  // Docker also takes `./a`, `a//b` and `a/`. The unit's parser refuses a path that leaves the volume.
+  const subpath = part && posix.normalize(part).replace(/^\.\/?$|(?<=.)\/$/, "");
   const flags = [readOnly && "ro", subpath && `subpath=${subpath}`].filter((flag) => !!flag);
   const upload = typeof source === "object" ? `${source.upload}/content` : undefined;
   const given = typeof source === "string" ? source : undefined;

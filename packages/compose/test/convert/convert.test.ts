@@ -243,7 +243,7 @@ it("copies the mounts of volumes_from", async () => {
 
 describe("keys that are not converted", () => {
   it.each([
-    ["pid: host", /:4: services\.web\.pid: not supported/],
+    ["pid: container:db", '<stdin>:4: services.web.pid: "container:db" is not supported'],
     ["user: root\nnetworks:\n  default:\n    ipv4_address: 10.0.0.2", /:7: .*ipv4_address/],
     ["cap_add:\n  - NO_SUCH", /:4: services\.web\.cap_add: "NO_SUCH" is not a capability/],
     ["tmpfs:\n  - /a\n  - /b:bogus", /:6: services\.web\.tmpfs\[1\]: .*bogus/],
@@ -268,10 +268,10 @@ describe("keys that are not converted", () => {
   });
 
   it("reports all problems at once", async () => {
-    const text = web("pid: host\nsecrets: [s]", "secrets:\n  s:\n    file: ./missing");
+    const text = web("uts: host\nsecrets: [s]", "secrets:\n  s:\n    file: ./missing");
     const { details } = await convert(text).catch((error) => error);
     expect(details.join("\n")).toMatch(
-      /:4: services.web.pid.*:8: secrets.s.file: .* does not exist/s,
+      /:4: services.web.uts.*:8: secrets.s.file: .* does not exist/s,
     );
   });
 

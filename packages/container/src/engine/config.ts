@@ -154,6 +154,8 @@ function security(container: ContainerSpec, state: ContainerState): object {
     GroupAdd: state.identity.additionalGids.map(String),
     // Volumes and secrets have unshifted owners and no SELinux labels.
     UsernsMode: "host",
+    ...(container.privileged && { Privileged: true }),
+    ...(container.hostPids && { PidMode: "host" }),
     SecurityOpt: [
       "label=disable",
       ...(state.noNewPrivileges ? ["no-new-privileges"] : []),

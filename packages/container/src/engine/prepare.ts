@@ -47,7 +47,7 @@ export async function createContainer(
       environment: spec.environment,
       hostname: container.hostname ?? defaultHostname(sandbox.id),
       workingDirectory: resolve("/", spec.workingDirectory ?? "/"),
-      capabilities: capabilitiesOf(container),
+      capabilities: capabilitiesOf(container, { mayCreateDevices: true }),
       noNewPrivileges: container.noNewPrivileges ?? true,
       limits: limitsOf(spec, inheritedLimits()),
     };

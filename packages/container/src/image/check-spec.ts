@@ -20,6 +20,11 @@ const WORD = /^[!-~]+$/;
 export function checkContainerSpec(spec: ContainerSpec): void {
   checkRoot(spec.root);
   checkPodSpec(spec);
+  if ((spec.hostPids || spec.privileged) && spec.userNamespace !== "host") {
+    refuse(
+      "a privileged container, or one with the host's processes, cannot have a user namespace",
+    );
+  }
   for (const name of Object.keys(spec.sysctls ?? {})) checkSysctl(name, spec);
   for (const { source, path = source } of spec.devices ?? []) {
     checkPath("device", source);

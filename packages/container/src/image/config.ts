@@ -56,7 +56,12 @@ export function containerConfig(input: ConfigInput): object {
   const { container, state, mounts } = input;
   // A prepared network namespace is inherited from the set-up steps.
   const isPrivate = container.network === "none";
-  const namespaces = ["pid", "mount", ...(state.isInPod ? [] : ["ipc", "uts"]), "cgroup"];
+  const namespaces = [
+    ...(container.hostPids ? [] : ["pid"]),
+    "mount",
+    ...(state.isInPod ? [] : ["ipc", "uts"]),
+    "cgroup",
+  ];
   if (isPrivate) namespaces.push("network");
   const user = { type: "user", ...(state.ownsNetwork && { path: join(input.stage, "users") }) };
   const mappings = idMappings(state.firstId);
@@ -80,8 +85,11 @@ export function containerConfig(input: ConfigInput): object {
       ...(state.firstId > 0 && { uidMappings: mappings, gidMappings: mappings }),
       sysctl: state.isInPod ? {} : runtimeSysctls(container),
       seccomp: filter?.seccomp,
-      maskedPaths: MASKED_PATHS.filter((path) => !isProvided(path)),
-      readonlyPaths: READONLY_PATHS,
+      maskedPaths: container.privileged ? [] : MASKED_PATHS.filter((path) => !isProvided(path)),
+      readonlyPaths: container.privileged ? [] : READONLY_PATHS,
+      ...(mounts.some(({ options }) => options.includes("rslave")) && {
+        rootfsPropagation: "rslave",
+      }),
     },
     annotations: filter?.annotations,
   };
@@ -93,8 +101,11 @@ function rootFlags({ program, container, state }: ConfigInput): readonly OciMoun
   return [{ ...ROOT, options: [...ROOT.options, "nodev", ...(container.readOnly ? ["ro"] : [])] }];
 }
 
-function kernelMounts({ shmSizeBytes }: ContainerSpec): readonly OciMount[] {
+function kernelMounts({ shmSizeBytes, privileged }: ContainerSpec): readonly OciMount[] {
   return MOUNTS.map((mount) => {
+    if (mount.destination === "/sys" && privileged) {
+      return { ...mount, options: mount.options.filter((option) => option !== "ro") };
+    }
     if (mount.destination !== "/dev/shm" || shmSizeBytes === undefined) return mount;
     const others = mount.options.filter((option) => !option.startsWith("size="));
     return { ...mount, options: [...others, `size=${shmSizeBytes}`] };

@@ -3,6 +3,11 @@ import type { ContainerSpec } from "../runtime.js";
 
 const LOOPBACK = ["127.0.0.1\tlocalhost", "::1\tlocalhost ip6-localhost ip6-loopback"];
 
+const MULTICAST = [
+  ...["fe00::\tip6-localnet", "ff00::\tip6-mcastprefix"],
+  ...["ff02::1\tip6-allnodes", "ff02::2\tip6-allrouters"],
+];
+
 /** The generated files of a container, by their name in /etc. */
 export async function etcFiles(
   spec: ContainerSpec,
@@ -28,10 +33,13 @@ export async function etcFiles(
 /** The first match wins, so the specification's entries come before the host's. */
 function hostsLines(spec: ContainerSpec, hostname: string, host: readonly string[]): string[] {
   const own = (spec.hosts ?? []).map(({ address, name }) => `${address}\t${name}`);
-  const lines = [...new Set([...LOOPBACK, ...own, ...host])];
+  const multicast = spec.dockerDefaults && spec.network !== "host" ? MULTICAST : [];
+  const lines = [...new Set([...LOOPBACK, ...multicast, ...own, ...host])];
   const isListed = lines.some((line) => line.split(/\s+/).includes(hostname));
   const address = typeof spec.network === "object" ? spec.network.address : "127.0.1.1";
-  return isListed ? lines : [...lines, `${address}\t${hostname}`];
+  // Erlang and `hostname -s` look the short form up.
+  const names = new Set([hostname, hostname.split(".")[0]]);
+  return isListed ? lines : [...lines, `${address}\t${[...names].join(" ")}`];
 }
 
 function resolverLines({ dns = {} }: ContainerSpec, host: readonly string[]): string[] {

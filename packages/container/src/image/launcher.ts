@@ -1,5 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { removeTree } from "../cgroup/tree.js";
 import { ContainerError } from "../errors.js";
 import type { KeptProcess } from "../helper/kept.js";
 import { failedLaunch } from "../oci/launcher.js";
@@ -8,6 +9,7 @@ import { processSettings } from "../process/settings.js";
 import type { ContainerSpec, ProcessSpec } from "../runtime.js";
 import { Bundle, bundlePrefix, type ContainerState } from "./bundle.js";
 import { capabilitiesOf } from "./capabilities.js";
+import { extraCgroups } from "./cgroup-mounts.js";
 import { checkContainerSpec } from "./check-spec.js";
 import { untilDrained } from "./console.js";
 import { enterContainer } from "./enter.js";
@@ -100,6 +102,7 @@ export class ImageLauncher {
     this.#deleted.abort();
     await Promise.allSettled(this.#preparing);
     await Promise.all([...this.#bundles].map((bundle) => this.#finish(bundle, this.#container)));
+    await Promise.all(extraCgroups(this.#host.layout, this.#sandbox.cgroup).map(removeTree));
   }
 
   async #start(spec: ProcessSpec, given: ContainerSpec): Promise<Launch> {
@@ -120,7 +123,7 @@ export class ImageLauncher {
       const { firstId } = container;
       const { signal } = this.#deleted;
       const start = { host, sandbox, bundle, spec, container: wanted, firstId, signal };
-      const { launch, state } = await prepareContainer({ ...start, podPid: pod?.pid });
+      const { launch, state } = await prepareContainer({ ...start, pod: pod?.pod });
       container.prepared = { bundle, state };
       return launch;
     });

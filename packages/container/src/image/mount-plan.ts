@@ -1,12 +1,13 @@
 import type { Stats } from "node:fs";
-import { chmod, chown, copyFile, mkdir, readdir, stat } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { chmod, chown, copyFile, mkdir, readdir, realpath, stat } from "node:fs/promises";
+import { join, relative, resolve } from "node:path";
 import type { OciMount } from "../oci/config.js";
 import { isWithin, resolveInRoot } from "../oci/root.js";
 import type { Step } from "../oci/steps.js";
 import type { Identity } from "../oci/users.js";
 import type { ContainerDevice, ContainerMount } from "../runtime.js";
 import type { Bundle } from "./bundle.js";
+import { splitDevMount } from "./devices.js";
 import { hostId } from "./id-ranges.js";
 import { createInRoot, replace } from "./mount-points.js";
 import { failing } from "./start-failure.js";
@@ -38,7 +39,15 @@ export class MountPlan {
 
   /** Parents first. */
   get mounts(): readonly OciMount[] {
-    return this.#mounts.toSorted((a, b) => depthOf(a.destination) - depthOf(b.destination));
+    const follows = ({ options }: OciMount): boolean => options.includes("rslave");
+    const sorted = this.#mounts.toSorted((a, b) => depthOf(a.destination) - depthOf(b.destination));
+    if (!sorted.some(follows)) return sorted;
+    // The whole tree is a slave then.
+    return sorted.map((mount) =>
+      mount.type !== "bind" || follows(mount)
+        ? mount
+        : { ...mount, options: [...mount.options, "rprivate"] },
+    );
   }
 
   /** Whether a mount hides the image's content at this path. */
@@ -48,7 +57,9 @@ export class MountPlan {
 
   /** Adds the mounts of a specification. */
   async addAll(mounts: readonly ContainerMount[], identity: Identity): Promise<void> {
-    for (const mount of mounts.toSorted((a, b) => depthOf(a.path) - depthOf(b.path))) {
+    for (const mount of (await splitDevMount(mounts)).toSorted(
+      (a, b) => depthOf(a.path) - depthOf(b.path),
+    )) {
       const adding =
         mount.kind === "bind"
           ? this.#addBind(mount)
@@ -60,8 +71,37 @@ export class MountPlan {
     }
   }
 
-  /** Adds generated files of /etc that the container's root can edit, unless a mount provides them. */
-  async addGenerated(files: ReadonlyMap<string, string>): Promise<void> {
+  /**
+   * Adds the mounts below each ID-mapped source one by one. In a user namespace, crun 1.8 treats `rbind`
+   * as `bind`. Call it after {@link addAll}.
+   */
+  async addSubmounts(mounts: readonly ContainerMount[]): Promise<void> {
+    const binds = mounts
+      .filter((one) => one.kind === "bind")
+      .filter((one) => this.#view.mappable.has(one.source));
+    if (this.#firstId === 0 || binds.length === 0) return;
+    const points = [...new Set(this.#view.mountPoints())];
+    for (const { source, path, readOnly } of binds) {
+      const top = await realpath(source);
+      const inner = mounts
+        .map((one) => resolve(one.path))
+        .filter((one) => !isWithin(resolve(path), one));
+      for (const point of points.filter((one) => one !== top && isWithin(one, top))) {
+        const destination = join(path, relative(top, point));
+        // Another mount may hide it, in the container or on the host.
+        if (inner.some((one) => isWithin(destination, one))) continue;
+        if ((await realpath(point).catch(() => undefined)) !== point) continue;
+        this.addHostPath(point, destination, readOnly ? "RLmdr" : "RLmd");
+      }
+    }
+  }
+
+  /** Adds generated files of /etc, unless a mount provides them. `write` returns a file's host path. */
+  async addGenerated(
+    files: ReadonlyMap<string, string>,
+    write: (name: string, content: string) => string,
+    readOnly: boolean,
+  ): Promise<void> {
     const needed = [...files].filter(([name]) => !this.covers(join("/etc", name)));
     if (needed.length === 0) return;
     const directory = await createInRoot(this.#view.root, "/etc", "directory");
@@ -73,8 +113,7 @@ export class MountPlan {
       needed.map(([name]) => replace(join(this.#view.root, directory, name), "file")),
     );
     for (const [name, content] of needed) {
-      const file = this.#bundle.writeMounted(name, content, this.#firstId, 0o644);
-      this.addHostPath(file, join(directory, name), "d");
+      this.addHostPath(write(name, content), join(directory, name), readOnly ? "rd" : "d");
     }
   }
 
@@ -91,7 +130,7 @@ export class MountPlan {
     this.#addStaged(name, await this.#mountPoint(path, "file"));
   }
 
-  /** Adds a host path at a mount point that exists or is on a tmpfs. `flags` are those of `bind`. */
+  /** Adds a host path at a mount point that exists or is on a tmpfs. `flags` are those of `bind`, and `s` for `rslave`. */
   addHostPath(source: string, destination: string, flags: string): void {
     const name = this.#name();
     this.steps.push(["bind", source, name, flags]);
@@ -99,10 +138,10 @@ export class MountPlan {
   }
 
   /** Adds the host's sysfs, which only the owner of the network namespace can mount. */
-  addHostSysfs(): void {
+  addHostSysfs(isWritable: boolean): void {
     const name = this.#name();
-    this.steps.push(["sysfs", name]);
-    this.#addStaged(name, "/sys", "rd");
+    this.steps.push(["sysfs", name, isWritable ? "" : "r"]);
+    this.#addStaged(name, "/sys", isWritable ? "d" : "rd");
   }
 
   /** Adds the shared memory and message queues of the pod whose idle process has this PID. */
@@ -119,14 +158,15 @@ export class MountPlan {
     this.#mounts.push(mount);
   }
 
-  async #addBind({ source, path, readOnly, noLinks }: MountOf<"bind">): Promise<void> {
+  async #addBind(mount: MountOf<"bind">): Promise<void> {
+    const { source, path, readOnly, noLinks, followsHost } = mount;
     const entry = await stat(source);
     const destination = await this.#mountPoint(path, entry.isDirectory() ? "directory" : "file");
     const isMapped = this.#firstId > 0 && this.#view.mappable.has(source);
     // A volume may hold device nodes from an image or an archive, and a subpath may name one of them.
     const allowsDevices = !noLinks && (isDevice(entry) || isWithin(resolve(source), "/dev"));
     const flags = ["R", noLinks && "L", isMapped && "m", readOnly && "r", !allowsDevices && "d"];
-    this.addHostPath(source, destination, flags.filter(Boolean).join(""));
+    this.addHostPath(source, destination, [...flags, followsHost && "s"].filter(Boolean).join(""));
   }
 
   async #addTmpfs({ path, options = [], populate }: MountOf<"tmpfs">): Promise<void> {
@@ -166,7 +206,8 @@ export class MountPlan {
     const source = join(this.#bundle.stage, name);
     // Without a user namespace the flags are not locked, and crun clears those that it is not given.
     const repeated = this.#firstId > 0 ? [] : [...flags].flatMap((flag) => OPTIONS[flag] ?? []);
-    this.add({ destination, type: "bind", source, options: ["rbind", ...repeated] });
+    const following = flags.includes("s") ? ["rslave"] : [];
+    this.add({ destination, type: "bind", source, options: ["rbind", ...repeated, ...following] });
   }
 
   #name(): string {

@@ -14,6 +14,7 @@ import { checkPodSpec } from "./check-spec.js";
 import type { ImageHost } from "./host.js";
 import { runtimeSysctls } from "./network.js";
 import { StartFailure } from "./start-failure.js";
+import { hasUserNamespaces } from "./support.js";
 
 const STATE_FILE = "pod.json";
 const SHM_BYTES = 64 * 2 ** 20;
@@ -24,6 +25,16 @@ export interface RunningPod {
   readonly spec: PodSpec & { readonly hostname: string };
   /** All containers of a pod get this range of host IDs, so that they agree on who owns shared memory. */
   readonly firstId: number;
+}
+
+/** The pod of a container that is starting. */
+export interface JoinedPod {
+  /** Its idle process. */
+  readonly pid: number;
+  /** Holds the files in /etc that its containers share. */
+  readonly bundle: Bundle;
+  /** The host ID of root in its containers. */
+  readonly rootId: number;
 }
 
 /**
@@ -110,7 +121,11 @@ export async function inPod(
   { pods }: ImageHost,
   id: string,
   own: ContainerSpec,
-): Promise<{ readonly container: ContainerSpec; readonly pid: number; readonly firstId: number }> {
+): Promise<{
+  readonly container: ContainerSpec;
+  readonly pod: JoinedPod;
+  readonly firstId: number;
+}> {
   const pod = pods.get(id);
   const pid = await pod?.bundle.pid();
   if (pod === undefined || !pid) throw new StartFailure("NAMESPACE", `pod ${id} is not running`);
@@ -122,13 +137,18 @@ export async function inPod(
     address: typeof network === "object" ? network.address : "127.0.1.1",
   };
   const container: ContainerSpec = {
-    ...{ ...own, hostname, userNamespace, hosts },
+    ...{ ...own, hostname, hosts },
+    userNamespace:
+      own.dockerDefaults && userNamespace === "auto"
+        ? (own.userNamespace ?? "auto")
+        : userNamespace,
     network: network === "host" ? network : joined,
     // The host's name servers cannot be reached without a network.
     dns: network === "none" ? { servers: [], search: [], options: [], ...dns } : dns,
     mounts: [...shared, ...(own.mounts ?? [])],
   };
-  return { container, pid, firstId: pod.firstId };
+  const rootId = userNamespace === "host" || !hasUserNamespaces() ? 0 : pod.firstId;
+  return { container, pod: { pid, bundle: pod.bundle, rootId }, firstId: pod.firstId };
 }
 
 /** Enters a pod's IPC and UTS namespaces. The container runtime has no privileges to set their sysctls. */

@@ -104,7 +104,15 @@ export function runtimeLaunch(host: ImageHost, call: RuntimeCall): Launch {
         { runtime, options, name, pidFile, createOnly: spec.createOnly },
         affinitySteps(spec),
       );
-  const steps = [["unshare"], ["stage", bundle.stage], ...call.steps, ...cgroups.steps, ["pipes"]];
+  const joined = (state.extraCgroups ?? []).map((path) => ["cgroup", path]);
+  const steps = [
+    ...joined,
+    ["unshare"],
+    ["stage", bundle.stage],
+    ...call.steps,
+    ...cgroups.steps,
+    ["pipes"],
+  ];
   const settings = processSettings({
     ...stepsCommand(host, bundle.errorFile, [...steps, ...start]),
     environment: { PATH: "/usr/sbin:/usr/bin:/sbin:/bin" },

@@ -1,6 +1,6 @@
 import { existsSync } from "node:fs";
 import { readdir, stat } from "node:fs/promises";
-import { basename, join, resolve } from "node:path";
+import { join, resolve } from "node:path";
 import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
 import { NOTIFY_MOUNT } from "../oci/config.js";
 import { defaultHostname } from "../oci/launcher.js";
@@ -12,8 +12,10 @@ import { findProgram } from "../programs.js";
 import type { ContainerSpec, ProcessSpec, SandboxSpec } from "../runtime.js";
 import type { Bundle, ContainerState } from "./bundle.js";
 import { capabilitiesOf } from "./capabilities.js";
+import { addCgroups, CGROUP_MOUNT, createExtraCgroups } from "./cgroup-mounts.js";
 import { containerConfig, processConfig } from "./config.js";
 import { consoleSteps, hasConsole } from "./console.js";
+import { hostNodes, nodesOf } from "./devices.js";
 import { etcFiles } from "./etc-files.js";
 import type { ImageHost } from "./host.js";
 import { hostId, idMap } from "./id-ranges.js";
@@ -23,15 +25,15 @@ import { MountPlan } from "./mount-plan.js";
 import { createDockerFiles, createInRoot, createKernelDirectories } from "./mount-points.js";
 import { joinSteps, preparedNetwork, warnOfIdleCapabilities } from "./network.js";
 import { overlaySteps } from "./overlay.js";
-import { podSteps } from "./pod.js";
+import { type JoinedPod, podSteps } from "./pod.js";
 import { populateVolume } from "./populate.js";
 import { identityIn, limitsOf, runtimeLaunch, terminalOf, withTerminal } from "./process.js";
 import { failing, StartFailure } from "./start-failure.js";
-import { findInit, hasUserNamespaces } from "./support.js";
+import { findInit } from "./support.js";
+import { bindSources, pathsToProbe, usesUserNamespace } from "./user-namespace.js";
 import { containerOverlay, type ImageView, openView } from "./view.js";
 
 const INIT_MOUNT = "/dev/flotilla-init";
-const CGROUP_MOUNT = "/sys/fs/cgroup";
 
 /** The path of the notify socket in a container. */
 export const NOTIFY_SOCKET: string = join(NOTIFY_MOUNT, "notify");
@@ -55,8 +57,7 @@ export interface Start {
   readonly container: ContainerSpec;
   /** The range of host IDs that the container gets if it has a user namespace. */
   readonly firstId: number;
-  /** The idle process of the container's pod. */
-  readonly podPid?: number | undefined;
+  readonly pod?: JoinedPod | undefined;
   readonly signal: AbortSignal;
 }
 
@@ -101,7 +102,7 @@ export async function prepareContainer(
     const steps = [
       // First, because sysfs shows the interfaces of the namespace in which it is mounted.
       ...joinSteps(container),
-      ...(start.podPid === undefined ? [] : podSteps(start.podPid, container)),
+      ...(start.pod === undefined ? [] : podSteps(start.pod.pid, container)),
       ...(isMapped ? [["users", idMap(state.firstId), preparedNetwork(container)]] : []),
       ...(state.ownsNetwork ? [["export-users", "users"]] : []),
       ...overlaySteps(containerOverlay(container.root, isMapped)),
@@ -118,44 +119,12 @@ export async function prepareContainer(
   }
 }
 
-function rootPaths({ root }: ContainerSpec): string[] {
-  return [root.upper, ...root.layers];
-}
-
-function bindSources({ mounts = [] }: ContainerSpec): string[] {
-  return mounts.flatMap((mount) => (mount.kind === "bind" ? [mount.source] : []));
-}
-
-function pathsToProbe(container: ContainerSpec): string[] {
-  if (container.userNamespace === "host" || !hasUserNamespaces()) return [];
-  return [...rootPaths(container), ...bindSources(container)];
-}
-
-/** Decides whether the container gets a user namespace. Returns its first host ID, or 0. */
-function chooseFirstId({ container, sandbox, firstId }: Start, view: ImageView): number {
-  if (container.userNamespace === "host") return 0;
-  const unmappable = rootPaths(container).find((path) => !view.mappable.has(path));
-  if (unmappable === undefined) {
-    for (const source of bindSources(container).filter((path) => !view.mappable.has(path))) {
-      sandbox.warn(
-        `${source} does not support ID-mapped mounts; its files belong to nobody in the container`,
-      );
-    }
-    return firstId;
-  }
-  const reason = hasUserNamespaces()
-    ? `${unmappable} cannot be mounted with an ID mapping`
-    : "it needs Linux 5.19 and user.max_user_namespaces > 0";
-  if (container.userNamespace === "private") {
-    throw new StartFailure("NAMESPACE", `cannot use a user namespace: ${reason}`);
-  }
-  sandbox.warn(`the container runs without a user namespace: ${reason}`);
-  return 0;
-}
-
 async function stateOf(start: Start, view: ImageView): Promise<ContainerState> {
   const { spec, container, sandbox } = start;
-  const firstId = chooseFirstId(start, view);
+  const isMapped = usesUserNamespace(container, view.mappable, (text) => sandbox.warn(text));
+  const firstId = isMapped ? start.firstId : 0;
+  const hasDeviceRules =
+    sandbox.spec.devices !== undefined && sandbox.cgroup?.ignored.includes("devices") === false;
   return {
     firstId,
     identity: await identityIn(view.root, spec, firstId),
@@ -164,11 +133,15 @@ async function stateOf(start: Start, view: ImageView): Promise<ContainerState> {
     hasJoinedNetwork: typeof container.network === "object",
     ownsNetwork: firstId > 0 && view.ownsNetwork,
     hasConsole: hasConsole(spec, container),
-    ...(start.podPid !== undefined && { isInPod: true }),
+    ...(start.pod !== undefined && { isInPod: true }),
     workingDirectory: resolve("/", spec.workingDirectory ?? "/"),
-    capabilities: capabilitiesOf(container, firstId > 0 || container.network !== "host"),
+    capabilities: capabilitiesOf(container, {
+      isConfined: isMapped || container.network !== "host",
+      mayCreateDevices: isMapped || hasDeviceRules,
+    }),
     noNewPrivileges: container.noNewPrivileges ?? true,
     limits: limitsOf(spec),
+    extraCgroups: createExtraCgroups(start.host.layout, sandbox.cgroup),
   };
 }
 
@@ -185,18 +158,19 @@ async function planMounts(
   ]);
   const plan = new MountPlan(bundle, view, state.firstId);
   await plan.addAll(container.mounts ?? [], state.identity);
-  if (start.podPid !== undefined) plan.addPodMounts(start.podPid);
-  for (const device of container.devices ?? []) {
-    await plan.addDevice(device).catch(failing(`cannot add device ${device.source}`));
-  }
+  if (start.host.runtime.program === "crun") await plan.addSubmounts(container.mounts ?? []);
+  if (start.pod !== undefined) plan.addPodMounts(start.pod.pid);
+  await addDevices(plan, container);
+  const isReadOnly = container.readOnly === true && container.dockerDefaults === "exact";
   await plan
-    .addGenerated(files)
+    .addGenerated(files, (name, content) => writeEtcFile(start, state, name, content), isReadOnly)
     .catch(failing("cannot create /etc/hosts, hostname and resolv.conf"));
   if (container.dockerFiles) {
     await createDockerFiles(view.root).catch(failing("cannot create /.dockerenv and /etc/mtab"));
   }
-  if (!plan.covers(CGROUP_MOUNT)) addCgroups(plan, start);
-  if (container.network !== "none" && !plan.covers("/sys")) plan.addHostSysfs();
+  if (!plan.covers(CGROUP_MOUNT)) addCgroups(plan, start.host.layout, sandbox.cgroup);
+  if (container.network !== "none" && !plan.covers("/sys"))
+    plan.addHostSysfs(container.privileged === true);
   if (sandbox.notify !== undefined) plan.addHostPath(sandbox.notify, NOTIFY_SOCKET, "");
   if (container.init) plan.addHostPath(initProgram(), INIT_MOUNT, "r");
   // Always there, because a process with a terminal may enter later.
@@ -205,6 +179,34 @@ async function planMounts(
     plan.addHostPath(bundle.writeMounted("start", starter, 0, 0o755), STARTER_MOUNT, "rx");
   }
   return plan;
+}
+
+async function addDevices(
+  plan: MountPlan,
+  { devices = [], privileged }: ContainerSpec,
+): Promise<void> {
+  for (const device of devices) {
+    const failure = failing(`cannot add device ${device.source}`);
+    for (const node of await nodesOf(device).catch(failure))
+      await plan.addDevice(node).catch(failure);
+  }
+  for (const node of privileged ? await hostNodes() : []) {
+    // The device may have been unplugged meanwhile.
+    if (!plan.covers(node.source)) await plan.addDevice(node).catch(() => {});
+  }
+}
+
+/** Containers that share a network share these files: a VPN client sets the name server for all. */
+function writeEtcFile(
+  { bundle, pod, container }: Start,
+  state: ContainerState,
+  name: string,
+  content: string,
+): string {
+  if (pod === undefined) return bundle.writeMounted(name, content, state.firstId, 0o644);
+  const path = join(pod.bundle.path, name);
+  if (existsSync(path) && !container.resetsPod) return path;
+  return pod.bundle.writeMounted(name, content, pod.rootId, 0o644);
 }
 
 /** Copies the image's content to the empty volumes that ask for it. */
@@ -237,23 +239,6 @@ export async function populateVolumes(
     await populateVolume(content, mount.source, copy).catch(
       failing(`cannot copy the image's ${mount.path} to ${mount.source}`),
     );
-  }
-}
-
-/** Shows the sandbox's cgroups read-only: Java, Go and Node size themselves by the limits there. */
-function addCgroups(plan: MountPlan, { host, sandbox }: Start): void {
-  if (sandbox.cgroup === undefined) return;
-  const { track, limits } = sandbox.cgroup;
-  if (host.layout.mode === "v2") {
-    plan.addHostPath(track, CGROUP_MOUNT, "r");
-    return;
-  }
-  const options = ["nosuid", "nodev", "noexec", "mode=755", "size=64k"];
-  plan.add({ destination: CGROUP_MOUNT, type: "tmpfs", source: "tmpfs", options });
-  for (const mount of host.layout.mounts) {
-    const directory = limits.find((limit) => isWithin(limit.join, mount))?.join;
-    if (directory === undefined || !existsSync(directory)) continue;
-    plan.addHostPath(directory, join(CGROUP_MOUNT, basename(mount)), "r");
   }
 }
 

@@ -4,6 +4,7 @@ import { findOciRuntime } from "../oci/detect.js";
 import { ownCapabilities } from "../process/protection.js";
 import { findProgram } from "../programs.js";
 import type { ContainerSupport } from "../runtime.js";
+import { canMountMappedOverlay } from "./mapped-overlay.js";
 
 const FEDORA_INIT = "/usr/libexec/catatonit/catatonit";
 
@@ -39,9 +40,17 @@ export async function checkContainerSupport(
   return { available: missing.length === 0, missing, limitations };
 }
 
-/** Whether user namespaces are enabled and overlayfs accepts ID-mapped layers. */
+let hasBackport: boolean | undefined;
+
+/**
+ * Whether user namespaces are enabled and overlayfs accepts ID-mapped layers. Linux 5.19 does, and
+ * RHEL 9 has added that to 5.14, so the first call tries it on an older kernel with ID-mapped mounts.
+ */
 export function hasUserNamespaces(): boolean {
-  return isKernelAtLeast(5, 19) && Number(read("/proc/sys/user/max_user_namespaces")) > 0;
+  if (!(Number(read("/proc/sys/user/max_user_namespaces")) > 0)) return false;
+  if (isKernelAtLeast(5, 19)) return true;
+  hasBackport ??= isKernelAtLeast(5, 12) && canMountMappedOverlay("/var/tmp");
+  return hasBackport;
 }
 
 /** A statically linked init that can run in any image. */

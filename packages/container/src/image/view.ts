@@ -1,5 +1,6 @@
 import { chmod, mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { readCounters } from "../cgroup/usage.js";
 import { deferred } from "../deferred.js";
 import { type Step, stepsCommand } from "../oci/steps.js";
 import type { ContainerRoot } from "../runtime.js";
@@ -21,6 +22,8 @@ export interface ImageView {
   readonly mappable: ReadonlySet<string>;
   /** True if the user namespace that owns `mapping.network` has the container's ID mapping. */
   readonly ownsNetwork: boolean;
+  /** Returns the host's mount points. */
+  mountPoints(): string[];
   close(): Promise<void>;
 }
 
@@ -123,11 +126,20 @@ async function mountViews(host: ImageHost, requests: readonly Request[]): Promis
     root: `/proc/${command.pid}/root${stageOf(index)}/root`,
     mappable: new Set(probed.filter(() => answers.shift() === "yes")),
     ownsNetwork: probed.length > 0 && answers.shift() === "yes",
+    mountPoints: () => mountPointsOf(command.pid),
     close() {
       if (--open === 0) closed.resolve();
       return gone;
     },
   }));
+}
+
+function mountPointsOf(pid: number): string[] {
+  const unescaped = (_: string, octal: string): string =>
+    String.fromCharCode(Number.parseInt(octal, 8));
+  return readCounters(`/proc/${pid}/mountinfo`)
+    .split("\n")
+    .flatMap((line) => line.split(" ")[4]?.replace(/\\([0-7]{3})/g, unescaped) ?? []);
 }
 
 function viewSteps({ root, firstId, probed, network = "" }: Request, stage: string): Step[] {

@@ -12,6 +12,7 @@ import { execSettings } from "../service/exec-settings.js";
 import type { CommandContext } from "../service/process-spec.js";
 import { standardStreams, usesSocket } from "../service/standard-streams.js";
 import { containerSpec } from "./container-spec.js";
+import { withDockerDefaults } from "./docker-defaults.js";
 import { containerVariables, expandWords } from "./variables.js";
 
 /** Describes the main process of a container unit, which starts the container. */
@@ -43,6 +44,8 @@ export async function containerProcess(
   const listeners = context.listeners();
   const handed = usesSocket(settings) ? [] : listeners;
   const { oomScoreAdjust, scheduling } = execSettings(settings);
+  const files = [...volumes.map(volumeMount), ...mounts];
+  const plain = containerSpec(settings.name, container, image, files, network);
   return {
     path: argv[0],
     argv,
@@ -56,15 +59,8 @@ export async function containerProcess(
       ...context.preparedEnvironment,
     },
     container: {
-      ...containerSpec(
-        settings.name,
-        container,
-        image,
-        [...volumes.map(volumeMount), ...mounts],
-        network,
-      ),
+      ...withDockerDefaults(plain, container, settings),
       ...(requiresUserNamespace && { userNamespace: "private" }),
-      dockerFiles: settings.keys("X-Compose").size > 0,
       // An attached client brings its own streams.
       ...(output === undefined && {
         terminal: settings.written("X-Compose", "Tty").includes("true"),

@@ -1,9 +1,10 @@
 import type { ExecCommand, PodSection } from "@flotilla/units";
 import type { Prepared } from "../preparation/hook.js";
-import type { ContainerMount, ProcessSpec } from "../runtime.js";
+import type { ContainerMount, PodSpec, ProcessSpec } from "../runtime.js";
 import { makeDirectories } from "../service/directories.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 import { volumeMount } from "./container-process.js";
+import { podWithDockerDefaults } from "./docker-defaults.js";
 import { CONTAINER_COMMAND, type ImageSettings } from "./image-settings.js";
 import { networkSpec } from "./network-spec.js";
 
@@ -38,17 +39,18 @@ export async function podProcess(
   const binds = pod.binds.map(
     ({ destination: path, ...bind }): ContainerMount => ({ kind: "bind", path, ...bind }),
   );
+  const plain: PodSpec = {
+    hostname: hostName,
+    ...networkSpec(pod, network),
+    ...(userNamespace && { userNamespace: userNamespace === "auto" ? "private" : "host" }),
+    mounts: [...binds, ...volumes.map(volumeMount)],
+    ...(shmBytes && { shmSizeBytes: shmBytes }),
+  };
   return {
     path: POD_COMMAND.path,
     argv: [],
     environment: {},
     untilExecuted: true,
-    pod: {
-      hostname: hostName,
-      ...networkSpec(pod, network),
-      ...(userNamespace && { userNamespace: userNamespace === "auto" ? "private" : "host" }),
-      mounts: [...binds, ...volumes.map(volumeMount)],
-      ...(shmBytes && { shmSizeBytes: shmBytes }),
-    },
+    pod: podWithDockerDefaults(plain, pod, settings),
   };
 }

@@ -12,6 +12,8 @@ export interface PreparationRequest {
   readonly image?: PreparedImage | undefined;
   /** The files that an earlier hook has prepared. */
   readonly files?: PreparedFiles | undefined;
+  /** The volumes that an earlier hook has provided. */
+  readonly volumes?: readonly PreparedVolume[] | undefined;
   /** No command will run: only the container's files are needed, for a copy. */
   readonly filesOnly?: boolean | undefined;
   /** Aborts when the unit is stopped. The stop does not wait for the hook. */
@@ -38,6 +40,7 @@ export interface ImageHealthcheck {
   readonly Interval?: number | undefined;
   readonly Timeout?: number | undefined;
   readonly StartPeriod?: number | undefined;
+  readonly StartInterval?: number | undefined;
   readonly Retries?: number | undefined;
 }
 

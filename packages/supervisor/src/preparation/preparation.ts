@@ -78,6 +78,7 @@ export class Preparation {
         content,
         image,
         files: [...this.#results.values()].find((earlier) => earlier.files)?.files,
+        volumes: [...this.#results.values()].find((earlier) => earlier.volumes)?.volumes,
         filesOnly: this.#options.filesOnly,
         signal,
         progress,

@@ -3,6 +3,7 @@ import { rm } from "node:fs/promises";
 import type { ExecCommand, ServiceSection } from "@flotilla/units";
 import type { Clock } from "../clock.js";
 import { stemOf } from "../container/container-spec.js";
+import { withDockerDevices } from "../container/docker-defaults.js";
 import { CONTAINER_COMMAND } from "../container/image-settings.js";
 import { imageLimits } from "../container/isolation.js";
 import type { AdoptedProcess, ProcessExit, ResourceUsage, Runtime, Sandbox } from "../runtime.js";
@@ -76,7 +77,10 @@ export class Activation {
     if (ignored.length > 0) {
       this.#log(`Not enforced by this supervisor: ${ignored.join(", ")}.`);
     }
-    const isolation = this.#options.prepared?.()?.image?.isolation;
+    const { isolation, engineImage } = this.#options.prepared?.()?.image ?? {};
+    // A Docker Engine has device rules of its own.
+    const container = engineImage === undefined ? this.#options.container : undefined;
+    const control = withDockerDevices(withSandboxDevices(service, settings), container, settings);
     if (isolation?.notApplied.length) {
       this.#log(`Not applied from the image: ${isolation.notApplied.join(", ")}.`);
     }
@@ -86,7 +90,7 @@ export class Activation {
       notify: service.notifyAccess !== "none",
       ...(service.rootDirectory !== undefined && { rootDirectory: service.rootDirectory }),
       ...imageLimits(isolation),
-      ...limitsIn(slices, withSandboxDevices(service, settings), contained),
+      ...limitsIn(slices, control, contained),
       ...(!contained && delegated(service)),
       ...(settings.last("Service", "OOMPolicy") === "kill" && { oomKillsAll: true }),
       ...(mayUseRealTime(settings) && { realTime: true }),

@@ -9,7 +9,6 @@ import { printable } from "../../output/printable.js";
 import type { MountPlan } from "../images/run-mounts.js";
 import type { ProcessOptions } from "./exec.js";
 import { runDescription } from "./names.js";
-import { OF_MACHINE } from "./run-mounts.js";
 import { SERVICE_KEYS } from "./verbs.js";
 
 /** The options of `run` and `create`, apart from {@link SERVICE_KEYS}. */
@@ -82,16 +81,19 @@ export async function runUnit({ warn }: Pick<Context, "warn">, spec: RunSpec): P
     ...plan.volumes.map((volume) => `Volume=${volume.replaceAll("%", "%%")}`),
     ...(options.link ?? []).flatMap((link) => (link.includes(":") ? `NetworkLink=${link}` : [])),
     "[Service]",
-    ...paths.filter((path) => !OF_MACHINE.test(path)).map(createDirectory),
+    ...paths.filter((path) => !NEVER_CREATED.test(path)).map(createDirectory),
     // RemainAfterExit= keeps it on its machine, with its files, once it is done.
     ...(isAttached ? ["Type=oneshot", "RemainAfterExit=yes"] : []),
     ...(plan.machine === undefined ? [] : ["[X-Fleet]", `MachineID=${plan.machine}`]),
     // On another machine, it would have neither its files nor the data in its paths.
     ...(!isAttached && !plan.machine ? ["[X-Flotilla]", "Sticky=yes"] : []),
     // With this section, a restart keeps the container's files, as in Docker.
-    ...["[X-Compose]", "Format=2", ""],
+    ...["[X-Compose]", "Format=3", ""],
   ].join("\n");
 }
+
+/** The kernel provides these, and a directory in place of Docker's socket would keep Docker from starting. */
+const NEVER_CREATED = /^\/($|dev$|(proc|sys)(\/|$))|\/docker\.sock$/;
 
 /** As in Docker, a missing path becomes a directory. */
 function createDirectory(path: string): string {

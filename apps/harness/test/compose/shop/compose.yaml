@@ -36,6 +36,8 @@ services:
       - ./pg_hba.conf:/etc/pg_hba.conf
     healthcheck:
       test: pg_isready -h 127.0.0.1 -U postgres
+      start_period: 1m
+      start_interval: 250ms
     x-flotilla: { machine: n1 }
 
   redis:

@@ -16,22 +16,14 @@ export const DIFFERENCES: Record<string, readonly Difference[]> = {
       values: { "host name": "process-plain-1" },
     },
     {
-      reason: "MKNOD and AUDIT_WRITE have no effect in a user namespace.",
-      values: { capabilities: "CapEff: 00000000800425fb", mknod: "(exit 1)" },
+      reason: "MKNOD has no effect in a user namespace.",
+      values: { mknod: "(exit 1)" },
     },
     {
       reason: "crun adds /dev/core, and the start of a container adds a file.",
       values: {
         devices:
           "core|fd|flotilla-start|full|mqueue|null|ptmx|pts|random|shm|stderr|stdin|stdout|tty|urandom|zero",
-      },
-    },
-    {
-      reason: "read_only and tmpfs have Podman's defaults, which allow more.",
-      values: {
-        "read-only root": "",
-        "tmpfs over a directory": "2750 1000:50|file|hard|link|sub",
-        "executing from a tmpfs": "",
       },
     },
   ],

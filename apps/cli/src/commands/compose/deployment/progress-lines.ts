@@ -28,7 +28,10 @@ export class ProgressLines {
     const { deployment, plan, onlyCreates } = followed;
     this.#followed = followed;
     this.#showsStatus = !plan || (/^(up|rollback)$/.test(deployment.action) && !onlyCreates);
-    if (plan !== undefined) this.#containerLines(deployment);
+    if (plan === undefined) return;
+    // The first state is known from the plan, except for its warnings.
+    const containers = deployment.containers.map((one) => ({ ...one, warnings: [] }));
+    this.#containerLines({ ...deployment, containers });
   }
 
   next(info: DeploymentInfo): ProgressLine[] {
@@ -63,10 +66,14 @@ export class ProgressLines {
     const restarted = containers.flatMap(({ name, restarted, machineName }) =>
       restarted ? this.#once(`${name}: restarted on ${machineName}`) : [],
     );
-    if (!this.#showsStatus) return restarted;
+    const warnings = containers.flatMap(({ name, warnings = [] }) =>
+      warnings.flatMap((warning) => this.#once(`${name}: warning: ${warning}`)),
+    );
+    if (!this.#showsStatus) return [...restarted, ...warnings];
     return [
       ...containers.flatMap((one) => this.#statusLines(one, serviceOf(one))),
       ...restarted,
+      ...warnings,
       ...gone.flatMap(({ name }) => this.#once(`${name}: removed`)),
     ];
   }

@@ -81,7 +81,10 @@ describe("the list of allowed keys", () => {
     const refused = written.filter(([, section, key]) => !isAllowed(section, key));
     expect([...new Set(refused.map(([, , key]) => key))].sort()).toEqual([
       "AddDevice",
+      "Follow",
       "Global",
+      "Pid",
+      "Privileged",
       "SeccompProfile",
     ]);
   });

@@ -1,0 +1,114 @@
+import { expect, it } from "vitest";
+import { convert, web } from "./support.js";
+
+const linesOf = async (keys: string, rest = "") =>
+  (await convert(web(keys, rest))).of("web").content.split("\n");
+const noticesOf = async (keys: string) =>
+  (await convert(web(keys))).notices.map(({ key, message }) => `${key}: ${message}`);
+
+it.each(["site/public/", "./site/public", "site//public"])(
+  "mounts the subpath %s",
+  async (subpath) => {
+    const keys = `volumes: [{ type: volume, source: files, target: /www, volume: { subpath: ${subpath} } }]`;
+    expect(await linesOf(keys, "volumes: { files: }")).toContain(
+      "Volume=shop_files:/www:subpath=site/public",
+    );
+  },
+);
+
+it.each(["../other", "a/../../b", "/etc"])("refuses the subpath %s", async (subpath) => {
+  const keys = `volumes: [{ type: volume, source: files, target: /www, volume: { subpath: ${subpath} } }]`;
+  await expect(linesOf(keys, "volumes: { files: }")).rejects.toThrow(
+    "subpath must be a relative path",
+  );
+});
+
+it("creates missing system paths, except the kernel's and Docker's socket", async () => {
+  const created = ["/etc/timezone", "/dev/shm/transcode", "/run/php-sockets", "/lib/modules"];
+  const paths = [...created, "/proc/1", "/sys/class", "/var/run/docker.sock"];
+  const lines = await linesOf(`volumes: [${paths.map((path) => `"${path}:/m${path}"`)}]`);
+  const commands = lines.filter((line) => line.startsWith("ExecStartPre="));
+  expect(commands.map((line) => line.split(" ").at(-1))).toEqual(created);
+});
+
+it.each([
+  [
+    "cap_add: [CHOWN, IPC_LOCK]",
+    /^services.web.cap_add: IPC_LOCK needs the machine's user namespace/,
+  ],
+  ["network_mode: host", /^services.web.network_mode: .* needs the machine's user namespace/],
+  ["pid: host", /^services.web.pid: .* needs the machine's user namespace/],
+])("says that %j leaves the user namespace, until the file confirms it", async (keys, notice) => {
+  expect(await noticesOf(keys)).toEqual([expect.stringMatching(notice)]);
+  expect(await noticesOf(`${keys}\nuserns_mode: host`)).toEqual([]);
+});
+
+it("keeps the user namespace for capabilities that work in it", async () => {
+  expect(
+    await noticesOf("cap_drop: [ALL]\ncap_add: [CHOWN, SYS_PTRACE]\nnetwork_mode: host"),
+  ).toEqual([]);
+});
+
+it.each([
+  ["networks: { default: { ipv4_address: 10.0.0.2 } }", "", "by its name"],
+  ["gpus: all", "", "under devices"],
+  [
+    "deploy: { resources: { reservations: { devices: [{ capabilities: [gpu] }] } } }",
+    "",
+    "under devices",
+  ],
+  ["use_api_socket: true", "", "flotilla token create"],
+  ["volumes: [data:/a]", "volumes: { data: { driver: rclone } }", "bind its absolute path"],
+  [
+    "volumes: [data:/a]",
+    "volumes: { data: { driver_opts: { type: nfs } } }",
+    "bind its absolute path",
+  ],
+  ["", "networks: { default: { enable_ipv4: false } }", "network_mode: host"],
+])("names what to do in place of %j %j", async (keys, rest, hint) => {
+  expect((await convert(web(keys, rest)).catch((error) => error)).hint).toContain(hint);
+});
+
+const CORRECTED = web(`privileged: true
+volumes: ["/etc/timezone:/etc/timezone:ro", "/:/host:ro,rslave"]
+healthcheck: { test: "true", start_interval: 1s }`);
+
+/** The output of commit 05786415 for that file. */
+const FORMAT_2 = `[Unit]
+Description=Compose service web of project shop
+
+[Container]
+Image=localhost/web
+Pull=missing
+Network=shop_default
+NetworkAlias=web
+Volume=/etc/timezone:/etc/timezone:ro
+Volume=/:/host:ro
+AddCapability=all
+UserNS=host
+NoNewPrivileges=false
+SeccompProfile=unconfined
+HealthCmd=["CMD-SHELL","true"]
+
+[Service]
+ExecStartPre=/bin/sh -c "test -e \\"$$0\\" || mkdir -p \\"$$0\\"" /
+
+[X-Flotilla]
+Spread=flotilla.machine
+
+[X-Compose]
+Format=2
+Project=shop
+Service=web
+`;
+
+it("keeps the unit of format 2 until its service changes or is recreated", async () => {
+  const over = async (deployed: string, text: string, options = {}) =>
+    (
+      await convert(text, {}, { deployed: new Map([["shop-web@.service", deployed]]), ...options })
+    ).of("web").content;
+  expect(await over(FORMAT_2, CORRECTED)).toBe(FORMAT_2);
+  const current = await over(FORMAT_2, CORRECTED, { recreates: () => true });
+  expect(current).toMatch(/start-interval-ms=1000.*\/etc\/timezone\n.*Format=3/s);
+  expect(await over(current, CORRECTED.replace("1s", "2s"))).toContain("start-interval-ms=2000");
+});

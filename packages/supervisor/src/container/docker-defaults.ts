@@ -1,0 +1,127 @@
+import { readdirSync } from "node:fs";
+import { hostname } from "node:os";
+import { join, resolve } from "node:path";
+import {
+  type ContainerSection,
+  hostUsersNeed,
+  type PodSection,
+  type ResourceControl,
+  type TmpfsMount,
+} from "@flotilla/units";
+import type { ContainerMount, ContainerSpec, PodSpec } from "../runtime.js";
+import type { UnitSettings } from "../settings/unit-settings.js";
+
+/** The first format of Compose units that also gets Docker's restrictions. */
+const EXACT_FORMAT = 3;
+
+/** As in Docker, any node can be created, and VPN clients can open the TUN device that they create. */
+const DOCKER_DEVICES = [
+  { device: "char-*", rights: "m" },
+  { device: "block-*", rights: "m" },
+  { device: "/dev/char/10:200", rights: "rwm" },
+];
+
+const isCompose = (settings: UnitSettings): boolean => settings.keys("X-Compose").size > 0;
+
+const has = (settings: UnitSettings, key: string, value: string): boolean =>
+  settings.written("X-Compose", key).includes(value);
+
+/**
+ * Gives the container of a Compose service Docker's defaults in place of Podman's. A unit that an
+ * earlier release wrote gets only what Docker adds: its program may rely on what Docker forbids.
+ */
+export function withDockerDefaults(
+  spec: ContainerSpec,
+  container: ContainerSection,
+  settings: UnitSettings,
+): ContainerSpec {
+  if (!isCompose(settings)) return spec;
+  const isExact = Number(settings.written("X-Compose", "Format").at(-1)) >= EXACT_FORMAT;
+  const followed = settings.written("X-Compose", "Follow");
+  const mounts = (spec.mounts ?? []).flatMap((mount): ContainerMount | [] => {
+    if (mount.kind === "bind" && followed.includes(resolve(mount.path))) {
+      return { ...mount, followsHost: true };
+    }
+    return mount.kind === "tmpfs" && isExact ? dockerTmpfs(mount.path, container.tmpfs) : mount;
+  });
+  return {
+    ...spec,
+    mounts,
+    dockerFiles: true,
+    dockerDefaults: isExact ? "exact" : "additions",
+    ...(needsHostUsers(container, settings) && { userNamespace: "host" }),
+    ...(spec.network === "host" && container.hostName === undefined && machineName()),
+    ...(has(settings, "Privileged", "true") && { privileged: true }),
+    ...(has(settings, "Pid", "host") && { hostPids: true }),
+    // As in Docker, the service that owns the network starts with new files.
+    ...(container.pod?.unit.replace("-pod@", "@") === settings.name.name && { resetsPod: true }),
+  };
+}
+
+/** As {@link withDockerDefaults}, for the pod of services that share a network. */
+export function podWithDockerDefaults(
+  spec: PodSpec,
+  pod: PodSection,
+  settings: UnitSettings,
+): PodSpec {
+  if (!isCompose(settings) || pod.network !== "host") return spec;
+  const isNamed = settings.keys("Pod").has("HostName");
+  return { userNamespace: "host", ...spec, ...(!isNamed && machineName()) };
+}
+
+/**
+ * Adds Docker's device rules for a Compose service without a user namespace. The runtime grants
+ * CAP_MKNOD there only under such rules. A service that mounts devices keeps its access to them.
+ */
+export function withDockerDevices(
+  control: ResourceControl,
+  container: ContainerSection | undefined,
+  settings: UnitSettings,
+): ResourceControl {
+  if (container === undefined || !isCompose(settings)) return control;
+  const hasHostUsers = container.userNamespace === "host" || needsHostUsers(container, settings);
+  const isOpen =
+    has(settings, "Privileged", "true") ||
+    (!container.seccomp && container.addedCapabilities.some((one) => /^(CAP_)?ALL$/i.test(one))) ||
+    container.binds.some(({ source }) => /^\/dev(?!\/shm(\/|$))(\/|$)/.test(source));
+  if (!hasHostUsers || isOpen || (control.devicePolicy ?? control.deviceAllow)) return control;
+  const listed = container.devices.flatMap(({ source, readOnly }) =>
+    [source, ...entriesBelow(source)].map((device) => ({ device, rights: readOnly ? "r" : "rw" })),
+  );
+  return { ...control, devicePolicy: "closed", deviceAllow: [...DOCKER_DEVICES, ...listed] };
+}
+
+function needsHostUsers(container: ContainerSection, settings: UnitSettings): boolean {
+  if (container.userNamespace !== undefined) return false;
+  const hasHostPids = has(settings, "Pid", "host");
+  const hasHostNetwork = container.network === "host";
+  return hostUsersNeed({ ...container, hasHostNetwork, hasHostPids }) !== undefined;
+}
+
+function machineName(): { readonly hostname: string } | undefined {
+  const name = hostname();
+  return /^\w[\w.-]{0,63}$/.test(name) ? { hostname: name } : undefined;
+}
+
+/** Docker's is empty, belongs to root and allows no programs. It adds none to a read-only root. */
+function dockerTmpfs(path: string, declared: readonly TmpfsMount[]): ContainerMount | [] {
+  const given = declared.find(({ destination }) => destination === path)?.options;
+  if (given === undefined) return [];
+  const isGiven = (option: string): boolean =>
+    given.some((one) => one.startsWith(option === "noexec" ? "exec" : option.slice(0, 4)));
+  const defaults = ["noexec", "uid=0", "gid=0"].filter((option) => !isGiven(option));
+  return { kind: "tmpfs", path, options: [...new Set([...defaults, ...given])] };
+}
+
+function entriesBelow(path: string): string[] {
+  try {
+    return readdirSync(path, { withFileTypes: true }).flatMap((entry) => {
+      const child = join(path, entry.name);
+      if (entry.isDirectory()) return entriesBelow(child);
+      return entry.isSymbolicLink() ? [] : child;
+    });
+  } catch {
+    // It is a device itself, or missing, which the start reports.
+    return [];
+  }
+}
