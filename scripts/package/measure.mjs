@@ -8,6 +8,8 @@ import { installProject, LIBRARIES, packLibraries } from "./libraries.mjs";
 import { ROOT } from "./stage.mjs";
 
 const ROUNDS = Number(process.env.ROUNDS ?? 15);
+/** A pattern for the entry points to measure. */
+const ONLY = new RegExp(process.env.ONLY ?? "");
 /** Optional peers, without which some entry points do not load. They do not count towards the size. */
 const PEERS = { discovery: ["undici@7", "@grpc/grpc-js@1"] };
 /** Prints the import's CPU time, and the third-party CommonJS packages that it loaded. */
@@ -49,6 +51,10 @@ try {
     packs.push(await packLibraries(checkout, join(work, `${i}`)));
   for (const library of LIBRARIES) {
     const name = `@flotilla/${library}`;
+    const subpaths = Object.keys(packs.at(-1).get(name).manifest.exports).filter(
+      (subpath) => !subpath.endsWith(".json") && ONLY.test(name + subpath.slice(1)),
+    );
+    if (subpaths.length === 0) continue;
     const sides = packs.map((packed, i) => ({ packed, project: join(work, `${i}`, library) }));
     for (const { packed, project } of sides) await installProject(packed, [name], project);
     print(
@@ -59,8 +65,7 @@ try {
     for (const { packed, project } of library in PEERS ? sides : []) {
       await installProject(packed, [name, ...PEERS[library]], project);
     }
-    for (const subpath of Object.keys(packs.at(-1).get(name).manifest.exports)) {
-      if (subpath.endsWith(".json")) continue;
+    for (const subpath of subpaths) {
       const entry = name + subpath.slice(1);
       // The sides alternate, and the best run counts, so that other load on the machine affects neither.
       const best = sides.map(() => undefined);
