@@ -97,5 +97,18 @@ it.runIf(canRunNetworkCluster && canRunIngress)(
     await up();
     await answers("shop.test/team/", 200, "bob:secret");
     await answers("shop.test/admin/", 401, "ann:secret");
+
+    // The earlier revision has ann's password.
+    const back = await limited("", ...file, "rollback");
+    expect(back).toMatchObject({
+      code: 0,
+      stderr: expect.stringContaining("shop.test/admin keeps its present protection"),
+    });
+    await answers("shop.test/admin/", 200, "bob:secret");
+    await answers("shop.test/admin/", 401, "ann:secret");
+
+    expect((await limited("", ...file, "up", "--scale", "web=0")).code).toBe(0);
+    await answers("shop.test/admin/", 503, "bob:secret");
+    await answers("shop.test/admin/", 401);
   },
 );

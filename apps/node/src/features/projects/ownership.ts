@@ -62,7 +62,7 @@ export class Ownership {
       return !hasLapsed(this.#options.view, record, resourceId({ kind, name }));
     }
     // A wildcard does not cover the host names that other projects have.
-    if (kind !== "host" || owner !== undefined) return false;
+    if (kind !== "host" || (owner !== undefined && !this.#isCopyOf(owner, project))) return false;
     return grants.hosts.some((host) => coversHost(host, owned));
   }
 
@@ -88,7 +88,8 @@ export class Ownership {
     if (owner === project) return undefined;
     if (this.project(project) === undefined) return `project ${project} does not exist`;
     if (kind === "host") {
-      const isFree = owner === undefined && !this.exists(kind, name);
+      const isFree =
+        owner === undefined ? !this.exists(kind, name) : this.#isCopyOf(owner, project);
       if (!this.mayUse(project, kind, name)) return `it is not granted to project ${project}`;
       return isFree ? undefined : "it is in use outside the project";
     }
@@ -109,8 +110,9 @@ export class Ownership {
     if (this.ownerOf(kind, name) === project) return;
     if (this.whyNotClaim(project, kind, name) === undefined) {
       const key = keys.of("owner", resourceId({ kind, name }));
+      const ofCopy = view.records.owner.get(resourceId({ kind, name }));
       const { revision } = await store.txn({
-        compare: [unchanged(key, 0), isThere(keys.of("project", project))],
+        compare: [unchanged(key, ofCopy?.modRevision ?? 0), isThere(keys.of("project", project))],
         success: [putOp(key, encodeRecord("owner", { project, since: Date.now() }))],
       });
       await view.reaches(revision);
@@ -120,6 +122,11 @@ export class Ownership {
     throw new NodeError("not-allowed", `cannot use ${kind} ${name}: ${reason}`, {
       hint: "choose another name, or ask an admin for a grant (flotilla project grant)",
     });
+  }
+
+  /** A copy gives a host name up to its source. */
+  #isCopyOf(other: string, project: string): boolean {
+    return this.copy(other)?.from === project;
   }
 
   #existingIds(): ReadonlySet<string> {

@@ -1,6 +1,7 @@
 import { randomUUID } from "node:crypto";
 import { isActiveDeployment } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
+import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
 import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { ClusterRoutes } from "../../ingress/cluster-routes.js";
 import { protectionOf } from "../../ingress/protection.js";
@@ -179,6 +180,17 @@ describe("a rollback", () => {
     expect(warnings).toEqual([expect.stringContaining(`${address} keeps its present protection`)]);
   });
 
+  it("keeps the password also with data", async () => {
+    const world = await startCheckpointWorld();
+    await world.up([...shop(1), serving("site", ["a.test 80"])]);
+    world.write("one");
+    await world.up([...shop(2), serving("site", ["a.test 80 basic-auth=users"])], {
+      checkpoint: true,
+    });
+    expect((await world.deploy({ action: "rollback", data: true })).phase).toBe("done");
+    expect(world.view.units.get("shop-site@1.service").value.content).toContain("basic-auth=users");
+  });
+
   it("is refused if it would remove the authentication service, unless the user reverts that too", async () => {
     const world = await start();
     await world.up([web]);
@@ -227,6 +239,18 @@ describe("a copy", () => {
     expect([phase, world.answer("new.test")]).toEqual(["done", "shop-web@.service"]);
     expect(plan.warnings).toEqual(["warning: new.test goes to another project"]);
     expect(world.routes.table().conflicts[0].hint).not.toContain("shared");
+  });
+
+  it("does not keep a name from a source that has a wildcard grant for it", async () => {
+    const world = await start();
+    const { ownership, writer, put } = world;
+    await world.up([web]);
+    await world.deployIn("try", [serving("web", ["new.a.test 80"])], { copy });
+    await put("owner", "host/new.a.test", { project: "try", since: 0 });
+    await expect(ownership.claim("shop", "host", "new.a.test")).rejects.toThrow("not granted");
+    await writer.changeGrants("shop", { grant: { hosts: ["*.a.test"] } });
+    await ownership.claim("shop", "host", "new.a.test");
+    expect(ownership.ownerOf("host", "new.a.test")).toBe("shop");
   });
 
   it("gives a bare --host to the only name that has a backend", async () => {
