@@ -6,7 +6,7 @@ import { backupsFeature } from "../features/backups/index.js";
 import { containerStoreFeature } from "../features/container-store/index.js";
 import { dataFeature } from "../features/data/index.js";
 import { deploymentsFeature } from "../features/deployments/index.js";
-import type { FeatureDefinition } from "../features/feature.js";
+import type { CapabilityUsers, FeatureDefinition } from "../features/feature.js";
 import { historyFeature } from "../features/history/index.js";
 import { imagesFeature } from "../features/images/index.js";
 import { ingressFeature } from "../features/ingress/index.js";
@@ -69,3 +69,7 @@ export const FOLLOWER_RULES: readonly FollowerRules[] = FEATURES.flatMap(
 export const CONSTRAINTS: readonly PlacementConstraint[] = FEATURES.flatMap(
   ({ constraint }) => constraint ?? [],
 );
+
+/** The users of a capability in all features. */
+export const capabilityUsers: CapabilityUsers = (capability, view) =>
+  FEATURES.flatMap((feature) => feature.capabilityUsers?.[capability]?.(view) ?? []);

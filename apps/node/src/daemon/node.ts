@@ -41,7 +41,13 @@ import { daemonStore } from "../store/daemon-store.js";
 import { openStore } from "../store/open-store.js";
 import { VERSION } from "../version.js";
 import { machineAccess } from "./access.js";
-import { CONSTRAINTS, FEATURE_KINDS, FEATURES, FOLLOWER_RULES } from "./features.js";
+import {
+  CONSTRAINTS,
+  capabilityUsers,
+  FEATURE_KINDS,
+  FEATURES,
+  FOLLOWER_RULES,
+} from "./features.js";
 import { startsOffline } from "./offline-start.js";
 import { openFeatures } from "./open-features.js";
 import { startRollCall } from "./roll-call.js";
@@ -269,6 +275,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     engine,
     resolvers,
     advice,
+    capabilityUsers,
     diagnose,
   };
   // Only now, because units left by the previous flotillad wait only briefly to be adopted.

@@ -48,6 +48,9 @@ export interface FeatureContext {
   readonly log: Logger;
 }
 
+/** Names the settings and data that need a capability, such as `pool edge`. */
+export type CapabilityUsers = (capability: string, view: ClusterView) => string[];
+
 /** The parts of the daemon that exist once it is up. */
 export interface RunningParts {
   readonly api: ApiServer;
@@ -58,6 +61,8 @@ export interface RunningParts {
   readonly resolvers: readonly UnitResolver[];
   /** The advice of all features. */
   readonly advice: DataAdvice;
+  /** Asks all features. */
+  readonly capabilityUsers: CapabilityUsers;
   /** Runs all checks of `flotilla doctor`. It may be called once all features have started. */
   readonly diagnose: (signal: AbortSignal) => Promise<readonly Finding[]>;
   /** Absent on a machine that never leads. */
@@ -96,6 +101,11 @@ export interface FeatureDefinition<Opened extends Feature = Feature, Needs = unk
   /** Makes workers follow records of other kinds that this feature reads on them. */
   readonly followers?: FollowerRules;
   readonly constraint?: PlacementConstraint;
+  /**
+   * By capability: names what would stop working under a release without it, so that `update rollback`
+   * can refuse. Units need no entry, because their files list the capabilities that they require.
+   */
+  readonly capabilityUsers?: Readonly<Record<string, (view: ClusterView) => string[]>>;
   /** All features that it imports. They are opened earlier and closed later, and `open` receives them. */
   readonly needs?: {
     readonly [K in keyof Needs]: FeatureDefinition<Needs[K] & Feature>;

@@ -25,6 +25,10 @@ export const alertsFeature: FeatureDefinition<Feature, Needs> = {
   name: "alerts",
   kinds: ALERT_KINDS,
   needs: { secrets: secretsFeature },
+  capabilityUsers: {
+    [ALERTS_CAPABILITY]: ({ records }) =>
+      [...records.alertReceiver.keys()].map((name) => `alert receiver ${name}`),
+  },
   open: openAlerts,
 };
 

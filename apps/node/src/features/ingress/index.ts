@@ -28,7 +28,7 @@ import { OPTIONS_CAPABILITY } from "./protection.js";
 import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
 import { loginIdOf } from "./proxy/logins.js";
 import { MachineProxy } from "./proxy/machine-proxy.js";
-import { INGRESS_KINDS } from "./records.js";
+import { INGRESS_KINDS, PROXY_SETTINGS } from "./records.js";
 import { ingressResolver } from "./resolver.js";
 import { ingressRoutes } from "./routes.js";
 
@@ -50,6 +50,16 @@ export const ingressFeature: FeatureDefinition<Feature, Needs> = {
   kinds: { ...INGRESS_KINDS, ...ADDRESS_KINDS },
   followers: INGRESS_FOLLOWERS,
   needs: { secrets: secretsFeature, network: networkFeature, projects: projectsFeature },
+  capabilityUsers: {
+    [OPTIONS_CAPABILITY]: ({ records }) => {
+      const { trustedProxies = [] } = records.ingressProxySettings.get(PROXY_SETTINGS)?.value ?? {};
+      const { dns, eab } = records.ingressSettings.get(ACME_SETTINGS)?.value ?? {};
+      return [
+        ...(trustedProxies.length > 0 ? ["the trusted proxies"] : []),
+        ...((dns ?? eab) ? ["the ACME settings"] : []),
+      ];
+    },
+  },
   open: openIngress,
 };
 

@@ -24,6 +24,9 @@ export const poolsFeature: FeatureDefinition<Feature, Needs> = {
   name: "pools",
   kinds: POOL_KINDS,
   needs: { secrets: secretsFeature, images: imagesFeature, volumes: volumesFeature },
+  capabilityUsers: {
+    [POOLS_CAPABILITY]: ({ records }) => [...records.pool.keys()].map((name) => `pool ${name}`),
+  },
   open: openPools,
 };
 

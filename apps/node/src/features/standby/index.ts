@@ -40,6 +40,10 @@ export const standbyFeature: FeatureDefinition<Feature, Needs> = {
   kinds: STANDBY_KINDS,
   constraint: { storedData: lastCopies },
   needs: { images: imagesFeature, volumes: volumesFeature },
+  capabilityUsers: {
+    [CAPABILITY]: ({ records }) =>
+      [...records.volume].flatMap(([name, { value }]) => (value.standby ? `volume ${name}` : [])),
+  },
   open: openStandby,
 };
 

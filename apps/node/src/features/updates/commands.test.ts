@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { capabilityUsers } from "../../daemon/features.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { rollback, start } from "./commands.js";
 import { LATEST, UPDATES_CAPABILITY, type Update } from "./context.js";
@@ -76,7 +77,7 @@ it("refuses a rollback to a release that lacks a capability in use, and names th
   const records = { updateReport: table({ a: report }), backupSettings: table({ all: {} }) };
   Object.assign(view.records, records, { alertReceiver: table({}) });
   Object.assign(view, { units: table({}), states: new Map() });
-  expect(rollback(view, 2).restore).toEqual({ a: OLD });
+  expect(rollback(view, 2, capabilityUsers).restore).toEqual({ a: OLD });
 
   const content = "[X-Compose]\nProject=shop\nService=web\nMachineMetadata=flotilla.pods=yes\n";
   view.units.set("shop-web@1.service", { value: { content } });
@@ -85,10 +86,12 @@ it("refuses a rollback to a release that lacks a capability in use, and names th
     "release 1.0.0 lacks pods, used by service web of project shop",
     "release 1.0.0 lacks alerts, used by alert receiver chat",
   ];
-  expect(() => rollback(view, 2)).toThrow(expect.objectContaining({ diagnostics }));
+  expect(() => rollback(view, 2, capabilityUsers)).toThrow(
+    expect.objectContaining({ diagnostics }),
+  );
 
   // A worker needs only the capabilities of its own units.
   machine.worker = true;
   view.records.alertReceiver.clear();
-  expect(rollback(view, 2).restore).toEqual({ a: OLD });
+  expect(rollback(view, 2, capabilityUsers).restore).toEqual({ a: OLD });
 });

@@ -5,7 +5,8 @@ import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { encodeRecord } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";
-import { usersOf } from "./capability-users.js";
+import type { CapabilityUsers } from "../feature.js";
+import { unitsThatNeed } from "./capability-users.js";
 import {
   conflict,
   LATEST,
@@ -144,7 +145,7 @@ export function resume(view: ClusterView, skipFailed: boolean): Update {
   return { ...resumed, skipped: [...update.skipped, ...failed.map(({ id }) => id)] };
 }
 
-export function rollback(view: ClusterView, now: number): Update {
+export function rollback(view: ClusterView, now: number, others: CapabilityUsers): Update {
   const update = required(view);
   if (update.restore !== undefined) {
     const hint =
@@ -165,17 +166,18 @@ export function rollback(view: ClusterView, now: number): Update {
     allowDowngrade: true,
     policy,
   };
-  refuseLostCapabilities(view, next);
+  refuseLostCapabilities(view, next, others);
   return next;
 }
 
-function refuseLostCapabilities(view: ClusterView, update: Update): void {
+function refuseLostCapabilities(view: ClusterView, update: Update, others: CapabilityUsers): void {
   const problems = knownMachines(view).flatMap((machine) => {
     const { progress, target } = progressOf(machine, update, view);
     const { id, lacks = [] } = machine.report?.previous ?? {};
     if (progress !== "pending" || target === undefined || target.id !== id) return [];
     return lacks.flatMap((capability) => {
-      const users = usersOf(capability, machine, view);
+      const units = unitsThatNeed(capability, machine, view);
+      const users = [...new Set([...units, ...others(capability, view)])].sort();
       if (users.length === 0) return [];
       const more = users.length > USERS_MAX ? ` and ${users.length - USERS_MAX} more` : "";
       return `release ${target.version} lacks ${capability}, used by ${users.slice(0, USERS_MAX).join(", ")}${more}`;

@@ -55,8 +55,8 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
       cluster: () => updateFindings(view),
       machine: () => (slots ? [] : bypassFindings(given)),
     },
-    start({ router, engine, presence, units }) {
-      updateRoutes(router, context, releases);
+    start({ router, engine, presence, units, capabilityUsers }) {
+      updateRoutes(router, context, releases, capabilityUsers);
       const pass = (): Promise<void> => releases.collect();
       tasks.push(new PassLoop({ pass, intervalMs: COLLECT_MS, log: context.log }));
       if (slots !== undefined) {

@@ -11,6 +11,7 @@ import { type Call, type CallOf, type Router, readJson } from "../../../api/rout
 import { NodeError } from "../../../errors.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { encodeRecord } from "../../../state/records.js";
+import type { CapabilityUsers } from "../../feature.js";
 import { changeUpdate, pause, resume, rollback, start } from "../commands.js";
 import { refuse, type Update, type UpdateContext } from "../context.js";
 import { updateStatus } from "../progress.js";
@@ -24,7 +25,12 @@ const Key = v.strictObject({ pem: v.pipe(v.string(), v.maxLength(4_096)) });
 const Resume = v.strictObject({ skipFailed: v.optional(v.boolean(), false) });
 
 /** Adds the public routes for updates, and those through which machines exchange releases. */
-export function updateRoutes(router: Router, context: UpdateContext, releases: ReleaseStore): void {
+export function updateRoutes(
+  router: Router,
+  context: UpdateContext,
+  releases: ReleaseStore,
+  capabilityUsers: CapabilityUsers,
+): void {
   const { store, keys, view } = context;
 
   async function change(
@@ -78,7 +84,7 @@ export function updateRoutes(router: Router, context: UpdateContext, releases: R
       await change(call, () => resume(view, skipFailed));
     })
     .on("POST /flotilla/v1/updates/rollback", (call) =>
-      change(call, () => rollback(view, Date.now())),
+      change(call, () => rollback(view, Date.now(), capabilityUsers)),
     )
     .on("PUT /flotilla/v1/updates/channels/:name", async ({ parameters, request, response }) => {
       const { name = "" } = parameters;
