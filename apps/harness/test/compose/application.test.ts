@@ -11,12 +11,26 @@ import {
   startNetworkCluster,
 } from "../network/cluster.js";
 import { buildBases, hasServers } from "./bases.js";
+import { testProject } from "./test-project.js";
 
 /** Long enough for a busy machine. MACHINE_TTL=3 measures failover with the default. */
 const MACHINE_TTL = process.env["MACHINE_TTL"] ?? "10";
 
 const FILE = join(import.meta.dirname, "shop/compose.yaml");
 const PASSWORD = "it's $ecret %i";
+
+/**
+ * As the usual database images do, it first runs a server that has only a Unix socket. That one ends
+ * three seconds after the start, and is left out on a machine that is too busy to reach it by then.
+ */
+const FIRST_START = `began=$(cut -d. -f1 /proc/uptime); echo $began >/tmp/began
+isEarly() { [ $(cut -d. -f1 /proc/uptime) -lt $((began + 3)) ]; }
+if [ ! -s $PGDATA/PG_VERSION ]; then
+  chown postgres $PGDATA
+  /entrypoint.sh sh -c 'echo host all all all trust >>$PGDATA/pg_hba.conf'
+  if isEarly; then /entrypoint.sh postgres -h '' & while isEarly; do sleep 0.1; done; kill -INT $!; wait; fi
+fi
+exec /entrypoint.sh postgres -h '*'`;
 
 let cluster: NetworkCluster;
 let pebble: Pebble;
@@ -79,6 +93,38 @@ describe.runIf(canRunNetworkCluster && canRunIngress && hasServers)(
     afterAll(async () => {
       await pebble?.[Symbol.asyncDispose]();
       await cluster?.[Symbol.asyncDispose]();
+    });
+
+    it("runs a migration after PostgreSQL's first start, and checks later starts at once", async () => {
+      const project = testProject(cluster, "first");
+      const db = (interval: string) => ({
+        ...{ image: "localhost/postgres", entrypoint: ["sh", "-c", FIRST_START] },
+        volumes: ["data:/var/lib/postgresql/data"],
+        healthcheck: {
+          test: "cut -d. -f1 /proc/uptime >>/tmp/checks; pg_isready -U postgres",
+          interval,
+          retries: 20,
+        },
+        deploy: { update_config: { monitor: "100ms" } },
+      });
+      const migrate = {
+        image: "localhost/postgres",
+        entrypoint: ["psql", "-h", "db", "-U", "postgres", "-c", "create table seed ()"],
+        depends_on: { db: { condition: "service_healthy" } },
+        "x-flotilla": { job: true },
+      };
+      project.write({ db: db("6s"), migrate }, { volumes: { data: {} } });
+      const output = await project.ok("up");
+      expect(output).toMatch(
+        /db-1: starting.*first health check runs after 6 s.*migrate-1: completed/s,
+      );
+      const times = await project.ok("exec", "db", "cat", "/tmp/began", "/tmp/checks");
+      const [began, firstCheck] = times.split("\n").map(Number);
+      expect(firstCheck - began).toBeGreaterThanOrEqual(4);
+      // With Docker's timing, this update would outlast the test.
+      project.write({ db: db("1h"), migrate }, { volumes: { data: {} } });
+      expect(await project.ok("up", "db")).not.toContain("first health check");
+      await project.ok("down", "-v");
     });
 
     it("comes up with one command, and answers over HTTPS with a certificate from ACME", async () => {

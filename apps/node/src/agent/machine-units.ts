@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { JobResult, LocalSupervisor, PreparationHook, UnitStatus } from "@flotilla/supervisor";
@@ -19,6 +20,7 @@ import { Agent } from "./agent.js";
 import { completionOf, isDone } from "./completion.js";
 import { endpointOf } from "./endpoint.js";
 import { gaveUp } from "./gave-up.js";
+import { FirstStarts } from "./health/first-starts.js";
 import { HealthMonitor, type HealthState } from "./health/health-monitor.js";
 import { healthSettings } from "./health/settings.js";
 import { HeldStarts } from "./held-starts.js";
@@ -108,6 +110,12 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     onAnswer: () => wakeAgent(),
     log,
   });
+  const firstStarts = new FirstStarts({
+    directory: join(directory.path, "first-starts"),
+    view,
+    machineId,
+    log,
+  });
   const host = await (options.startHost ?? startUnitHost)({
     config,
     directory,
@@ -118,7 +126,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       if (typeof may === "boolean") return afterRecord(name, may);
       return may.then((answer) => afterRecord(name, answer));
     },
-    hooks: options.hooks?.map((hook) => failures.watch(hook)),
+    hooks: [...(options.hooks ?? []).map((hook) => failures.watch(hook)), firstStarts],
     log,
   });
   const { supervisor, launches } = host;
@@ -145,13 +153,19 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     parsed: loadedFile,
   });
 
-  const health = new HealthMonitor({
+  const health: HealthMonitor = new HealthMonitor({
     supervisor,
     host: config["public-ip"],
     pipes: directory.commands,
-    settingsOf: (name, status) => healthSettings(parsed(name)?.health, status.healthCheck),
+    settingsOf(name, { healthCheck }) {
+      const startIntervalMs = healthCheck && firstStarts.startIntervalMs(name);
+      if (startIntervalMs === undefined) return healthSettings(parsed(name)?.health, healthCheck);
+      const hasOwnInterval = loadedFile(name)?.model?.container?.health.intervalMs !== undefined;
+      return healthSettings(parsed(name)?.health, healthCheck, { startIntervalMs, hasOwnInterval });
+    },
     wasHealthy: (name) => view.states.get(name)?.get(machineId)?.value.health === "healthy",
     onChange(name) {
+      if (health.state(name) === "healthy") void firstStarts.noteHealthy(name);
       publisher.changed(name);
       refresh(name);
       pods.changed(name);
@@ -265,6 +279,8 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     machineId,
     loadedUnit: (name) => agent.loadedUnit(name),
     healthOf,
+    progressOf: (name) => health.progress(name),
+    warningsOf: (name) => host.warnings?.of(name) ?? [],
     isLeaving: (name) => leaving.has(name),
     // A container that fails here moves with its whole pod.
     gaveUp: (status) =>
@@ -283,6 +299,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     },
     log,
   });
+  if (host.warnings) host.warnings.onChange = (name) => publisher.changed(name);
   const endpoints = new MachineEndpoints({ store, presence, log });
   let { watches } = view;
   view.onChange(() => {

@@ -26,6 +26,10 @@ export interface StatePublisherOptions {
   readonly loadedUnit: (name: string) => LoadedUnit | undefined;
   /** Returns the unit's health, or undefined if it has no health checks. */
   readonly healthOf: (name: string) => HealthState | undefined;
+  /** Says what a running unit waits for until it is healthy. */
+  readonly progressOf?: (name: string) => string | undefined;
+  /** Returns the runtime's warnings about the unit's container. */
+  readonly warningsOf?: (name: string) => readonly string[];
   /** Tells whether a unit is being taken out of ingress. */
   readonly isLeaving?: (name: string) => boolean;
   /** Whether this machine has given up on the unit. */
@@ -250,6 +254,8 @@ export class StatePublisher implements AsyncDisposable {
     }
     const health = healthOf(name);
     const run = this.#options.runOf?.(name, loaded.launch);
+    const progress = this.#options.progressOf?.(name);
+    const warnings = [...(this.#options.warningsOf?.(name) ?? [])];
     const record = encodeRecord("state", {
       ...toRecord(status, loaded),
       ...(health === undefined ? {} : { health }),
@@ -258,6 +264,8 @@ export class StatePublisher implements AsyncDisposable {
       ...(this.#options.isUnprepared?.(status) ? { unprepared: true } : {}),
       ...(isDone(status, loaded) ? { done: true } : {}),
       ...(run && { run }),
+      ...(progress && { progress }),
+      ...(warnings.length > 0 && { warnings }),
     });
     const known = this.#published.get(name);
     const completion = completionOf(status, loaded);

@@ -11,6 +11,7 @@ import type { Config } from "../config/options.js";
 import { ownOomScore, workloadOomScore } from "../oom-score.js";
 import { coreosVariables } from "./coreos-variables.js";
 import type { MachinePresence } from "./machine-presence.js";
+import { RuntimeWarnings } from "./runtime-warnings.js";
 import type { Launched } from "./unit-worker.js";
 
 /**
@@ -39,6 +40,7 @@ export interface UnitHost {
   readonly supervisor: LocalSupervisor;
   readonly launches: LaunchMemory;
   readonly fences: UnitFences;
+  readonly warnings?: RuntimeWarnings;
   /** Sets whether a unit keeps running if flotillad dies and the lease expires. */
   setSurvivor(unit: string, survives: boolean): void;
   /** Stops the units and shuts down. */
@@ -68,6 +70,10 @@ export async function startUnitHost(options: {
   const margin = config["machine-ttl"] * 1_000 * MARGIN;
   const bound = (): number => Math.max(1, presence.validMs - margin);
   const socket = config["docker-engine"];
+  const warnings: RuntimeWarnings = new RuntimeWarnings({
+    get: (key) => runtime.remains?.notes.get(key),
+    set: (key, text) => runtime.note?.(key, text),
+  });
   const runtime = await createRuntime({
     directory: directory.runtime,
     cgroupParent: `flotilla/${directory.machineId}`,
@@ -75,8 +81,10 @@ export async function startUnitHost(options: {
     adoptMs: bound(),
     dockerEngine: socket === "off" ? undefined : { socket, owner: directory.machineId },
     oomScoreAdjust: (unit) => (unit === INGRESS_UNIT ? ownOomScore() : workloadOomScore()),
-    onWarning: ({ sandbox, pid, step, message }) =>
-      log.warn({ unit: sandbox, pid, step, reason: message }, "a unit setting was not applied"),
+    onWarning({ sandbox, pid, step, message }) {
+      log.warn({ unit: sandbox, pid, step, reason: message }, "a unit setting was not applied");
+      warnings.add(sandbox, message);
+    },
   });
   runtime.hold(bound());
   const stopHolding = presence.onBeat(() => runtime.hold(bound()));
@@ -89,10 +97,11 @@ export async function startUnitHost(options: {
     specifiers: { m: directory.machineId, H: config.name, l: config.name },
     activeUnits: { has: isElsewhere },
     mayStart,
-    hooks: options.hooks ?? [],
+    hooks: [...(options.hooks ?? []), warnings],
   });
   return {
     supervisor,
+    warnings,
     launches: {
       get(unit) {
         const launch = left?.get(`${LAUNCHED}${unit}`);

@@ -70,8 +70,10 @@ export interface UnitStateInfo {
   readonly notStarted?: string;
   /** The container has a process, but its program has not started yet. */
   readonly settingUp?: boolean;
-  /** The progress of the preparation phase, such as an image pull. */
+  /** The progress of the preparation phase, such as an image pull, or the wait for a first health check. */
   readonly progress?: string;
+  /** The settings of its container that the machine could not apply as they are. */
+  readonly warnings?: readonly string[];
 }
 
 /** A unit file and its desired state. */

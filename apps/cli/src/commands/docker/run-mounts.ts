@@ -15,7 +15,7 @@ import type { RunOptions } from "./run-unit.js";
 import type { Inherited } from "./volumes-from.js";
 
 /** These always mean the container's machine, although the caller's computer has them too. */
-export const OF_MACHINE: RegExp =
+const OF_MACHINE =
   /^\/($|(bin|boot|dev|etc|lib|lib64|proc|run|sbin|sys|usr|var\/run|var\/lib\/docker)(\/|$))/;
 
 /** Parses `--volume` and `--mount`. A path is local if it exists here, or is in the user's directories. */

@@ -218,3 +218,24 @@ test.each(["startup", "liveness"])(
     expect(atRestart[0]).toBe(true);
   },
 );
+
+test("a first start gets no early probe, and any other start does", async () => {
+  const [first, later] = await Promise.all([startWeb(), startWeb()]);
+  const check = ({ port }) => ({
+    liveness: [{ type: "http", port, path: "/" }],
+    intervalMs: 600_000,
+  });
+  const firstStart = { startPeriodMs: 0, startIntervalMs: 1, intervalMs: 600_000 };
+  const waiting = watch({ ...check(first), firstStart });
+  later.statuses["/"] = 503;
+  const early = watch({ ...check(later), startMs: 600_000 });
+  await expect.poll(later.asked).toBeGreaterThan(1);
+  later.statuses["/"] = 200;
+  await expect.poll(early.state).toBe("healthy");
+  expect([first.asked(), waiting.state()]).toEqual([0, "starting"]);
+  const inPeriod = watch({
+    ...check(first),
+    firstStart: { ...firstStart, startPeriodMs: 600_000 },
+  });
+  await expect.poll(inPeriod.state).toBe("healthy");
+});

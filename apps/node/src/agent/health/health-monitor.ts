@@ -5,7 +5,7 @@ import type { Logger } from "pino";
 import { limited } from "../../limited.js";
 import { withOutput } from "./check-output.js";
 import { describeCheck, probe, type RunInSandbox } from "./probe.js";
-import type { MonitoredHealth } from "./settings.js";
+import { firstStartPauseMs, type MonitoredHealth } from "./settings.js";
 
 /**
  * `starting` until every kind of check has succeeded once. `unready` if the unit is live but should
@@ -79,6 +79,8 @@ export class HealthMonitor implements Disposable {
   readonly #options: HealthMonitorOptions;
   readonly #states = new Map<string, HealthState>();
   readonly #watched = new Map<string, AbortController>();
+  /** The pause before the first probe of each unit in its first start, in milliseconds. */
+  readonly #firstPauses = new Map<string, number>();
   /** Restarts of each unit since its last long healthy period. */
   readonly #restarts = new Map<string, number>();
   readonly #stopListening: () => void;
@@ -94,6 +96,13 @@ export class HealthMonitor implements Disposable {
   /** undefined for a unit that has no checks. */
   state(unit: string): HealthState | undefined {
     return this.#states.get(unit);
+  }
+
+  /** Says why a unit takes long to become healthy, if it is in its first start. */
+  progress(unit: string): string | undefined {
+    const ms = this.#firstPauses.get(unit);
+    if (ms === undefined || this.state(unit) !== "starting") return undefined;
+    return `first start on this data; as in Docker, the first health check runs after ${ms / 1_000} s`;
   }
 
   /** Whether the unit stays unhealthy despite repeated restarts. False once it recovers. */
@@ -115,6 +124,7 @@ export class HealthMonitor implements Disposable {
     this.#watched.get(unit)?.abort();
     this.#watched.delete(unit);
     this.#states.delete(unit);
+    this.#firstPauses.delete(unit);
     this.#restarts.delete(unit);
   }
 
@@ -128,6 +138,7 @@ export class HealthMonitor implements Disposable {
     const up = active === "active" || active === "reloading";
     const watch = this.#watched.get(name);
     if (up === (watch !== undefined)) return;
+    this.#firstPauses.delete(name);
     if (watch !== undefined) {
       watch.abort();
       this.#watched.delete(name);
@@ -141,6 +152,7 @@ export class HealthMonitor implements Disposable {
     }
     const abort = new AbortController();
     this.#watched.set(name, abort);
+    if (settings.firstStart) this.#firstPauses.set(name, firstStartPauseMs(settings.firstStart, 0));
     if (isHealthy) this.#states.set(name, "healthy");
     else if (this.#states.get(name) !== "unhealthy") this.#states.set(name, "starting");
     const { signal } = abort;
@@ -176,12 +188,14 @@ export class HealthMonitor implements Disposable {
   }
 
   async #watchLiveness(watched: Watched, from: number): Promise<void> {
-    const { liveness, intervalMs, ...settings } = watched.settings;
+    const { liveness, intervalMs, firstStart, ...settings } = watched.settings;
     const { stableMs = STABLE_MS } = this.#options;
     let countsFrom = from;
     let failures = 0;
     let healthyFrom: number | undefined;
     const began = performance.now();
+    if (firstStart && !watched.isLive)
+      await sleep(firstStartPauseMs(firstStart, 0), watched.signal);
     while (!watched.signal.aborted) {
       const probedAt = performance.now();
       const isLast = probedAt >= countsFrom && failures + 1 >= settings.failures;
@@ -209,7 +223,10 @@ export class HealthMonitor implements Disposable {
       const settled = watched.isLive || (settings.restarts === false && this.#isUnhealthy(watched));
       const now = performance.now();
       const soonMs = startingIntervalMs(now - began, countsFrom - began, now - probedAt);
-      await sleep(settled ? intervalMs : Math.min(intervalMs, soonMs), watched.signal);
+      const startingMs = firstStart
+        ? firstStartPauseMs(firstStart, now - began)
+        : Math.min(intervalMs, soonMs);
+      await sleep(settled ? intervalMs : startingMs, watched.signal);
     }
   }
 

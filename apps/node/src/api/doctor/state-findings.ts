@@ -38,7 +38,18 @@ export function stateFindings(
       hint: "upgrade this machine; if a unit's record is damaged, flotilla destroy removes the unit",
     }),
   );
-  return [...down, ...unreadable, ...retriedUnitFindings(view)];
+  return [...down, ...unreadable, ...retriedUnitFindings(view), ...containerWarnings(view)];
+}
+
+/** Reports the runtime's warnings about running containers, once for each unit. */
+function containerWarnings({ states }: ClusterView): Finding[] {
+  return [...states].flatMap(([where, byMachine]) => {
+    const warnings = new Set([...byMachine.values()].flatMap(({ value }) => value.warnings ?? []));
+    return [...warnings].map((warning): Finding => {
+      const [what = warning, hint = `flotilla status ${where}`] = warning.split("; hint: ");
+      return { severity: "warning", code: "container-warning", where, what, hint };
+    });
+  });
 }
 
 /** Finds units that are retried after a failure. Until `Start=` has passed, their states show nothing. */

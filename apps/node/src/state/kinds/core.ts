@@ -215,8 +215,10 @@ const schemas = {
     notStarted: v.exactOptional(v.string()),
     /** The unit has completed there and is inactive again. Its dependents treat it as active. */
     done: v.exactOptional(v.boolean()),
-    /** Progress of the preparation phase, such as an image pull. */
+    /** Progress of the preparation phase, such as an image pull, or the wait for a first health check. */
     progress: v.exactOptional(v.string()),
+    /** The runtime's warnings about the running container. Each may end in `; hint: …`. */
+    warnings: v.exactOptional(v.array(v.string())),
   }),
 };
 

@@ -1,0 +1,44 @@
+/** A place where a container keeps data, as it was just before a start. */
+export interface DataPlace {
+  /** The path on this machine. */
+  readonly source: string;
+  readonly isEmpty: boolean;
+  /** A named volume, whose content follows its container to another machine. */
+  readonly moves: boolean;
+}
+
+/** An image that has been healthy on some data. */
+export interface HealthyRun {
+  /** The manifest digest. */
+  readonly image: string;
+  readonly data: readonly Pick<DataPlace, "source" | "isEmpty">[];
+}
+
+/** The facts about one start of a container. */
+export interface StartFacts {
+  readonly image: string;
+  readonly data: readonly DataPlace[];
+  /** A `VOLUME` of the image is in memory or in the writable layer, so it may start empty each time. */
+  readonly hasVolatileData: boolean;
+  /** The unit has come from another machine, and its file has not changed since. */
+  readonly hasMoved: boolean;
+}
+
+/**
+ * Tells whether an image starts on data on which it has not been healthy yet. Its entrypoint may then
+ * initialise or upgrade that data with a temporary server, which an early health check would mistake
+ * for the real one, or disturb.
+ */
+export function isFirstStart(start: StartFacts, earlier: readonly HealthyRun[]): boolean {
+  const { image, data } = start;
+  if (start.hasVolatileData) return true;
+  if (data.length === 0) return false;
+  const isIntact = (run: HealthyRun): boolean =>
+    data.every(({ source, isEmpty }) =>
+      run.data.some((then) => then.source === source && (then.isEmpty || !isEmpty)),
+    );
+  if (earlier.some((run) => run.image === image && isIntact(run))) return false;
+  const hasBroughtData =
+    data.some(({ isEmpty }) => !isEmpty) && data.every(({ isEmpty, moves }) => moves || !isEmpty);
+  return !(start.hasMoved && hasBroughtData);
+}

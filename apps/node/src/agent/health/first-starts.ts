@@ -1,0 +1,223 @@
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { mkdir, opendir, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
+import { join, resolve } from "node:path";
+import { messageOf } from "@flotilla/internal";
+import type { PreparationHook, PreparationRequest, PreparedImage } from "@flotilla/supervisor";
+import { type ContainerSection, healthTestCommand, type UnitModel } from "@flotilla/units";
+import type { Logger } from "pino";
+import * as v from "valibot";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { isFromCompose, isTemporaryPath } from "../../state/local-data.js";
+import { type DataPlace, isFirstStart } from "./first-start.js";
+
+/** Compose's `start_interval` in milliseconds. Managers of every release accept a label. */
+const START_INTERVAL_LABEL = "flotilla.start-interval-ms";
+/** Docker's default. */
+const START_INTERVAL_MS = 5_000;
+const START_INTERVAL_MS_MIN = 100;
+
+/** The healthy runs that are remembered for each unit, so that a rollback finds its image. */
+const RUNS_MAX = 8;
+/** The units that are remembered. A forgotten one only waits longer for its next first check. */
+const UNITS_MAX = 4_096;
+
+/** Devices, sockets, the machine's configuration and uploaded files. */
+const NOT_DATA = /^\/(?:dev|etc|proc|sys|(?:var\/)?run)(?:\/|$)|\/flotilla-compose\//;
+
+const run = v.object({
+  image: v.string(),
+  data: v.array(v.object({ source: v.string(), isEmpty: v.boolean() })),
+});
+const schema = v.object({
+  /** Newest first. */
+  healthy: v.array(run),
+  /** The latest start, until it is healthy. */
+  pending: v.optional(v.object({ ...run.entries, isFirst: v.boolean(), intervalMs: v.number() })),
+});
+type Memory = v.InferOutput<typeof schema>;
+
+export interface FirstStartsOptions {
+  /** Gets a small file for each unit that has data and a health check. */
+  readonly directory: string;
+  readonly view: Pick<ClusterView, "units" | "records">;
+  readonly machineId: string;
+  readonly log: Logger;
+}
+
+/**
+ * Remembers on which data the image of each Compose service has been healthy. As a hook, it must
+ * run after those that provide the image and the volumes.
+ */
+export class FirstStarts implements PreparationHook {
+  readonly name: string = "first-start";
+  readonly #options: FirstStartsOptions;
+  /** The latest start of each running unit. After a handover, it comes from the unit's file. */
+  readonly #starts = new Map<string, Memory["pending"]>();
+  readonly #writes = new Map<string, Promise<void>>();
+  #isPruned = false;
+
+  constructor(options: FirstStartsOptions) {
+    this.#options = options;
+  }
+
+  applies({ container, service }: UnitModel): boolean {
+    return container !== undefined && service?.type !== "oneshot";
+  }
+
+  async prepare(request: PreparationRequest): Promise<undefined> {
+    const { name, model, content, image, filesOnly } = request;
+    const { container } = model;
+    if (filesOnly || container === undefined || image === undefined) return;
+    this.#starts.set(name, undefined);
+    const test =
+      container.health.command ?? healthTestCommand(image.config.Healthcheck?.Test ?? []);
+    if (test.length === 0 || !isFromCompose(content)) return;
+    const data = await dataOf(container, request);
+    const hasVolatileData = isVolatile(container, image, request);
+    if (data.length === 0 && !hasVolatileData) return;
+    const start = { image: image.digest, data, hasVolatileData, hasMoved: this.#hasMoved(name) };
+    await this.#update(name, async ({ healthy }) => {
+      const isFirst = isFirstStart(start, healthy);
+      const intervalMs = startIntervalOf(container, image);
+      const pending = { image: start.image, data, isFirst, intervalMs };
+      if (!request.signal.aborted) this.#starts.set(name, pending);
+      return { healthy, pending };
+    });
+  }
+
+  async adopt(): Promise<undefined> {}
+
+  async release(unit: string): Promise<void> {
+    this.#starts.delete(unit);
+  }
+
+  /** Returns Docker's start interval if a running container is in its first start, or undefined. */
+  startIntervalMs(unit: string): number | undefined {
+    if (!this.#starts.has(unit)) this.#starts.set(unit, this.#read(unit).pending);
+    const start = this.#starts.get(unit);
+    return start?.isFirst ? start.intervalMs : undefined;
+  }
+
+  /** Records that a running container has passed its check. Never rejects. */
+  async noteHealthy(unit: string): Promise<void> {
+    const start = this.#starts.get(unit);
+    if (start === undefined) return;
+    this.#starts.set(unit, undefined);
+    await this.#update(unit, async ({ healthy }) => {
+      const data = await Promise.all(
+        start.data.map(async ({ source }) => ({ source, isEmpty: await isEmpty(source) })),
+      );
+      const others = healthy.filter(({ image }) => image !== start.image);
+      return { healthy: [{ image: start.image, data }, ...others].slice(0, RUNS_MAX) };
+    });
+  }
+
+  #hasMoved(unit: string): boolean {
+    const { view, machineId } = this.#options;
+    const departure = view.records.departure.get(unit);
+    if (departure === undefined || departure.value.from[0]?.machine === machineId) return false;
+    return departure.modRevision > (view.units.get(unit)?.modRevision ?? Infinity);
+  }
+
+  #pathOf(unit: string): string {
+    const hash = createHash("sha256").update(unit).digest("hex").slice(0, 32);
+    return join(this.#options.directory, `${hash}.json`);
+  }
+
+  #read(unit: string): Memory {
+    try {
+      return v.parse(schema, JSON.parse(readFileSync(this.#pathOf(unit), "utf8")));
+    } catch {
+      return { healthy: [] };
+    }
+  }
+
+  /** The file is not synced: without it, the next start counts as a first one, which is safe. */
+  #update(unit: string, change: (memory: Memory) => Promise<Memory>): Promise<void> {
+    const { directory, log } = this.#options;
+    const path = this.#pathOf(unit);
+    const write = async (): Promise<void> => {
+      const memory = await change(this.#read(unit));
+      await mkdir(directory, { recursive: true, mode: 0o700 });
+      await writeFile(`${path}.new`, JSON.stringify(memory));
+      await rename(`${path}.new`, path);
+      await this.#prune();
+    };
+    const done: Promise<void> = (this.#writes.get(unit) ?? Promise.resolve())
+      .then(write)
+      .catch((error: unknown) => {
+        log.warn({ unit, reason: messageOf(error) }, "cannot record the start of a container");
+      })
+      .finally(() => this.#writes.get(unit) === done && this.#writes.delete(unit));
+    this.#writes.set(unit, done);
+    return done;
+  }
+
+  /** Deletes the oldest files, once for each daemon. */
+  async #prune(): Promise<void> {
+    if (this.#isPruned) return;
+    this.#isPruned = true;
+    const { directory } = this.#options;
+    const paths = (await readdir(directory)).map((name) => join(directory, name));
+    if (paths.length <= UNITS_MAX) return;
+    const files = await Promise.all(
+      paths.map(async (path) => ({ path, at: (await stat(path).catch(() => {}))?.mtimeMs ?? 0 })),
+    );
+    for (const { path } of files.sort((a, b) => b.at - a.at).slice(UNITS_MAX)) {
+      await rm(path, { force: true });
+    }
+  }
+}
+
+function dataOf(
+  container: ContainerSection,
+  { volumes = [] }: PreparationRequest,
+): Promise<DataPlace[]> {
+  const named = container.volumes.flatMap(({ name, destination }) =>
+    name === undefined ? [] : resolve("/", destination),
+  );
+  const mounts = [...volumes, ...container.binds.filter(({ source }) => !NOT_DATA.test(source))];
+  return Promise.all(
+    mounts
+      .filter(({ readOnly, destination }) => !readOnly && !isTemporaryPath(destination))
+      .map(async ({ source, destination }) => ({
+        source,
+        isEmpty: await isEmpty(source),
+        moves: named.includes(destination),
+      })),
+  );
+}
+
+function isVolatile(
+  { binds }: ContainerSection,
+  { config }: PreparedImage,
+  { volumes = [] }: PreparationRequest,
+): boolean {
+  const mounted = [...volumes, ...binds].map(({ destination }) => resolve("/", destination));
+  return Object.keys(config.Volumes ?? {})
+    .map((path) => resolve("/", path))
+    .some((path) => path !== "/" && !isTemporaryPath(path) && !mounted.includes(path));
+}
+
+/** A path that is missing or cannot be read counts as empty. So do hidden files, which `rm *` leaves. */
+async function isEmpty(path: string): Promise<boolean> {
+  try {
+    const entry = await stat(path);
+    if (!entry.isDirectory()) return entry.size === 0;
+    for await (const { name } of await opendir(path)) {
+      if (!name.startsWith(".") && name !== "lost+found") return false;
+    }
+    return true;
+  } catch {
+    return true;
+  }
+}
+
+function startIntervalOf({ labels }: ContainerSection, { config }: PreparedImage): number {
+  const given = [
+    Number(labels[START_INTERVAL_LABEL]),
+    (config.Healthcheck?.StartInterval ?? 0) / 1e6,
+  ];
+  return Math.max(START_INTERVAL_MS_MIN, given.find((ms) => ms > 0) ?? START_INTERVAL_MS);
+}
