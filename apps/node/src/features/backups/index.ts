@@ -37,6 +37,10 @@ export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
     pools: poolsFeature,
     projects: projectsFeature,
   },
+  capabilityUsers: {
+    [BACKUP_CAPABILITY]: ({ records }) =>
+      records.backupSettings.size > 0 ? ["the backup settings"] : [],
+  },
   open: openBackups,
 };
 

@@ -50,6 +50,12 @@ export const dataFeature: FeatureDefinition<Data, Needs> = {
   kinds: CHECKPOINT_KINDS,
   constraint: checkpointConstraint,
   needs: { projects: projectsFeature, volumes: volumesFeature },
+  capabilityUsers: {
+    [CHECKPOINT_CAPABILITY]: ({ records }) =>
+      [...records.checkpoint.values()].map(
+        ({ value }) => `a checkpoint of project ${value.project}`,
+      ),
+  },
   open: openData,
 };
 

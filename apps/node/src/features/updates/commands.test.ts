@@ -90,6 +90,8 @@ it("refuses a rollback to a release that lacks a capability in use, and names th
     expect.objectContaining({ diagnostics }),
   );
 
+  expect(capabilityUsers("backups", view)).toEqual(["the backup settings"]);
+
   // A worker needs only the capabilities of its own units.
   machine.worker = true;
   view.records.alertReceiver.clear();
