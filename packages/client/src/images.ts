@@ -18,6 +18,7 @@ import {
   type PostPush,
   type PostRun,
   type PostTag,
+  type ProjectImageQuery,
   type RegistryCa,
   type RegistryCredentials,
   type RunProgress,
@@ -58,8 +59,8 @@ export class ImageClient {
   }
 
   /** Lists the cluster's images, newest first. */
-  list(options?: CallOptions): Promise<ImageInfo[]> {
-    return call(this.#connection, "GET /flotilla/v1/images", options);
+  list({ project, ...options }: CallOptions & ProjectImageQuery = {}): Promise<ImageInfo[]> {
+    return call(this.#connection, "GET /flotilla/v1/images", { ...options, query: { project } });
   }
 
   /** Returns an image by tag, digest or digest prefix. Rejects with `not-found`. */
@@ -80,12 +81,12 @@ export class ImageClient {
   }
 
   /** Copies an image from a registry to the cluster. */
-  pull(body: PostPull, options?: ProgressOptions): Promise<ImageInfo[]> {
+  pull(body: PostPull, options?: ProgressOptions & ProjectImageQuery): Promise<ImageInfo[]> {
     return this.#follow("POST /flotilla/v1/images/pull", { body }, options);
   }
 
   /** Copies an image to a registry. The result has the digest that the registry knows it by. */
-  push(body: PostPush, options?: ProgressOptions): Promise<ImageInfo[]> {
+  push(body: PostPush, options?: ProgressOptions & ProjectImageQuery): Promise<ImageInfo[]> {
     return this.#follow("POST /flotilla/v1/images/push", { body }, options);
   }
 
@@ -93,7 +94,7 @@ export class ImageClient {
   build(
     body: PostBuild,
     context: AsyncIterable<Uint8Array>,
-    options?: ProgressOptions,
+    options?: ProgressOptions & ProjectImageQuery,
   ): Promise<ImageInfo[]> {
     return this.#follow("POST /flotilla/v1/images/build", { body, upload: context }, options);
   }
@@ -186,11 +187,11 @@ export class ImageClient {
   async #follow<T, E>(
     route: Route,
     input: Pick<Request, "body" | "upload"> & { parameters?: Record<string, string> },
-    { signal, onProgress }: ProgressOptions<E> = {},
+    { signal, onProgress, project }: ProgressOptions<E> & ProjectImageQuery = {},
   ): Promise<T> {
     const { parameters, ...content } = input;
     const method = route.slice(0, route.indexOf(" "));
-    const path = pathOf(route, parameters);
+    const path = pathOf(route, parameters, { project });
     const response = await this.#connection.open({ method, path, signal, ...content });
     return readOutcome(response, onProgress);
   }

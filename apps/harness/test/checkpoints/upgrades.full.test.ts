@@ -196,15 +196,49 @@ describe.runIf(canRunStandby && hasServers)(
         const output = await project.ok("flotilla compose rollback --data --yes");
         console.log(output);
         expect(output).toMatch(/skip +\S+_cache +it has checkpoint: false/);
-        await holds({ app: "11".repeat(4), cache: expect.stringMatching(/^1+21$/), pod: "11" });
+        expect(output).toMatch(/with a part of its data.*\nNot restored: \S+_cache\n$/s);
+        // The job does not run again.
+        await holds({
+          app: `${"11".repeat(3)}1`,
+          cache: expect.stringMatching(/^1+21$/),
+          pod: "11",
+        });
         if (!isLimited)
           expect(project.read("data/log") + project.read("app.db")).toBe("1\n1\n".repeat(2));
         expect((await cluster.api.unit(`${prefix}kinds-nightly.timer`)).desired).toBe("launched");
         await project.ok(`${/To undo it: (.*)/.exec(output)[1]} --yes`);
-        const twice = (count: number) => expect.stringMatching(new RegExp(`^(1+22){${count}}$`));
-        await holds({ app: twice(4), cache: expect.stringMatching(/^1+212$/), pod: twice(1) });
+        await holds({
+          app: expect.stringMatching(/^(1+22){3}12$/),
+          cache: expect.stringMatching(/^1+212$/),
+          pod: expect.stringMatching(/^1+22$/),
+        });
         await project.ok("flotilla compose down -v");
       },
     );
+
+    it("is undone although the project was down before it, and its volumes are gone", async () => {
+      const app = script(
+        "for to in /named /anonymous; do echo $V >>$to/log; done; exec sleep 9999",
+        {
+          env_file: ".env",
+          volumes: ["named:/named", "/anonymous"],
+        },
+      );
+      const model = { services: { app }, volumes: { named: {} } };
+      const project = shellProject(cluster, "gone", model, { ".env": "V=1\n" });
+      await project.ok("flotilla compose up; flotilla compose down");
+      await project.ok("echo V=2 >.env; flotilla compose up --checkpoint; flotilla compose down");
+      const own = (await cluster.api.volumes.list()).filter(({ name }) => name.includes("gone"));
+      expect(own).toHaveLength(2);
+      await cluster.ok("volume", "rm", ...own.map(({ name }) => name));
+      const plan = await project.ok("flotilla compose rollback --data --dry-run 1");
+      expect(plan.match(/^ +restore /gm)).toHaveLength(2);
+      expect(await project.ok("flotilla compose ps -q")).toBe("");
+      const output = await project.ok("flotilla compose rollback --data --yes 1");
+      expect(output).toMatch(/again, with its data.\n$/);
+      const logs = await project.ok("flotilla compose exec -T app cat /named/log /anonymous/log");
+      expect(logs).toBe("1\n".repeat(4));
+      await project.ok("flotilla compose down -v");
+    });
   },
 );

@@ -14,7 +14,7 @@ import {
   startNetworkCluster,
 } from "../network/cluster.js";
 import { buildBase, hasServers } from "./bases.js";
-import { limitedTo, shellProject } from "./project.js";
+import { CALLERS, limitedTo, shellProject } from "./project.js";
 import { script } from "./test-project.js";
 
 /** The client's address, which is outside the cluster. */
@@ -182,7 +182,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
       await cluster.ok("volume", "create", "media");
       const model = (port: number) => ({
         services: {
-          web: script("hostname >/index.html; exec httpd -f -p 80 -h /", {
+          web: script(`hostname >/index.html; echo ${port} >/port; exec httpd -f -p 80 -h /`, {
             ...{ ports: [`${port}:80`], networks: ["default", "proxy"] },
             volumes: ["named:/named", "media:/media", `${host}:/host`],
             "x-flotilla": { machine: "n1" },
@@ -210,12 +210,12 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
       );
       expect(writes.stdout).toBe("named\nlive\n");
       expect((await inCopy(reach)).code).not.toBe(0);
-      expect(await curl(`${cluster.machines[0].ip}:9082`)).toBe("blog-try-web-1\n");
+      expect(await curl(`${cluster.machines[0].ip}:9082`)).toBe("blog-web-1\n");
       expect(
         await inProduction(
-          "ls /named/new 2>&-; for i in 1 2 3 4 5 6; do wget -qO- web; done | uniq",
+          "ls /named/new 2>&-; for i in 1 2 3 4 5 6; do wget -qO- web/port; wget -qO- blog-web-1/port; done | uniq",
         ),
-      ).toBe("blog-web-1\n");
+      ).toBe("9081\n");
       const oneOff = await app.run(
         `flotilla compose -p blog-try run --rm -T web sh -c 'cat /named/new; ${reach}'`,
       );
@@ -230,12 +230,10 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
       expect((await inCopy(`cat /named/new; ${reach}`)).stdout).toBe("copy\noutside");
       expect(await app.ok("flotilla audit")).toMatch(/export\s+blog-try.*copy.from=blog/);
       await app.ok("flotilla compose -p blog-try up --from blog --allow-egress --expire 5s");
-      await waitFor(
-        "the expiry",
-        async () => !(await app.ok("flotilla project ls")).includes("blog-try"),
-        SLOWLY,
-      );
-      expect(await volumesOf("blog-try")).toEqual([]);
+      await waitFor("the expiry", async () => (await volumesOf("blog-try")).length === 0, SLOWLY);
+      const { stderr } = await app.run("flotilla compose -p blog-try up");
+      expect(stderr).toContain("it is a copy of blog that has expired or was removed");
+      await app.ok("flotilla project rm blog-try");
       expect(await app.ok("flotilla config ls; flotilla secret ls")).not.toContain("blog-try");
       expect(await inProduction("cat /named/file")).toBe("live\n");
       await app.ok("flotilla compose down");
@@ -262,6 +260,41 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
       }
       await app.ok("flotilla compose down");
     });
+
+    it.for(CALLERS)(
+      "keeps a project's image until its own user builds, for $caller",
+      async ({ prefix, isLimited }) => {
+        const name = `${prefix}built`;
+        const web = {
+          ...script("exec sleep 1000", { volumes: ["data:/data"] }),
+          image: `localhost/${name}-web`,
+          build: ".",
+        };
+        const model = { services: { web }, volumes: { data: {} } };
+        const app = shellProject(cluster, name, model, {}, { isLimited });
+        const admin = isLimited ? shellProject(cluster, name, model) : app;
+        const source = (version: number) =>
+          `printf 'FROM ${BUSYBOX}\\nENV V=${version}\\n' >Dockerfile`;
+        const versions = () =>
+          app.ok(
+            "flotilla compose up >&2; flotilla compose exec -T web printenv V; flotilla compose run --rm -T web printenv V",
+          );
+        await app.ok(`${source(1)}; flotilla compose up`);
+        await admin.ok(`${source(2)}; flotilla compose -p try-${name} up --build --from ${name}`);
+        expect(await admin.ok(`flotilla compose -p try-${name} exec -T web printenv V`)).toBe(
+          "2\n",
+        );
+        await admin.ok(`flotilla compose -p try-${name} down -v`);
+        expect(await versions()).toBe("1\n1\n");
+        await app.ok(
+          `${source(3)}; flotilla compose up --build --checkpoint; flotilla compose rollback --data --yes`,
+        );
+        expect(await versions()).toBe("1\n1\n");
+        await app.ok(`${source(4)}; flotilla docker build -t localhost/${name}-web .`);
+        expect(await versions()).toBe("4\n4\n");
+        await app.ok("flotilla compose down -v");
+      },
+    );
 
     it("deploys a moved tag, and undoes a bad one with one alert", async () => {
       const image = `${REGISTRY}/notes:stable`;

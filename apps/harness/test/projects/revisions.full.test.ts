@@ -157,8 +157,9 @@ describe.runIf(canRunNetworkCluster)("the revisions of a project", { timeout: 24
     expect(await shop.ok("flotilla project revoke shop --memory")).toMatch(/ports: +80\/tcp/);
     expect((await shop.run("flotilla project rm shop")).stderr).toContain("it has the service");
     await shop.ok("flotilla compose down");
-    expect(await cluster.api.secrets.list("secret")).toEqual([]);
-    const refused = await shop.run("flotilla compose rollback 2");
+    // The next checkpoint would need the variables of the last revision.
+    expect(await cluster.api.secrets.list("secret")).toHaveLength(1);
+    const refused = await shop.run("flotilla compose rollback 6");
     expect(refused.stderr).toMatch(/web: the secret compose.shop.env.web.\w+ no longer exists/);
     expect(await cluster.api.units()).toEqual([]);
     await shop.ok("flotilla token create ci --role deploy --project shop");
@@ -166,6 +167,7 @@ describe.runIf(canRunNetworkCluster)("the revisions of a project", { timeout: 24
     await shop.ok("flotilla token revoke ci");
     expect(await shop.ok("flotilla project rm shop")).toContain("volumes are kept: shop_data");
     expect(await cluster.api.projects.list()).toEqual([]);
+    expect(await cluster.api.secrets.list("secret")).toEqual([]);
     await shop.ok("flotilla compose up db");
     expect(await shop.ok("flotilla compose exec -T db cat /data/rows")).toBe("rows\n");
     expect(await history()).toMatchObject([{ revision: 1 }]);

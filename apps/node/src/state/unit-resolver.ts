@@ -11,6 +11,8 @@ export interface Submitter {
   readonly alongside?: ReadonlyMap<string, UnitModel | undefined>;
   /** The source project, if that deployment is of a copy. Its record may not say so yet. */
   readonly copyOf?: string | undefined;
+  /** Returns the digest that the deployment was planned with for an image reference. */
+  readonly digestOf?: ((reference: string) => string | undefined) | undefined;
 }
 
 /** Checks a limited caller's file. `resolve` pins it, and the result is the file to store. */

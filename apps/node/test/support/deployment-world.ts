@@ -14,7 +14,7 @@ import { ProjectWriter } from "../../src/features/projects/project-writer.js";
 import { RevisionLog } from "../../src/features/projects/revisions/revision-log.js";
 import { RestartController } from "../../src/features/restarts/controller/restart-controller.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
-import { launchOf } from "../../src/state/launch.js";
+import { isFinished, launchOf } from "../../src/state/launch.js";
 import { digestOf, startImageState } from "./image-state.js";
 
 export const ADMIN = { kind: "user", role: "admin", name: "admin" };
@@ -49,7 +49,7 @@ export async function startWorld() {
   const planner = new ClusterPlanner(view, models);
   const confinement = new Confinement({ ...state, ownership });
   const clock = { ms: 0 };
-  const tags = { base: IMAGE };
+  const tags = { base: IMAGE, digestOf: (..._request) => tags.base };
   const pin = async ({ pins, model }) => {
     const key = "image:localhost/base:latest";
     return model.container ? { [key]: pins[key] ?? tags.base } : {};
@@ -60,7 +60,7 @@ export async function startWorld() {
     deployments: new DeploymentLog(state),
     reader: new ProjectReader({ view, models, planner, ownership }),
     resolvers: [pin, confinement.resolver],
-    digestOf: () => tags.base,
+    digestOf: (...request) => tags.digestOf(...request),
     log: pino({ level: "silent" }),
     now: () => clock.ms,
   };
@@ -124,6 +124,9 @@ export async function startWorld() {
     if (launch === undefined) return { ...down, launched: false, changedAt: 0 };
     const { content } = view.units.get(name).value;
     const [, version, kind] = /V=(\d+) ACT=(\w+)/.exec(content);
+    if (!runs.has(name) && isFinished(view, name)) {
+      return { ...down, launched: true, changedAt: 0, ended: launch, done: true };
+    }
     if (!runs.has(name)) {
       runs.set(name, { launch, sinceMs: clock.ms });
       events.push(`start ${short(name)} v${version}`);

@@ -58,4 +58,6 @@ export interface CheckpointInfo {
   readonly pausedMs: number;
   /** Its volumes and host paths. */
   readonly data: readonly string[];
+  /** Present if it cannot be restored now. It says why. */
+  readonly problem?: string;
 }

@@ -203,6 +203,12 @@ export interface DiffQuery {
   readonly machine?: string;
 }
 
+/** Acts for a Compose project, in which a tag may stand for another image than in the cluster. */
+export interface ProjectImageQuery {
+  /** The project's name. Its builds and pulls do not change what other projects deploy. */
+  readonly project?: string;
+}
+
 /** The images to export. */
 export interface ImageArchiveQuery {
   /** Tags or digests, separated by commas. */
@@ -274,7 +280,7 @@ export type RunEvent =
 /** Routes for container images. `:reference` is a tag, a digest or a unique digest prefix. */
 export interface ImageRoutes {
   /** The cluster's images, newest first. */
-  "GET /flotilla/v1/images": { role: "read"; gives: ImageInfo[] };
+  "GET /flotilla/v1/images": { role: "read"; query: ProjectImageQuery; gives: ImageInfo[] };
   /** One image with its configuration. */
   "GET /flotilla/v1/images/:reference": { role: "read"; gives: ImageDetail };
   /** An image's build steps, newest first. */
@@ -295,6 +301,7 @@ export interface ImageRoutes {
   /** Copies an image from a registry to the cluster. */
   "POST /flotilla/v1/images/pull": {
     role: "deploy";
+    query: ProjectImageQuery;
     takes: PostPull;
     gives: ImageEvent;
     stream: "application/x-ndjson";
@@ -302,6 +309,7 @@ export interface ImageRoutes {
   /** Copies an image from the cluster to a registry. */
   "POST /flotilla/v1/images/push": {
     role: "deploy";
+    query: ProjectImageQuery;
     takes: PostPush;
     gives: ImageEvent;
     stream: "application/x-ndjson";
@@ -309,6 +317,7 @@ export interface ImageRoutes {
   /** Builds an image. The body is the options as one line of JSON, then the context as a tar. */
   "POST /flotilla/v1/images/build": {
     role: "deploy";
+    query: ProjectImageQuery;
     takes: PostBuild;
     upload: "application/octet-stream";
     gives: ImageEvent;

@@ -15,7 +15,9 @@ const COLUMNS: Columns<ProjectRevision> = {
       `${restores ? `${cause} to ${restores}` : cause}${withData ? " with data" : ""}${outcome ? ` (${outcome})` : ""}`,
     ),
   checkpoint: ({ checkpoint }) =>
-    checkpoint ? `${bytes(checkpoint.sizeBytes)} at ${shortTime(checkpoint.at)}` : "",
+    checkpoint
+      ? `${bytes(checkpoint.sizeBytes)} at ${shortTime(checkpoint.at)}${checkpoint.problem ? " (cannot be restored)" : ""}`
+      : "",
   services: ({ services, changed }, full) => {
     const shown = services.filter(({ service }) => full || changed.includes(service));
     const removed = changed.filter((name) => !services.some(({ service }) => service === name));
@@ -32,6 +34,9 @@ export async function history(invocation: Invocation): Promise<void> {
   const hasCheckpoints = revisions.some(({ checkpoint }) => checkpoint);
   const shown = Object.keys(COLUMNS).filter((name) => name !== "checkpoint" || hasCheckpoints);
   await output.show(revisions, (all) => rowsText(all, COLUMNS, shown, output));
+  for (const { revision, checkpoint: { problem } = {} } of revisions) {
+    if (problem) invocation.context.warn(printable(`warning: checkpoint ${revision}: ${problem}`));
+  }
 }
 
 function serviceText({ service, image, digest, replicas = 1 }: RevisionService): string {

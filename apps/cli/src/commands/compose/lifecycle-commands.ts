@@ -60,6 +60,7 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     )
     .option("-d, --detach", "do not wait until the services are healthy")
     .option("--data", "also restore the revision's checkpoint; the replaced data is kept")
+    .option("--dry-run", "print the plan, and change nothing")
     .option("--revert-protection", "also restore the passwords and other protection of its routes")
     .option("-y, --yes", "do not ask before --data discards writes")
     .action(action(async () => (await import("./rollback.js")).rollback));

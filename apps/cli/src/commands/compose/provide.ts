@@ -36,7 +36,7 @@ export async function provideService(
   const [stored, machines, images, units, states] = await Promise.all([
     StoredFiles.open(api, original.name),
     api.machines(),
-    api.images.list(),
+    api.images.list({ project: original.name }),
     api.units(),
     api.states(),
   ]);
@@ -68,7 +68,10 @@ export async function provideService(
   await api.projects.addResources(project.name, resourcesOf(project, [oneOff])).catch(ifAbsent);
   // Another service may be the one that builds the image.
   const users = services.filter(({ image }) => image.reference === service.image.reference);
-  await fetchImages(invocation, planImages(users, images, options), users, options);
+  await fetchImages(invocation, planImages(users, images, options), users, {
+    ...options,
+    project: project.name,
+  });
   await stored.store(service.files);
   const binds = await data.binds([service]);
   for (const { action, isShared, isWritable, isFile, shown } of binds) {

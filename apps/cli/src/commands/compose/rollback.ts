@@ -25,6 +25,7 @@ import { servicesText } from "./up/plan-text.js";
 export interface RollbackOptions {
   readonly detach?: boolean;
   readonly data?: boolean;
+  readonly dryRun?: boolean;
   readonly revertProtection?: boolean;
   readonly yes?: boolean;
 }
@@ -33,14 +34,20 @@ export interface RollbackOptions {
 export async function rollback(
   invocation: Invocation,
   [given]: readonly (string | undefined)[],
-  { detach = false, data = false, revertProtection = false, yes = false }: RollbackOptions,
+  {
+    detach = false,
+    data = false,
+    dryRun = false,
+    revertProtection = false,
+    yes = false,
+  }: RollbackOptions,
 ): Promise<void> {
   const { context } = invocation;
   const { api, output } = context;
   const body = given === undefined ? {} : { revision: numberOption("REVISION", given) };
   const project = await projectNameOf(invocation);
   if ((await deploymentsOn(api, project)) === undefined) {
-    if (data) throw needsNewerManagers("--data");
+    if (data || dryRun) throw needsNewerManagers(data ? "--data" : "--dry-run");
     return (await olderManagers()).rollback(context, project, body, detach);
   }
   const request = {
@@ -48,6 +55,11 @@ export async function rollback(
     ...body,
     ...(revertProtection && { revertProtection }),
   } as const;
+  if (dryRun) {
+    const plan = await api.deployments.plan(project, { ...request, ...(data && { data }) });
+    printWarnings(context, plan);
+    return output.show(plan, () => (data ? dataPlanText(project, plan) : planText(project, plan)));
+  }
   if (data) return rollbackData(context, project, { ...request, data }, { detach, yes });
   const submitted = await submitInTurn(context, project, request);
   const result = resultOf(submitted);
@@ -65,7 +77,7 @@ export async function rollback(
   await follow(context, submitted);
   const text = `Project ${project} runs revision ${restores} again. The data in volumes was not rolled back.\n`;
   const isKept = (await api.projects.revisions(project)).some(
-    (one) => one.revision === restores && one.checkpoint,
+    (one) => one.revision === restores && one.checkpoint && !one.checkpoint.problem,
   );
   const advice = `To restore it too: flotilla compose -p ${project} rollback --data ${restores}\n`;
   await output.show(result, () => text + (isKept ? advice : ""));
@@ -80,18 +92,7 @@ async function rollbackData(
 ): Promise<void> {
   const { api, output } = context;
   const plan = await api.deployments.plan(project, request);
-  const { restores, restoresData: { at = 0, data = [], omitted = [] } = {} } = plan;
-  const rows = data.map((one) => ["restore", nameOf(one), `on ${one.machineName}`]);
-  const text = [
-    `Plan for restoring revision ${restores} of project ${project} with its data:\n`,
-    servicesText(
-      plan.services.filter(({ action }) => action !== "restart"),
-      [],
-      [...rows, ...omitted.map(omittedRow)],
-    ),
-    `All containers stop meanwhile. Everything that was written to the restored data since ${shortTime(at)} is discarded.\n`,
-    `The replaced data is kept as the checkpoint of revision ${plan.checkpoint?.revision}.\n`,
-  ].join("");
+  const text = dataPlanText(project, plan);
   // The question must not come without its subject, even with -o json.
   if (yes) await output.say(text);
   else process.stderr.write(text);
@@ -105,12 +106,43 @@ async function rollbackData(
   }
   const submitted = await submitInTurn(context, project, request, yes ? undefined : plan.digest);
   const { checkpointOf } = submitted.deployment;
-  const result = { ...resultOf(submitted), undo: checkpointOf };
-  const advice = `To undo it: flotilla compose -p ${project} rollback --data ${checkpointOf}\n`;
+  const { omitted = [] } = submitted.plan.restoresData ?? {};
+  const result = {
+    ...resultOf(submitted),
+    undo: checkpointOf,
+    ...(omitted.length > 0 && { omitted }),
+  };
+  const undo = `To undo it: flotilla compose -p ${project} rollback --data ${checkpointOf}\n`;
+  const names = printable(omitted.map(({ name }) => name).join(", "));
+  const advice = (checkpointOf ? undo : "") + (names ? `Not restored: ${names}\n` : "");
   if (detach) return output.show(result, () => advice);
   await follow(context, submitted);
-  const done = `Project ${project} runs revision ${result.restores} again, with its data.\n`;
+  const what = names ? "a part of its data" : "its data";
+  const done = `Project ${project} runs revision ${result.restores} again, with ${what}.\n`;
   await output.show(result, () => done + advice);
+}
+
+function planText(project: string, { restores, services }: DeploymentPlan): string {
+  if (services.every(({ action }) => action === "none")) {
+    return `Project ${project} already runs revision ${restores}.\n`;
+  }
+  return `Plan for restoring revision ${restores} of project ${project}:\n${servicesText(services)}`;
+}
+
+function dataPlanText(project: string, plan: DeploymentPlan): string {
+  const { restores, restoresData: { at = 0, data = [], omitted = [] } = {} } = plan;
+  const rows = data.map((one) => ["restore", nameOf(one), `on ${one.machineName}`]);
+  const kept = plan.checkpoint?.revision;
+  return [
+    `Plan for restoring revision ${restores} of project ${project} with its data:\n`,
+    servicesText(
+      plan.services.filter(({ action }) => action !== "restart"),
+      [],
+      [...rows, ...omitted.map(omittedRow)],
+    ),
+    `All containers stop meanwhile. Everything that was written to the restored data since ${shortTime(at)} is discarded.\n`,
+    kept ? `The replaced data is kept as the checkpoint of revision ${kept}.\n` : "",
+  ].join("");
 }
 
 function printWarnings({ warn }: Context, { warnings }: DeploymentPlan): void {

@@ -43,7 +43,7 @@ export async function pull(
 ): Promise<void> {
   const { context, environment } = invocation;
   const { project, services } = await selectImages(invocation, names, options);
-  const known = await context.api.images.list();
+  const known = await context.api.images.list({ project: project.name });
   const done = new Set<string>();
   let hasFailed = false;
   for (const { service, image } of services) {
@@ -61,7 +61,11 @@ export async function pull(
     if (skip && !options.quiet) context.warn(printable(`Skipped ${service}: ${skip}`));
     if (skip || done.has(reference)) continue;
     done.add(reference);
-    const settings = { quiet: options.quiet === true, ...(platform && { platform }) };
+    const settings = {
+      project: project.name,
+      quiet: options.quiet === true,
+      ...(platform && { platform }),
+    };
     await transfer(
       muted(invocation, options).context,
       environment,
@@ -85,7 +89,7 @@ export async function build(
   options: BuildOptions,
 ): Promise<void> {
   const selection = { includeDeps: options.withDependencies, quiet: options.quiet };
-  const { services } = await selectImages(invocation, names, selection);
+  const { project, services } = await selectImages(invocation, names, selection);
   const args = assignments(options.buildArg, invocation.environment);
   const withFlags = (plan: BuildPlan): BuildPlan => ({
     ...plan,
@@ -103,6 +107,7 @@ export async function build(
     ([reference, { service }]) => ({ action: "build", reference, services: [service] }) as const,
   );
   await fetchImages(muted(invocation, options), actions, [...builders.values()], {
+    project: project.name,
     ...(options.pull && { pull: "always" }),
     ...(options.quiet && { quiet: true }),
   });
@@ -117,7 +122,7 @@ export async function push(
   options: TransferOptions & { readonly ignorePushFailures?: boolean },
 ): Promise<void> {
   const { context, environment } = muted(invocation, options);
-  const { services } = await selectImages(invocation, names, options);
+  const { project, services } = await selectImages(invocation, names, options);
   const tags = new Set<string>();
   for (const { service, image } of services) {
     const own = (image.build?.tags ?? []).filter((tag) => !isLocal(tag));
@@ -129,12 +134,13 @@ export async function push(
     for (const tag of own) tags.add(tag);
   }
   for (const tag of tags) {
-    await transfer(context, environment, "push", tag, { quiet: options.quiet === true }).catch(
-      (error: unknown) => {
-        if (!options.ignorePushFailures) throw error;
-        context.warn(errorText(toCliError(error)));
-      },
-    );
+    await transfer(context, environment, "push", tag, {
+      project: project.name,
+      quiet: options.quiet === true,
+    }).catch((error: unknown) => {
+      if (!options.ignorePushFailures) throw error;
+      context.warn(errorText(toCliError(error)));
+    });
   }
 }
 

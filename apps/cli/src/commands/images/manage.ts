@@ -12,9 +12,14 @@ export async function transfer(
   environment: Environment,
   direction: "pull" | "push",
   reference: string,
-  options: { readonly platform?: string; readonly skipVerify?: boolean; readonly quiet?: boolean },
+  options: {
+    readonly platform?: string;
+    readonly skipVerify?: boolean;
+    readonly quiet?: boolean;
+    readonly project?: string;
+  },
 ): Promise<void> {
-  const { platform, skipVerify, quiet = false } = options;
+  const { platform, skipVerify, project, quiet = false } = options;
   const credentials = await credentialsFor([reference], environment, context);
   using progress = new TransferProgress(process.stderr, { quiet });
   const body = {
@@ -23,7 +28,10 @@ export async function transfer(
     ...(platform !== undefined && { platform }),
     ...(skipVerify && { skipVerify }),
   };
-  const images = await context.api.images[direction](body, progress);
+  const images = await context.api.images[direction](body, {
+    onProgress: progress.onProgress,
+    ...(project && { project }),
+  });
   await showImages(context, direction === "pull" ? "Pulled" : "Pushed", images, quiet);
 }
 

@@ -21,13 +21,16 @@ export interface LocalBuild {
   readonly source: LocalContextOptions;
   readonly environment: Environment;
   readonly progress: Pick<TransferProgress, "count" | "onProgress">;
+  /** The Compose project that builds the image. */
+  readonly project?: string | undefined;
 }
 
 /** Builds an image, and sends only the files that have changed since the last build of its context. */
 export async function sendBuild(api: Client, build: LocalBuild): Promise<ImageInfo[]> {
-  const { body, source, environment, progress } = build;
+  const { body, source, environment, progress, project } = build;
+  const options = { onProgress: progress.onProgress, ...(project && { project }) };
   const send = (request: PostBuild, tar: AsyncIterable<Uint8Array>): Promise<ImageInfo[]> =>
-    api.images.build(request, progress.count("sending the context", tar), progress);
+    api.images.build(request, progress.count("sending the context", tar), options);
   const file = recordPath(source, environment);
   async function sendChanges(previous: UploadedContext | undefined): Promise<ImageInfo[]> {
     const { contextCache, tar, uploaded } = await packChanges(source, previous);

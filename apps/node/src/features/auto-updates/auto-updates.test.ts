@@ -3,9 +3,12 @@ import { describe, expect, it } from "vitest";
 import { startCheckpointWorld } from "../../../test/support/checkpoint-world.js";
 import { IMAGE, service } from "../../../test/support/deployment-world.js";
 import { digestOf } from "../../../test/support/image-state.js";
+import { withImages } from "../../../test/support/image-world.js";
 import { resolveUnit } from "../../state/unit-resolver.js";
 import { projectData } from "../deployments/checkpoints/project-data.js";
 import { describeDeployment } from "../deployments/progress.js";
+import { pinnedImages } from "../images/pins.js";
+import { imageTags } from "../images/tags.js";
 import { isDue, judge } from "./decisions.js";
 import { autoUpdateFindings } from "./findings.js";
 import { Updater } from "./updater.js";
@@ -18,30 +21,33 @@ const HOUR_MS = 3_600_000;
 function app(name: string, setting?: string, more = {}) {
   const one = service(name, { lines: "HealthCmd=true", ...more });
   const line = setting ? `AutoUpdate=${setting}\n` : "";
-  return { ...one, content: one.content.replace("localhost/base", TAG) + line };
+  return { ...one, content: one.content.replace("localhost/base", `${TAG}\nPull=missing`) + line };
 }
 
-/** `registry.digest` is the registry's tag, and `tags.base` the cluster's. */
+/** `registry.digest` is the registry's tag. `registry.contents` has the digests whose images are another's. */
 async function startWatching(services, more = {}) {
-  const world = await startCheckpointWorld();
-  for (const digest of [SECOND, THIRD])
-    await world.put("image", digest, { platforms: [], size: 1 });
-  world.resolvers[0] = async ({ pins, content }) =>
-    content.includes(TAG) ? { [`image:${TAG}`]: pins[`image:${TAG}`] ?? world.tags.base } : {};
+  const world = await withImages(await startCheckpointWorld());
+  await world.pushImage(TAG, IMAGE);
   await world.up(services, more);
   world.write("one");
-  const registry = { digest: IMAGE, checks: 0, error: undefined };
-  const tags = {
-    async latest() {
+  const registry = { digest: IMAGE, checks: 0, error: undefined, contents: {} };
+  const tags = imageTags({
+    view: world.view,
+    writer: world.images,
+    imagesOf: () => undefined,
+    async askRegistry() {
       registry.checks++;
       if (registry.error) throw registry.error;
-      return registry.digest;
+      return { digest: registry.digest };
     },
-    pull: async () => (world.tags.base = registry.digest),
-    async move(_, from, to) {
-      if (world.tags.base === from) world.tags.base = to;
-    },
-  };
+    manifestsOf: async (_, digest) => [
+      { platform: "linux/amd64", digest: registry.contents[digest] ?? digest },
+      { platform: "linux/s390x", digest },
+    ],
+    cluster: () => ({
+      pull: ({ reference }) => world.pushImage(undefined, reference.split("@")[1]),
+    }),
+  });
   let nowMs = Date.UTC(2030, 0, 1, 0, 10);
   const deploymentsOf = (project) =>
     world.deployments.list(project).map((one) => describeDeployment(one, world));
@@ -70,7 +76,7 @@ async function startWatching(services, more = {}) {
     );
   }
   const digests = () =>
-    new Set(Object.values(world.files()).flatMap((one) => /sha256:\w+/.exec(one)?.[0] ?? []));
+    new Set(Object.values(world.files()).flatMap((one) => pinnedImages(one).get(TAG) ?? []));
   /** Fails the first container that starts with this digest, before it is healthy. */
   const failing = (digest: string) => async () => {
     const { content, hash } = world.view.units.get("shop-web@1.service").value;
@@ -103,6 +109,7 @@ describe("automatic updates", () => {
     expect([world.digests(), world.findings()]).toEqual([new Set([SECOND]), []]);
     await world.deploy({ action: "rollback" });
     await world.nextHour();
+    await world.up([web]);
     expect(world.digests()).toEqual(new Set([IMAGE]));
   });
 
@@ -111,7 +118,11 @@ describe("automatic updates", () => {
     world.registry.digest = SECOND;
     await world.nextHour(world.failing(SECOND));
     await world.nextHour();
-    expect([world.digests(), world.tags.base, world.events]).toEqual([new Set([IMAGE]), IMAGE, []]);
+    expect([world.digests(), world.nextDigest(TAG), world.events]).toEqual([
+      new Set([IMAGE]),
+      IMAGE,
+      [],
+    ]);
     expect(world.findings()).toMatchObject([
       { severity: "error", where: "project shop", what: expect.stringContaining("was restored") },
     ]);
@@ -139,6 +150,20 @@ describe("automatic updates", () => {
     ]);
   });
 
+  it("compare only the images of the cluster's platforms", async () => {
+    const world = await startWatching([app("web", "hourly")]);
+    const FOURTH = digestOf("4");
+    world.registry.contents = { [SECOND]: IMAGE, [FOURTH]: THIRD };
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect([world.events, world.findings()]).toEqual([[], []]);
+    world.registry.digest = THIRD;
+    await world.nextHour(world.failing(THIRD));
+    world.registry.digest = FOURTH;
+    await world.nextHour();
+    expect([world.events, world.findings()]).toMatchObject([[], [{ code: "auto-update-failed" }]]);
+  });
+
   it("only report with notify, and report a registry that fails", async () => {
     const world = await startWatching([app("web", "notify hourly"), app("api", "hourly")]);
     world.registry.error = new Error("no route");
@@ -146,7 +171,7 @@ describe("automatic updates", () => {
     expect(world.findings()).toMatchObject([{ code: "auto-update-blocked" }]);
     Object.assign(world.registry, { error: undefined, digest: SECOND });
     await world.nextHour();
-    expect([world.digests(), world.tags.base]).toEqual([new Set([IMAGE]), IMAGE]);
+    expect([world.digests(), world.nextDigest(TAG)]).toEqual([new Set([IMAGE]), IMAGE]);
     expect(world.findings()).toMatchObject([{ code: "image-update-available" }]);
   });
 
@@ -155,7 +180,7 @@ describe("automatic updates", () => {
     world.resolvers.push(() => Promise.reject(new Error("it is not signed")));
     world.registry.digest = SECOND;
     await world.nextHour();
-    expect([world.digests(), world.tags.base]).toEqual([new Set([IMAGE]), IMAGE]);
+    expect([world.digests(), world.nextDigest(TAG)]).toEqual([new Set([IMAGE]), IMAGE]);
     expect(world.findings()).toMatchObject([{ code: "auto-update-blocked" }]);
     world.resolvers.pop();
     await world.nextHour();

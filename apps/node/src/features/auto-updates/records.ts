@@ -7,8 +7,10 @@ const ImageSchema = fields({
   checkedAt: v.number(),
   /** The last check that has failed since then. */
   failedAt: v.exactOptional(v.number()),
-  /** The digests that were deployed already, oldest first. None is deployed twice. */
+  /** The digests and contents that were deployed already, oldest first. None is deployed twice. */
   tried: v.array(v.string()),
+  /** The contents of the digests of the last check, so that the next one needs only a HEAD request. */
+  contents: v.exactOptional(v.record(v.string(), v.string())),
   /** It is reported while the services have the digest `pinned`. */
   notice: v.exactOptional(
     fields({

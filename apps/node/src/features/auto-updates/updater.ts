@@ -31,7 +31,7 @@ export interface UpdaterOptions
   readonly signal: AbortSignal;
 }
 
-const TRIED_MAX = 20;
+const TRIED_MAX = 40;
 
 /**
  * Takes the next step of one project's automatic updates. An attempt is stored before anything
@@ -81,19 +81,24 @@ export class Updater {
     const { failedAt: _, notice, ...known } = record.images[reference]!;
     const save = (image: ImageRecord): Promise<void> =>
       this.#write(withImage(record, reference, image));
-    const checked = { ...known, checkedAt: now() };
     const isFailure = notice?.code === "auto-update-failed";
     let digest: string;
+    let contents: Record<string, string>;
     try {
       digest = await tags.latest(reference, this.#caller(watch), signal);
+      contents = await this.#contents(watch, digest, known.contents);
     } catch (error) {
       signal.throwIfAborted();
       const blocked = blockedNotice(watch, `cannot check the tag: ${messageOf(error)}`);
       return save({ ...known, failedAt: now(), notice: isFailure ? notice : blocked });
     }
+    const checked = { ...known, contents, checkedAt: now() };
+    const content = contents[digest] ?? digest;
+    const isTried = known.tried.includes(digest) || known.tried.includes(content);
     // A failed version that is still deployed remains a problem, whatever the registry has.
-    const lasting = isFailure && [digest, pinned].includes(notice.digest) ? { notice } : {};
-    if (digest === pinned || known.tried.includes(digest)) return save({ ...checked, ...lasting });
+    const lasting = isFailure && (isTried || notice.digest === pinned) ? { notice } : {};
+    if (isTried || content === (contents[pinned] ?? pinned))
+      return save({ ...checked, ...lasting });
     if (watch.notify)
       return save({ ...checked, notice: availableNotice(this.#project, watch, digest) });
     const units = watch.groups.flatMap((group) => Object.entries(group.units));
@@ -105,6 +110,24 @@ export class Updater {
       return this.#update(withImage(record, reference, checked), watch, digest, groups);
     const blocked = blockedNotice(watch, `${unhealthy} is not healthy`);
     return save({ ...known, failedAt: now(), notice: blocked, ...lasting });
+  }
+
+  /** Returns what the deployed and the newest digest have for the cluster's platforms. */
+  async #contents(
+    watch: Watch,
+    digest: string,
+    known: Readonly<Record<string, string>> = {},
+  ): Promise<Record<string, string>> {
+    const { tags, signal } = this.#options;
+    const { reference, pinned } = watch;
+    if (digest === pinned) return {};
+    const contentOf = async (one: string): Promise<string> =>
+      known[one] ?? tags.contentOf(reference, one, this.#caller(watch), signal);
+    // The registry may have deleted the deployed index.
+    return {
+      [digest]: await contentOf(digest),
+      [pinned]: await contentOf(pinned).catch(() => pinned),
+    };
   }
 
   async #update(
@@ -138,8 +161,7 @@ export class Updater {
     await this.#write({ ...record, attempt });
     try {
       const caller = this.#caller(attempt);
-      if ((await tags.pull(reference, caller, signal)) !== digest)
-        throw new Error("the tag has moved again");
+      await tags.pull(reference, digest, caller, signal);
       const at = this.#options.now();
       const recourse = recourseOf(updated, dataOf(project), at);
       await this.#write({ ...record, attempt: { ...attempt, at, recourse } });
@@ -148,6 +170,7 @@ export class Updater {
         services: [...services.updated, ...services.dependants],
         checkpoint: true,
         isUnattended: true,
+        images: { [reference]: digest },
         stopFirst: recourse.type === "data" ? recourse.stopFirst : [],
       } as const;
       await deployer.submit(project, attempt.id, { request, after }, caller);
@@ -184,23 +207,27 @@ export class Updater {
       const why = `its rollback was refused: ${error.message}`;
       return this.#finish(record, attempt, { type: "kept", cause: verdict.cause, why });
     }
-    // An `up` may be waiting for the rollback.
-    await this.#pointTag(attempt, attempt.previous);
   }
 
   async #finish(record: AutoUpdateRecord, attempt: Attempt, verdict: Verdict): Promise<void> {
-    const { deploymentsOf, log, now } = this.#options;
+    const { deploymentsOf, tags, log, now } = this.#options;
     const { reference, digest, previous, id } = attempt;
     const project = this.#project;
     const watches = watchesOf(deployedGroups(project, this.#options));
     const { pinned = previous } = watches.find((one) => one.reference === reference) ?? {};
-    // A service that waited for a failed job still has the old digest, but its data may be migrated.
-    await this.#pointTag(attempt, verdict.type === "kept" ? digest : pinned);
+    const isCurrent = deploymentsOf(project).at(-1)?.id === id;
+    if (verdict.type === "updated" && isCurrent) {
+      await tags.publish(reference, digest, project, this.#caller(attempt));
+    }
     const { notice: _notice, ...known } = record.images[reference]!;
     const [update, undo] = [id, `${id}-undo`].map((one) =>
       deploymentsOf(project).find((d) => d.id === one),
     );
-    const tried = { ...known, tried: [...known.tried, digest].slice(-TRIED_MAX) };
+    const content = known.contents?.[digest] ?? digest;
+    const tried = {
+      ...known,
+      tried: [...new Set([...known.tried, digest, content])].slice(-TRIED_MAX),
+    };
     const facts = { project, reference, digest, pinned, update, undo, attempt };
     const image =
       verdict.type === "unchanged"
@@ -209,20 +236,6 @@ export class Updater {
     const { attempt: _attempt, ...rest } = record;
     await this.#write(withImage(rest, reference, image));
     log.info({ project, reference, digest, result: verdict.type }, "automatic update ended");
-  }
-
-  /** `up` deploys what the cluster's tag names, so that must be the version which fits the data. */
-  async #pointTag(attempt: Attempt, to: string): Promise<void> {
-    const { view, models, ownership, tags } = this.#options;
-    const { reference, digest, previous, isConfined } = attempt;
-    const isWanted = [...view.units].some(
-      ([name, { value }]) =>
-        value.content.includes(`image:${reference} ${digest}`) &&
-        models.get(name, value).compose?.project !== this.#project &&
-        ownership.ownerOf("unit", name) !== this.#project,
-    );
-    if (to !== digest && (to !== previous || (isWanted && !isConfined))) return;
-    await tags.move(reference, to === digest ? previous : digest, to, this.#caller(attempt));
   }
 
   #recourse({ recourse, updated = [], at = 0 }: Attempt): Recourse {

@@ -54,6 +54,8 @@ export const CheckpointSchema = fields({
   at: v.number(),
   pausedMs: v.number(),
   parts: v.array(PartSchema),
+  /** The units that were launched at that instant. The data has the results of the completed ones. */
+  units: v.exactOptional(v.record(v.string(), v.picklist(["launched", "completed"]))),
   /** Data that is prepared for other volumes or paths. Each target is removed once it is settled. */
   staged: v.exactOptional(
     fields({

@@ -63,7 +63,12 @@ export async function admit(
     Object.entries(program.files).map(async ([name, given]) => {
       const content = recreated.includes(name) ? withRecreateMark(given, id) : given;
       checkUnit(parseUnitName(name), content);
-      const submitter = { project: caller.project, alongside, copyOf: copy?.record?.from };
+      const submitter = {
+        project: caller.project,
+        alongside,
+        copyOf: copy?.record?.from,
+        digestOf: state.digestOf,
+      };
       const warn = (line: string): void => void warnings.add(line);
       return [name, await resolveUnit(resolvers, name, content, warn, submitter)] as const;
     }),

@@ -5,13 +5,15 @@ import { describeError } from "../../api/http-errors.js";
 import { NodeError } from "../../errors.js";
 import { isThere, unchanged } from "../../state/registry.js";
 import type { FeatureContext } from "../feature.js";
-import type { Images } from "../images/index.js";
+import { type Images, setProjectTags, type TagDigests } from "../images/index.js";
 import { checkDefinitions, type Projects } from "../projects/index.js";
 import { type AdmissionOptions, admit, type Candidate } from "./admission.js";
+import { keepLastFiles } from "./checkpoints/last-files.js";
 import { chooseCheckpoint, isSamePolicy, withData } from "./checkpoints/plan/index.js";
 import { putOps } from "./controller/write-steps.js";
 import { planCopy, saveCopy, withCopy } from "./copies/plan-copy.js";
 import type { DeploymentLog, Reservation, StoredDeployment } from "./deployment-log.js";
+import { chosenDigest, tagScope, tagsToSet, withTagsInCommit } from "./image-tags.js";
 import { ownedVolumes } from "./owned-volumes.js";
 import { type PlanRequest, planDeployment } from "./plan/index.js";
 import type { ProjectState } from "./plan/project-state.js";
@@ -168,11 +170,14 @@ export class Deployer {
     const asked = given.action === "rollback" ? await this.#target(project, given) : given;
     const copy = await planCopy(project, asked, caller, this.#options);
     const { request } = copy;
+    const scope = await tagScope(project, copy.record, this.#options);
+    const { images = {} } = given.action === "up" ? given : {};
     const state: ProjectState = {
       project,
       units: reader.units(project, { isLimited: caller.project !== undefined }),
       volumes: request.action === "down" ? ownedVolumes(project, this.#options) : new Map(),
-      digestOf: (reference) => digestOf(reference, caller),
+      digestOf: (reference) =>
+        chosenDigest(images, reference) ?? digestOf(reference, caller, scope),
       boundsOf: (template) => view.records.autoscaler.get(template)?.value.policy,
       incomingFile(unit) {
         const { phase, hash = "", contents } = view.rollouts.get(unit)?.value ?? {};
@@ -211,14 +216,20 @@ export class Deployer {
     const { deployments, writer, revisions, ownership } = this.#options;
     const { project, id } = stored;
     const { request, caller } = candidate;
-    const { program, warnings } = await admit(candidate, this.#options);
+    const { program: admitted, warnings } = await admit(candidate, this.#options);
+    const images = tagsToSet(candidate, admitted, this.#options.view);
+    const committing = withTagsInCommit(admitted, images);
+    const program = committing ?? admitted;
     // Only for an `up` do all clients show the plan first.
     if (request.action !== "up") warnings.push(...program.plan.warnings);
     const { services, restores } = program.plan;
     const checkpointOf = program.plan.checkpoint?.revision;
     const isRevision =
       /^(up|rollback)$/.test(request.action) &&
-      (!!checkpointOf || services.some(({ action }) => action !== "none" && action !== "start"));
+      (!!checkpointOf ||
+        !!program.plan.restoresData ||
+        services.some(({ action }) => action !== "none" && action !== "start"));
+    if (request.action === "down") await keepLastFiles(project, request, this.#options);
     if (candidate.copy) await saveCopy(project, candidate.copy, this.#options);
     if (isRevision && request.action === "up" && caller.project === undefined) {
       await writer.declare(project, request);
@@ -232,6 +243,7 @@ export class Deployer {
       await vindicateRevision(candidate.state, this.#options);
     if (isRevision) await revisions.begin(project, caller.name, restores);
     await this.#routes.hold(candidate);
+    if (committing === undefined) await this.#setTags(project, images);
     await this.#submitNew(stored, program);
     const tasks = program.tasks.map(({ after: _, unless: _unless, steps: _steps, ...task }) => ({
       ...task,
@@ -249,6 +261,12 @@ export class Deployer {
       return { ...record, ...submitted, phase: hold ? "preparing" : "running" };
     });
     return { stored: updated, program };
+  }
+
+  async #setTags(project: string, images: TagDigests): Promise<void> {
+    const { writer, keys } = this.#options;
+    const writes = setProjectTags(keys, project, images);
+    await writer.commit(writes.map((write) => ({ compare: [], success: [write] })));
   }
 
   async #saveSettings(request: UnattendedUp, state: ProjectState): Promise<void> {

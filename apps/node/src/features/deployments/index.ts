@@ -13,8 +13,9 @@ import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { type Volumes, volumesFeature } from "../volumes/index.js";
 import { openCheckpoints } from "./checkpoints/index.js";
 import { type ProjectData, projectData } from "./checkpoints/project-data.js";
+import { whyNotRestorable } from "./checkpoints/restorable.js";
 import { DeploymentController } from "./controller/deployment-controller.js";
-import { clusterEffects } from "./controller/effects.js";
+import { clusterEffects, lastFilesLeftovers } from "./controller/effects.js";
 import { CopyController } from "./copies/controller.js";
 import { copyGrants } from "./copies/plan-copy.js";
 import { COPIES_CAPABILITY, copyResolver } from "./copies/rules.js";
@@ -79,6 +80,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
   const deployer: Deployments["deployer"] = (resolvers) =>
     new Deployer({ ...parts, resolvers, digestOf: needs.images.digestOf });
   leftovers.push(copyGrants(parts));
+  leftovers.push(lastFilesLeftovers({ ...parts, vault: needs.secrets.vault }));
   leftovers.push(deploymentLeftovers(context, parts.deployments));
   return {
     ...checkpoints,
@@ -92,6 +94,9 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       const { router, engine, resolvers } = running;
       checkpoints.start(running);
       deploymentRoutes(router, { ...parts, resolvers, digestOf: needs.images.digestOf });
+      revisions.restoreChecks.push((project, revision) =>
+        whyNotRestorable(deployer(resolvers), project, revision),
+      );
       const copies = { ...parts, deployer: deployer(resolvers), now: Date.now };
       engine?.addController("copies", new CopyController(copies));
       engine?.addController("route holds", holdController(parts));

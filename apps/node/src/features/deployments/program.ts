@@ -1,6 +1,7 @@
 import type { DeploymentPlan, PostProjectCheck } from "@flotilla/client";
 import type { Desired, RolloutRecord } from "../../state/records.js";
 import type { CheckpointRecord, Target } from "../data/index.js";
+import type { TagDigests } from "../images/index.js";
 import type { TaskRecord } from "./records.js";
 
 /** A step that changes records, in the same transaction that records its completion. */
@@ -13,6 +14,8 @@ export type WriteStep =
       readonly file?: string;
       /** Starts another run even of a unit that has completed. */
       readonly again?: boolean;
+      /** Records the run as completed at this time, so that it never starts. */
+      readonly completedAt?: number;
     }
   /** A template takes all of its instances with it. */
   | { readonly type: "destroy"; readonly units: readonly string[] }
@@ -47,7 +50,8 @@ export interface AwaitStep {
 }
 
 /** A checkpoint to take, and volumes or paths to fill from it or from an earlier one. */
-export interface DataJob extends Pick<CheckpointRecord, "project" | "revision" | "parts"> {
+export interface DataJob
+  extends Pick<CheckpointRecord, "project" | "revision" | "parts" | "units"> {
   /** Follows "cannot" in the message of a failure. */
   readonly verb: string;
   /** The images, secrets and config files of the revision. They are kept with its checkpoint. */
@@ -65,6 +69,8 @@ export interface DataStep {
   readonly isTrial?: boolean;
   /** These are part of the commit, which is refused if any of the project's units is launched. */
   readonly units?: readonly WriteStep[];
+  /** The commit makes these the project's own digests. */
+  readonly images?: TagDigests;
 }
 
 /** One step of a task. Every step can be repeated by a new leader. */

@@ -2,6 +2,7 @@ import { type Pins, type ServiceUpdate, splitPins, withPins } from "@flotilla/cl
 import { NodeError } from "../../errors.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { FeatureContext } from "../feature.js";
+import type { TagDigests } from "../images/index.js";
 import {
   changedServices,
   deployedGroups,
@@ -13,6 +14,7 @@ import {
   versionOf,
 } from "../projects/index.js";
 import { currentVersion } from "../secrets/index.js";
+import { tagsIn } from "./image-tags.js";
 import { isTimer } from "./names.js";
 import type { Target } from "./plan/plan-up.js";
 import { DEFAULT_UPDATE } from "./plan/project-state.js";
@@ -25,14 +27,14 @@ export interface RollbackOptions
 
 /**
  * Reads a revision as the services to deploy. Throws NodeError if it cannot be restored. With
- * `restartsAll`, the services that are unchanged count too.
+ * `withData`, the services that are unchanged count too, and the project's own volumes may be missing.
  */
 export async function rollbackTarget(
   project: string,
   number: number | undefined,
   options: RollbackOptions,
-  restartsAll = false,
-): Promise<Target> {
+  withData = false,
+): Promise<Target & { readonly images: TagDigests }> {
   const stored = await options.revisions.known(project);
   const deployed = deployedGroups(project, options);
   const revision = choose(stored, deployed, number, options);
@@ -44,10 +46,18 @@ export async function rollbackTarget(
   }
   const { groups, revision: restores } = revision;
   const changed = changedServices(deployed, groups);
-  if (changed.length === 0 && !restartsAll) return { services: [], restores };
-  const touched = groups.filter(({ service }) => restartsAll || changed.includes(service));
+  const images = tagsIn(groups.map(({ content }) => content));
+  if (changed.length === 0 && !withData) return { services: [], restores, images };
+  const touched = groups.filter(({ service }) => withData || changed.includes(service));
   const problems = new Set(
-    touched.flatMap((group) => missingParts(project, group, revision, options)),
+    touched.flatMap((group) =>
+      missingParts(
+        project,
+        group,
+        withData ? external(project, revision, options) : revision.volumes,
+        options,
+      ),
+    ),
   );
   if (problems.size > 0) {
     const message = `cannot restore revision ${restores} of project ${project}`;
@@ -62,7 +72,7 @@ export async function rollbackTarget(
       ...restored(group, groups, deployed, options),
       restartsAfter: restartsAfter(project, group, deployed, options),
     }));
-  return { services, remove: deployed.map(({ service }) => service), restores };
+  return { services, remove: deployed.map(({ service }) => service), restores, images };
 }
 
 function choose(
@@ -140,10 +150,24 @@ function repinned(content: string, { view }: RollbackOptions): string {
   return withPins(content, pins);
 }
 
+/** Returns the volumes of a revision that a rollback with data does not create again. */
+function external(
+  project: string,
+  { volumes }: StoredRevision,
+  { ownership }: RollbackOptions,
+): string[] {
+  const { external = [] } = ownership.project(project) ?? {};
+  return volumes.filter(
+    (name) =>
+      external.includes(`volume/${name}`) ||
+      (ownership.ownerOf("volume", name) ?? project) !== project,
+  );
+}
+
 function missingParts(
   project: string,
   { name, service, content }: UnitGroup,
-  { volumes }: StoredRevision,
+  volumes: readonly string[],
   { view, ownership }: RollbackOptions,
 ): string[] {
   const pinned = Object.entries(splitPins(content).pins).flatMap(([key, version]) => {

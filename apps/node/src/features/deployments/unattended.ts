@@ -1,4 +1,5 @@
 import type { DeploymentRequest, PutDeployment, UpRequest } from "@flotilla/client";
+import type { TagDigests } from "../images/index.js";
 import { templateOf } from "./names.js";
 import type { ProjectState } from "./plan/project-state.js";
 import { isJob } from "./plan/wanted.js";
@@ -6,7 +7,10 @@ import type { ProjectUnit } from "./project-reader.js";
 
 /** An `up` of the cluster's own. The API does not accept its additional fields. */
 export interface UnattendedUp extends UpRequest {
+  /** Its settings apply to it alone, and do not replace those of the user's last `up`. */
   readonly isUnattended?: boolean;
+  /** The digests to deploy. They become the project's own. */
+  readonly images?: TagDigests;
   /**
    * The templates and global units that stop before the checkpoint, and start again only with their
    * new files. Restoring the checkpoint then discards no write of their old containers.

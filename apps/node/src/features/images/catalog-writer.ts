@@ -8,6 +8,7 @@ import { deleteOp, isThere, putOp, touchOp, unchanged } from "../../state/regist
 import type { Catalog, FoundImage } from "./catalog.js";
 import type { ImageSummary } from "./jobs.js";
 import { imageUsers } from "./pins.js";
+import { explicitValue, forgetImage, forgetProjectTags, setProjectTags } from "./project-tags.js";
 import { displayName } from "./references.js";
 
 /** The most tags that one operation can give an image. They must fit in one transaction. */
@@ -52,8 +53,13 @@ export class CatalogWriter {
     if (image.size + imageTag.size + imageCopy.size !== count) await view.reaches(revision);
   }
 
-  /** Records an image and points the tags at it. */
-  async add(image: ImageSummary, tags: readonly string[], cached = false): Promise<void> {
+  /** Records an image and points the tags at it. With `project`, no other project follows them. */
+  async add(
+    image: ImageSummary,
+    tags: readonly string[],
+    cached = false,
+    project?: string,
+  ): Promise<void> {
     if (tags.length > TAGS_MAX) {
       throw new NodeError("bad-request", `cannot add more than ${TAGS_MAX} tags at once`);
     }
@@ -71,14 +77,17 @@ export class CatalogWriter {
     const put = putOp(keys.of("image", digest), encodeRecord("image", record));
     await this.#write(
       [],
-      [put, ...[...new Set(tags)].map((tag) => this.#tag(tag, digest, cached))],
+      [put, ...[...new Set(tags)].map((tag) => this.#tag(tag, digest, cached, project))],
     );
+    if (project !== undefined) await this.setProjectTags(project, tags, digest);
   }
 
   /** Marks a recorded image as used just now, and optionally tags it. Throws `not-found`. */
-  async use(digest: string, tag?: string): Promise<void> {
+  async use(digest: string, tag?: string, project?: string): Promise<void> {
     const key = this.#options.keys.of("image", digest);
-    const tags = tag === undefined ? [] : [this.#tag(tag, digest, false)];
+    const tags = tag === undefined ? [] : [this.#tag(tag, digest, false, project)];
+    if (tag && project)
+      tags.push(...setProjectTags(this.#options.keys, project, { [tag]: digest }));
     if (await this.#write([isThere(key)], [touchOp(key), ...tags])) return;
     throw new NodeError("not-found", `image ${displayName(digest)} has just been removed`);
   }
@@ -122,9 +131,25 @@ export class CatalogWriter {
     throw new NodeError("failed", "cannot move the tags: too many concurrent changes");
   }
 
+  /** Sets a project's own digest for these tags. Without a digest, it follows the cluster's tags. */
+  async setProjectTags(
+    project: string,
+    tags: readonly string[],
+    digest: string | undefined,
+  ): Promise<void> {
+    const { keys } = this.#options;
+    const writes = [...new Set(tags)].flatMap((tag) =>
+      digest === undefined
+        ? deleteOp(keys.of("projectTag", `${project}/${tag}`))
+        : setProjectTags(keys, project, { [tag]: digest }),
+    );
+    if (writes.length > 0) await this.#write([], writes);
+  }
+
   /** Forgets which images a project has built, pulled or tagged. */
   async forgetProject(project: string): Promise<void> {
     const { keys, view } = this.#options;
+    await this.#write([], [forgetProjectTags(keys, project)]);
     for (const digest of [...view.records.image.keys()]) {
       for (let attempt = 0; ; attempt++) {
         const known = view.records.image.get(digest);
@@ -217,11 +242,20 @@ export class CatalogWriter {
     const success = untagged.map((each) => deleteOp(keys.of("imageTag", each)));
     success.push(tag === undefined ? deleteOp(key) : touchOp(key));
     if (!(await this.#write(compare, success))) return undefined;
+    for (const write of tag === undefined ? forgetImage(view, keys, digest) : []) {
+      await this.#write([], [write]);
+    }
     return { untagged, deleted: tag === undefined ? [digest] : [] };
   }
 
-  #tag(tag: string, digest: string, cached: boolean): RequestOp {
-    const record = { digest, ...(cached && { cached }) };
+  #tag(tag: string, digest: string, cached: boolean, project?: string): RequestOp {
+    const explicit = (cached || project !== undefined) && explicitValue(this.#options.view, tag);
+    const record = {
+      digest,
+      ...(cached && { cached }),
+      ...(project && { project }),
+      ...(explicit && { explicit }),
+    };
     return putOp(this.#options.keys.of("imageTag", tag), encodeRecord("imageTag", record));
   }
 

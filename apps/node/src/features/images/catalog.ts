@@ -5,6 +5,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
 import type { ImageLocation, ImageSummary } from "./jobs.js";
 import { imageUsers } from "./pins.js";
+import { digestsOfProjects, tagsOfProject } from "./project-tags.js";
 import { parseReference } from "./references.js";
 import { planReplicas } from "./replicas.js";
 
@@ -61,6 +62,16 @@ export class Catalog {
       .sort((a, b) => (b.createdAt ?? 0) - (a.createdAt ?? 0) || a.digest.localeCompare(b.digest));
   }
 
+  /** Like `list`, with each tag on the image that it stands for in a project. */
+  listFor(project: string): ImageInfo[] {
+    const own = tagsOfProject(this.#view, project);
+    return this.list().map((info) => {
+      const shared = info.tags.filter((tag) => !own.has(tag));
+      const moved = [...own].flatMap(([tag, digest]) => (digest === info.digest ? tag : []));
+      return { ...info, tags: [...shared, ...moved].sort() };
+    });
+  }
+
   info(digest: string, users: Map<string, Set<string>> = imageUsers(this.#view)): ImageInfo {
     const {
       platforms = [],
@@ -86,7 +97,9 @@ export class Catalog {
   /** Tells whether an image has a tag, including those that only one project sees. */
   isTagged(digest: string): boolean {
     return (
-      hasProjectTag(this.#view.records.image.get(digest)?.value) || this.tagsOf(digest).length > 0
+      hasProjectTag(this.#view.records.image.get(digest)?.value) ||
+      this.tagsOf(digest).length > 0 ||
+      digestsOfProjects(this.#view).has(digest)
     );
   }
 

@@ -22,6 +22,7 @@ import type { Logins } from "./logins.js";
 import type { MachineJobs, RunOnMachine } from "./machine-jobs.js";
 import { machinesToUpdate } from "./pre-pull.js";
 import type { ProjectImages } from "./project-images.js";
+import { digestInProject } from "./project-tags.js";
 import { canonical, canonicalTag, displayName, parseReference } from "./references.js";
 import { checkPlatform } from "./resolver.js";
 import type { SignatureStore } from "./trust/signature-store.js";
@@ -44,8 +45,13 @@ export interface ClusterImagesOptions {
   readonly verifier: Pick<Verifier, "afterPull" | "check">;
 }
 
-/** A job's options. `own` is set for a caller that is limited to a project. */
-type CallerOptions = JobOptions & { readonly own?: ProjectImages | undefined };
+/** A job's options. */
+interface CallerOptions extends JobOptions {
+  /** Set for a caller that is limited to a project. */
+  readonly own?: ProjectImages | undefined;
+  /** The Compose project that another caller acts for. */
+  readonly project?: string | undefined;
+}
 
 /** How many machines are asked for a second copy before the operation settles for one. */
 const REPLICA_ATTEMPTS = 3;
@@ -104,11 +110,13 @@ export class ClusterImages {
     return [info];
   }
 
-  async push(body: PostPush, options: JobOptions): Promise<ImageInfo[]> {
-    const { catalog, writer, service, local, logins } = this.#options;
+  async push(body: PostPush, options: CallerOptions): Promise<ImageInfo[]> {
+    const { view, catalog, writer, service, local, logins } = this.#options;
     const reference = canonicalTag(body.reference);
     await writer.catchUp();
-    const { digest, tag } = catalog.find(body.reference);
+    const { project } = options;
+    const own = project === undefined ? undefined : digestInProject(view, { project }, reference);
+    const { digest, tag } = own ? { digest: own, tag: reference } : catalog.find(body.reference);
     if (tag === undefined) {
       throw new NodeError("bad-request", `cannot push ${body.reference}: it is not a tag`, {
         hint: `flotilla image tag ${body.reference} REGISTRY/NAME:TAG`,
@@ -220,12 +228,12 @@ export class ClusterImages {
   async #publish(
     machine: string,
     image: NamedImage & { readonly cached?: boolean },
-    { signal, onProgress, own }: CallerOptions,
+    { signal, onProgress, own, project }: CallerOptions,
     access: Omit<MachineJobs["hold"]["takes"], "digest"> = {},
   ): Promise<ImageInfo> {
     const { view, catalog, writer, runOn } = this.#options;
     const { digest } = image;
-    await (own ? own.add(image, image.tags) : writer.add(image, image.tags, image.cached));
+    await (own ? own.add(image, image.tags) : writer.add(image, image.tags, image.cached, project));
     await runOn(machine, "hold", { digest }, { signal });
     await writer.catchUp();
     // Nothing waits for these copies. An update fetches those that it lacks, and reports a failure.

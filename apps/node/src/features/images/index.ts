@@ -5,7 +5,6 @@ import {
   hasUserNamespaces,
   openDockerEngine,
 } from "@flotilla/container";
-import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { RegistryClientOptions } from "@flotilla/image/registry";
 import { CONFINEMENT } from "../../state/confined.js";
 import { NO_CONTAINER_INIT } from "../../state/container-init.js";
@@ -35,6 +34,7 @@ import { Logins } from "./logins.js";
 import { machineHandlers } from "./machine-jobs.js";
 import { onlyCopies } from "./only-copies.js";
 import { type ImagesOf, ProjectImages } from "./project-images.js";
+import { digestOfName, type TagScope } from "./project-tags.js";
 import { IMAGE_KINDS } from "./records.js";
 import { Replicator } from "./replicator.js";
 import { ImageResolver, type ResolverOptions } from "./resolver.js";
@@ -54,8 +54,9 @@ import { TRUST_KINDS } from "./trust/records.js";
 import { startUpkeep } from "./upkeep.js";
 
 export { loadImageArchive } from "./archives.js";
-export { imageUsers } from "./pins.js";
-export type { ImageTags };
+export { imageUsers, pinnedImages } from "./pins.js";
+export { forgetProjectTags, ownValue, setProjectTags, type TagDigests } from "./project-tags.js";
+export type { ImageTags, TagScope };
 
 /** A deployment has only seconds, so it reports a rate limit instead of waiting for its end. */
 const DEPLOYMENT_RETRY_MS = 2_000;
@@ -66,8 +67,12 @@ export interface Images extends Feature {
   readonly expectedUnits: (() => readonly string[])[];
   /** Returns the options of a client for a reference's registry, with the cluster's login and CA. */
   clientOptionsFor(reference: string): Promise<RegistryClientOptions>;
-  /** Returns the digest that a reference names for a caller, if the cluster has the image. */
-  readonly digestOf: (reference: string, caller: Parameters<ImagesOf>[0]) => string | undefined;
+  /** Returns the digest that a reference names for a caller in a project, if the cluster has the image. */
+  readonly digestOf: (
+    reference: string,
+    caller: Parameters<ImagesOf>[0],
+    scope: TagScope,
+  ) => string | undefined;
   readonly tags: ImageTags;
   /** Returns the digests of the images that only the cluster has. */
   withoutRegistry(): string[];
@@ -182,15 +187,19 @@ async function openImages(
       const access = accessOptions(await logins.for(reference));
       return { ...connectionOptions(settings.insecureRegistries), ...access };
     },
-    digestOf(name, caller) {
-      const reference = tryParseReference(name);
-      if (reference === undefined) return undefined;
-      const tag = formatReference(reference);
-      const own = imagesOf(caller)?.names();
-      if (own !== undefined) return own.get(reference.digest ?? tag);
-      return reference.digest ?? view.records.imageTag.get(tag)?.value.digest;
-    },
-    tags: imageTags({ view, writer, imagesOf, askRegistry, cluster: () => cluster }),
+    digestOf: (name, caller, scope) => digestOfName(view, name, scope, imagesOf(caller)?.names()),
+    tags: imageTags({
+      view,
+      writer,
+      imagesOf,
+      askRegistry,
+      cluster: () => cluster,
+      async manifestsOf(reference, digest, cancel, own) {
+        const all = await logins.for(reference);
+        const credentials = own?.access(reference, all) ?? all;
+        return service.run("manifests", { reference, digest, credentials }, { signal: cancel });
+      },
+    }),
     withoutRegistry: () => imagesWithoutRegistry(view),
     async save(digest, cancel, read) {
       await local.hold(digest, { signal: cancel });

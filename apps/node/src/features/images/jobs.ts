@@ -56,6 +56,13 @@ export interface NamedImage extends ImageSummary {
   readonly tags: readonly string[];
 }
 
+/** One entry of an index. */
+export interface PlatformManifest {
+  /** Such as `linux/amd64`. */
+  readonly platform: string;
+  readonly digest: string;
+}
+
 /** The places where an image can be fetched. */
 export interface ImageLocation {
   readonly digest: string;
@@ -143,6 +150,11 @@ export interface Jobs {
       retryDelayMsMax?: number;
     };
     gives: ImageSummary;
+  };
+  /** Lists the entries of an index in the reference's repository. A single manifest has none. */
+  manifests: {
+    takes: WithCredentials & { reference: string; digest: string };
+    gives: PlatformManifest[];
   };
   /** Makes sure that the store has the image. */
   fetch: { takes: WithCredentials & { image: ImageLocation }; gives: null };

@@ -133,7 +133,8 @@ export class ProjectImages {
     const { writer } = this.#options;
     const own = tags.filter((tag) => !this.#ownsName(tag));
     await writer.moveProjectTags(this.project, own, digest);
-    for (const tag of tags) if (this.#ownsName(tag)) await writer.use(digest, tag);
+    await writer.setProjectTags(this.project, own, digest);
+    for (const tag of tags) if (this.#ownsName(tag)) await writer.use(digest, tag, this.project);
   }
 
   /** Removes a tag, or all of the project's tags of an image. Garbage collection frees the space. */
@@ -152,6 +153,7 @@ export class ProjectImages {
       throw new NodeError("not-allowed", message);
     }
     await writer.moveProjectTags(this.project, untagged, undefined);
+    await writer.setProjectTags(this.project, untagged, undefined);
     for (const one of shared) await writer.untag(digest, one);
     return { untagged, deleted: [], reclaimedBytes: 0 };
   }

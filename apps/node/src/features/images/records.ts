@@ -28,7 +28,13 @@ const imageTag = fields({
   digest: v.string(),
   /** The tag only remembers a registry's answer to a deployment or build, so the next deployment asks again. */
   cached: v.exactOptional(v.boolean()),
+  /** The project whose build or pull has set it. Other projects keep their digests. */
+  project: v.exactOptional(v.string()),
+  /** With `cached` or `project`: the last value that a user has set, and its revision in the store. */
+  explicit: v.exactOptional(fields({ digest: v.string(), revision: v.number() })),
 });
+
+const projectTag = fields({ digest: v.string() });
 
 const imageCopy = fields({
   /** Why the machine could not fetch the image. Absent if it holds the image. */
@@ -46,6 +52,13 @@ export const IMAGE_KINDS = {
   image: { folder: "images", schema: image, writer: "manager", followers: "all" },
   /** By canonical reference. */
   imageTag: { folder: "image-tags", schema: imageTag, writer: "manager", followers: "all" },
+  /** By `PROJECT/REFERENCE`. See project-tags.ts. */
+  projectTag: {
+    folder: "project-tags",
+    schema: projectTag,
+    writer: "manager",
+    followers: "managers",
+  },
   /** By `DIGEST/MACHINE`. It has no lease, because a copy outlasts a restart of its machine. */
   imageCopy: {
     folder: "image-copies",

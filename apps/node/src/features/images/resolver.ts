@@ -7,12 +7,14 @@ import { JobError, toJobError } from "../../job-error.js";
 import { limited } from "../../limited.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { instancesOf } from "../../state/instances.js";
+import { projectOfFile } from "../../state/project-of-file.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest } from "../../state/unit-resolver.js";
 import type { CatalogWriter } from "./catalog-writer.js";
 import type { ImageSummary } from "./jobs.js";
 import { ACI_PIN, architecturesPin, imagePin, SIGNATURE_PIN } from "./pins.js";
 import type { ImagesOf, ProjectImages } from "./project-images.js";
+import { digestInProject } from "./project-tags.js";
 import {
   canonical,
   displayName,
@@ -143,9 +145,11 @@ export class ImageResolver {
     }
     try {
       const began = performance.now();
-      const { digest, platforms, failure } = await (own
-        ? this.#findOwn(reference, pull, own)
-        : this.#find(parsed.scheme ? image : reference, pull));
+      const { digest, platforms, failure } =
+        (await this.#findInProject(reference, pull, request, own)) ??
+        (await (own
+          ? this.#findOwn(reference, pull, own)
+          : this.#find(parsed.scheme ? image : reference, pull)));
       checkPlatform(this.#options.view, reference, platforms);
       const spentMs = performance.now() - began;
       const signature = await this.#admit(unit, reference, digest, { ...search, spentMs });
@@ -228,6 +232,26 @@ export class ImageResolver {
     }
     await writer.use(tag.digest);
     return { digest: tag.digest, platforms: record.platforms, failure };
+  }
+
+  /** Returns the image that a tag stands for in the unit's Compose project, unless the unit pulls. */
+  async #findInProject(
+    reference: string,
+    pull: ContainerSection["pull"] | undefined,
+    { name, content, digestOf }: ImageRequest,
+    own: ProjectImages | undefined,
+  ): Promise<(Resolved & { readonly failure?: undefined }) | undefined> {
+    const { view, writer } = this.#options;
+    const project = projectOfFile(name, content);
+    if (project === undefined || (pull !== "missing" && pull !== "never")) return undefined;
+    await writer.catchUp();
+    const digest = digestOf
+      ? digestOf(reference)
+      : digestInProject(view, { project: own?.project ?? project }, reference, own?.names());
+    const record = view.records.image.get(digest ?? "")?.value;
+    if (digest === undefined || record === undefined) return undefined;
+    await writer.use(digest);
+    return { digest, platforms: record.platforms };
   }
 
   /** Looks among a project's images, and asks the registry with the project's access. */

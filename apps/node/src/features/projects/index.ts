@@ -15,7 +15,7 @@ import { projectRoutes } from "./routes.js";
 
 export { checkDefinitions } from "./conflicts.js";
 export { readHost } from "./grants.js";
-export type { CopyRecord, ProjectRecord } from "./records.js";
+export { type CopyRecord, isProjectName, type ProjectRecord } from "./records.js";
 export { cannotRemove, type ProjectLeftovers, removeProject } from "./removal.js";
 export { inNamespace, resourcesOf } from "./resources.js";
 export {
@@ -25,7 +25,7 @@ export {
   type UnitGroup,
   versionOf,
 } from "./revisions/deployed-state.js";
-export { retainedBy, type StoredRevision } from "./revisions/revision-log.js";
+export { lastFilesKey, retainedBy, type StoredRevision } from "./revisions/revision-log.js";
 export { nameOf } from "./routes.js";
 export type { Ownership };
 

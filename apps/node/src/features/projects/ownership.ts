@@ -34,10 +34,9 @@ export class Ownership {
     return this.#options.view.records.project.get(name)?.value;
   }
 
-  /** Returns a project's settings if it is a copy of another. */
+  /** Returns a project's settings if it is a copy of another. It stays one until it is removed. */
   copy(name: string): CopyRecord | undefined {
-    const copy = this.project(name)?.copy;
-    return copy?.state === "removed" ? undefined : copy;
+    return this.project(name)?.copy;
   }
 
   /** Returns the project that owns a resource. A unit may have any instance, and an image any tag. */

@@ -5,8 +5,10 @@ const names = v.array(v.string());
 
 const copy = fields({
   from: v.string(),
+  /** The project that the data first came from, if `from` is a copy too. */
+  origin: v.exactOptional(v.string()),
   checkpointOf: v.exactOptional(v.number()),
-  /** `filling` lacks its data. `removing` follows `down -v`, and `removed` is no copy any more. */
+  /** `filling` lacks its data. `removing` follows `down -v`, and `removed` has nothing left. */
   state: v.picklist(["filling", "ready", "removing", "removed"]),
   allowEgress: v.boolean(),
   /** Its host names, by the one in the Compose file. */

@@ -27,6 +27,11 @@ export interface ImageOptions {
   readonly pull?: "always" | "missing" | "never";
 }
 
+/** How to fetch images, and the project that gets them. */
+interface FetchOptions extends ImageOptions {
+  readonly project?: string;
+}
+
 /** Returns the digest that a reference names in the cluster. */
 export function digestOf(reference: string, images: readonly ImageInfo[]): string | undefined {
   const parsed = tryParseReference(reference);
@@ -82,7 +87,7 @@ export async function fetchImages(
   invocation: Invocation,
   actions: readonly ImageAction[],
   services: readonly ConvertedService[],
-  options: ImageOptions,
+  options: FetchOptions,
 ): Promise<void> {
   const { context } = invocation;
   const built = new Set<string | undefined>();
@@ -93,7 +98,7 @@ export async function fetchImages(
     await context.output.say(`Building ${plan.tags[0]}\n`);
     using progress = new TransferProgress(process.stderr, options);
     const pull = plan.pull || options.pull === "always";
-    await buildImage(invocation, { ...plan, pull }, platform, progress);
+    await buildImage(invocation, { ...plan, pull }, platform, progress, options.project);
     built.add(plan.tags[0]);
   }
 
@@ -130,7 +135,7 @@ async function pullImage(
   { context, environment }: Invocation,
   { reference, fallback }: ImageAction,
   platform: string | undefined,
-  options: ImageOptions,
+  options: FetchOptions,
 ): Promise<ImageAction["fallback"]> {
   const heading = `Pulling ${reference}`;
   await context.output.say(`${heading}\n`);
@@ -143,7 +148,7 @@ async function pullImage(
     const credentials = await credentialsFor([reference], environment, context);
     await context.api.images.pull(
       { reference, credentials, ...(platform && { platform }) },
-      { onProgress },
+      { onProgress, ...(options.project && { project: options.project }) },
     );
     return undefined;
   } catch (error) {
@@ -167,6 +172,7 @@ async function buildImage(
   build: BuildPlan,
   platform: string | undefined,
   progress: TransferProgress,
+  project: string | undefined,
 ): Promise<void> {
   const { context: directory, dockerfile, tags, labels, target, network, noCache, pull } = build;
   const { context, environment } = invocation;
@@ -185,5 +191,5 @@ async function buildImage(
     ...(network !== undefined && { network }),
   };
   const source = { directory, dockerfile, contexts };
-  await sendBuild(context.api, { body, source, environment, progress });
+  await sendBuild(context.api, { body, source, environment, progress, project });
 }

@@ -124,7 +124,7 @@ async function prepareAndSubmit(
   if (!needsPreparation(plan)) return submit(api, name, id, { request, after });
   await using reservation = await reserve(api, name, id, after);
   if (plan.images.length > 0) {
-    await fetchImages(invocation, plan.images, services, options);
+    await fetchImages(invocation, plan.images, services, { ...options, project: name });
     await data.warnOfAnonymousVolumes(services, () => true);
   }
   await stored.store(services.flatMap(({ files }) => files));

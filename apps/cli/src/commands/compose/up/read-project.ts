@@ -55,7 +55,7 @@ export async function readProject(
     deploymentsOn(api, name),
     StoredFiles.open(api, name),
     api.machines(),
-    api.images.list(),
+    api.images.list({ project: name }),
     api.units(),
     api.states(),
   ]);

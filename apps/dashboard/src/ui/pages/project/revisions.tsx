@@ -74,7 +74,7 @@ export function ProjectRevisions(props: {
               ...(all.some(({ checkpoint }) => checkpoint) && {
                 Checkpoint: ({ checkpoint }: ProjectRevision) =>
                   checkpoint
-                    ? `${bytes(checkpoint.sizeBytes)}, ${dateAndTime(checkpoint.at)}`
+                    ? `${bytes(checkpoint.sizeBytes)}, ${dateAndTime(checkpoint.at)}${checkpoint.problem ? ` (${checkpoint.problem})` : ""}`
                     : "–",
               }),
               ...(service === undefined &&

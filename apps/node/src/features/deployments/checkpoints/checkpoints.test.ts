@@ -58,8 +58,8 @@ describe("a checkpoint", () => {
       undefined,
       "the project has no revision yet",
     ]);
-    const content = "[Container]\nImage=localhost/base\nVolume=shop_db:/data:ro\n";
-    await world.put("unit", "reader.service", { content, hash: "reader" });
+    const content = "[Container]\nImage=localhost/base\nVolume=shop_db:/data\n";
+    await world.put("unit", "writer.service", { content, hash: "writer" });
     const checkpointPolicy = { exclude: ["shop_uploads"] };
     const { checkpoint } = await world.plan({
       action: "up",
@@ -72,7 +72,7 @@ describe("a checkpoint", () => {
       Object.fromEntries(checkpoint.omitted.map(({ name, reason }) => [name, reason])),
     ).toEqual({
       outside: "it is external",
-      shop_db: "it is shared with units outside the project",
+      shop_db: "units outside the project write to it",
       shop_library: "no container writes to it",
       shop_uploads: "it has checkpoint: false",
       "/tmp/x": "it is a path for configuration or temporary files",

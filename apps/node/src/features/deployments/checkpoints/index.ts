@@ -7,6 +7,7 @@ import { cannotRemove, type Projects } from "../../projects/index.js";
 import { Coordinator } from "./controller/coordinator.js";
 import { checkpointRoutes } from "./routes.js";
 
+export { findCheckpoint } from "./plan/choose.js";
 export { type Fill, withFill } from "./plan/plan-fill.js";
 
 /** The share of checkpoints in the feature. */

@@ -3,7 +3,7 @@ import type { Compare } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
 import { removeStoreKeys } from "../../container-store/index.js";
 import type { FeatureContext } from "../../feature.js";
-import type { Ownership } from "../../projects/index.js";
+import { lastFilesKey, type Ownership, type ProjectLeftovers } from "../../projects/index.js";
 import type { Vault } from "../../secrets/index.js";
 import { listVolumes, removeVolume } from "../../volumes/index.js";
 import type { Coordinator } from "../checkpoints/controller/coordinator.js";
@@ -53,11 +53,23 @@ function skip(error: unknown): undefined {
   return undefined;
 }
 
+/** Removes the generated files that `down` has kept, when their project is removed. */
+export function lastFilesLeftovers(options: Omit<EffectsOptions, "coordinator">): ProjectLeftovers {
+  const { store, keys, view } = options;
+  return {
+    async remove(project) {
+      if (!view.records.retained.has(`${project}/last`)) return;
+      await view.reaches((await store.delete(lastFilesKey(keys, project))).revision);
+      await removeUnusedFiles(project, [], options);
+    },
+  };
+}
+
 /** Removes a project's files that no unit or rollback needs, and its key with the last of them. */
 async function removeUnusedFiles(
   project: string,
   fence: readonly Compare[],
-  options: EffectsOptions,
+  options: Omit<EffectsOptions, "coordinator">,
 ): Promise<void> {
   const { vault, ownership } = options;
   const prefix = `compose.${project}.`;

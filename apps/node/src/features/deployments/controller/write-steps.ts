@@ -2,12 +2,13 @@ import type { RequestOp } from "@flotilla/kv";
 import { parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { instancesOf } from "../../../state/instances.js";
-import { isDown } from "../../../state/launch.js";
+import { isBatch, isDown } from "../../../state/launch.js";
 import { newRollout } from "../../../state/new-rollout.js";
 import { checkPodChange } from "../../../state/pods.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
 import { deleteOp, destroyOps, putOp, unchanged, unitHash } from "../../../state/registry.js";
 import { newRollback } from "../../../state/rollback.js";
+import { parseUnit } from "../../../state/unit-models.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
 import { dropWrites } from "../../data/index.js";
 import { versionOf } from "../../projects/index.js";
@@ -53,7 +54,7 @@ export function awaitEarlierUpdate(run: StepRun): Outcome {
 /** Returns the writes that give a unit a file and a desired state. */
 export function putOps(
   unit: string,
-  { desired: state, file, again }: Omit<StepOf<"put">, "type" | "units">,
+  { desired: state, file, again, completedAt }: Omit<StepOf<"put">, "type" | "units">,
   { keys, view, files, id }: Pick<StepRun, "keys" | "view" | "files" | "id">,
 ): RequestOp[] {
   refuseUnreadable(unreadableOfUnit(view, unit));
@@ -68,6 +69,16 @@ export function putOps(
     ops.push(putOp(keys.unit(unit), encodeRecord("unit", record)));
   }
   const wanted = view.desired.get(unit)?.value;
+  if (completedAt !== undefined) {
+    const launch = `${unitHash(content)}/${id}`;
+    const { model } = parseUnit(unit, content);
+    const isJob = model !== undefined && isBatch(model);
+    const machine = view.schedule.get(unit)?.value.machine ?? "";
+    const finished = encodeRecord("finished", { launch, machine, at: completedAt });
+    const record = { ...wanted, state, run: id, ...(!isJob && { exited: launch }) };
+    ops.push(putOp(keys.desired(unit), encodeRecord("desired", record)));
+    return isJob ? [...ops, putOp(keys.finished(unit), finished)] : ops;
+  }
   const isNewRun =
     state === "launched" && (again || wanted?.state !== "launched" || isDown(view, unit));
   // The run is named after the step, so repeating the step does not run a job twice.

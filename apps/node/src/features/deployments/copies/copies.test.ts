@@ -2,6 +2,7 @@ import { randomUUID } from "node:crypto";
 import { isActiveDeployment } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
 import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
+import { parseUnit } from "../../../state/unit-models.js";
 import { resolveUnit } from "../../../state/unit-resolver.js";
 import { removeProject } from "../../projects/index.js";
 import { CopyController } from "./controller.js";
@@ -129,7 +130,7 @@ describe("a copy", () => {
     await expect(world.deploy(world.up({}))).rejects.toThrow("it exists already");
   });
 
-  it("expires unless it is renewed, and its project goes with it", async () => {
+  it("expires unless it is renewed, and stays a copy until its project is removed", async () => {
     const world = await startWithShop();
     await world.deploy(world.up({ expireMs: DAY_MS }));
     await world.deploy(world.up({ expireMs: 3 * DAY_MS }));
@@ -141,17 +142,38 @@ describe("a copy", () => {
     expect(Object.keys(world.files()).sort()).toEqual(["shop-web@.service", "shop-web@1.service"]);
     world.clock.aheadMs += 60_000;
     await world.settle();
-    expect([...world.view.records.project.keys()]).toEqual(["shop"]);
+    await world.deploy({ action: "down" });
+    for (const request of [world.up(), { action: "rollback" }]) {
+      await expect(world.deploy(request)).rejects.toThrow("a copy of shop that has expired");
+    }
+    const [{ unit, content }] = world.up().services;
+    expect(await resolveUnit([copyResolver(world)], unit, content)).toContain("internal=true");
+    await removeProject("try", world);
+    expect((await world.deployer.plan("try", world.up(), ADMIN)).copy).toBeUndefined();
   });
 
-  it("leaves a project with grants for the next copy after down -v", async () => {
+  it("has the host names of its source's containers, also as a copy of a copy", async () => {
+    const world = await startWithShop();
+    const hostName = (unit: string) =>
+      parseUnit(unit, world.files()[unit]).model.container.hostName;
+    const named = inCopy(service("db", { lines: "HostName=mine" }));
+    const request = world.up({});
+    await world.deploy({ ...request, services: [...request.services, named] });
+    expect(["try-web@1.service", "try-db@1.service"].map(hostName)).toEqual(["shop-web-1", "mine"]);
+    const services = JSON.parse(JSON.stringify(request.services).replaceAll("try", "third"));
+    const again = { action: "up", services, copy: { from: "try" } };
+    const { copy } = await world.deployer.plan("third", again, ADMIN);
+    expect(copy.files["third-web@.service"]).toContain("HostName=shop-web-%i");
+  });
+
+  it("accepts only another up --from after down -v", async () => {
     const world = await startWithShop();
     await world.deploy(world.up({ hosts: ["a.example.com"], expireMs: DAY_MS }));
     await world.writer.changeGrants("try", { grant: { copies: ["shop"] } });
     await world.deploy({ action: "down", volumes: [] });
     world.clock.aheadMs = 60_000;
     await world.settle();
-    expect(world.ownership.project("try")).not.toHaveProperty("copy");
+    await expect(world.deploy(world.up())).rejects.toThrow("has expired or was removed");
     await world.deploy(world.up({ hosts: ["b.example.com"] }));
     expect(world.file()).toContain("Ingress=b.example.com");
     expect(world.ownership.copy("try")).not.toHaveProperty("expiresAt");

@@ -7,6 +7,7 @@ import { type CopyRules, isolate } from "./isolate.js";
 const RULES: CopyRules = {
   project: "try",
   from: "shop",
+  origin: "shop",
   allowEgress: false,
   hosts: { "shop.example.com": "try.example.com" },
   withheld: { hosts: ["shop.example.com", "api.example.com"], ports: ["8080-8082/tcp"] },

@@ -2,6 +2,7 @@ import { splitPins, withPins } from "@flotilla/client";
 import {
   type AssignmentNode,
   attachmentOf,
+  containerHostName,
   isUploadPath,
   loadUnit,
   parseUnitFile,
@@ -15,6 +16,8 @@ import { hostsOverlap } from "../../ingress/index.js";
 export interface CopyRules {
   readonly project: string;
   readonly from: string;
+  /** The project whose containers first wrote the data. It is `from`, unless that is a copy too. */
+  readonly origin: string;
   readonly allowEgress: boolean;
   /** The copy's host names, by the one in the file. */
   readonly hosts: Readonly<Record<string, string>>;
@@ -44,6 +47,7 @@ type Edit = (line: Line) => string | undefined;
 const NEVER = "2000-01-01 00:00:00 UTC";
 /** A read-only mount does not keep a container from connecting to a socket. */
 const SOCKET = /^(?:\/var)?\/run(?:\/|$)|\.sock(?:et)?$/;
+const HOST_NAME_MAX = 63;
 const LEAVE_OUT = "remove it in an override file for the copy, or name the other services";
 
 const network: Edit = ({ value, rules, model, note, refuse }) => {
@@ -181,7 +185,7 @@ export function isolate(
     return value === undefined ? "" : `${node.key}=${value}\n`;
   });
   const result = withOwnNetwork(unit, parseUnitFile(parts.join("")), rules, refuse);
-  return withPins(result, pins);
+  return withPins(withHostName(unit, result, rules), pins);
 }
 
 /** Without Network=, a container would join the network that all projects share. */
@@ -198,6 +202,25 @@ function withOwnNetwork(
   if (attachment.network !== "default" || model.container?.pod) return file.text;
   const value = rules.networkFor("default") + (rules.allowEgress ? "" : ":internal=true");
   return `${file.text.trimEnd()}\n\n[${model.pod ? "Pod" : "Container"}]\nNetwork=${value}\n`;
+}
+
+/** Programs such as RabbitMQ file their data under the host name, whose default has the project's name. */
+function withHostName(unit: string, text: string, { project, origin }: CopyRules): string {
+  const file = parseUnitFile(text);
+  const model = loadUnit(unit, file).unit;
+  const isService = file.values("X-Compose", "Project").includes(project);
+  if (model === undefined || !isService || !attachmentOf(model) || model.container?.pod)
+    return text;
+  const section = model.pod ? "Pod" : "Container";
+  const keys = ["HostName", "ContainerName", "PodName"];
+  if (keys.some((key) => file.values(section, key).length > 0)) return text;
+  const prefix = origin + model.name.prefix.slice(project.length);
+  const name = containerHostName(model.name, {
+    name: model.pod ? prefix.replace(/-pod$/, "") : prefix,
+  });
+  // The default is cut off at this length, with the replica's number.
+  const number = unit.includes("@") && name.length <= HOST_NAME_MAX - 2 ? "-%i" : "";
+  return `${text.trimEnd()}\n\n[${section}]\nHostName=${name}${number}\n`;
 }
 
 function lineModel(section: string, { key, value }: AssignmentNode): UnitModel | undefined {

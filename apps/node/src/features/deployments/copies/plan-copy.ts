@@ -12,7 +12,7 @@ import {
   type Projects,
   readHost,
 } from "../../projects/index.js";
-import { type Fill, withFill } from "../checkpoints/index.js";
+import { type Fill, findCheckpoint, withFill } from "../checkpoints/index.js";
 import { instanceLike } from "../names.js";
 import { ownedVolumes } from "../owned-volumes.js";
 import type { PlanRequest } from "../plan/index.js";
@@ -43,12 +43,14 @@ export async function planCopy(
   caller: Caller,
   options: CopyOptions,
 ): Promise<CopyChange> {
-  const known = currentCopy(project, options);
+  const stored = options.ownership.copy(project);
+  const known = stored && isEmptied(project, stored, options) ? undefined : stored;
   if (!("services" in request && (request.action === "up" || request.action === "rollback"))) {
     const isRemoval = request.action === "down" && request.volumes && !request.services;
-    return { request, record: known && isRemoval ? { ...known, state: "removing" } : known };
+    return { request, record: known && isRemoval ? { ...known, state: "removing" } : stored };
   }
   const asked = request.copy;
+  if (stored && !known && !asked) throw emptiedCopy(project, stored);
   if (asked !== undefined && known?.state !== "ready")
     refuseUngranted(project, asked.from, caller, options);
   const record = asked ? await recordFor(project, request, asked, known, options) : known;
@@ -69,12 +71,12 @@ export async function planCopy(
     ...isolated(one),
     ...(one.timer && { timer: isolated(one.timer) }),
   }));
-  const fill = state === "filling" ? fillOf(project, record, request, options) : undefined;
+  const fill = state === "filling" ? await fillOf(project, record, request, options) : undefined;
   const { volumes = {} } = fill ?? {};
   if (known === undefined) refuseUsed(project, Object.values(volumes), options);
   return {
     request: { ...request, services, defines: definedBy(request.defines, volumes, rules) },
-    record: state === "removing" ? { ...record, state: "ready" } : record,
+    record: state === "filling" ? record : { ...record, state: "ready" },
     plan: {
       ...{ from, allowEgress, ...(expiresAt && { expiresAt }) },
       ...{ volumes, changes: [...changes.values()], files },
@@ -136,10 +138,17 @@ export function isEmpty(project: string, source: CopySource): boolean {
   return !hasUnit && ownedVolumes(project, source).size === 0;
 }
 
-/** A project stops being a copy once `down -v` has emptied it. */
-function currentCopy(project: string, options: CopyOptions): CopyRecord | undefined {
-  const copy = options.ownership.copy(project);
-  return copy?.state === "removing" && isEmpty(project, options) ? undefined : copy;
+/** Tells whether `down -v` or an expiry has removed everything that a copy had. */
+function isEmptied(project: string, { state }: CopyRecord, source: CopySource): boolean {
+  return (state === "removing" || state === "removed") && isEmpty(project, source);
+}
+
+/** As an ordinary project, it would get the source's own volumes, directories and host names. */
+function emptiedCopy(project: string, { from }: CopyRecord): NodeError {
+  const message = `cannot deploy project ${project}: it is a copy of ${from} that has expired or was removed`;
+  return new NodeError("project-conflict", message, {
+    hint: `flotilla compose -p ${project} up --from ${from} makes a new copy; flotilla project rm ${project} frees the name`,
+  });
 }
 
 async function recordFor(
@@ -182,11 +191,13 @@ async function recordFor(
   );
   const wanted = services.flatMap(({ unit, content }) => parseUnit(unit, content).model ?? []);
   const { expiresAt: _expiry, checkpointOf: _revision, ...kept } = known ?? {};
+  const { from: further, origin = further } = options.ownership.copy(from) ?? {};
   const revision = isKept ? known.checkpointOf : checkpointOf;
   return {
     ...{ ...kept, from, allowEgress, withheld, state: known?.state ?? "filling" },
     // A client may plan without services, to learn which volumes the copy gets.
     hosts: wanted.length === 0 ? {} : readHosts(hosts, wanted, withheld.hosts),
+    ...(!isKept && origin && { origin }),
     ...(revision && { checkpointOf: revision }),
     ...(expireMs && { expiresAt: Date.now() + expireMs }),
   };
@@ -256,15 +267,22 @@ function refuseUsed(project: string, volumes: readonly string[], { ownership }: 
   }
 }
 
-function fillOf(
+async function fillOf(
   project: string,
   { from, checkpointOf }: CopyRecord,
   { services }: Target,
-  options: CopySource,
-): Fill {
-  const named = [...ownedVolumes(from, options)].flatMap(([name, units]) =>
-    units.length > 0 || SHARED_UPLOAD.test(name) ? [] : name,
+  options: CopyOptions,
+): Promise<Fill> {
+  const owned = [...ownedVolumes(from, options)].flatMap(([name, units]) =>
+    units.length > 0 ? [] : name,
   );
+  // A checkpoint may have volumes that the source has removed since.
+  const checkpoint =
+    checkpointOf === undefined ? undefined : findCheckpoint(from, checkpointOf, options);
+  const kept = (checkpoint?.parts ?? []).flatMap(({ name, id, owner }) =>
+    id && !owner ? name : [],
+  );
+  const named = [...new Set([...owned, ...kept])].filter((name) => !SHARED_UPLOAD.test(name));
   const instances = services.flatMap(({ unit, content, instances: own }) => {
     const inPod = parseUnit(unit, content).model?.pod?.containers ?? [];
     const templates = inPod.map(({ model }) => model.name.name);
@@ -272,6 +290,7 @@ function fillOf(
   });
   return {
     source: from,
+    last: (await options.revisions.known(from)).at(-1),
     ...(checkpointOf && { revision: checkpointOf }),
     volumes: Object.fromEntries(
       named.map((name) => [name, nameInCopy({ project, from }, "volume", name)]),

@@ -1,6 +1,6 @@
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { COPY_PIN } from "../../../state/copy-pin.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { projectOfFile } from "../../../state/project-of-file.js";
 import type { UnitResolver } from "../../../state/unit-resolver.js";
 import type { FeatureContext } from "../../feature.js";
 import { type CopyRecord, inNamespace, type Ownership } from "../../projects/index.js";
@@ -55,6 +55,7 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
   const linked = listVolumes(source).flatMap(({ name, path }) => (path === undefined ? [] : name));
   return {
     ...{ project, from, allowEgress, hosts },
+    origin: copy.origin ?? from,
     withheld: addressesOf(deployed, copy.withheld),
     volumeFor(name) {
       if (isOwn("volume", name)) return linked.includes(name) ? undefined : name;
@@ -75,12 +76,8 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
 
 /** Isolates the units that reach a copy without a deployment: one-offs, and those of older clients. */
 export function copyResolver(source: CopySource): UnitResolver {
-  const projectOf = (name: string, content: string, limitedTo?: string): string => {
-    const { model, compose } = parseUnit(name, content);
-    const oneOff = /^One-off of Compose service \S+ of project (\S+)$/;
-    const named = compose?.project ?? oneOff.exec(model?.unit.description ?? "")?.[1];
-    return limitedTo ?? named ?? source.ownership.ownerOf("unit", name) ?? "";
-  };
+  const projectOf = (name: string, content: string, limitedTo?: string): string =>
+    limitedTo ?? projectOfFile(name, content) ?? source.ownership.ownerOf("unit", name) ?? "";
   const resolve: UnitResolver = async ({ name, content, project, model, alongside, copyOf }) => {
     const from = alongside
       ? copyOf

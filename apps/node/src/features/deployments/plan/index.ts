@@ -1,4 +1,5 @@
 import type { DownRequest, LifecycleRequest } from "@flotilla/client";
+import type { TagDigests } from "../../images/index.js";
 import type { Program } from "../program.js";
 import { planLifecycle } from "./plan-lifecycle.js";
 import { planDown } from "./plan-removal.js";
@@ -7,7 +8,7 @@ import type { ProjectState } from "./project-state.js";
 
 /** A request whose revision, if it names one, has been read. */
 export type PlanRequest =
-  | (Target & { readonly action: "up" | "rollback" })
+  | (Target & { readonly action: "up" | "rollback"; readonly images?: TagDigests })
   | LifecycleRequest
   | DownRequest;
 

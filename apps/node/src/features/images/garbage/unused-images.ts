@@ -5,6 +5,7 @@ import { retainedReferences } from "../../../state/retained.js";
 import { type Catalog, hasProjectTag } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
 import { hasUnreadableUsers, imageUsers, pinnedImages } from "../pins.js";
+import { digestsOfProjects } from "../project-tags.js";
 import type { SignatureStore } from "../trust/signature-store.js";
 import { isUnderPressure } from "./disk-level.js";
 
@@ -75,7 +76,7 @@ export class UnusedImages implements Controller {
     const { view, catalog } = this.#options;
     const { image, imageTag } = view.records;
     const tagged = [...imageTag.values()].map(({ value }) => value.digest);
-    const used = new Set([...tagged, ...imageUsers(view).keys()]);
+    const used = new Set([...tagged, ...digestsOfProjects(view), ...imageUsers(view).keys()]);
     const seen = new Map<string, Seen>();
     const due: [string, number][] = [];
     let inHistory: ReadonlySet<string> | undefined;

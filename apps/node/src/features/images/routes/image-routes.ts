@@ -8,6 +8,7 @@ import type { JobResponse } from "../../../api/responses.js";
 import { type Call, type Handler, inTime, type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { toNodeError } from "../../../job-error.js";
+import { isProjectName } from "../../projects/index.js";
 import type { Catalog, FoundImage } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
 import type { ClusterImages } from "../cluster-images.js";
@@ -93,9 +94,12 @@ export function imageReadRoutes(router: Router, options: ImageRoutesOptions): vo
 
   router
     .on("GET /flotilla/v1/aci", withStatus(exportAci))
-    .on("GET /flotilla/v1/images", ({ response, caller }) =>
-      sendJson(response, 200, catalogOf(caller).list()),
-    )
+    .on("GET /flotilla/v1/images", (call) => {
+      const project = projectOf(call);
+      const images =
+        project === undefined ? catalogOf(call.caller).list() : catalog.listFor(project);
+      sendJson(call.response, 200, images);
+    })
     .on("GET /flotilla/v1/image-archive", withStatus(exportImages))
     .on(
       "GET /flotilla/v1/images/:reference",
@@ -117,13 +121,15 @@ export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): v
   router
     .on("POST /flotilla/v1/images/pull", async (call) => {
       const body = checked(BODIES.pull, await readJson(call.request));
+      const project = projectOf(call);
       await respondWithJob(call, (job) =>
-        cluster.pull(body, { ...job, own: imagesOf(call.caller) }),
+        cluster.pull(body, { ...job, project, own: imagesOf(call.caller) }),
       );
     })
     .on("POST /flotilla/v1/images/push", async (call) => {
       const body = checked(BODIES.push, await readJson(call.request));
-      await respondWithJob(call, (job) => cluster.push(body, job));
+      const project = projectOf(call);
+      await respondWithJob(call, (job) => cluster.push(body, { ...job, project }));
     })
     .on("POST /flotilla/v1/images/load", (call) =>
       respondWithJob(call, (job) => cluster.load({ ...job, upload: bodyOf(call.request) })),
@@ -134,6 +140,7 @@ export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): v
         return cluster.build(checked(BODIES.build, head), {
           ...job,
           upload,
+          project: projectOf(call),
           own: imagesOf(call.caller),
         });
       }),
@@ -191,6 +198,13 @@ export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): v
       await logins.delete(registryOf(call));
       call.response.writeHead(204).end();
     });
+}
+
+/** Returns the Compose project that a call acts for. A limited caller always acts for its own. */
+function projectOf({ query, caller }: Call): string | undefined {
+  const project = caller.project === undefined ? (query.get("project") ?? undefined) : undefined;
+  if (project === undefined || isProjectName(project)) return project;
+  throw new NodeError("bad-request", `project: ${JSON.stringify(project)} is not a project name`);
 }
 
 function registryOf({ parameters }: Call): string {

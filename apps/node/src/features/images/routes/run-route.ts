@@ -10,6 +10,7 @@ import { checkUnit, refuseRunningTemplate, unitName } from "../../../api/unit-ro
 import { NodeError } from "../../../errors.js";
 import type { ClusterPlanner } from "../../../state/cluster-planner.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
+import { projectOfFile } from "../../../state/project-of-file.js";
 import type { Registry } from "../../../state/registry.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../../../state/unit-resolver.js";
@@ -19,7 +20,8 @@ import type { ClusterImages } from "../cluster-images.js";
 import type { JobOptions } from "../jobs.js";
 import type { RunOnMachine } from "../machine-jobs.js";
 import type { ImagesOf, ProjectImages } from "../project-images.js";
-import { mayBeDiscovered, mayBeInRegistry, parseReference } from "../references.js";
+import { digestInProject } from "../project-tags.js";
+import { canonical, mayBeDiscovered, mayBeInRegistry, parseReference } from "../references.js";
 import { runUnitFile } from "../run-unit.js";
 import type { Verifier } from "../trust/verifier.js";
 import { respondWithJob } from "./image-routes.js";
@@ -66,7 +68,9 @@ async function run(
   const name = unitName({ name: serviceNameOf(file) });
   const unit = name.name;
   refuseRunningTemplate(name, "launched");
-  const image = await findOrPull(body, job, options);
+  // A project may have its own image for a tag that the cluster no longer has.
+  const hasImage = project === undefined && hasProjectImage(unit, body, view);
+  const image = hasImage ? body.image : await findOrPull(body, job, options);
   const source =
     body.content ??
     runUnitFile(image, { ...(project && { network: `${project}_default` }), ...body });
@@ -103,6 +107,17 @@ function checkOneOff(unit: string, content: string): void {
   const { model } = parseUnit(unit, content);
   if (model === undefined || (model.container && model.service?.type === "oneshot")) return;
   throw new NodeError("bad-request", "content: expected a [Container] unit with Type=oneshot");
+}
+
+function hasProjectImage(
+  unit: string,
+  { image, content = "" }: PostRun,
+  view: ClusterView,
+): boolean {
+  const project = projectOfFile(unit, content);
+  return (
+    project !== undefined && digestInProject(view, { project }, canonical(image)) !== undefined
+  );
 }
 
 /** Returns the value of Image=. */

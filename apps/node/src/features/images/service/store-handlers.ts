@@ -9,6 +9,7 @@ import type { Transfers } from "./transfers.js";
 
 type StoreJobs =
   | "resolve"
+  | "manifests"
   | "fetch"
   | "describe"
   | "push"
@@ -24,6 +25,7 @@ const NEW_IMAGE_MS = 10 * 60_000;
 export function storeHandlers(store: ImageStore, transfers: Transfers): Pick<Handlers, StoreJobs> {
   return {
     resolve: (body, { signal }) => transfers.resolve(body, signal),
+    manifests: (body, { signal }) => transfers.manifests(body, signal),
     fetch: (body, context) => transfers.fetch(body, context).then(() => null),
     async describe(body, { signal }) {
       const image = await transfers.describe(body, signal);

@@ -23,6 +23,7 @@ import type {
   ImageLocation,
   ImageSummary,
   Jobs,
+  PlatformManifest,
   RegistryAccess,
   ServiceSettings,
 } from "../jobs.js";
@@ -101,9 +102,20 @@ export class Transfers {
     for (const digest of image.indexDigests) {
       const { bytes } =
         (await this.cachedManifest(digest)) ?? (await repository.getManifest(digest, { signal }));
-      for (const each of platformsIn(bytes)) platforms.add(each);
+      for (const each of manifestsIn(bytes)) platforms.add(each.platform);
     }
     return { ...summary, digest: index, platforms: [...platforms].slice(0, PLATFORMS_MAX) };
+  }
+
+  /** Lists the entries of an index. It asks the registry only if the store lacks the document. */
+  async manifests(
+    { reference, digest, credentials }: Jobs["manifests"]["takes"],
+    signal: AbortSignal,
+  ): Promise<PlatformManifest[]> {
+    const repository = this.registry(credentials).repository(reference);
+    const { bytes } =
+      (await this.cachedManifest(digest)) ?? (await repository.getManifest(digest, { signal }));
+    return manifestsIn(bytes);
   }
 
   /** Stores and keeps an image, unless the store has it already. */
@@ -191,10 +203,12 @@ export class Transfers {
   }
 }
 
-/** Lists the platforms of an index that the store has validated. Attestations are left out. */
-function platformsIn(document: Uint8Array): string[] {
+/** Lists the entries of an index. Attestations are left out. */
+function manifestsIn(document: Uint8Array): PlatformManifest[] {
   const { manifests = [] } = JSON.parse(new TextDecoder().decode(document)) as Partial<Index>;
   return manifests
-    .flatMap(({ platform }) => (platform ? formatPlatform(platform) : []))
-    .filter((platform) => /^[\w./-]{1,64}$/.test(platform) && !platform.startsWith("unknown/"));
+    .flatMap(({ platform, digest }) =>
+      platform ? { platform: formatPlatform(platform), digest } : [],
+    )
+    .filter(({ platform }) => /^[\w./-]{1,64}$/.test(platform) && !platform.startsWith("unknown/"));
 }

@@ -35,6 +35,8 @@ type Origin = Pick<
 /** Returns the checkpoints of a project, by revision. */
 type CheckpointSource = (project: string) => ReadonlyMap<number, CheckpointInfo>;
 
+type RestoreCheck = (project: string, revision: number) => Promise<string | undefined>;
+
 /** The parts of the daemon that {@link RevisionLog} uses. */
 export interface RevisionLogOptions extends StateSource, Pick<FeatureContext, "store" | "keys"> {
   readonly writer: ProjectWriter;
@@ -62,6 +64,8 @@ const StoredSchema: v.GenericSchema<StoredRevision> = fields({
 export class RevisionLog {
   /** Other features add theirs when they open. A revision is kept for as long as it has a checkpoint. */
   readonly checkpoints: CheckpointSource[] = [];
+  /** Each returns the reason if the checkpoint of a revision cannot be restored now. */
+  readonly restoreChecks: RestoreCheck[] = [];
   readonly #options: RevisionLogOptions;
 
   constructor(options: RevisionLogOptions) {
@@ -93,6 +97,12 @@ export class RevisionLog {
   async list(project: string): Promise<ProjectRevision[]> {
     const all = await this.known(project);
     const checkpoints = this.#checkpointsOf(project);
+    for (const [revision, checkpoint] of checkpoints) {
+      for (const check of this.restoreChecks) {
+        const problem = await check(project, revision);
+        if (problem !== undefined) checkpoints.set(revision, { ...checkpoint, problem });
+      }
+    }
     return all.map(({ groups: _groups, volumes: _volumes, ...revision }) => {
       const checkpoint = checkpoints.get(revision.revision);
       return { ...revision, ...(checkpoint && { checkpoint }) };
@@ -176,6 +186,7 @@ export class RevisionLog {
       putOp(this.#key(project, added.revision), value),
       ...ranges.map(([from, to]) => deleteRange(this.#key(project, from), this.#key(project, to))),
       putOp(keys.of("retained", project), encodeRecord("retained", retainedBy(kept))),
+      deleteOp(lastFilesKey(keys, project)),
     ];
     return { record: { ...rest, revision: added.revision }, also };
   }
@@ -208,6 +219,7 @@ export class RevisionLog {
     return [
       { type: "delete", request: { key, rangeEnd } },
       deleteOp(this.#options.keys.of("retained", project)),
+      deleteOp(lastFilesKey(this.#options.keys, project)),
     ];
   }
 
@@ -254,6 +266,11 @@ function originOf(
 
 function deleteRange(from: string, to: string): RequestOp {
   return { type: "delete", request: { key: Buffer.from(from), rangeEnd: Buffer.from(to) } };
+}
+
+/** Returns the key of the record that keeps the last revision's files while a project is down. */
+export function lastFilesKey(keys: FeatureContext["keys"], project: string): string {
+  return keys.of("retained", `${project}/last`);
 }
 
 /** Returns the units of revisions, and the images, secrets and config files that they need. */

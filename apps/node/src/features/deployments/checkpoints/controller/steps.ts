@@ -5,7 +5,8 @@ import { encodeRecord } from "../../../../state/records.js";
 import { noneUnder, putOp, unchanged } from "../../../../state/registry.js";
 import { REQUEST_BYTES } from "../../../../store/node-store.js";
 import { txnOpsMax } from "../../../../store/txn-limit.js";
-import { type CheckpointRecord, machinesOf } from "../../../data/index.js";
+import { type CheckpointRecord, machinesOf, type Target } from "../../../data/index.js";
+import { setProjectTags } from "../../../images/index.js";
 import { listVolumes, switchWrites, unchangedVolumes } from "../../../volumes/index.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "../../controller/step-run.js";
 import { writeStep } from "../../controller/write-steps.js";
@@ -35,6 +36,7 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
   if (obstacle !== undefined) return fail(obstacle);
   const committed: CheckpointRecord = {
     ...record,
+    ...(record.units && { units: withLateResults(record, run) }),
     state: revision === undefined ? "discarded" : "ready",
     ...(staged && { staged: { ...staged, committed: true } }),
   };
@@ -45,6 +47,8 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
       return outcome.type === "next" ? (outcome.writes ?? []) : [];
     }),
     ...newCopies(id, record, run),
+    ...ownersOfNew(record, run),
+    ...setProjectTags(keys, run.project, step.images ?? {}).map((write) => [write]),
     [putOp(key, encodeRecord("checkpoint", committed))],
     ...(job.retains
       ? [
@@ -74,18 +78,49 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
 }
 
 /** A move, a failover or a restore may have overtaken the deployment. */
-function changedData({ parts, staged }: CheckpointRecord, run: StepRun): string | undefined {
+function changedData(record: CheckpointRecord, run: StepRun): string | undefined {
+  const { parts } = record;
   const volumes = listVolumes(run).filter(({ state }) => state === "ready");
   const gone = parts.find(
     ({ name, id, machine }) =>
       id && !volumes.some((one) => one.name === name && one.id === id && one.machine === machine),
   );
   if (gone) return `volume ${gone.name} was moved, replaced or removed meanwhile`;
-  // The volumes that a copy of a project gets must still be new.
-  const taken = staged?.targets.find(
-    ({ name, source }) => name !== source.name && run.view.records.volume.has(name),
+  // The volumes that are created must still be new. An empty one of the project's own may be replaced.
+  const taken = newVolumes(record).find(({ name, source }) =>
+    name === source.name
+      ? volumes.some((one) => one.name === name) ||
+        (ownerOf(name, run) ?? run.project) !== run.project
+      : run.view.records.volume.has(name),
   );
   return taken && `volume ${taken.name} was created meanwhile`;
+}
+
+/** Returns the targets that replace no present data. */
+function newVolumes({ parts, staged }: CheckpointRecord): Target[] {
+  const targets = staged?.targets ?? [];
+  return targets.filter(({ name, inPlace }) => !inPlace && !parts.some((one) => one.name === name));
+}
+
+function ownerOf(volume: string, { view }: StepRun): string | undefined {
+  return view.records.owner.get(`volume/${volume}`)?.value.project;
+}
+
+/** A project loses the name of a volume when that is removed. */
+function ownersOfNew(record: CheckpointRecord, run: StepRun): RequestOp[][] {
+  const owner = encodeRecord("owner", { project: run.project });
+  return newVolumes(record)
+    .filter((target) => target.owner === undefined && ownerOf(target.name, run) === undefined)
+    .map(({ name }) => [putOp(run.keys.of("owner", `volume/${name}`), owner)]);
+}
+
+/** A checkpoint waits for the jobs that write to its data, so they may complete after it was planned. */
+function withLateResults({ units = {}, at }: CheckpointRecord, { view }: StepRun): typeof units {
+  const isInData = (name: string): boolean =>
+    isFinished(view, name) && (view.finished.get(name)?.value.at ?? Infinity) <= at;
+  return Object.fromEntries(
+    Object.entries(units).map(([name, result]) => [name, isInData(name) ? "completed" : result]),
+  );
 }
 
 function startedUnit({ reader, project, view }: StepRun): string | undefined {

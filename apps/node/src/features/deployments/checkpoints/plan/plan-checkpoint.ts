@@ -1,5 +1,4 @@
 import { NodeError } from "../../../../errors.js";
-import { withContainers } from "../../../../state/pods.js";
 import { checkpointsOf, isWriter, type Part } from "../../../data/index.js";
 import { retainedBy, type StoredRevision } from "../../../projects/index.js";
 import { hasStatus, type ProjectState } from "../../plan/project-state.js";
@@ -7,8 +6,10 @@ import { changesFile } from "../../plan/service-steps.js";
 import { isJob, readWanted, type Wanted } from "../../plan/wanted.js";
 import type { DataJob, Program, Step } from "../../program.js";
 import type { ProjectUnit } from "../../project-reader.js";
+import { rollbackTarget } from "../../rollback-target.js";
 import { afterStopping, stoppedFirst, type UnattendedUp } from "../../unattended.js";
 import { removalOfNew, withDataFirst, withDrops, withFacts } from "./extend-program.js";
+import { restoredUnits, unitResults } from "./restored-units.js";
 import {
   describeParts,
   type PlanOptions,
@@ -33,11 +34,11 @@ export async function withCheckpoint(
   const record = ownership.project(project);
   const { keep, exclude = [] } = request.checkpointPolicy ?? record?.checkpointPolicy ?? {};
   if (!(request.checkpoint ?? keep !== undefined)) return program;
-  const last = record && (await revisions.known(project)).at(-1);
+  const known = record ? await revisions.known(project) : [];
+  const last = known.at(-1);
   const wanted = request.services.map((one) => readWanted(one, state));
   if (!request.checkpoint && !changesImage(program, wanted, last, state)) return program;
-  const incoming = wanted.flatMap(({ model }) => withContainers(model));
-  const { parts: all, omitted } = selectData(project, { exclude, incoming }, options);
+  const { parts: all, omitted } = selectData(project, { exclude, incoming: wanted, last }, options);
   if (last === undefined || all.length === 0) {
     const reason = last ? "the project has no data to keep" : "the project has no revision yet";
     if (program.plan.checkpoint) return program;
@@ -53,7 +54,9 @@ export async function withCheckpoint(
       hint: `flotilla compose -p ${project} rm-checkpoint ${earlier[0]?.revision} deletes the oldest`,
     });
   }
-  const job = { project, verb, revision, parts, retains: retainedBy([last]).references };
+  await requireRestorable(last, verb, state, options);
+  const retains = retainedBy([last]).references;
+  const job = { project, verb, revision, parts, retains, units: unitResults(state, options) };
   const { data, undo } = checkpointSteps(job, stoppedFirst(request, state));
   const extended = withDataFirst(program, {
     data,
@@ -61,8 +64,37 @@ export async function withCheckpoint(
     next: awaitStopped(parts, afterStopping(request, state)),
   });
   const checkpoint = { revision, data: describeParts(parts, state.units, options), omitted };
-  const dropped = earlier.slice(0, Math.max(0, earlier.length + 1 - (keep ?? KEPT_BY_DEFAULT)));
+  const lastGood = [...earlier, last].findLast((one) => hasWorked(one.revision, known));
+  const dropped = earlier
+    .slice(0, Math.max(0, earlier.length + 1 - (keep ?? KEPT_BY_DEFAULT)))
+    .filter((one) => one !== lastGood);
   return withDrops(withFacts(extended, { checkpoint }), dropped);
+}
+
+/** Plans the services of the rollback that the checkpoint is for. Throws NodeError if that fails. */
+async function requireRestorable(
+  last: StoredRevision,
+  verb: string,
+  state: ProjectState,
+  options: PlanOptions,
+): Promise<void> {
+  try {
+    const target = await rollbackTarget(state.project, last.revision, options, true);
+    restoredUnits(target, { at: 0 }, last, state);
+  } catch (error) {
+    if (!NodeError.is(error) || error.code === "store-unavailable") throw error;
+    const message = `cannot ${verb}: revision ${last.revision} could not be restored from it`;
+    throw new NodeError("project-conflict", message, {
+      diagnostics: error.diagnostics ?? [error.message],
+      hint: "nothing was changed; run up with the earlier Compose file first, or deploy with --no-checkpoint",
+    });
+  }
+}
+
+/** A revision that no deployment has recorded continues the one before it. */
+function hasWorked(revision: number, known: readonly StoredRevision[]): boolean {
+  const deployed = known.findLast((one) => one.revision <= revision && one.cause !== "found");
+  return deployed?.outcome === undefined;
 }
 
 /** Nothing stops before the machines have confirmed that the checkpoint fits. */

@@ -1,4 +1,5 @@
 import type { Part, Target } from "../../../data/index.js";
+import type { StoredRevision } from "../../../projects/index.js";
 import { anonymousName, listVolumes } from "../../../volumes/index.js";
 import type { Program } from "../../program.js";
 import { findCheckpoint } from "./choose.js";
@@ -11,6 +12,8 @@ export interface Fill {
   readonly source: string;
   /** The revision whose checkpoint to use. Default: the data as it is when the deployment runs. */
   readonly revision?: number | undefined;
+  /** The newest revision of the source, which may be down. */
+  readonly last?: StoredRevision | undefined;
   /** The name of each new volume, by the volume or host path of the source. */
   readonly volumes: Readonly<Record<string, string>>;
   /** The units that get anonymous volumes, by the unit of the source. */
@@ -23,11 +26,11 @@ export interface Fill {
  * The caller must check that the author may read the source.
  */
 export function withFill(program: Program, fill: Fill, options: PlanOptions): Program {
-  const { source: project, revision, volumes, units = {} } = fill;
+  const { source: project, revision, last, volumes, units = {} } = fill;
   const checkpoint =
     revision === undefined ? undefined : findCheckpoint(project, revision, options);
   const { exclude = [] } = options.ownership.project(project)?.checkpointPolicy ?? {};
-  const live = selectData(project, { exclude, freezes: true }, options);
+  const live = selectData(project, { exclude, last, freezes: true }, options);
   const existing = new Set(
     listVolumes(options).flatMap(({ name, state, machine }) =>
       machine && state !== "deleting" ? name : [],

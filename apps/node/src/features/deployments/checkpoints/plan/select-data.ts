@@ -3,8 +3,10 @@ import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
 import { DOCKER_ENGINE } from "../../../../state/docker-engine.js";
 import { isDataPath, isTemporaryPath } from "../../../../state/local-data.js";
+import { withContainers } from "../../../../state/pods.js";
 import { nameOfMachine } from "../../../../state/roster.js";
 import { volumesOf } from "../../../../state/ties.js";
+import { parseUnit } from "../../../../state/unit-models.js";
 import {
   CHECKPOINT_CAPABILITY,
   FREEZER_CAPABILITY,
@@ -14,8 +16,9 @@ import {
   whyNotData,
 } from "../../../data/index.js";
 import type { FeatureContext } from "../../../feature.js";
-import type { Projects } from "../../../projects/index.js";
+import type { Projects, StoredRevision } from "../../../projects/index.js";
 import { allModels, listVolumes } from "../../../volumes/index.js";
+import type { Wanted } from "../../plan/wanted.js";
 import type { ProjectReader, ProjectUnit } from "../../project-reader.js";
 
 /** The parts of the daemon that the plans of checkpoints use. */
@@ -29,13 +32,18 @@ export interface PlanOptions
 export interface Selection {
   readonly parts: Part[];
   readonly omitted: OmittedData[];
+  /** The volumes and paths that units outside the project write to, and the volumes that they mount. */
+  readonly writtenOutside: Set<string>;
+  readonly readOutside: Set<string>;
 }
 
 /** How to select data. */
 export interface SelectionRules {
   readonly exclude?: readonly string[];
-  /** The files that are about to run. They may write to data that no deployed unit does. */
-  readonly incoming?: readonly UnitModel[];
+  /** The services that are about to run. They may get data that no deployed unit has. */
+  readonly incoming?: readonly Wanted[];
+  /** The newest revision. Its containers' data counts even after `down` has removed them. */
+  readonly last?: StoredRevision | undefined;
   /** Writers are frozen even while data is copied, so that they keep their connections. */
   readonly freezes?: boolean;
 }
@@ -50,28 +58,43 @@ export function selectData(
   options: PlanOptions,
 ): Selection {
   const { view, ownership, reader } = options;
-  const { exclude = [], incoming = [], freezes = false } = rules;
+  const { exclude = [], incoming = [], last, freezes = false } = rules;
   const units = reader.units(project).filter(({ role }) => role !== "template");
   const lasting = units.filter(({ role }) => role !== "one-off" && role !== "extra");
-  const models = [...lasting.flatMap(({ model }) => model ?? []), ...incoming];
+  const absent = (all: readonly Container[]): Container[] =>
+    all.filter(({ name }) => !units.some((one) => one.name === name));
+  const coming = incoming.flatMap(({ content, instances }) => containersOf(content, instances));
+  const former = (last?.groups ?? []).flatMap((one) =>
+    containersOf(one.content, Object.keys(one.units)),
+  );
+  const established = [...lasting, ...absent(former)];
+  const containers = [...established, ...absent(coming)];
+  const models = [...established, ...coming].flatMap(({ model }) => model ?? []);
   const others = allModels(options).filter(
     ({ name }) => !units.some((one) => one.name === name.name),
   );
   const machineOf = (unit: string): string | undefined =>
     (view.records.sticky.get(unit) ?? view.schedule.get(unit))?.value.machine;
-  const selection: Selection = { parts: [], omitted: [] };
+  const selection: Selection = {
+    parts: [],
+    omitted: [],
+    writtenOutside: new Set(),
+    readOutside: new Set(),
+  };
   const add = (part: Part, given: string | false | undefined): void => {
     const { name, path, machine } = part;
     const overlaps = (other: string) => path && (isWithin(other, path) || isWithin(path, other));
     const sharer = others.find(
       (model) =>
-        volumesOf(model).includes(name) ||
+        (volumesOf(model).includes(name) && isWriter(model, [{ name }])) ||
         (machineOf(model.name.name) === machine && dataPaths(model).some(overlaps)),
     );
+    if (sharer) selection.writtenOutside.add(name);
+    if (others.some((model) => volumesOf(model).includes(name))) selection.readOutside.add(name);
     const isExcluded = exclude.includes(name) || exclude.includes(path ?? name);
     const reason = isExcluded
       ? OPTED_OUT
-      : given || (sharer && "it is shared with units outside the project");
+      : given || (sharer && "units outside the project write to it");
     const list = reason
       ? selection.omitted
       : selection.parts.filter((one) => one.machine === machine);
@@ -85,9 +108,10 @@ export function selectData(
     if (state !== "ready" && state !== "moving") continue;
     const part = partOf(volume, freezes, options);
     if (anonymous) {
-      const unit = lasting.find((one) => one.name === volume.units[0]);
+      const unit = containers.find((one) => one.name === volume.units[0]);
       if (unit === undefined || isTemporaryPath(destination)) continue;
-      if (unit.global || machineOf(unit.name) === machine) add(part, unit.global && PER_MACHINE);
+      if (unit.global || (machineOf(unit.name) ?? machine) === machine)
+        add(part, unit.global && PER_MACHINE);
     } else if (ownership.ownerOf("volume", name) === project) {
       // A restore would undo the user's own changes to such a path.
       const isReadOnly = path !== undefined && !models.some((model) => isWriter(model, [part]));
@@ -106,10 +130,23 @@ export function selectData(
       add(part, isScratch || (whyNotData(name) ?? (machine === undefined && unplaced)));
     }
   };
-  const placed = lasting.filter(({ name, global }) => !global && machineOf(name));
+  // A path that only an incoming file names may not exist yet.
+  const placed = established.filter(({ name, global }) => !global && machineOf(name));
   for (const { name, model } of placed) if (model) addPaths(model, machineOf(name));
   for (const model of models) addPaths(model, undefined);
   return selection;
+}
+
+type Container = Pick<ProjectUnit, "name" | "model" | "global">;
+
+/** Returns the instances of a file, and the containers of those that are pods. */
+function containersOf(content: string, instances: readonly string[]): Container[] {
+  return instances.flatMap((instance) => {
+    const { model } = parseUnit(instance, content);
+    if (model === undefined) return [];
+    const { global } = model.fleet;
+    return withContainers(model).map((one) => ({ name: one.name.name, model: one, global }));
+  });
 }
 
 /** Devices, sockets, and the uploads that Compose unpacks before each start. */

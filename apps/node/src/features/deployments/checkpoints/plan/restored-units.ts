@@ -1,0 +1,105 @@
+import { hasExited, isBatch, isFinished } from "../../../../state/launch.js";
+import type { Desired } from "../../../../state/records.js";
+import { parseUnit } from "../../../../state/unit-models.js";
+import type { Checkpoint } from "../../../data/index.js";
+import type { StoredRevision } from "../../../projects/index.js";
+import { planUp, readAll, type Target } from "../../plan/plan-up.js";
+import type { ProjectState } from "../../plan/project-state.js";
+import { isWrite, type Program, type Step, type WriteStep } from "../../program.js";
+import type { PlanOptions } from "./select-data.js";
+
+/** The units that were launched when a checkpoint was taken, and whether they had completed. */
+export type UnitResults = NonNullable<Checkpoint["units"]>;
+
+/** The part of a rollback with data that concerns units. */
+export interface RestoredUnits extends Pick<Program, "files" | "runs" | "tasks"> {
+  /** They give the project the revision's units, in the transaction that switches the data. */
+  readonly writes: WriteStep[];
+}
+
+/** Returns the results of a project's units, for its checkpoint. */
+export function unitResults({ units }: ProjectState, { view }: PlanOptions): UnitResults {
+  const launched = units.filter(
+    ({ desired, role, pod }) => desired === "launched" && role !== "one-off" && pod === undefined,
+  );
+  return Object.fromEntries(
+    launched.map(({ name }) => [
+      name,
+      isFinished(view, name) || hasExited(view, name) ? "completed" : "launched",
+    ]),
+  );
+}
+
+/**
+ * Plans a revision's services as an `up` of an empty project. The writes of that plan are taken out, so
+ * that one transaction can make them all, and its tasks are left to wait for the containers.
+ */
+export function restoredUnits(
+  target: Target,
+  { units: results = {}, at }: Pick<Checkpoint, "units" | "at">,
+  revision: StoredRevision | undefined,
+  state: ProjectState,
+): RestoredUnits {
+  const hasCompleted = (name: string, file: string): boolean => {
+    if (results[name] !== undefined) return results[name] === "completed";
+    // The project was down or stopped, or an earlier release took the checkpoint.
+    const { model } = parseUnit(name, file);
+    return revision?.outcome === undefined && model !== undefined && isBatch(model);
+  };
+  const runs = (name: string): boolean =>
+    results[name] !== undefined ||
+    state.units.some((one) => one.name === name && one.desired === "launched");
+  const services = target.services.map((one) => {
+    const desired = Object.entries(one.desired ?? {}).map(([name, stored]): [string, Desired] => [
+      name,
+      runs(name) ? "launched" : stored,
+    ]);
+    return { ...one, desired: Object.fromEntries(desired) };
+  });
+  const empty = { ...state, units: [] };
+  const inactive = readAll(target, empty)
+    .flatMap(({ members }) => members)
+    .filter(({ model }) => model.container?.pod?.startsWithPod === false)
+    .map(({ service }) => service);
+  const fresh = planUp({ ...target, services, remove: [], inactive }, empty);
+
+  const completed = new Set<string>();
+  const puts = fresh.tasks
+    .flatMap(({ steps }) => steps.filter(isWrite))
+    .flatMap((step): WriteStep[] => {
+      if (step.type !== "put" || step.desired !== "launched") return [step];
+      return step.units.map((name) => {
+        const put = { ...step, units: [name] };
+        // A job that has completed since must run again, because the data lacks its result.
+        if (!hasCompleted(name, fresh.files[step.file ?? ""] ?? "")) {
+          return { ...put, again: results[name] === "launched" };
+        }
+        completed.add(name);
+        return { ...put, completedAt: at };
+      });
+    });
+  const waits = (step: Step): Step | [] => {
+    if (isWrite(step) || step.type === "await-idle") return [];
+    if (step.type !== "await") return step;
+    return { ...step, units: step.units.filter((name) => !completed.has(name)) };
+  };
+  const tasks = fresh.tasks.map((task) => ({
+    ...task,
+    action: task.action === "create" ? ("restart" as const) : task.action,
+    steps: task.steps.flatMap(waits),
+  }));
+
+  const kept = new Set(puts.flatMap((step) => (step.type === "put" ? step.units : [])));
+  const unwanted = state.units.filter(
+    ({ name, pod, role }) => !kept.has(name) && !pod && role !== "one-off",
+  );
+  const removed = unwanted
+    .filter(({ role }) => role === "template")
+    .map(({ name, content }) => ({ name, content, instances: 0 }));
+  return {
+    files: fresh.files,
+    runs: [...fresh.runs, ...removed],
+    tasks,
+    writes: [{ type: "destroy", units: unwanted.map(({ name }) => name) }, ...puts],
+  };
+}

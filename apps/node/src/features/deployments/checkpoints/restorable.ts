@@ -1,0 +1,20 @@
+import type { Caller } from "../../../api/auth/caller.js";
+import { NodeError } from "../../../errors.js";
+import type { Deployer } from "../deployer.js";
+
+const PLANNER: Caller = { kind: "local", role: "admin", name: "history" };
+
+/** Plans the restore of a revision's checkpoint, and returns the reason if that is refused now. */
+export async function whyNotRestorable(
+  deployer: Pick<Deployer, "plan">,
+  project: string,
+  revision: number,
+): Promise<string | undefined> {
+  try {
+    await deployer.plan(project, { action: "rollback", data: true, revision }, PLANNER);
+    return undefined;
+  } catch (error) {
+    if (!NodeError.is(error) || error.code === "store-unavailable") throw error;
+    return error.diagnostics?.join("; ") || error.message;
+  }
+}

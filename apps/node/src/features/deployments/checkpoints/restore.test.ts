@@ -1,0 +1,150 @@
+import { describe, expect, it } from "vitest";
+import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
+import { IMAGE, service } from "../../../../test/support/deployment-world.js";
+import { retainedReferences } from "../../../state/retained.js";
+import { anonymousName } from "../../volumes/index.js";
+import { whyNotRestorable } from "./restorable.js";
+
+const ROLLBACK = { action: "rollback", data: true };
+const COPY = "0000000000aaaaaa";
+const namesIn = (all) => all.map(({ name }) => name);
+const started = (world) => world.events.filter((one) => one.startsWith("start"));
+
+async function upgraded(version = shop, more = {}) {
+  const world = await startCheckpointWorld();
+  await world.up(version(1));
+  world.write("one");
+  await world.up(version(2), { checkpoint: true, ...more });
+  world.write("two");
+  return world;
+}
+
+async function removeVolume(world, name: string) {
+  const { machine, id } = world.view.records.volume.get(name).value;
+  world.disks[machine].delete(`${name}@${id}`);
+  await world.remove("volumeCopy", `${name}@${id}/${machine}`);
+  await world.remove("volume", name);
+  await world.remove("owner", `volume/${name}`);
+}
+
+describe("the jobs of a restored revision", () => {
+  const withJob = (version: number, job = {}) => [
+    service("migrate", { version, job: true, lines: "Volume=shop_db:/data", ...job }),
+    service("web", { version, needs: { migrate: "completed" } }),
+  ];
+
+  it("do not run again if the checkpoint has their results", async () => {
+    const world = await upgraded(withJob);
+    const { phase, checkpointOf } = await world.deploy(ROLLBACK);
+    expect([phase, started(world)]).toEqual(["done", ["start web@1 v1"]]);
+    await world.deploy({ ...ROLLBACK, revision: checkpointOf });
+    expect(started(world)).toEqual(["start web@1 v2"]);
+  });
+
+  it("count as completed in a checkpoint of an earlier release", async () => {
+    const world = await upgraded(withJob);
+    const [[id, { value }]] = world.view.records.checkpoint;
+    await world.put("checkpoint", id, { ...value, units: undefined });
+    await world.deploy(ROLLBACK);
+    expect([started(world), world.data()[0]]).toEqual([["start web@1 v1"], "one"]);
+  });
+
+  it("run again if they completed only after the checkpoint", async () => {
+    const world = await startCheckpointWorld();
+    const job = service("import", { job: true, act: "migrate" });
+    await world.up([...shop(1), job], { until: "started" });
+    await world.up(shop(2), { checkpoint: true });
+    while (!world.events.includes("up import@1 v1")) await world.tick();
+    await world.deploy(ROLLBACK);
+    expect(started(world)).toContain("start import@1 v1");
+  });
+});
+
+describe("a checkpoint after down", () => {
+  it("has the anonymous volumes and host paths of the removed containers", async () => {
+    const world = await startCheckpointWorld();
+    await world.up(shop(1));
+    const unit = "shop-db@1.service";
+    const name = anonymousName(unit, "/var/lib/db");
+    await world.put("volumeCopy", `${name}@${COPY}/m1`, { unit, destination: "/var/lib/db" });
+    await world.put("sticky", "shop-web@1.service", { machine: "m1", machineName: "m1" });
+    await world.deploy({ action: "down" });
+    const { checkpoint } = await world.plan({ action: "up", services: shop(2), checkpoint: true });
+    expect(namesIn(checkpoint.data).sort()).toEqual(
+      ["/srv/notes", name, "shop_db", "shop_uploads"].sort(),
+    );
+    expect(checkpoint.omitted).toEqual([]);
+  });
+
+  it("finds the variables of the last revision, which only down -v deletes", async () => {
+    const world = await startCheckpointWorld();
+    const [own, external] = ["secret:compose.shop.env.web.1", "secret:token"];
+    world.resolvers.push(async () => ({ [own]: "1", [external]: "1" }));
+    await world.up(shop(1));
+    await world.deploy({ action: "down" });
+    expect([...retainedReferences(world.view).keys()]).toEqual([own]);
+    await world.deploy({ action: "down", volumes: [] });
+    expect([...retainedReferences(world.view).keys()]).toEqual([]);
+  });
+
+  it("is refused if its revision could not be restored", async () => {
+    const world = await startCheckpointWorld();
+    await world.up(shop(1));
+    await world.deploy({ action: "down" });
+    await world.remove("image", IMAGE);
+    await expect(world.up(shop(2), { checkpoint: true })).rejects.toMatchObject({
+      message: expect.stringContaining("revision 1 could not be restored from it"),
+      diagnostics: expect.arrayContaining([expect.stringContaining("db: the image")]),
+    });
+  });
+});
+
+describe("a rollback with data", () => {
+  it("creates the volumes again that were removed since", async () => {
+    const world = await upgraded(shop, { checkpointPolicy: { exclude: ["/srv/notes"] } });
+    await world.deploy({ action: "down" });
+    for (const name of ["shop_db", "shop_uploads"]) await removeVolume(world, name);
+    const { phase, plan } = await world.deploy({ ...ROLLBACK, revision: 1 });
+    expect([phase, world.versions(), world.data()]).toEqual([
+      "done",
+      [1, 1],
+      ["one", "one", "two"],
+    ]);
+    expect(namesIn(plan.restoresData.omitted)).toEqual(["/srv/notes"]);
+    expect([world.ownership.ownerOf("volume", "shop_db"), world.leftovers()]).toEqual(["shop", []]);
+  });
+
+  it("restores a volume that another project reads, in the directory that it has mounted", async () => {
+    const world = await startCheckpointWorld();
+    await world.up(shop(1));
+    world.write("one");
+    const content = "[Container]\nImage=localhost/base\nVolume=shop_db:/data:ro\n";
+    await world.put("unit", "reader.service", { content, hash: "reader" });
+    await world.up(shop(2), { checkpoint: true });
+    world.write("two");
+    await world.deploy(ROLLBACK);
+    expect(world.disks.m2.get(`shop_db@${COPY}`)).toBe("one");
+  });
+
+  it("is planned for each checkpoint of the history", async () => {
+    const world = await upgraded();
+    world.revisions.restoreChecks.push((...which) => whyNotRestorable(world.deployer, ...which));
+    const problem = async () => (await world.revisions.list("shop"))[0].checkpoint.problem;
+    expect(await problem()).toBeUndefined();
+    await world.addVolume("shop_db", "m1");
+    expect(await problem()).toContain(
+      "the checkpoint of shop_db is on m2, but the volume is on m1",
+    );
+  });
+});
+
+it("keeps the last checkpoint of a revision that worked, however often an upgrade is retried", async () => {
+  const world = await startCheckpointWorld();
+  const settings = { checkpoint: true, checkpointPolicy: { keep: 1 } };
+  await world.up(shop(1));
+  await world.up(shop(2, { act: "fail" }), settings);
+  await world.up(shop(3), settings);
+  expect(await world.history()).toEqual(["1 checkpoint", "2 failed checkpoint", "3"]);
+  await world.up(shop(4), settings);
+  expect(await world.history()).toEqual(["1", "2 failed", "3 checkpoint", "4"]);
+});

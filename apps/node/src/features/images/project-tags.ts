@@ -1,0 +1,137 @@
+/**
+ * The digest that a tag stands for in one Compose project.
+ *
+ * The cluster has one tag of each name, and every build or pull moves it. A project must not follow
+ * the moves of other projects, and must not return to an image that it has rolled back. It therefore
+ * has its own digest for each tag that it uses. Two events change that digest, and the later one wins:
+ *
+ * - The project builds, pulls, rolls back or is updated automatically. That writes its record.
+ * - A user sets the tag outside any project, as with `flotilla image build -t`.
+ */
+import { formatReference, tryParseReference } from "@flotilla/image/reference";
+import type { RequestOp } from "@flotilla/kv";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { encodeRecord } from "../../state/records.js";
+import { deleteOp, putOp } from "../../state/registry.js";
+import { parseUnit } from "../../state/unit-models.js";
+import { pinnedImages } from "./pins.js";
+
+/** A digest, and the revision of the store at which a tag was set to it. */
+export interface TagValue {
+  readonly digest: string;
+  readonly revision: number;
+}
+
+/** Digests by canonical tag. */
+export type TagDigests = Readonly<Record<string, string>>;
+
+/** The project that asks for a tag. */
+export interface TagScope {
+  readonly project: string;
+  /** Returns the value that applies while the project has none of its own. A copy has its source's. */
+  readonly inherited?: ((tag: string) => TagValue | undefined) | undefined;
+}
+
+/** Returns the last value that a user has given a tag outside any project. */
+export function explicitValue(view: ClusterView, tag: string): TagValue | undefined {
+  const known = view.records.imageTag.get(tag);
+  if (known === undefined) return undefined;
+  const { digest, cached, project, explicit } = known.value;
+  return cached || project !== undefined ? explicit : { digest, revision: known.modRevision };
+}
+
+/** Returns a project's own value of a tag. A project of an earlier release has only its units' pins. */
+export function ownValue(view: ClusterView, project: string, tag: string): TagValue | undefined {
+  const known = view.records.projectTag.get(`${project}/${tag}`);
+  if (known !== undefined) return { digest: known.value.digest, revision: known.modRevision };
+  for (const [name, { value }] of view.units) {
+    const digest = name.startsWith(`${project}-`) && pinnedImages(value.content).get(tag);
+    if (digest && parseUnit(name, value.content).compose?.project === project) {
+      return { digest, revision: 0 };
+    }
+  }
+  return undefined;
+}
+
+/**
+ * Returns the digest that a canonical tag stands for in a project, or undefined if the cluster's tag
+ * applies. `visible` has the tags and digests of a caller that is limited to the project.
+ */
+export function digestInProject(
+  view: ClusterView,
+  { project, inherited }: TagScope,
+  tag: string,
+  visible?: ReadonlyMap<string, string>,
+): string | undefined {
+  const own = ownValue(view, project, tag) ?? inherited?.(tag);
+  if (own === undefined || (visible && own.revision === 0)) return undefined;
+  const explicit = explicitValue(view, tag);
+  const isOverridden =
+    explicit !== undefined &&
+    explicit.revision > own.revision &&
+    (visible === undefined || visible.get(tag) === explicit.digest);
+  const candidates = isOverridden ? [explicit.digest, own.digest] : [own.digest];
+  return candidates.find((digest) => (visible ?? view.records.image).has(digest));
+}
+
+/** Returns the digest that a project's next `up` deploys for an image name, if the cluster knows one. */
+export function digestOfName(
+  view: ClusterView,
+  name: string,
+  scope: TagScope,
+  visible?: ReadonlyMap<string, string>,
+): string | undefined {
+  const reference = tryParseReference(name);
+  if (reference === undefined) return undefined;
+  if (reference.digest !== undefined)
+    return visible ? visible.get(reference.digest) : reference.digest;
+  const tag = formatReference(reference);
+  const shared = visible ? visible.get(tag) : view.records.imageTag.get(tag)?.value.digest;
+  return digestInProject(view, scope, tag, visible) ?? shared;
+}
+
+/** Returns the tags that a project has its own digest for. */
+export function tagsOfProject(view: ClusterView, project: string): Map<string, string> {
+  const tags = new Map<string, string>();
+  for (const key of view.records.projectTag.keys()) {
+    if (!key.startsWith(`${project}/`)) continue;
+    const tag = key.slice(project.length + 1);
+    const digest = digestInProject(view, { project }, tag);
+    if (digest !== undefined) tags.set(tag, digest);
+  }
+  return tags;
+}
+
+/** Returns the digests that the next `up` of some project would deploy. They count as tagged. */
+export function digestsOfProjects(view: ClusterView): Set<string> {
+  const digests = new Set<string>();
+  for (const key of view.records.projectTag.keys()) {
+    const [project = "", tag = ""] = key.split(/\/(.*)/s);
+    const digest = view.records.project.has(project) && digestInProject(view, { project }, tag);
+    if (digest) digests.add(digest);
+  }
+  return digests;
+}
+
+/** Returns the writes that set a project's own digests. */
+export function setProjectTags(keys: RegistryKeys, project: string, tags: TagDigests): RequestOp[] {
+  return Object.entries(tags).map(([tag, digest]) =>
+    putOp(keys.of("projectTag", `${project}/${tag}`), encodeRecord("projectTag", { digest })),
+  );
+}
+
+/** Returns the write that makes a project follow the cluster's tags again. */
+export function forgetProjectTags(keys: RegistryKeys, project: string): RequestOp {
+  const folder = keys.of("projectTag", project);
+  // "0" follows "/" in ASCII.
+  const range = { key: Buffer.from(`${folder}/`), rangeEnd: Buffer.from(`${folder}0`) };
+  return { type: "delete", request: range };
+}
+
+/** Returns the writes that delete the records which name an image. */
+export function forgetImage(view: ClusterView, keys: RegistryKeys, digest: string): RequestOp[] {
+  return [...view.records.projectTag].flatMap(([key, { value }]) =>
+    value.digest === digest ? deleteOp(keys.of("projectTag", key)) : [],
+  );
+}
