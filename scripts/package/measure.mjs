@@ -9,6 +9,7 @@ import { ROOT } from "./stage.mjs";
 
 const ROUNDS = Number(process.env.ROUNDS ?? 15);
 /** A pattern for the entry points to measure. */
+// biome-ignore lint/suspicious/noUndeclaredEnvVars: turbo does not run this script
 const ONLY = new RegExp(process.env.ONLY ?? "");
 /** Optional peers, without which some entry points do not load. They do not count towards the size. */
 const PEERS = { discovery: ["undici@7", "@grpc/grpc-js@1"] };

@@ -2,7 +2,6 @@ import { randomBytes } from "node:crypto";
 import { readSync, writeSync } from "node:fs";
 import { open, rename, rm, stat } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { IS_WINDOWS } from "./windows.js";
 
 /** The size of reads and writes of bulk data. */
 export const CHUNK_BYTES: number = 512 * 1024;
@@ -14,9 +13,10 @@ export function temporaryPath(directory: string): string {
 
 /** Flushes a file's content or a directory's entries to disk. */
 export async function syncPath(path: string): Promise<void> {
+  const isWindows = process.platform === "win32";
   // Windows flushes only files, and only those that are open for writing.
-  if (IS_WINDOWS && (await stat(path)).isDirectory()) return;
-  const file = await open(path, IS_WINDOWS ? "r+" : "r");
+  if (isWindows && (await stat(path)).isDirectory()) return;
+  const file = await open(path, isWindows ? "r+" : "r");
   try {
     await file.sync();
   } finally {
