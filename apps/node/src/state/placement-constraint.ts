@@ -1,5 +1,6 @@
 import type { Tie } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
+import type { ClaimSource } from "./claims.js";
 import type { ClusterView } from "./cluster-view.js";
 
 /** Data that a feature keeps on one machine. */
@@ -17,9 +18,9 @@ export interface StoredData {
 
 /**
  * A feature's rule about where units may run. It may depend only on the unit's file and on records
- * whose kind has `replans`.
+ * whose kind has `replans`. It also carries the feature's data and claims, which the core asks for.
  */
-export interface PlacementConstraint {
+export interface PlacementConstraint extends ClaimSource {
   /** Returns the machine that the unit must wait for, or the reason why it can run nowhere now. */
   tie?(model: UnitModel, view: ClusterView): Tie | undefined;
   /** Tells whether the feature itself moves the unit and its data off a drained machine. */

@@ -55,11 +55,14 @@ export function modelOf(
 
 /** Returns where a unit's data requires it to run, or undefined if it may go anywhere. */
 export function tieOf(model: UnitModel, view: ClusterView): Tie | undefined {
+  let first: Tie | undefined;
   for (const constraint of view.constraints) {
     const tie = constraint.tie?.(model, view);
-    if (tie !== undefined) return tie;
+    // A rule that lets the unit run nowhere overrides one that names its machine.
+    if (tie !== undefined && tie.machine === undefined) return tie;
+    first ??= tie;
   }
-  return undefined;
+  return first;
 }
 
 /** Tells whether a unit is wanted and can run on this machine only. */

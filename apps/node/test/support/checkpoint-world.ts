@@ -1,8 +1,8 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { isActiveDeployment } from "@flotilla/client";
 import { onTestFinished } from "vitest";
+import { Coordinator } from "../../src/features/data/controller/coordinator.js";
 import { Sessions } from "../../src/features/data/machine/sessions.js";
-import { Coordinator } from "../../src/features/deployments/checkpoints/controller/coordinator.js";
 import { describeCheckpoints } from "../../src/features/deployments/checkpoints/index.js";
 import { modelOf } from "../../src/state/ties.js";
 import { service, startWorld } from "./deployment-world.js";

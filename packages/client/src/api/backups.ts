@@ -57,6 +57,8 @@ export interface BackupItemStatus {
   /** The units that write to it. The method `stop` stops them. */
   readonly units: string[];
   readonly lastBackupAt?: number;
+  /** The repository is on the machine that has the data, so its backups would be lost with it. */
+  readonly onSameMachine?: boolean;
   /** The size of the data in the last backup. */
   readonly bytes?: number;
   readonly nextBackupAt?: number;

@@ -61,7 +61,7 @@ export function statusText(status: BackupStatus, now: number): string {
     item.method,
     since(item.lastBackupAt),
     item.bytes === undefined ? "-" : bytes(item.bytes),
-    item.error === undefined ? (item.reason ?? "") : `FAILED: ${printable(item.error)}`,
+    noteOf(item),
   ]);
   const lines = [
     `Last verified: ${since(verification.lastVerifiedAt)}`,
@@ -72,6 +72,11 @@ export function statusText(status: BackupStatus, now: number): string {
   ];
   const head = ["DATA", "MACHINE", "METHOD", "LAST BACKUP", "SIZE", "NOTE"];
   return `${settingsText(status)}\n${table([head, ...rows])}\n${lines.join("\n")}\n`;
+}
+
+function noteOf({ error, reason = "", onSameMachine }: BackupItemStatus): string {
+  if (error !== undefined) return `FAILED: ${printable(error)}`;
+  return onSameMachine ? "on the same machine: it would be lost with the data" : reason;
 }
 
 /** Describes a restore, and how to keep or undo it. */

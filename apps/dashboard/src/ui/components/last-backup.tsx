@@ -17,6 +17,7 @@ export function LastBackup({ volume, status }: Props): VNode {
     <span title={item.error}>
       {item.lastBackupAt === undefined ? "never" : <Ago time={item.lastBackupAt} />}{" "}
       {item.error !== undefined && <Badge tone="bad" label="failed" />}
+      {item.error === undefined && item.onSameMachine && <Badge tone="busy" label="same machine" />}
     </span>
   );
 }

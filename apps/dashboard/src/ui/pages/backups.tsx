@@ -162,7 +162,8 @@ function Loss({ source, lossMs, tone, item }: Exposure): VNode {
         {source === "backup" && "after a restore"}
         {source === "standby" && "after a failover"}
         {source === "standby" && item.lastBackupAt === undefined && "; everything if it is deleted"}
-        {source === undefined && "it has no other copy"}
+        {source === undefined &&
+          (item.onSameMachine ? "its backups are on the same machine" : "it has no other copy")}
       </div>
     </>
   );

@@ -33,7 +33,8 @@ export function exposuresOf(
 
 function exposureOf(item: BackupItemStatus, volume: VolumeInfo | undefined, now: number): Exposure {
   const { lastBackupAt, nextBackupAt, error, method } = item;
-  const backupMs = lastBackupAt === undefined ? Infinity : Math.max(0, now - lastBackupAt);
+  const isLostToo = lastBackupAt === undefined || item.onSameMachine;
+  const backupMs = isLostToo ? Infinity : Math.max(0, now - lastBackupAt);
   const standbyMs = standbyLoss(volume?.standby);
   const lossMs = Math.min(backupMs, standbyMs);
   const source = lossMs === Infinity ? undefined : standbyMs <= backupMs ? "standby" : "backup";

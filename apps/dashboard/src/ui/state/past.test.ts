@@ -20,6 +20,7 @@ it("tells each volume's loss from its best usable copy, the worst first", () => 
     failing: [{ ...backedUp, lastBackupAt: NOW - 30 * HOUR, error: "no space" }],
     overdue: [{ lastBackupAt: NOW - 40 * HOUR, nextBackupAt: NOW - 16 * HOUR }],
     syncing: [{}, { state: "syncing" }],
+    ownDisk: [{ ...backedUp, onSameMachine: true }],
   };
   const all = Object.entries(cases).map(([name, [item, standby]]) => {
     return { type: "volume", name, machineName: "m", state: "ready", standby, ...item };
@@ -29,6 +30,7 @@ it("tells each volume's loss from its best usable copy, the worst first", () => 
     exposures.map(({ item, lossMs, source, tone }) => [item.name, lossMs, source, tone]),
   ).toEqual([
     ["syncing", Infinity, undefined, "bad"],
+    ["ownDisk", Infinity, undefined, "bad"],
     ["overdue", 40 * HOUR, "backup", "busy"],
     ["failing", 30 * HOUR, "backup", "busy"],
     ["saved", 5 * HOUR, "backup", "good"],

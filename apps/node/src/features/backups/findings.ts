@@ -3,6 +3,7 @@ import { isTrial } from "../../state/trial.js";
 import { PRUNE } from "./controller/back-up.js";
 import { VERIFY } from "./controller/verify.js";
 import { CLUSTER, type Known, listItems } from "./items.js";
+import { ELSEWHERE_HINT, isOnMachine } from "./location.js";
 import { isOverdue, type Result } from "./schedule.js";
 import { HELD_BACK, isPaused, RESUME_HINT, settingsOf } from "./settings.js";
 
@@ -68,6 +69,14 @@ export function backupFindings(known: Known, now: number): Finding[] {
       const what = `its backup is overdue; ${age(result)}`;
       findings.push({ ...place, code: "backup-overdue", what, hint: "run flotilla backup status" });
     }
+  }
+  const exposed = items.filter(({ key, machine }) =>
+    isOnMachine(view, settings, machine, resultOf(key)?.last),
+  );
+  if (exposed.length > 0) {
+    const names = [...new Set(exposed.map(({ machineName }) => machineName))].sort().join(", ");
+    const what = `the backups of the data on ${names} are on the same machine, and would be lost with it`;
+    add("warning", "backups-on-same-machine", what, ELSEWHERE_HINT);
   }
   const [verified, pruned] = [resultOf(VERIFY)?.error, resultOf(PRUNE)?.error];
   if (verified !== undefined && verified !== state?.error) {

@@ -7,6 +7,7 @@ import { poolsFeature } from "../pools/index.js";
 import { projectsFeature } from "../projects/index.js";
 import { secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
+import { backupClaims } from "./claims.js";
 import type { BackupNeeds } from "./context.js";
 import { Operations } from "./controller/operations.js";
 import { backupAdvice } from "./controller/restore-advice.js";
@@ -29,6 +30,7 @@ const SCHEDULE_MS = 5_000;
 export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
   name: "backups",
   kinds: BACKUP_KINDS,
+  constraint: backupClaims,
   needs: {
     data: dataFeature,
     secrets: secretsFeature,
@@ -65,7 +67,12 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
     checks: { cluster: () => backupFindings(context, Date.now()) },
     start({ router, units, engine }) {
       const runTask = startTasks(router, { ...context, holds, supervisor: units.supervisor });
-      const director = { ...context, runTask, operations: new Operations(context) };
+      const director = {
+        ...context,
+        runTask,
+        operations: new Operations(context),
+        now: () => performance.now(),
+      };
       backupRoutes(router, director);
       if (engine === undefined) return;
       const pass = async (): Promise<void> => {

@@ -21,6 +21,8 @@ export interface Item {
   readonly machineName: string;
   /** The ID of a volume's copy. */
   readonly id?: string;
+  /** The path of the machine that a volume stands for. */
+  readonly path?: string;
   /** Present for an anonymous volume. */
   readonly owner?: { readonly unit: string; readonly destination: string };
   readonly method: BackupMethod;
@@ -57,7 +59,7 @@ export function listItems(known: Known): Item[] {
   const all = new Map(allModels(known).map((model) => [model.name.name, model]));
   const items: Item[] = [];
   for (const volume of listVolumes(known)) {
-    const { name, id, machine, state, anonymous, units, destination = "" } = volume;
+    const { name, id, machine, state, anonymous, units, path, destination = "" } = volume;
     if (state !== "ready" && state !== "moving") continue;
     const users = units.flatMap((unit) => all.get(unit) ?? []);
     const [first] = users;
@@ -67,7 +69,12 @@ export function listItems(known: Known): Item[] {
     if (anonymous && (isEmpty || machineOf(first!, view) !== machine)) continue;
     const owner = anonymous && { owner: { unit: first!.name.name, destination } };
     const place = { type: "volume", name, ...owner } as const;
-    items.push({ ...describe(known, place, machine, users), key: volumeKey(name), id });
+    items.push({
+      ...describe(known, place, machine, users),
+      key: volumeKey(name),
+      id,
+      ...(path && { path }),
+    });
   }
   return [...items, ...pathItems(known, [...all.values()])];
 }
@@ -162,15 +169,4 @@ function projectOf(
   if (place.type === "volume" && !place.owner) return ownership.ownerOf("volume", place.name);
   const owners = new Set(users.map(({ name }) => ownership.ownerOf("unit", name.name)));
   return owners.size === 1 ? [...owners][0] : undefined;
-}
-
-/** Splits items into groups that share units, directly or through other items. */
-export function groupsOf<T extends Pick<Item, "users">>(items: readonly T[]): T[][] {
-  let groups: T[][] = [];
-  for (const item of items) {
-    const isJoined = (group: readonly T[]): boolean =>
-      group.some(({ users }) => users.some((unit) => item.users.includes(unit)));
-    groups = [...groups.filter((one) => !isJoined(one)), [...groups.filter(isJoined).flat(), item]];
-  }
-  return groups;
 }

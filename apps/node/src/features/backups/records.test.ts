@@ -4,14 +4,15 @@ import {
   SETTINGS,
   startBackupState as startCluster,
 } from "../../../test/support/backup-state.js";
-import { queuesOf } from "./controller/back-up.js";
 import { configure, resume } from "./controller/configure.js";
 import { Operations } from "./controller/operations.js";
 import { backupFindings } from "./findings.js";
+import { queuesOf } from "./groups.js";
 import { listItems } from "./items.js";
 import { editRecords } from "./recovery/rehome.js";
 import { checkSettings } from "./routes.js";
 import { isPaused, requireActive } from "./settings.js";
+import { backupStatus } from "./status.js";
 
 it("gives every volume and bind mount a consistent method, unless its unit chooses another", async () => {
   const cluster = await startCluster();
@@ -57,7 +58,42 @@ it("lets machines save at the same time unless both stop a replica of one servic
     item("m3", "a@3", "snapshot"),
     item("m4", "ab@1"),
   ];
-  expect(queuesOf(items)).toEqual([["m1", "m2"], ["m3"], ["m4"]]);
+  const machines = queuesOf(items).map((queue) => queue.flat().map(({ machine }) => machine));
+  expect(machines).toEqual([["m1", "m2"], ["m3"], ["m4"]]);
+});
+
+it("stops the services of a project one at a time, whatever else they share", () => {
+  const item = (name, machine, writers, method = "stop") => {
+    return { name, machine, method, writers, users: ["a", "b"], project: "galera" };
+  };
+  const queues = queuesOf([
+    item("one", "m1", ["a"]),
+    item("two", "m1", ["b"]),
+    item("certificates", "m1", []),
+    item("logs", "m1", ["a", "b"], "snapshot"),
+    item("three", "m2", ["c"]),
+  ]);
+  expect(queues.map((queue) => queue.map((group) => group.map(({ name }) => name)))).toEqual([
+    [["one", "logs"], ["two"], ["certificates"], ["three"]],
+  ]);
+});
+
+it.each([
+  ["/r", {}, true],
+  ["/r", { remoteOn: ["m2"] }, false],
+  ["sftp:user@m2:/r", {}, true],
+  ["sftp://user@[::1]:22//r", {}, true],
+  ["rest:http://user:***@127.0.0.1:8000/", {}, true],
+  ["s3:localhost:9000/bucket", {}, true],
+  ["sftp:user@m3:/r", {}, false],
+  ["s3:https://storage.test/localhost", {}, false],
+])("knows whether %s %j would be lost with the data", async (repository, more, isExposed) => {
+  const cluster = await startCluster();
+  await cluster.unit("a", "Volume=one:/a");
+  await cluster.put("backupSettings", "cluster", { ...SETTINGS, repository, ...more });
+  expect(backupStatus(cluster).items[1].onSameMachine ?? false).toBe(isExposed);
+  const codes = backupFindings(cluster, NOW).map(({ code }) => code);
+  expect(codes).toEqual(isExposed ? ["backups-on-same-machine"] : []);
 });
 
 it("reports missing, overdue, failed and partial backups, each cause once", async () => {
@@ -69,7 +105,7 @@ it("reports missing, overdue, failed and partial backups, each cause once", asyn
   expect(found()).toEqual([]);
   await cluster.unit("a", "Volume=one:/a\nVolume=two:/b");
   expect(found()).toEqual(["no-backups cluster"]);
-  await cluster.put("backupSettings", "cluster", SETTINGS);
+  await cluster.put("backupSettings", "cluster", { ...SETTINGS, repository: "sftp:nas.test:/r" });
   expect(found(17)).toEqual([]);
   expect(found(19)).toEqual(["backup-overdue cluster"]);
   await result("volume:one", "no space");

@@ -31,6 +31,8 @@ const settings = fields({
   keep: fields(RETENTION_ENTRIES),
   /** When backups to this repository began, in milliseconds since the epoch. */
   since: v.number(),
+  /** The machines on which the location was a network file system when it was configured. */
+  remoteOn: v.exactOptional(v.array(v.string())),
 });
 
 const operation = fields({
@@ -44,6 +46,8 @@ const operation = fields({
   machines: v.array(v.string()),
   /** The results that it is to record. */
   results: v.array(v.string()),
+  /** The data that it works on now. `type` is an `Operation`. */
+  claims: v.exactOptional(v.array(fields({ type: v.string(), resources: v.array(v.string()) }))),
 });
 
 const result = fields({
@@ -59,6 +63,8 @@ const result = fields({
       snapshot: v.exactOptional(v.string()),
       method: v.exactOptional(v.string()),
       bytes: v.exactOptional(v.number()),
+      /** The location is a path, and the machine had a network file system there. */
+      isRemote: v.exactOptional(v.boolean()),
     }),
   ),
   /** Snapshots that restic saved although they lack files. They are never restored. */

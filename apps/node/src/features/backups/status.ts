@@ -3,6 +3,7 @@ import { nameOfMachine } from "../../state/roster.js";
 import { isTrial } from "../../state/trial.js";
 import { VERIFY } from "./controller/verify.js";
 import { CLUSTER, type Known, listItems } from "./items.js";
+import { isOnMachine } from "./location.js";
 import { dueAt } from "./schedule.js";
 import { isPaused, settingsOf } from "./settings.js";
 
@@ -22,11 +23,25 @@ export function backupStatus(known: Known): BackupStatus {
       ...(isWanted && result?.error !== undefined && { error: result.error }),
     };
   }
+  const isExposed = (key: string, machine: string): boolean =>
+    settings !== undefined &&
+    isOnMachine(view, settings, machine, view.records.backupResult.get(key)?.value.last);
   const items = listItems(known).map(
-    ({ key, type, name, machineName, method, reason, writers, schedule }): BackupItemStatus => ({
+    ({
+      key,
+      type,
+      name,
+      machine,
+      machineName,
+      method,
+      reason,
+      writers,
+      schedule,
+    }): BackupItemStatus => ({
       ...{ type, name, machineName, method, units: [...writers] },
       ...(reason !== undefined && { reason }),
       ...progress(key, method !== "none", schedule),
+      ...(method !== "none" && isExposed(key, machine) && { onSameMachine: true }),
     }),
   );
   const own = { type: CLUSTER, name: CLUSTER, machineName: "", method: "snapshot" } as const;

@@ -1,30 +1,85 @@
+/**
+ * The data layer lists data, pauses its writers, captures it and replaces it. Backups, restores,
+ * checkpoints, rollbacks and copies of projects are built on it. It takes no claims itself: its caller
+ * must hold one (state/claims.ts).
+ *
+ * ## Terms
+ *
+ * - A *place* is a volume or a path of a machine. Its *writers* are the units that can change it.
+ * - A *volume copy* is one directory with a volume's data. One of a volume's copies is in effect, and the
+ *   others are *orphans*. A *project copy* is what `up --from` makes. No other thing is called a copy here,
+ *   except for the stored method `copy`, which means "as files, not as a snapshot".
+ * - To *stop* a writer is to restart it and hold its start back (`Holds`). To *freeze* it is to suspend
+ *   its cgroup. Either is a *pause*. A pause is only in a machine's memory, so a crash ends it.
+ * - A *part* is the captured data of one place. A *checkpoint* is the parts of a project from one instant.
+ * - A *target* is a place that gets other data: as a new volume copy, or *in place*, which replaces the
+ *   files in a directory that must stay in use.
+ * - An *attempt* captures parts, fills targets, or does both. It has one record, of the kind `checkpoint`,
+ *   and a *session* on each of its machines.
+ *
+ * ## Life cycle of an attempt
+ *
+ * ```
+ *             capture parts, stage targets            commit               install targets
+ *   (none) ──────────► taking ─────────────────────────────────► committed ───────────────► ready, or gone
+ *                        │ failure, new leader, end of the claim             drop targets
+ *                        └─────────────────────────────────────► discarded ───────────────► gone
+ * ```
+ *
+ * 1. The record is written before any data, and deleted after all of it, so no data is unaccounted for.
+ * 2. Nothing is paused until every machine has checked its data and has no job left (`Lockstep`).
+ * 3. To *stage* a target is to put its new data on the disk, synced, where no unit sees it.
+ * 4. To *commit* is one transaction (`commitWrites`). Before it, a failure changes nothing. After it, the
+ *    attempt is completed whatever fails. A committed record is `ready` if it is a checkpoint, and
+ *    `discarded` otherwise; `staged.committed` tells it from a failed one.
+ * 5. To *settle* is to install or drop a machine's targets, and to delete the parts of a `discarded`
+ *    record. The leader repeats it until it succeeds (`Coordinator`). Meanwhile the record keeps the
+ *    targets' units from starting, also after a reboot.
+ *
+ * A deployment runs steps 1 to 3 through `Coordinator.prepare`, and commits together with its units. A
+ * restore runs all steps through `replaceData`. A move has a record of its own in the feature `volumes`,
+ * and shares the writes of step 4.
+ */
+
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { projectsFeature } from "../projects/index.js";
 import { type Volumes, volumesFeature } from "../volumes/index.js";
+import { dataConstraint } from "./constraint.js";
+import { Coordinator } from "./controller/coordinator.js";
+import { type Replacement, replaceData } from "./controller/replace-data.js";
 import { CheckpointDisk } from "./machine/checkpoint-disk.js";
 import { Holds } from "./machine/holds.js";
 import { askMachines, sessionRoute } from "./machine/routes.js";
 import { Sessions } from "./machine/sessions.js";
-import type { AskMachine } from "./protocol.js";
 import {
   CHECKPOINT_CAPABILITY,
   CHECKPOINT_KINDS,
-  checkpointConstraint,
+  DATA_CAPABILITY,
   FREEZER_CAPABILITY,
 } from "./records.js";
 
-export type { Hold, UnitFilter } from "./machine/holds.js";
-export { requireWhole, UNFINISHED } from "./machine/marks.js";
+export { commitWrites } from "./controller/commit-writes.js";
+export {
+  type CaptureJob,
+  holderOfDeployment,
+  type Origin,
+  type Prepared,
+} from "./controller/coordinator.js";
+export { canReplaceData } from "./controller/replace-data.js";
+export { resolvePath } from "./machine/files.js";
+export { type Hold, isJob, type UnitFilter } from "./machine/holds.js";
+export { InPlace, type Source } from "./machine/in-place.js";
+export { NOT_DATA, requireWhole } from "./machine/marks.js";
 export { mountsWithin } from "./machine/mounts.js";
 export { isWithin, isWriter, type Place, whyNotData, writesTo } from "./places.js";
-export { type Operation, type Report, SESSION_MS } from "./protocol.js";
 export {
   CHECKPOINT_CAPABILITY,
   type Checkpoint,
   type CheckpointRecord,
   checkpointsOf,
+  DATA_CAPABILITY,
   dropWrites,
   FREEZER_CAPABILITY,
   isOfLiveProject,
@@ -32,12 +87,18 @@ export {
   type Part,
   type Target,
 } from "./records.js";
-export type { AskMachine, Holds };
+export type { Coordinator, Holds };
 
 /** The services that the data layer offers to other features. */
 export interface Data extends Feature {
+  /** Pauses this machine's units. */
   readonly holds: Holds;
-  readonly ask: AskMachine;
+  /** Runs the attempts of deployments, on the leader. */
+  readonly coordinator: Coordinator;
+  /** Runs {@link replaceData} on this manager. */
+  replace(replacement: Replacement): Promise<Map<string, readonly string[]>>;
+  /** This machine's share of a replacement, and the state of its places. */
+  readonly sessions: Pick<Sessions, "stage" | "isInstalling">;
 }
 
 interface Needs {
@@ -48,7 +109,7 @@ interface Needs {
 export const dataFeature: FeatureDefinition<Data, Needs> = {
   name: "data",
   kinds: CHECKPOINT_KINDS,
-  constraint: checkpointConstraint,
+  constraint: dataConstraint,
   needs: { projects: projectsFeature, volumes: volumesFeature },
   capabilityUsers: {
     [CHECKPOINT_CAPABILITY]: ({ records }) =>
@@ -66,16 +127,29 @@ async function openData(given: FeatureContext, { volumes }: Needs): Promise<Data
   const holds = new Holds(context.log);
   const disk = new CheckpointDisk(local, resolve(context.directory.path));
   const sessions = new Sessions({ ...context, disk, holds, freeze, closing: closing.signal });
+  const directing = {
+    ...context,
+    ask: askMachines(context, sessions),
+    now: () => performance.now(),
+  };
+  const coordinator = new Coordinator(directing);
   const hasFreezer =
     process.getuid?.() === 0 && / cgroup2 /.test(readFileSync("/proc/self/mounts", "utf8"));
   return {
     holds,
-    ask: askMachines(context, sessions),
+    coordinator,
+    sessions,
+    replace: (replacement) => replaceData(directing, replacement),
     hooks: [holds],
-    capabilities: [CHECKPOINT_CAPABILITY, ...(hasFreezer ? [FREEZER_CAPABILITY] : [])],
-    start({ router, units }) {
+    capabilities: [
+      CHECKPOINT_CAPABILITY,
+      DATA_CAPABILITY,
+      ...(hasFreezer ? [FREEZER_CAPABILITY] : []),
+    ],
+    start({ router, units, engine }) {
       holds.start(units);
       sessionRoute(router, sessions);
+      engine?.addController("checkpoints", coordinator);
     },
     close: async () => closing.abort(),
   };

@@ -7,7 +7,9 @@ import type { CheckpointRecord } from "./records.js";
 export const OPERATIONS = [
   /** Checks that the data exists and fits, and measures it. It opens a session. */
   "prepare",
-  /** Stops the writers that cannot be frozen. */
+  /** Keeps jobs from starting, and lists those that still run. It is repeated until no machine has any. */
+  "quiesce",
+  /** Stops the writers that cannot be frozen. For a restore, it stops all users of files in place. */
   "stop",
   "freeze",
   /** Takes the snapshots, and thaws the writers unless their data is still to be copied. */
@@ -30,9 +32,13 @@ export interface Report {
   /** The size of each part in bytes, by its name. */
   readonly sizes?: Readonly<Record<string, number>>;
   readonly pausedMs?: number;
+  /** The jobs that use the data now. */
+  readonly jobs?: readonly string[];
+  /** The paths that keep the files which a restore has replaced, by the target's name. */
+  readonly earlier?: Readonly<Record<string, readonly string[]>>;
 }
 
-/** Sends a request to a machine. Only `settle` can be repeated. */
+/** Sends a request to a machine. Only `quiesce`, `renew` and `settle` can be repeated. */
 export type AskMachine = (
   machine: string,
   operation: Operation,

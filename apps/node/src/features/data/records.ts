@@ -2,7 +2,6 @@ import type { RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { fields } from "../../state/kinds/kind.js";
-import type { PlacementConstraint } from "../../state/placement-constraint.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, putOp } from "../../state/registry.js";
 import type { FeatureContext } from "../feature.js";
@@ -56,6 +55,22 @@ export const CheckpointSchema = fields({
   parts: v.array(PartSchema),
   /** The units that were launched at that instant. The data has the results of the completed ones. */
   units: v.exactOptional(v.record(v.string(), v.picklist(["launched", "completed"]))),
+  /** The jobs that must finish before any writer stops. */
+  awaitedJobs: v.exactOptional(v.array(v.string())),
+  /**
+   * Present if the record has no parts, and its targets are filled from a backup. `deployment` and
+   * `term` then mean nothing, and the data that the targets replace is kept.
+   */
+  restore: v.exactOptional(
+    fields({
+      /** The holder of the operation's claim. The attempt is abandoned when that claim ends. */
+      holder: v.string(),
+      /** Paths that stay as they are, even inside a target. */
+      spared: v.array(v.string()),
+      /** The units that leave their machines until the commit. Present once all data has arrived. */
+      stops: v.exactOptional(v.array(v.string())),
+    }),
+  ),
   /** Data that is prepared for other volumes or paths. Each target is removed once it is settled. */
   staged: v.exactOptional(
     fields({
@@ -85,11 +100,14 @@ export const CHECKPOINT_KINDS = {
     schema: CheckpointSchema,
     writer: "manager",
     followers: "all",
+    replans: "tied",
   },
 } as const;
 
 /** A machine with this capability takes and restores checkpoints. */
 export const CHECKPOINT_CAPABILITY = "checkpoints";
+/** A machine with this capability knows the request `quiesce`, and records that have `restore`. */
+export const DATA_CAPABILITY = "data-layer";
 /** A machine with this capability has cgroup v2, whose freezer pauses containers. */
 export const FREEZER_CAPABILITY = "freezer";
 
@@ -134,16 +152,6 @@ export function dropWrites(
     ];
   });
 }
-
-/** Checkpoints are lost with their machines. */
-export const checkpointConstraint: PlacementConstraint = {
-  storedData: (view) =>
-    [...view.records.checkpoint.values()].flatMap(({ value }) => {
-      const what = `a part of the checkpoint of revision ${value.revision} of project ${value.project}`;
-      const machines = value.state === "ready" ? machinesOf(value) : [];
-      return machines.map((machine) => ({ machine, what, isUnused: true }));
-    }),
-};
 
 declare module "../../state/records.js" {
   interface Kinds extends KindsOf<typeof CHECKPOINT_KINDS> {}

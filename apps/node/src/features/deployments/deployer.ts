@@ -10,6 +10,7 @@ import { checkDefinitions, type Projects } from "../projects/index.js";
 import { type AdmissionOptions, admit, type Candidate } from "./admission.js";
 import { keepLastFiles } from "./checkpoints/last-files.js";
 import { chooseCheckpoint, isSamePolicy, withData } from "./checkpoints/plan/index.js";
+import { claimsOfProgram, existingResources } from "./claims.js";
 import { putOps } from "./controller/write-steps.js";
 import { planCopy, saveCopy, withCopy } from "./copies/plan-copy.js";
 import type { DeploymentLog, Reservation, StoredDeployment } from "./deployment-log.js";
@@ -216,7 +217,9 @@ export class Deployer {
     const { deployments, writer, revisions, ownership } = this.#options;
     const { project, id } = stored;
     const { request, caller } = candidate;
+    const before = existingResources(this.#options.view);
     const { program: admitted, warnings } = await admit(candidate, this.#options);
+    const existing = new Set([...before, ...existingResources(this.#options.view)]);
     const images = tagsToSet(candidate, admitted, this.#options.view);
     const committing = withTagsInCommit(admitted, images);
     const program = committing ?? admitted;
@@ -253,6 +256,7 @@ export class Deployer {
     const submitted = {
       ...{ action: request.action, author: caller.name, tasks, warnings },
       ...(restores && { restores }),
+      claims: claimsOfProgram(request.action, program, candidate.state, existing),
       ...(checkpointOf && { checkpointOf }),
       ...(isRevision && { revision: (ownership.project(project)?.revision ?? 0) + 1 }),
     };

@@ -14,6 +14,7 @@ import { type Volumes, volumesFeature } from "../volumes/index.js";
 import { openCheckpoints } from "./checkpoints/index.js";
 import { type ProjectData, projectData } from "./checkpoints/project-data.js";
 import { whyNotRestorable } from "./checkpoints/restorable.js";
+import { deploymentClaims } from "./claims.js";
 import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects, lastFilesLeftovers } from "./controller/effects.js";
 import { CopyController } from "./copies/controller.js";
@@ -53,6 +54,7 @@ interface Needs extends Readonly<Record<string, Feature>> {
 export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
   name: "deployments",
   kinds: DEPLOYMENT_KINDS,
+  constraint: deploymentClaims,
   needs: {
     containerStore: containerStoreFeature,
     data: dataFeature,

@@ -1,6 +1,6 @@
 import type { DeploymentPlan, PostProjectCheck } from "@flotilla/client";
 import type { Desired, RolloutRecord } from "../../state/records.js";
-import type { CheckpointRecord, Target } from "../data/index.js";
+import type { CaptureJob } from "../data/index.js";
 import type { TagDigests } from "../images/index.js";
 import type { TaskRecord } from "./records.js";
 
@@ -50,16 +50,7 @@ export interface AwaitStep {
 }
 
 /** A checkpoint to take, and volumes or paths to fill from it or from an earlier one. */
-export interface DataJob
-  extends Pick<CheckpointRecord, "project" | "revision" | "parts" | "units"> {
-  /** Follows "cannot" in the message of a failure. */
-  readonly verb: string;
-  /** The images, secrets and config files of the revision. They are kept with its checkpoint. */
-  readonly retains?: string[];
-  /** The checkpoint that has the targets' sources. Default: the new one. */
-  readonly from?: string;
-  readonly targets?: Target[];
-}
+export type DataJob = CaptureJob;
 
 /** A step that has machines prepare data, and then commits it. */
 export interface DataStep {

@@ -27,6 +27,15 @@ const TaskSchema = fields({
   failure: v.exactOptional(FailureSchema),
 });
 
+const ClaimsSchema = fields({
+  /** `type` is an `Operation`. A `stop` or a plain `down` has none, and so never waits. */
+  operations: v.array(fields({ type: v.string(), resources: v.array(v.string()) })),
+  /** The images, secrets, config files and checkpoints that its program needs. */
+  needs: v.array(v.string()),
+  /** No other operation was in its way, so its tasks may run. */
+  granted: v.exactOptional(v.boolean()),
+});
+
 const DeploymentSchema = fields({
   action: v.string() as v.GenericSchema<DeploymentRequest["action"]>,
   author: v.string(),
@@ -41,6 +50,8 @@ const DeploymentSchema = fields({
   revision: v.exactOptional(v.number()),
   /** The revision whose checkpoint it takes. */
   checkpointOf: v.exactOptional(v.number()),
+  /** Absent until it is submitted, and in the records of earlier releases. */
+  claims: v.exactOptional(ClaimsSchema),
 });
 
 /** The progress of one task. */

@@ -1,13 +1,14 @@
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
 import { JobError } from "../../job-error.js";
+import { claimFence, describeHolders } from "../../state/claims.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { deleteOp, isThere, putOp, touchOp, unchanged } from "../../state/registry.js";
 import type { Catalog, FoundImage } from "./catalog.js";
 import type { ImageSummary } from "./jobs.js";
-import { imageUsers } from "./pins.js";
+import { neededImages } from "./pins.js";
 import { explicitValue, forgetImage, forgetProjectTags, setProjectTags } from "./project-tags.js";
 import { displayName } from "./references.js";
 
@@ -33,7 +34,7 @@ export interface Removed {
 
 /**
  * Changes the cluster's images and tags. Only managers can. Every new use of an image rewrites its
- * record, and a removal requires the record to be unchanged, so the two cannot cross.
+ * record or the claims' fence, and a removal requires both to be unchanged, so the two cannot cross.
  */
 export class CatalogWriter {
   readonly #options: CatalogWriterOptions;
@@ -178,14 +179,10 @@ export class CatalogWriter {
       await view.refresh();
       const found = catalog.find(name);
       const isLast = found.tag === undefined || catalog.tagsOf(found.digest).length === 1;
-      const users = [...(imageUsers(view).get(found.digest) ?? [])].sort();
-      if (isLast && users.length > 0) {
-        const more = users.length > 5 ? ` and ${users.length - 5} more` : "";
-        throw new JobError(
-          "in-use",
-          `cannot remove ${name}: it is in use by ${users.slice(0, 5).join(", ")}${more}`,
-          "destroy those units first; the version before a unit's last deployment is kept for rollback",
-        );
+      const claims = neededImages(view).get(found.digest) ?? [];
+      if (isLast && claims[0] !== undefined) {
+        const message = `cannot remove ${name}: it is in use by ${describeHolders(claims)}`;
+        throw new JobError("in-use", message, claims[0].hint);
       }
       const removed = await this.#delete(isLast ? { digest: found.digest } : found);
       if (removed !== undefined) return removed;
@@ -193,19 +190,25 @@ export class CatalogWriter {
     throw new NodeError("failed", `cannot remove ${name}: too many concurrent changes`);
   }
 
-  /** Removes the images that no unit uses and, unless `all` is set, that have no tag. */
+  /** Removes the images that nothing needs and, unless `all` is set, that have no tag. */
   async prune(all: boolean): Promise<Removed> {
     const { catalog, view, keys } = this.#options;
     await view.refresh();
     const result: Removed = { untagged: [], deleted: [] };
     for (const digest of [...view.records.image.keys()]) {
-      if (imageUsers(view).has(digest) || (!all && catalog.isTagged(digest))) continue;
-      const removed = await this.#delete({ digest });
+      const isKept = (): boolean =>
+        !view.records.image.has(digest) ||
+        (!all && catalog.isTagged(digest)) ||
+        neededImages(view).has(digest);
+      let removed: Removed | undefined;
+      for (let attempt = 0; attempt < ATTEMPTS && !removed && !isKept(); attempt++) {
+        removed = await this.#delete({ digest });
+      }
       result.untagged.push(...(removed?.untagged ?? []));
       result.deleted.push(...(removed?.deleted ?? []));
     }
     // A machine that is gone cannot delete its own records.
-    const users = imageUsers(view);
+    const users = neededImages(view);
     for (const name of [...view.records.imageCopy.keys()]) {
       const [digest = "", machine = ""] = name.split("/");
       if (view.machines.has(machine) || view.records.image.has(digest) || users.has(digest))
@@ -218,7 +221,7 @@ export class CatalogWriter {
   /** Removes an image that the view shows with no tag and no user. Returns false if it has changed. */
   async removeUnused(digest: string): Promise<boolean> {
     const { catalog, view } = this.#options;
-    if (catalog.isTagged(digest) || imageUsers(view).has(digest)) return false;
+    if (catalog.isTagged(digest) || neededImages(view).has(digest)) return false;
     return (await this.#delete({ digest })) !== undefined;
   }
 
@@ -241,6 +244,11 @@ export class CatalogWriter {
     ];
     const success = untagged.map((each) => deleteOp(keys.of("imageTag", each)));
     success.push(tag === undefined ? deleteOp(key) : touchOp(key));
+    if (tag === undefined) {
+      const fence = claimFence(this.#options);
+      compare.push(fence.compare);
+      success.push(fence.write);
+    }
     if (!(await this.#write(compare, success))) return undefined;
     for (const write of tag === undefined ? forgetImage(view, keys, digest) : []) {
       await this.#write([], [write]);

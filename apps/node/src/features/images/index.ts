@@ -33,6 +33,7 @@ import { LocalImages } from "./local-images.js";
 import { Logins } from "./logins.js";
 import { machineHandlers } from "./machine-jobs.js";
 import { onlyCopies } from "./only-copies.js";
+import { imageClaims } from "./pins.js";
 import { type ImagesOf, ProjectImages } from "./project-images.js";
 import { digestOfName, type TagScope } from "./project-tags.js";
 import { IMAGE_KINDS } from "./records.js";
@@ -54,7 +55,7 @@ import { TRUST_KINDS } from "./trust/records.js";
 import { startUpkeep } from "./upkeep.js";
 
 export { loadImageArchive } from "./archives.js";
-export { imageUsers, pinnedImages } from "./pins.js";
+export { neededImages, pinnedImages } from "./pins.js";
 export { forgetProjectTags, ownValue, setProjectTags, type TagDigests } from "./project-tags.js";
 export type { ImageTags, TagScope };
 
@@ -96,7 +97,7 @@ export const imagesFeature: FeatureDefinition<Images, Needs> = {
   name: "images",
   kinds: { ...IMAGE_KINDS, ...TRUST_KINDS },
   followers: IMAGE_FOLLOWERS,
-  constraint: { ...signatureConstraint, storedData: onlyCopies },
+  constraint: { ...signatureConstraint, storedData: onlyCopies, references: imageClaims },
   needs: {
     secrets: secretsFeature,
     network: networkFeature,

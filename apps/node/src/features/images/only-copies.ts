@@ -1,6 +1,6 @@
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { StoredData } from "../../state/placement-constraint.js";
-import { imageUsers } from "./pins.js";
+import { neededImages } from "./pins.js";
 import { displayName } from "./references.js";
 
 /** Lists the images that are tagged or in use, that one machine holds and no registry can supply. */
@@ -17,7 +17,7 @@ export function onlyCopies(view: ClusterView): StoredData[] {
   );
   if (single.length === 0) return [];
   const tags = new Map([...imageTag].map(([tag, { value }]) => [value.digest, tag]));
-  const users = imageUsers(view);
+  const users = neededImages(view);
   return single.flatMap(([digest, [machine = ""]]) => {
     const what = `the only copy of image ${displayName(tags.get(digest) ?? digest)}`;
     return tags.has(digest) || users.has(digest) ? [{ machine, what, followsDrain: true }] : [];

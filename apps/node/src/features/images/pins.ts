@@ -1,4 +1,11 @@
 import { splitPins } from "@flotilla/client";
+import {
+  type Claim,
+  claimsByName,
+  isWeak,
+  type ReferenceClaim,
+  type ResourceKind,
+} from "../../state/claims.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { isDigest } from "./references.js";
 
@@ -47,4 +54,26 @@ export function imageUsers(
     for (const content of Object.values(value.contents)) add(name, content);
   }
   return users;
+}
+
+/** Returns the claims of units and their rollouts on images. */
+export function imageClaims(view: ClusterView, kind: ResourceKind): ReferenceClaim[] {
+  if (kind !== "image") return [];
+  const hint =
+    "destroy those units first; the version before a unit's last deployment is kept for rollback";
+  return [...imageUsers(view)].flatMap(([digest, users]) =>
+    [...users].map(
+      (what): ReferenceClaim => ({ type: "unit", what, hint, resources: [`image:${digest}`] }),
+    ),
+  );
+}
+
+/** Returns the claims that keep images whatever happens, by digest. Old revisions have none. */
+export function neededImages(view: ClusterView): Map<string, Claim[]> {
+  const needed = new Map<string, Claim[]>();
+  for (const [digest, all] of claimsByName(view, "image")) {
+    const claims = all.filter((claim) => !isWeak(claim));
+    if (claims.length > 0) needed.set(digest, claims);
+  }
+  return needed;
 }

@@ -5,7 +5,7 @@ import type { UnitModels } from "../../state/unit-models.js";
 import type { Catalog } from "./catalog.js";
 import { imageTopic } from "./followers.js";
 import type { LocalImages } from "./local-images.js";
-import { imageUsers, pinnedImages } from "./pins.js";
+import { neededImages, pinnedImages } from "./pins.js";
 import { pendingPulls } from "./pre-pull.js";
 import { sourcesTopic } from "./sources.js";
 
@@ -80,7 +80,7 @@ export class Replicator {
     const untagged = wanted.filter((digest) => catalog.tagsOf(digest).length === 0);
     view.include("replicas", untagged.map(imageTopic));
     if (wanted.length === 0) return [];
-    const users = imageUsers(view);
+    const users = neededImages(view);
     return wanted.filter((digest) => users.has(digest) || catalog.tagsOf(digest).length > 0);
   }
 

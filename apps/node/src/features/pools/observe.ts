@@ -1,11 +1,13 @@
 import { requestsOf } from "@flotilla/scheduler";
+import { claimsOn } from "../../state/claims.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { isBatch, isFinished, launchOf } from "../../state/launch.js";
+import { MachineData } from "../../state/machine-data.js";
 import { MANAGER_CAPABILITY } from "../../state/member-table.js";
 import type { MachineRecord } from "../../state/records.js";
 import { isSticky, modelOf } from "../../state/ties.js";
 import type { UnitModels } from "../../state/unit-models.js";
-import { imageUsers } from "../images/index.js";
+import { neededImages } from "../images/index.js";
 import { hasEmptyCopy } from "../volumes/index.js";
 import { machinesOfPool, type PoolMachine } from "./record-helpers.js";
 
@@ -46,6 +48,7 @@ export function observeMachines(
 ): ObservedMachine[] {
   const ids = new Map([...view.records.member].map(([id, { value }]) => [value.poolMachine, id]));
   const usage = new Usage(view, models);
+  const data = new MachineData(view, models);
   const isJob = (unit: string): boolean => {
     const model = modelOf(unit, view, models);
     return model !== undefined && isBatch(model) && launchOf(view, unit) !== undefined;
@@ -61,7 +64,7 @@ export function observeMachines(
       ...unused,
       isRemoved: view.records.member.get(id)?.value.removed === true,
       live,
-      protection: protectionOf(id, units, view, models),
+      protection: protectionOf(id, units, view, models) ?? holderOf(id, data, view),
       busy:
         live &&
         usage.whyBusy(
@@ -77,6 +80,15 @@ export function observeMachines(
   });
 }
 
+/** A pool deletes no machine that `machine remove` would refuse, once a drain has done its part. */
+function holderOf(id: string, data: MachineData, view: ClusterView): string | undefined {
+  const kept = data.on(id).find(({ followsDrain }) => !followsDrain);
+  if (kept !== undefined) return `it holds ${kept.what}`;
+  const [claim] = claimsOn(view, `machine:${id}`);
+  return claim && `it is in use by ${claim.what}`;
+}
+
+/** Nobody confirms a pool's decision, so it also keeps machines that merely may have data. */
 function protectionOf(
   id: string,
   units: readonly string[],
@@ -121,7 +133,7 @@ function hasLastImageCopy(id: string, view: ClusterView): boolean {
   const others = [...view.machines.values()].filter(
     ({ value }) => value.id !== id && value.availability !== "draining",
   );
-  return [...tagged, ...imageUsers(view).keys()].some((digest) => {
+  return [...tagged, ...neededImages(view).keys()].some((digest) => {
     const holds = (machine: string): boolean => {
       const copy = imageCopy.get(`${digest}/${machine}`)?.value;
       return copy !== undefined && copy.error === undefined;

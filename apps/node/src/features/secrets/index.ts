@@ -14,6 +14,7 @@ import { KeyRotation } from "./rotation/key-rotation.js";
 import { askThrough, secretPeerRoutes } from "./routes/peer-routes.js";
 import { secretRoutes } from "./routes/secret-routes.js";
 import type { Sealer } from "./sealer.js";
+import { secretClaims } from "./usage.js";
 import { Vault } from "./vault.js";
 
 export { type ClusterKey, clusterKeyPath, readClusterKeys } from "./cluster-key.js";
@@ -42,6 +43,7 @@ export interface Secrets extends Feature {
 export const secretsFeature: FeatureDefinition<Secrets> = {
   name: "secrets",
   kinds: SECRET_KINDS,
+  constraint: { references: secretClaims },
   open: openSecrets,
 };
 

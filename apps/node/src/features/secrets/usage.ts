@@ -1,4 +1,5 @@
 import { type Pins, type SecretKind, splitPins } from "@flotilla/client";
+import type { ReferenceClaim, Resource, ResourceKind } from "../../state/claims.js";
 import type { ClusterView, Versioned } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
 import { isActive } from "../../state/rollout-history.js";
@@ -72,4 +73,32 @@ export function usesOf(view: Pick<ClusterView, "units" | "rollouts">): Map<strin
       add(inUse ? "rollout" : "rollback", name, value.contents[hash] ?? "");
   }
   return uses;
+}
+
+/** Finding the claims reads every unit file, so it is repeated only after one has changed. */
+const cache = new WeakMap<
+  ClusterView,
+  { readonly version: number; readonly claims: ReferenceClaim[] }
+>();
+
+/** Returns the claims of units and their rollouts on secrets and config files. */
+export function secretClaims(view: ClusterView, kind: ResourceKind): ReferenceClaim[] {
+  if (kind !== "secret" && kind !== "config") return [];
+  const version = view.versionOf("unit", "rollout");
+  const known = cache.get(view);
+  if (known?.version === version) return known.claims;
+  const claims = claimsOfUses(view);
+  cache.set(view, { version, claims });
+  return claims;
+}
+
+function claimsOfUses(view: ClusterView): ReferenceClaim[] {
+  return [...usesOf(view)].flatMap(([reference, uses]) =>
+    uses.map(({ by, name, version }) => ({
+      type: by === "rollback" ? "revision" : "unit",
+      what: name,
+      hint: "destroy those units, or deploy them without it",
+      resources: [reference, valueId(reference, version)] as Resource[],
+    })),
+  );
 }

@@ -2,6 +2,7 @@ import { randomBytes, timingSafeEqual } from "node:crypto";
 import { SECRET_BYTES_MAX, type SecretInfo, type SecretKind } from "@flotilla/client";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
+import { type Claim, claimFence, claimsOn, describeHolders } from "../../state/claims.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
@@ -132,7 +133,7 @@ export class Vault {
     throw contended(kind, name);
   }
 
-  /** Removes all versions. Throws NodeError if a unit uses it or, without `force`, a rollback would. */
+  /** Removes all versions. Throws NodeError if a unit or a deployment uses it or, without `force`, a rollback would. */
   async remove(
     kind: SecretKind,
     name: string,
@@ -147,14 +148,18 @@ export class Vault {
       const known = view.records[kind].get(name);
       if (known === undefined) throw unknownSecret(kind, name);
       for (const guard of this.#removalGuards) guard(kind, name);
-      const uses = usesOf(view).get(reference) ?? [];
-      const project = retainedReferences(view).get(reference);
-      if (project) uses.push({ by: "rollback", name: `project ${project}`, version: "" });
-      refuseInUse(`${kind} ${name}`, uses, force);
+      refuseInUse(`${kind} ${name}`, claimsOn(view, `${kind}:${name}`), force);
+      const claims = claimFence(this.#options);
       const { key: start, rangeEnd } = noneUnder(valueKey(keys, valueId(reference, "")));
       const result = await store.txn({
-        compare: [unchanged(key, known.modRevision), ...noNewUses(keys, view), ...fence],
+        compare: [
+          unchanged(key, known.modRevision),
+          ...noNewUses(keys, view),
+          ...fence,
+          claims.compare,
+        ],
         success: [
+          claims.write,
           deleteOp(key),
           { type: "delete", request: { key: start, ...(rangeEnd && { rangeEnd }) } },
         ],
@@ -192,19 +197,20 @@ function namesOf(uses: readonly Use[]): string[] {
   return [...new Set(uses.map(({ name }) => name))].sort();
 }
 
-function refuseInUse(what: string, uses: readonly Use[], force: boolean): void {
-  const listed = (some: readonly Use[]): string => {
-    const names = namesOf(some);
-    return names.slice(0, 5).join(", ") + (names.length > 5 ? ` and ${names.length - 5} more` : "");
-  };
-  const current = uses.filter(({ by }) => by !== "rollback");
-  if (current.length > 0) {
-    throw new NodeError("unit-differs", `cannot remove ${what}: used by ${listed(current)}`, {
-      hint: "destroy those units, or deploy them without it",
-    });
+/** A value that has leaked must be removable at once, so `force` overrides even a checkpoint. */
+function refuseInUse(what: string, claims: readonly Claim[], force: boolean): void {
+  const current = claims.filter(({ type }) => type !== "revision" && type !== "checkpoint");
+  if (current[0] !== undefined) {
+    const message = `cannot remove ${what}: used by ${describeHolders(current)}`;
+    throw new NodeError("unit-differs", message, { hint: current[0].hint });
   }
-  if (uses.length === 0 || force) return;
-  const message = `cannot remove ${what}: a rollback of ${listed(uses)} would need it`;
+  if (claims.length === 0 || force) return;
+  const checkpoints = claims.filter(({ type }) => type === "checkpoint");
+  const holders =
+    checkpoints.length > 0
+      ? describeHolders(checkpoints)
+      : `a rollback of ${describeHolders(claims)}`;
+  const message = `cannot remove ${what}: ${holders} would need it`;
   throw new NodeError("unit-differs", message, { hint: "use --force to remove it anyway" });
 }
 

@@ -8,6 +8,7 @@ import type {
   PreparedVolume,
 } from "@flotilla/supervisor";
 import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
+import { claimsOn } from "../../state/claims.js";
 import { ONE_OFF_LABEL } from "../../state/launch.js";
 import { isFromCompose } from "../../state/local-data.js";
 import { isSticky, modelOf, tieOf, volumesOf } from "../../state/ties.js";
@@ -141,11 +142,14 @@ export class VolumeHook implements PreparationHook {
     const { view, machineId, log } = this.#context;
     const local = this.#local;
     const name = anonymousName(unit, destination);
+    // A restore that has not been committed may have prepared a newer copy.
+    const isFree = ({ id }: CopyName): boolean =>
+      claimsOn(view, `volume-copy:${name}@${id}`).length === 0;
     const onDisk = (await local.disk.list(name)).filter(
-      (copy) => !local.recordOf(copy)?.discard && !isStaged(view, copy),
+      (copy) => !local.recordOf(copy)?.discard && !isStaged(view, copy) && isFree(copy),
     );
     const recorded = keptCopies(view).filter(
-      (one) => one.name === name && one.machine === machineId,
+      (one) => one.name === name && one.machine === machineId && isFree(one),
     );
     const newest = [...onDisk, ...recorded]
       .map(({ id }) => id)

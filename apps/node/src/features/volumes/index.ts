@@ -1,12 +1,14 @@
 import { resolve } from "node:path";
 import type { Pins } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
+import { PassLoop } from "../../pass-loop.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { DataAdvice } from "../../state/data-advice.js";
 import { isSticky } from "../../state/ties.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest } from "../../state/unit-resolver.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { moveClaims } from "./claims.js";
 import { conflict } from "./context.js";
 import { Binder } from "./controller/binder.js";
 import { Converter } from "./controller/converter.js";
@@ -36,6 +38,7 @@ import { VolumeDisk } from "./volume-disk.js";
 import { dataHint, wayOut } from "./way-out.js";
 
 export { allModels, findVolume, listVolumes, unknownVolume } from "./catalog.js";
+export { moveBlockers } from "./claims.js";
 export { attempt, conflict, waitUntil } from "./context.js";
 export { checkTarget, planMove } from "./controller/plan-move.js";
 export { switchWrites } from "./controller/switch-writes.js";
@@ -83,12 +86,14 @@ export interface Volumes extends Feature {
   readonly freeze: (units: () => readonly string[]) => Promise<Frozen>;
 }
 
+const SNAPSHOT_REPORT_MS = 30_000;
+
 /** Volumes and sticky units. */
 export const volumesFeature: FeatureDefinition<Volumes> = {
   name: "volumes",
   kinds: VOLUME_KINDS,
   followers: VOLUME_FOLLOWERS,
-  constraint: { ...dataConstraint, storedData: storedVolumes },
+  constraint: { ...dataConstraint, storedData: storedVolumes, operations: moveClaims },
   open: openVolumes,
 };
 
@@ -113,6 +118,7 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
   let pidOf = (_unit: string): number => 0;
   const capturer = new Capturer(pool, local, (unit) => pidOf(unit));
   const hook = new VolumeHook(context, local, directory.directoryId);
+  let snapshotReports: PassLoop | undefined;
   let emptyCopies: AsyncDisposable | undefined;
   const binder = new Binder(context);
   const sizes = new VolumeSizes(disk, closing.signal);
@@ -163,7 +169,11 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
       volumePeerRoutes(router, parts);
       volumeRoutes(router, parts, annotations);
       linkRoutes(router, parts);
-      snapshotRoutes(router, parts, new UserSnapshots(context, local, capturer));
+      const snapshots = new UserSnapshots(context, local, capturer);
+      snapshotRoutes(router, parts, snapshots);
+      const pass = (): Promise<void> => snapshots.report();
+      snapshotReports = new PassLoop({ pass, intervalMs: SNAPSHOT_REPORT_MS, log });
+      snapshotReports.wake();
       sizes.serve(router);
       running.engine?.addController("moves", new MoveController(context));
       running.engine?.addController("conversions", new Converter(context));
@@ -173,6 +183,7 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
     },
     async close() {
       closing.abort();
+      await snapshotReports?.[Symbol.asyncDispose]();
       await emptyCopies?.[Symbol.asyncDispose]();
       await local[Symbol.asyncDispose]();
       await pool

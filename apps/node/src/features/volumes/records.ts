@@ -116,6 +116,13 @@ export const VOLUME_KINDS = {
     followers: moveFollowers,
     replans: "tied",
   },
+  /** By machine: the volumes that have users' snapshots on it. Only the machine knows the snapshots. */
+  volumeSnapshots: {
+    folder: "volume-snapshots",
+    schema: fields({ volumes: v.array(name) }),
+    writer: "machine",
+    followers: "machine",
+  },
   /** By unit: the machine of a unit with Sticky=yes. */
   sticky: {
     folder: "sticky",

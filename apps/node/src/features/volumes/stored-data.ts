@@ -4,7 +4,7 @@ import type { StoredData } from "../../state/placement-constraint.js";
 import { keptCopies } from "./copies.js";
 import { hasActiveStandby } from "./placement.js";
 
-/** Lists the volumes that hold data, and the machines of sticky units. */
+/** Lists the volumes that hold data, users' snapshots, and the machines of sticky units. */
 export function storedVolumes(view: ClusterView): StoredData[] {
   const { volume, sticky } = view.records;
   const copies = keptCopies(view).flatMap((copy): StoredData[] => {
@@ -23,5 +23,12 @@ export function storedVolumes(view: ClusterView): StoredData[] {
   const homes = [...sticky].flatMap(([unit, { value }]) =>
     view.units.has(unit) ? [{ machine: value.machine, what: `the data of ${unit}` }] : [],
   );
-  return [...copies, ...homes];
+  const snapshots = [...view.records.volumeSnapshots].flatMap(([machine, { value }]) =>
+    value.volumes.map((name) => ({
+      machine,
+      what: `a snapshot of volume ${name}`,
+      isUnused: true,
+    })),
+  );
+  return [...copies, ...homes, ...snapshots];
 }

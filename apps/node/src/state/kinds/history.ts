@@ -1,6 +1,6 @@
 import * as v from "valibot";
-import { departureFollowers } from "../topics.js";
-import { fields } from "./kind.js";
+import { departureFollowers, EVERYONE } from "../topics.js";
+import { type Audience, type FollowedRecord, fields } from "./kind.js";
 
 const schemas = {
   /** A machine that has registered at some time, by machine ID. It stays until the machine is removed. */
@@ -30,7 +30,7 @@ const schemas = {
     units: v.array(v.string()),
     /** It applies even without units. Its key is then `PROJECT/CHECKPOINT`. */
     always: v.exactOptional(v.boolean()),
-    /** `image:DIGEST`, `secret:NAME` and `config:NAME`. */
+    /** `image:DIGEST`, `secret:NAME` and `config:NAME`. `secret:NAME/VERSION` keeps one value. */
     references: v.array(v.string()),
   }),
 };
@@ -47,6 +47,16 @@ export const HISTORY_KINDS = {
   retained: {
     folder: "retained",
     schema: schemas.retained,
+    writer: "manager",
+    // Workers keep replicas of the images of checkpoints.
+    followers: ({ value }: FollowedRecord<{ readonly always?: boolean }>): Audience => ({
+      topics: value.always ? [EVERYONE] : [],
+    }),
+  },
+  /** One empty record, whose revision orders decisions. See `claimFence`. */
+  claimFence: {
+    folder: "claim-fence",
+    schema: fields({}),
     writer: "manager",
     followers: "managers",
   },

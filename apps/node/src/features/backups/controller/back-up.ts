@@ -5,7 +5,7 @@ import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/registry.js";
 import { errorText } from "../context.js";
 import { openRestic } from "../credentials.js";
-import { CLUSTER, groupsOf, type Item, listItems } from "../items.js";
+import { CLUSTER, type Item, listItems } from "../items.js";
 import type { ItemOutcome } from "../machine/saver.js";
 import { SETTINGS } from "../records.js";
 import type { Restic } from "../restic/restic.js";
@@ -23,11 +23,10 @@ import { requireActive, type Settings } from "../settings.js";
 import { type Director, incompleteSnapshots } from "./director.js";
 import type { Operation } from "./operations.js";
 import { saveCluster } from "./save-cluster.js";
+import { saveItems } from "./save-items.js";
 
 /** The key of the result of deleting old backups. */
 export const PRUNE = "prune";
-/** Machines that save at the same time. */
-const CONCURRENCY = 4;
 /** Snapshots that one command deletes. Further ones wait for the next backup. */
 const FORGET_MAX = 1_000;
 
@@ -70,18 +69,6 @@ export async function backUp(
   if (failures.size > 0) throw failureOf(failures, items);
 }
 
-/** Puts the machines into queues. Those that may stop replicas of one service are in the same one. */
-export function queuesOf(items: readonly Item[]): string[][] {
-  const machines = [...new Set(items.map(({ machine }) => machine))].map((machine) => {
-    const stopped = items.filter((item) => item.machine === machine && item.method === "stop");
-    return {
-      machine,
-      users: stopped.flatMap(({ writers }) => writers.map((unit) => unit.replace(/@.*/, "@"))),
-    };
-  });
-  return groupsOf(machines).map((group) => group.map(({ machine }) => machine));
-}
-
 async function saveAll(
   director: Director,
   restic: Restic,
@@ -90,36 +77,15 @@ async function saveAll(
 ): Promise<(ItemOutcome & { readonly problem?: string })[]> {
   const { tags, items } = backup;
   const newest = newestByItem(backup.earlier, { ...tags, time: Number.POSITIVE_INFINITY });
-  const queues = queuesOf(items).values();
-  function* machines(): Generator<string> {
-    for (const queue of queues) yield* queue;
-  }
-  async function saveMachines(): Promise<ItemOutcome[]> {
-    const outcomes: ItemOutcome[] = [];
-    for (const machine of machines()) {
-      const own = items.filter((item) => item.machine === machine);
-      const parents = Object.fromEntries(
-        own.flatMap(({ key }) => (newest.get(key)?.format ? [[key, newest.get(key)!.id]] : [])),
-      );
-      let error = "its machine reported nothing";
-      const reported = await director
-        .runTask(machine, "save", { tags, items: own, parents }, operation)
-        .catch((cause: unknown) => {
-          error = errorText(cause);
-          return [];
-        });
-      outcomes.push(
-        ...own.map(({ key }) => reported.find((one) => one.key === key) ?? { key, error }),
-      );
-    }
-    return outcomes;
-  }
+  const parents = new Map(
+    [...newest].flatMap(([key, { id, format }]) => (format ? [[key, id] as const] : [])),
+  );
   const earlier = backup.earlier.filter(({ lineage }) => lineage === tags.lineage);
   const state = saveCluster(director, restic, { tags, earlier }, operation).then(
     (saved) => [{ key: CLUSTER, ...saved }],
     (error: unknown) => [{ key: CLUSTER, error: errorText(error) }],
   );
-  const all = await Promise.all([state, ...Array.from({ length: CONCURRENCY }, saveMachines)]);
+  const all = await Promise.all([state, saveItems(director, { tags, items, parents }, operation)]);
   operation.signal.throwIfAborted();
   return all.flat();
 }
@@ -149,7 +115,10 @@ async function recordAll(
     } else if (problem !== undefined) await fail(key, problem);
     else {
       const { id: snapshot, method = "" } = found;
-      await record(key, { last: { at: startedAt, snapshot, method, bytes: outcome.bytes } });
+      const { bytes, isRemote } = outcome;
+      await record(key, {
+        last: { at: startedAt, snapshot, method, bytes, ...(isRemote && { isRemote }) },
+      });
     }
   }
   return errors;

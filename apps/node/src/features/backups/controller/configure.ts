@@ -16,6 +16,7 @@ import { deriveKey } from "../cluster-state.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
 import { CREDENTIALS, credentialsId, openRestic, workDirectory } from "../credentials.js";
 import { CLUSTER, listItems } from "../items.js";
+import { isOnMachine } from "../location.js";
 import { repositoryId, requireCapable } from "../machine/tasks.js";
 import { SETTINGS } from "../records.js";
 import { ResticError, redact } from "../restic/errors.js";
@@ -67,13 +68,21 @@ export async function configure(
         await store.put(key, value);
       }
       for (const one of machines) await probe(director, one, id, operation);
+      const remoteOn = await locate(director, repository.location, machines, operation);
       const before = settingsOf(view);
       const isSame = before?.repositoryId === id;
       const settings: Settings = {
         ...(isSame && !isPaused(view) ? before : { lineage: newId(), since: Date.now() }),
         ...{ repository: redact(repository.location), repositoryId: id, credentials },
         ...{ schedule, verifySchedule, keep },
+        remoteOn,
       };
+      for (const one of new Set(holders.length > 0 ? holders : machines)) {
+        if (!isOnMachine(view, settings, one)) continue;
+        const name = nameOfMachine(view, one);
+        const text = `the repository is on ${name} itself, so the backups of its data would be lost with it`;
+        await operation.report({ type: "warning", text });
+      }
       await operation.commit([
         putOp(keys.of("backupSettings", SETTINGS), encodeRecord("backupSettings", settings)),
         ...(isSame ? [] : [deleteAll(keys.of("backupResult", ""))]),
@@ -165,6 +174,22 @@ async function probe(
   throw new NodeError("failed", `${name} has another repository at that location`, {
     hint: "mount the same storage on every machine, or use an sftp: or s3: location",
   });
+}
+
+/** Returns the machines that have a network file system at the location. */
+async function locate(
+  director: Director,
+  location: string,
+  machines: readonly string[],
+  operation: Operation,
+): Promise<string[]> {
+  const remote: string[] = [];
+  for (const machine of location.startsWith("/") ? machines : []) {
+    // A machine that is down, or has an earlier release, cannot tell.
+    if (await director.runTask(machine, "locate", {}, operation).catch(() => false))
+      remote.push(machine);
+  }
+  return remote;
 }
 
 async function deleteUnusedCredentials(

@@ -7,6 +7,8 @@ import type { Operations } from "./operations.js";
 export interface Director extends BackupContext {
   readonly operations: Operations;
   readonly runTask: RunTask;
+  /** A monotonic clock in milliseconds. */
+  readonly now: () => number;
 }
 
 /** Returns the IDs, or their beginnings, of the snapshots that lack files. */

@@ -1,11 +1,13 @@
 import { sleep } from "@flotilla/internal";
-import type { RequestOp } from "@flotilla/kv";
+import type { Compare, RequestOp } from "@flotilla/kv";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { withLimit } from "../../../limited.js";
+import { blockersOf, claimFence, type Resource } from "../../../state/claims.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { deleteOp, putOp, sameCreation, unchanged } from "../../../state/registry.js";
 import { nameOfMachine } from "../../../state/roster.js";
+import { holderOf } from "../claims.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
 import { SETTINGS } from "../records.js";
 import type { Result } from "../schedule.js";
@@ -18,12 +20,31 @@ export interface Intent
   extends Pick<Records["backupOperation"], "type" | "credentials" | "machines" | "results"> {
   /** Committed with its record. */
   readonly writes?: readonly RequestOp[];
+  /** A claim for its whole duration. It is refused if another operation is in the way. */
+  readonly claim?: Claim;
+}
+
+/** The data that an operation works on, and how. */
+export interface Claim {
+  readonly operation: "backup" | "backup-stop" | "restore";
+  readonly resources: readonly Resource[];
 }
 
 /** An operation in progress. Its signal aborts if its record is removed or the daemon ends. */
 export interface Operation extends Job {
   readonly startedAt: number;
   readonly credentials: string;
+  /** The holder of its claims. */
+  readonly holder: string;
+  /** Holds while it has its record. */
+  readonly fence: readonly Compare[];
+  /**
+   * Takes or changes the claim called `name`, and entitles `machine` to the credentials. Resolves to false
+   * if another operation is in the way.
+   */
+  claim(name: string, claim: Claim, machine: string): Promise<boolean>;
+  /** Ends that claim. */
+  release(name: string): Promise<void>;
   /** Writes, unless the operation has lost its record. */
   commit(writes: readonly RequestOp[]): Promise<void>;
   /** Records a success, or the text of an error. */
@@ -39,6 +60,7 @@ const ABSENCE_MS = 30_000;
 /** A write waits this long for the store, which outlasts an election. */
 const STORE_MS = 60_000;
 const RETRY_MS = 1_000;
+const ATTEMPTS = 20;
 const INCOMPLETE_MAX = 100;
 
 /**
@@ -60,7 +82,7 @@ export class Operations {
     report: Report,
     work: (operation: Operation) => Promise<T>,
   ): Promise<T> {
-    const { view, keys, closing } = this.#context;
+    const { view, keys, closing, machineId } = this.#context;
     const lane: Lane = intent.type === "restore" ? "restore" : "write";
     await this.clearAbandoned(0);
     if (this.#running.has(lane)) throw this.#busy(lane);
@@ -85,7 +107,17 @@ export class Operations {
       const unblocked: Report = async (event) => void report(event);
       const { credentials } = intent;
       try {
-        return await work({ signal, report: unblocked, startedAt, credentials, commit, record });
+        return await work({
+          signal,
+          report: unblocked,
+          startedAt,
+          credentials,
+          holder: holderOf({ type: intent.type, machine: machineId, startedAt }),
+          fence: [sameCreation(keys.of("backupOperation", lane), revision)],
+          commit,
+          record,
+          ...this.#claimsOf(lane, revision, signal),
+        });
       } catch (error) {
         signal.throwIfAborted();
         for (const key of [...unrecorded]) await record(key, { error: errorText(error) });
@@ -124,19 +156,97 @@ export class Operations {
     }
   }
 
-  async #begin(lane: Lane, { writes = [], ...intent }: Intent, startedAt: number): Promise<number> {
+  async #begin(lane: Lane, given: Intent, startedAt: number): Promise<number> {
     const { view, store, keys, machineId } = this.#context;
+    const { writes = [], claim, ...intent } = given;
     const key = keys.of("backupOperation", lane);
     const bootId = view.machines.get(machineId)?.value.bootId ?? "";
-    const record = { ...intent, machine: machineId, bootId, startedAt };
-    const settings = view.records.backupSettings.get(SETTINGS)?.modRevision ?? 0;
-    const { succeeded, revision } = await store.txn({
-      compare: [unchanged(key, 0), unchanged(keys.of("backupSettings", SETTINGS), settings)],
-      success: [putOp(key, encodeRecord("backupOperation", record)), ...writes],
-    });
-    await view.reaches(revision);
-    if (!succeeded) throw this.#busy(lane);
-    return revision;
+    const record = {
+      ...intent,
+      machine: machineId,
+      bootId,
+      startedAt,
+      ...(claim && { claims: [stored(claim)] }),
+    };
+    const settingsRevision = (): number =>
+      view.records.backupSettings.get(SETTINGS)?.modRevision ?? 0;
+    const settings = settingsRevision();
+    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+      if (view.records.backupOperation.has(lane) || settingsRevision() !== settings) break;
+      const [blocker] = claim ? blockersOf(view, { ...claim, holder: holderOf(record) }) : [];
+      if (blocker !== undefined) {
+        const message = `cannot ${intent.type} the data: it is in use by ${blocker.what}`;
+        throw new NodeError("volume-conflict", message, { hint: blocker.hint });
+      }
+      const fences = claim ? [claimFence(this.#context)] : [];
+      const { succeeded, revision } = await store.txn({
+        compare: [
+          unchanged(key, 0),
+          unchanged(keys.of("backupSettings", SETTINGS), settings),
+          ...fences.map(({ compare }) => compare),
+        ],
+        success: [
+          putOp(key, encodeRecord("backupOperation", record)),
+          ...writes,
+          ...fences.map(({ write }) => write),
+        ],
+      });
+      await view.reaches(revision);
+      if (succeeded) return revision;
+    }
+    throw this.#busy(lane);
+  }
+
+  /** All claims are in one record, so they change one at a time. */
+  #claimsOf(
+    lane: Lane,
+    revision: number,
+    signal: AbortSignal,
+  ): Pick<Operation, "claim" | "release"> {
+    const { view, store, keys } = this.#context;
+    const key = keys.of("backupOperation", lane);
+    const held = new Map<string, Claim>();
+    let turn: Promise<unknown> = Promise.resolve();
+    const change = async (
+      name: string,
+      limit: AbortSignal,
+      claim?: Claim,
+      machine?: string,
+    ): Promise<boolean> => {
+      for (;;) {
+        limit.throwIfAborted();
+        const known = view.records.backupOperation.get(lane);
+        if (known?.createRevision !== revision)
+          throw new NodeError("failed", "the operation was cancelled");
+        if (claim && blockersOf(view, { ...claim, holder: holderOf(known.value) }).length > 0)
+          return false;
+        const others = [...held].flatMap(([other, one]) => (other === name ? [] : one));
+        const record = {
+          ...known.value,
+          claims: [...others, ...(claim ? [claim] : [])].map(stored),
+          machines: [...new Set([...known.value.machines, ...(machine ? [machine] : [])])],
+        };
+        const fence = claimFence(this.#context);
+        const compare = [unchanged(key, known.modRevision), fence.compare];
+        const success = [putOp(key, encodeRecord("backupOperation", record)), fence.write];
+        const result = await store
+          .txn({ compare, success }, { signal: limit })
+          .catch(() => undefined);
+        await (result ? view.reaches(result.revision, limit) : sleep(RETRY_MS, limit));
+        if (!result?.succeeded) continue;
+        if (claim) held.set(name, claim);
+        else held.delete(name);
+        return true;
+      }
+    };
+    const inTurn = (name: string, claim?: Claim, machine?: string): Promise<boolean> => {
+      const changed = turn.then(() =>
+        withLimit(signal, STORE_MS, (limit) => change(name, limit, claim, machine)),
+      );
+      turn = changed.catch(() => undefined);
+      return changed;
+    };
+    return { claim: inTurn, release: async (name) => void (await inTurn(name)) };
   }
 
   #busy(lane: Lane): NodeError {
@@ -173,4 +283,8 @@ export class Operations {
     }
     return putOp(keys.of("backupResult", key), encodeRecord("backupResult", next));
   }
+}
+
+function stored({ operation, resources }: Claim): { type: string; resources: string[] } {
+  return { type: operation, resources: [...resources] };
 }

@@ -100,7 +100,7 @@ export function planRestore<S extends Source>(
   // A path may have been backed up on an earlier machine too. Its newest snapshot comes last.
   steps.sort((a, b) => a.snapshot.time - b.snapshot.time);
   const unique = [...new Map(steps.map((one) => [`${one.machine} ${one.name}`, one])).values()];
-  // A path takes effect at once, so it waits until the volumes have arrived.
+  // With machines of an earlier release, a path takes effect at once, so it comes after the volumes.
   return { steps: unique.sort((a, b) => b.type.localeCompare(a.type)), warnings };
 }
 

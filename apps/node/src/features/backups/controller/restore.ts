@@ -1,11 +1,15 @@
 import type { PostBackupRestore, RestoredData } from "@flotilla/client";
+import type { RequestOp } from "@flotilla/kv";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
+import { resourcesOf, watchInterruption } from "../../../state/claims.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp } from "../../../state/registry.js";
 import { nameOfMachine } from "../../../state/roster.js";
-import { listVolumes, runMove } from "../../volumes/index.js";
+import { canReplaceData, type Part, type Target } from "../../data/index.js";
+import { listVolumes, newCopyId, runMove, type VolumeMove } from "../../volumes/index.js";
+import { resourcesOfItems } from "../claims.js";
 import type { BackupContext } from "../context.js";
 import { openRestic } from "../credentials.js";
 import { listItems, pathKey } from "../items.js";
@@ -20,7 +24,8 @@ import {
 import { resultOf } from "../schedule.js";
 import { requireSettings } from "../settings.js";
 import { type Director, incompleteSnapshots } from "./director.js";
-import { planRestore, unitsOf } from "./plan-restore.js";
+import type { Operation } from "./operations.js";
+import { planRestore, type Step, unitsOf } from "./plan-restore.js";
 
 /** Returns the newest good snapshot of each item of this cluster, or those as of a backup. */
 export async function restorable(
@@ -35,73 +40,194 @@ export async function restorable(
   return [...newestByItem(all, backup === undefined ? now : findBackup(all, backup)).values()];
 }
 
-/** Restores a volume or a project. Units are stopped only once all of the data has arrived. */
+/**
+ * Restores a volume or a project, wholly or not at all. Units are stopped only once all of the data has
+ * arrived. Throws if another operation has the data.
+ */
 export async function restore(
   director: Director,
   request: PostBackupRestore,
   report: Report,
 ): Promise<RestoredData[]> {
-  const { view, operations, projects, closing } = director;
+  const { view, closing } = director;
   const { credentials } = requireSettings(view);
   await using restic = await openRestic(director, credentials, "owner", closing);
   const snapshots = await restorable(director, restic, request.backup, closing);
-  const { steps, warnings } = planRestore(director, listItems(director), snapshots, request);
-  for (const text of warnings) await report({ type: "warning", text });
-  const machines = [...new Set(steps.map(({ machine }) => machine))];
-  const intent = { type: "restore", credentials, machines, results: [] };
-  return await operations.run(intent, report, async (operation) => {
-    const restored: RestoredData[] = [];
-    for (const step of steps) {
-      const { type, name, machine, snapshot } = step;
-      const machineName = nameOfMachine(view, machine);
-      await report({ type: "status", text: `restoring ${name} on ${machineName}` });
-      if (request.project !== undefined && type === "volume" && !step.owner) {
-        // A deleted volume becomes the project's again. Otherwise the next deployment adopts it.
-        await projects.ownership
-          .claim(request.as ?? request.project, type, name)
-          .catch(() => undefined);
-      }
-      const aside = await director.runTask(machine, "restore", step, operation).catch((cause) => {
-        const { message, hint } = toJobError(cause);
-        throw new NodeError("failed", `cannot restore ${name}: ${message}`, {
-          ...(hint && { hint }),
-        });
-      });
-      if (type === "path" && step.item?.machine !== machine) {
-        // Until its next backup, this snapshot is all that the path has if that machine is lost too.
-        const key = director.keys.of("backupResult", pathKey(machine, name));
-        await operation.commit([putOp(key, encodeRecord("backupResult", resultOf(snapshot)))]);
-      }
-      const replaced =
-        aside ?? (step.item && type === "volume" ? `an orphaned copy of ${name}` : undefined);
-      const { backup, time } = snapshot;
-      restored.push({ type, name, machineName, backup, time, ...(replaced && { replaced }) });
+  return await restoreSnapshots(director, snapshots, request, report);
+}
+
+/** Restores those of the snapshots that a request names. */
+export async function restoreSnapshots(
+  director: Director,
+  snapshots: readonly Snapshot[],
+  request: PostBackupRestore,
+  report: Report,
+): Promise<RestoredData[]> {
+  const { view, operations, projects } = director;
+  const { credentials } = requireSettings(view);
+  const plan = planRestore(director, listItems(director), snapshots, request);
+  const machines = [...new Set(plan.steps.map(({ machine }) => machine))];
+  const isAtomic = canReplaceData(view, machines);
+  const { steps } = plan;
+  for (const text of [...plan.warnings, ...warningsOf(steps, isAtomic)]) {
+    await report({ type: "warning", text });
+  }
+  const project = request.project === undefined ? undefined : (request.as ?? request.project);
+  const resources = [
+    ...resourcesOfItems(steps.map(({ type, name, item }) => item ?? { type, name, users: [] })),
+    ...resourcesOf("project", project === undefined ? [] : [project]),
+    ...resourcesOf("machine", machines),
+  ];
+  const claim = { operation: "restore", resources } as const;
+  const intent = { type: "restore", credentials, machines, results: [], claim };
+  return await operations.run(intent, report, async (given) => {
+    using interruption = watchInterruption(view, { ...claim, holder: given.holder });
+    const operation = { ...given, signal: AbortSignal.any([given.signal, interruption.signal]) };
+    for (const { type, name, owner } of project === undefined ? [] : steps) {
+      if (type !== "volume" || owner) continue;
+      // A deleted volume becomes the project's again. Otherwise the next deployment adopts it.
+      await projects.ownership.claim(project!, type, name).catch(() => undefined);
     }
+    const earlier = await (isAtomic ? replaceAll : replaceOneByOne)(director, steps, operation);
     await view.refresh();
-    for (const to of machines) {
-      const own = steps.filter(({ machine }) => machine === to);
-      // Without `previous`, the move discards nothing.
-      const volumes = own
-        .filter(({ type }) => type === "volume")
-        .map(({ name, id, owner }) => ({
-          name,
-          id,
-          fetch: false,
-          ...(owner && { owner }),
-        }));
-      await runMove(
-        director,
-        () => ({ to, units: unitsOf(director, own), volumes }),
-        operation.signal,
-      );
-    }
-    const copies = listVolumes(director).filter(({ state }) => state === "orphaned");
-    return restored.map((one, i) => {
-      const orphan = copies.find(({ name, id }) => name === one.name && id === steps[i]?.item?.id);
-      const force = orphan?.machineUp ? "" : "--force ";
-      return orphan
-        ? { ...one, removal: `flotilla volume rm ${force}${orphan.name}@${orphan.id}` }
-        : one;
-    });
+    return steps.map((step) =>
+      describe(director, step, earlier.get(`${step.machine}/${step.name}`)),
+    );
   });
+}
+
+/** Returns the paths that keep replaced files, by `MACHINE/NAME`. */
+async function replaceAll(
+  director: Director,
+  steps: readonly Step<Snapshot>[],
+  operation: Operation,
+): Promise<Map<string, readonly string[]>> {
+  const { view, data } = director;
+  const id = newCopyId();
+  const targets = new Map(steps.map((step) => [targetOf(step), step]));
+  const machines = [...new Set(steps.map(({ machine }) => machine))];
+  const followersOf = (machine: string): string[] =>
+    unitsOf(
+      director,
+      steps.filter((step) => step.machine === machine && !staysLinked(step)),
+    );
+  const { repository } = requireSettings(view);
+  return data.replace({
+    id,
+    project: steps.find(({ item }) => item?.project)?.item?.project ?? "",
+    holder: operation.holder,
+    fence: operation.fence,
+    signal: operation.signal,
+    targets: [...targets.keys()],
+    followers: new Map(machines.map((machine) => [machine, followersOf(machine)])),
+    spared: repository.startsWith("/") ? [repository] : [],
+    writes: steps.flatMap((step) => resultWrites(director, step)),
+    report: (text) => void operation.report({ type: "status", text }),
+    async stage(target, record) {
+      const step = targets.get(target)!;
+      const task = { id, record, target, snapshot: step.snapshot };
+      await download(director, step, operation, () =>
+        director.runTask(step.machine, "stage", task, operation),
+      );
+    },
+  });
+}
+
+/** For a cluster with a machine of an earlier release. Paths take effect at once, and volumes by machine. */
+async function replaceOneByOne(
+  director: Director,
+  steps: readonly Step<Snapshot>[],
+  operation: Operation,
+): Promise<Map<string, readonly string[]>> {
+  const earlier = new Map<string, readonly string[]>();
+  for (const step of steps) {
+    const kept = await download(director, step, operation, () =>
+      director.runTask(step.machine, "restore", step, operation),
+    );
+    if (kept !== null) earlier.set(`${step.machine}/${step.name}`, [kept]);
+    const writes = resultWrites(director, step);
+    if (writes.length > 0) await operation.commit(writes);
+  }
+  await director.view.refresh();
+  for (const to of new Set(steps.map(({ machine }) => machine))) {
+    const own = steps.filter(({ machine }) => machine === to);
+    // Without `previous`, the move discards nothing.
+    const volumes = own
+      .filter(({ type }) => type === "volume")
+      .map(({ name, id, owner }) => ({ name, id, fetch: false, ...(owner && { owner }) }));
+    const plan = (): VolumeMove => ({ to, units: unitsOf(director, own), volumes });
+    await runMove(director, plan, operation.signal, operation.holder);
+  }
+  return earlier;
+}
+
+async function download<T>(
+  { view }: Director,
+  { name, machine }: Step,
+  { report, signal }: Operation,
+  task: () => Promise<T>,
+): Promise<T> {
+  await report({ type: "status", text: `restoring ${name} on ${nameOfMachine(view, machine)}` });
+  return task().catch((cause: unknown) => {
+    const { message, hint } = toJobError(signal.aborted ? signal.reason : cause);
+    throw new NodeError("failed", `cannot restore ${name}: ${message}`, { ...(hint && { hint }) });
+  });
+}
+
+/** Tells whether a step restores a volume that stands for a path, on the machine that has the path. */
+function staysLinked({ item, machine }: Step): boolean {
+  return item?.path !== undefined && item.machine === machine;
+}
+
+function targetOf(step: Step): Target {
+  const { type, name, machine, owner, item } = step;
+  const source: Part = { name, machine, method: "copy", pause: "stop" };
+  if (type === "path") return { source, name, inPlace: { ...source, path: name } };
+  if (staysLinked(step) && item?.id && item.path) {
+    return {
+      source,
+      name,
+      inPlace: { ...source, id: item.id, path: item.path, covers: [item.path] },
+    };
+  }
+  return { source, name, ...(owner && { owner }) };
+}
+
+/** Until its next backup, the snapshot is all that a path has if its new machine is lost too. */
+function resultWrites({ keys }: Director, step: Step<Snapshot>): RequestOp[] {
+  const { type, name, machine, item, snapshot } = step;
+  if (type !== "path" || item?.machine === machine) return [];
+  const key = keys.of("backupResult", pathKey(machine, name));
+  return [putOp(key, encodeRecord("backupResult", resultOf(snapshot)))];
+}
+
+function warningsOf(steps: readonly Step[], isAtomic: boolean): string[] {
+  const detached = steps
+    .filter((step) => step.item?.path !== undefined && !(isAtomic && staysLinked(step)))
+    .map(
+      ({ name, item }) =>
+        `${name} becomes a managed volume, and ${item?.path} on ${item?.machineName} is no longer used`,
+    );
+  if (isAtomic || steps.length < 2) return detached;
+  return [
+    ...detached,
+    "a machine has an earlier flotillad, so a failure may leave only some of the data restored",
+  ];
+}
+
+function describe(
+  director: Director,
+  step: Step<Snapshot>,
+  kept: readonly string[] = [],
+): RestoredData {
+  const { type, name, machine, item, snapshot } = step;
+  const { backup, time } = snapshot;
+  const restored = { type, name, machineName: nameOfMachine(director.view, machine), backup, time };
+  if (kept.length > 0) return { ...restored, replaced: kept.join(" and ") };
+  const orphan = listVolumes(director).find(
+    (one) => one.state === "orphaned" && one.name === name && one.id === item?.id,
+  );
+  if (orphan === undefined) return restored;
+  const removal = `flotilla volume rm ${orphan.machineUp ? "" : "--force "}${name}@${orphan.id}`;
+  return { ...restored, replaced: `an orphaned copy of ${name}`, removal };
 }

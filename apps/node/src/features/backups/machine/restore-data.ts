@@ -1,15 +1,21 @@
-import { lstat, mkdir, realpath, rename, statfs } from "node:fs/promises";
+import { lstat, mkdir, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { NodeError } from "../../../errors.js";
-import type { Holds } from "../../data/index.js";
-import { isWithin, mountsWithin } from "../../data/index.js";
-import { FILE_ENTRY, runProgram, type SnapshotPool } from "../../volumes/index.js";
+import {
+  type CheckpointRecord,
+  InPlace,
+  isWithin,
+  mountsWithin,
+  resolvePath,
+  type Source,
+  type Target,
+} from "../../data/index.js";
+import { FILE_ENTRY, RESERVE_BYTES, runProgram, type SnapshotPool } from "../../volumes/index.js";
 import type { BackupContext, Job } from "../context.js";
 import type { Item } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 import type { Snapshot } from "../restic/snapshots.js";
 import { restoreSparse } from "../restic/sparse.js";
-import { excludedFrom, replaceInPlace } from "./in-place.js";
 
 /** A request to make a new copy of a volume, or to replace a path, from a snapshot. */
 export interface RestoreTask extends Pick<Item, "type" | "name" | "owner"> {
@@ -18,20 +24,29 @@ export interface RestoreTask extends Pick<Item, "type" | "name" | "owner"> {
   readonly snapshot: Pick<Snapshot, "id" | "file">;
 }
 
-/** The store and the journals may be on the same file system. */
-const RESERVE_BYTES = 256 << 20;
+/** A request to stage one target of a replacement from a snapshot. */
+export interface StageTask {
+  readonly id: string;
+  readonly record: CheckpointRecord;
+  readonly target: Target;
+  readonly snapshot: RestoreTask["snapshot"];
+}
 
-/** Fills an empty directory from a snapshot, and syncs it. If it is in `pool`, that grows first. */
+/**
+ * Fills an empty directory from a snapshot, and syncs it. If it is in `pool`, that grows first. Space is
+ * left free for the store and the journals, unless `dataDirectory` is on another file system.
+ */
 export async function fillFromSnapshot(
   restic: Restic,
   snapshot: string,
   directory: string,
   signal: AbortSignal,
   pool?: SnapshotPool,
+  dataDirectory?: string,
 ): Promise<void> {
   await restoreSparse(restic, snapshot, directory, signal, async (bytes) => {
     if (pool !== undefined && (await isSubvolume(directory))) return pool.reserve(bytes);
-    await requireRoom(directory, bytes);
+    await requireRoom(directory, bytes, dataDirectory);
   });
   await runProgram(["sync", "--file-system", directory], signal);
 }
@@ -58,61 +73,80 @@ export async function restoreBeside(
   }
 }
 
-/** Carries out a task on this machine. Returns where a path's earlier data is now, if it had any. */
-export async function restoreHere(
-  { volumes, holds, directory }: BackupContext & { readonly holds: Holds },
+/** Stages a target on this machine. It has no effect until the manager commits the replacement. */
+export async function stageHere(
+  context: BackupContext,
   restic: Restic,
-  task: RestoreTask,
+  { id, record, target, snapshot }: StageTask,
+  { signal }: Job,
+): Promise<null> {
+  const source = (either: AbortSignal): Source => sourceOf(context, restic, snapshot, either);
+  await context.data.sessions.stage(id, record, target, source, signal);
+  return null;
+}
+
+/**
+ * Restores one item for a manager that cannot use `replaceData`. A volume gets a new copy, to which the
+ * manager then moves it. A path is replaced at once. Returns where its earlier files are, if it had any.
+ */
+export async function restoreHere(
+  context: BackupContext,
+  restic: Restic,
+  { type, name, id, snapshot, owner }: RestoreTask,
   { signal }: Job,
 ): Promise<string | null> {
-  const { type, name, id, snapshot, owner } = task;
+  const { volumes, data, directory, closing } = context;
+  const source = sourceOf(context, restic, snapshot, signal);
   if (type === "volume") {
-    const { local, pool } = volumes;
-    await local.disk.create({ name, id }, (directory) =>
-      fillFromSnapshot(restic, snapshot.id, directory, signal, pool),
-    );
-    await local.announce({ name, id }, { ...owner });
+    await volumes.local.disk.create({ name, id }, source.fill);
+    await volumes.local.announce({ name, id }, { ...owner });
     return null;
   }
-  const path = await realpath(name).catch(() => name);
-  // A unit that only reads would keep the earlier files.
-  const hold = (): Promise<Disposable> =>
-    holds.hold(
+  const own = [directory.path, restic.location].filter(
+    (one) => one === directory.path || one.startsWith("/"),
+  );
+  const spared = await Promise.all(own.map(resolvePath));
+  // No record would resume the installation, so only the daemon's end aborts it.
+  const place = new InPlace(
+    { path: await resolvePath(name), earlier: "keep", spared },
+    id,
+    closing,
+  );
+  let hold: Disposable;
+  try {
+    await place.stage(source);
+    // A unit that only reads would keep the earlier files.
+    hold = await data.holds.hold(
       (model) =>
-        ((model.pod ?? model.container)?.binds ?? []).some(({ source }) => isWithin(source, name)),
+        ((model.pod ?? model.container)?.binds ?? []).some((bind) => isWithin(bind.source, name)),
       signal,
     );
-  const fixed = {
-    mounts: await mountsWithin(path),
-    excluded: excludedFrom(path, directory.path, restic),
-  };
-  if (!snapshot.file && fixed.mounts.length + fixed.excluded.length > 0) {
-    using _hold = await hold();
-    const fill = (): Promise<void> => fillFromSnapshot(restic, snapshot.id, path, signal);
-    return (await replaceInPlace(path, id, fixed, fill)).join(" and ") || null;
+  } catch (error) {
+    await place.drop();
+    throw error;
   }
-  const aside = `${path}.before-restore-${id}`;
-  let replaced: string | null = null;
-  await restoreBeside(restic, snapshot, path, signal, async (restored) => {
-    using _hold = await hold();
-    if (fixed.mounts.includes(path)) {
-      await runProgram(["cp", "--archive", "--", path, aside], signal);
-      await runProgram(["sync", "--", aside], signal);
-      replaced = aside;
-      await runProgram(["cp", "--archive", "--", restored, path], signal);
-      return void (await runProgram(["sync", "--", path], signal));
-    }
-    if (await lstat(path).catch(() => undefined)) {
-      await rename(path, aside);
-      replaced = aside;
-    }
-    await rename(restored, path);
-  });
-  return replaced;
+  using _hold = hold;
+  return (await place.install()).join(" and ") || null;
+}
+
+function sourceOf(
+  { volumes, directory }: BackupContext,
+  restic: Restic,
+  { id, file }: RestoreTask["snapshot"],
+  signal: AbortSignal,
+): Source {
+  return {
+    isFile: Boolean(file),
+    fill: (to) => fillFromSnapshot(restic, id, to, signal, volumes.pool, directory.path),
+  };
 }
 
 /** Counts the free space of each file system that is mounted in the directory too. */
-async function requireRoom(directory: string, bytes: number): Promise<void> {
+async function requireRoom(
+  directory: string,
+  bytes: number,
+  dataDirectory?: string,
+): Promise<void> {
   const mounts = await mountsWithin(directory);
   const byDevice = new Map<number, number>();
   for (const path of [directory, ...mounts]) {
@@ -120,7 +154,11 @@ async function requireRoom(directory: string, bytes: number): Promise<void> {
     byDevice.set((await lstat(path)).dev, bavail * bsize);
   }
   const free = [...byDevice.values()].reduce((sum, one) => sum + one);
-  const needed = bytes + (mounts.includes(directory) ? 0 : RESERVE_BYTES);
+  const isApart =
+    dataDirectory === undefined
+      ? mounts.includes(directory)
+      : !byDevice.has((await stat(dataDirectory)).dev);
+  const needed = bytes + (isApart ? 0 : RESERVE_BYTES);
   if (needed <= free) return;
   const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`;
   throw new NodeError("failed", `it needs ${mib(needed)}, but the disk has ${mib(free)} free`, {

@@ -1,18 +1,19 @@
 import { readdir, realpath } from "node:fs/promises";
-import { relative } from "node:path";
+import { relative, resolve } from "node:path";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
 import type { Hold, Holds, UnitFilter } from "../../data/index.js";
-import { requireWhole, writesTo } from "../../data/index.js";
+import { isWithin, NOT_DATA, requireWhole, writesTo } from "../../data/index.js";
 import { type Snapshot as PoolSnapshot, waitUntil } from "../../volumes/index.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
-import { groupsOf, type Item } from "../items.js";
+import { groupsOf } from "../groups.js";
+import type { Item } from "../items.js";
+import { isNetworkMount } from "../location.js";
 import type { Restic } from "../restic/restic.js";
 import type { BackupTags, Tags } from "../restic/snapshots.js";
 import { type Saved, type SaveOptions, savePath, saveStream } from "../restic/transfer.js";
 import { DUMP_FILE, writeDump } from "./dump.js";
-import { ASIDE, excludedFrom } from "./in-place.js";
 import { tracksWrites, whileInUse } from "./mapped-writes.js";
 
 /** The group of the btrfs snapshots that backups read. */
@@ -30,10 +31,26 @@ export interface SaveTask {
   readonly items: readonly Item[];
   /** The previous snapshots, by the items' keys. */
   readonly parents: Readonly<Record<string, string>>;
+  /** The result of the first pass. A manager of an earlier release asks for none. */
+  readonly drafts?: Drafts;
 }
 
+/** The result of a first pass, which uploads data while its writers run. */
+export interface Drafts {
+  /** Saving the items stops their writers, or keeps them from starting. */
+  readonly stops: boolean;
+  /** The snapshots that the second pass builds on, by the items' keys. */
+  readonly snapshots: Readonly<Record<string, string>>;
+}
+
+/** The type of the event which tells the manager that the stopped writers serve again. */
+export const RESUMED = "resumed";
+
 /** The outcome for one item. */
-export type ItemOutcome = { readonly key: string } & (Saved | { readonly error: string });
+export type ItemOutcome = { readonly key: string } & (
+  | (Saved & { readonly isRemote?: boolean })
+  | { readonly error: string }
+);
 
 /** The parts of a machine that saving depends on. */
 export interface SaverParts extends BackupContext {
@@ -64,6 +81,30 @@ export class Saver {
     return [...this.#outcomes.values()];
   }
 
+  /** Makes the first pass for the items whose writers will stop, so that the stop lasts only for the changes. */
+  async draft(): Promise<Drafts> {
+    const stopped: Item[] = [];
+    for (const item of this.#task.items) {
+      // The second pass reports why an item cannot be saved.
+      if ((await this.#methodOf(item).catch(() => undefined)) === "stop") stopped.push(item);
+    }
+    const isWritten = this.#parts.holds.running(writerOf(stopped)).length > 0;
+    const snapshots = await this.#drafts(isWritten ? stopped : []);
+    return { stops: stopped.length > 0, snapshots: Object.fromEntries(snapshots) };
+  }
+
+  async #drafts(items: readonly Item[]): Promise<Map<string, string>> {
+    const drafts = new Map<string, string>();
+    const tags = { ...this.#task.tags, item: "draft" };
+    for (const item of items) {
+      const snapshot =
+        this.#task.drafts?.snapshots[item.key] ??
+        (await this.#savePath(item, await this.#sourceOf(item), { tags })).snapshot;
+      drafts.set(item.key, snapshot);
+    }
+    return drafts;
+  }
+
   async #saveGroup(group: readonly Item[]): Promise<void> {
     const by: Record<string, Item[]> = { snapshot: [], stop: [], live: [], dump: [] };
     for (const item of group) {
@@ -83,6 +124,7 @@ export class Saver {
       if (stopped.length > 0)
         await this.#attempt(stopped, () => this.#saveStopped(stopped, capture));
       await capture();
+      if (this.#task.drafts?.stops) void this.#job.report({ type: RESUMED } as never);
       for (const snapshot of snapshots ?? []) {
         const item = pooled.find(({ name }) => name === snapshot.name)!;
         await this.#attempt([item], () => this.#save(item, "snapshot", pool.pathOf(snapshot)));
@@ -120,20 +162,16 @@ export class Saver {
     return isLeftOver || (await readdir(source)).length === 0 ? "live" : item.method;
   }
 
-  /** A first pass uploads the data while the units run, so the stop lasts only for the changes. */
   async #saveStopped(items: readonly Item[], whileStopped: () => Promise<void>): Promise<void> {
     const { holds } = this.#parts;
     const { signal, report } = this.#job;
-    const writes: UnitFilter = (model) => items.some((item) => writesTo(model, item));
+    const writes = writerOf(items);
     const running = holds.running(writes).map(({ name }) => name.name);
-    const drafts = new Map<string, string>();
-    for (const item of running.length > 0 ? items : []) {
-      const tags = { ...this.#task.tags, item: "draft" };
-      drafts.set(
-        item.key,
-        (await this.#savePath(item, await this.#sourceOf(item), { tags })).snapshot,
-      );
+    // The manager has taken no claim for a stop.
+    if (running.length > 0 && this.#task.drafts?.stops === false) {
+      throw new NodeError("failed", "its units changed while it was saved", { hint: "try again" });
     }
+    const drafts = await this.#drafts(running.length > 0 ? items : []);
     if (running.length > 0)
       await report({ type: "status", text: `stopping ${running.join(", ")}` });
     const serving = running.filter((unit) => this.#conditionOf(unit) === "serving");
@@ -215,7 +253,7 @@ export class Saver {
       tags: this.#tagsOf(item, method),
       ...options,
     });
-    // A move may have deleted the copy while it was read.
+    // The files may have been deleted or replaced while they were read.
     const isGone = !snapshot && !(await this.#sourceOf(item).catch(() => undefined));
     await this.#succeed(item, method, isGone ? { ...saved, incomplete: "it was moved" } : saved);
   }
@@ -234,9 +272,10 @@ export class Saver {
   }
 
   async #savePath(item: Item, source: string, options: { readonly tags: Tags }): Promise<Saved> {
-    const own = excludedFrom(source, this.#parts.directory.path, this.#restic);
-    const excluded = own.map((path) => relative(source, path));
-    if (item.type === "path") excluded.push(`**/${ASIDE}*`);
+    const excluded = [resolve(this.#parts.directory.path), this.#restic.location]
+      .filter((path) => path !== source && isWithin(path, source))
+      .map((path) => relative(source, path));
+    if (item.type === "path" || item.path || item.owner) excluded.push(...NOT_DATA);
     const parent = this.#task.parents[item.key];
     const all = { ...this.#job, label: item.name, parent, excluded, ...options };
     if (!(await tracksWrites(source)))
@@ -246,11 +285,16 @@ export class Saver {
     return isInUse ? whileInUse(source, all.signal, save) : save();
   }
 
+  /** Returns an item's real path. Throws if its files are gone, or are neither the old nor the new ones. */
   async #sourceOf(item: Item): Promise<string> {
-    if (item.type === "path") return requireWhole(item.name).then(() => realpath(item.name));
-    const { local } = this.#parts.volumes;
-    if (local.recordOf(copyOf(item))?.discard) throw new Error("it was moved or removed");
-    return realpath(await local.expect(copyOf(item)));
+    const { volumes, data } = this.#parts;
+    if (data.sessions.isInstalling(item.name)) throw new Error("its files are being replaced");
+    if (item.type === "volume" && volumes.local.recordOf(copyOf(item))?.discard) {
+      throw new Error("it was moved or removed");
+    }
+    const path = item.type === "path" ? item.name : await volumes.local.expect(copyOf(item));
+    await requireWhole(path, item.name);
+    return realpath(path);
   }
 
   #tagsOf({ key, type, name, project }: Item, method: string): Tags {
@@ -259,7 +303,8 @@ export class Saver {
   }
 
   async #succeed({ key, name }: Item, method: string, saved: Saved): Promise<void> {
-    this.#outcomes.set(key, { key, ...saved });
+    const isRemote = await isNetworkMount(this.#restic.location);
+    this.#outcomes.set(key, { key, ...saved, ...(isRemote && { isRemote }) });
     if (saved.incomplete === undefined) {
       return void this.#job.report({ type: "status", text: `saved ${name} (${method})` });
     }
@@ -281,6 +326,10 @@ export class Saver {
       }
     });
   }
+}
+
+function writerOf(items: readonly Item[]): UnitFilter {
+  return (model) => items.some((item) => writesTo(model, item));
 }
 
 function copyOf({ name, id = "" }: Item): { readonly name: string; readonly id: string } {

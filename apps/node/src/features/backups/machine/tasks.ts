@@ -7,11 +7,13 @@ import { NodeError } from "../../../errors.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import type { BackupContext, Job } from "../context.js";
 import { clearScratch, openRestic } from "../credentials.js";
+import { isNetworkMount } from "../location.js";
 import { BACKUP_CAPABILITY } from "../records.js";
 import { INSTALL_HINT } from "../restic/program.js";
 import type { Restic } from "../restic/restic.js";
-import { type RestoreTask, restoreHere } from "./restore-data.js";
+import { type RestoreTask, restoreHere, type StageTask, stageHere } from "./restore-data.js";
 import {
+  type Drafts,
   type ItemOutcome,
   Saver,
   type SaverParts,
@@ -23,7 +25,12 @@ import {
 interface Tasks {
   /** Returns the ID of the repository that the machine sees. */
   probe: { takes: object; gives: string };
+  /** Tells whether the repository is on a network file system. Earlier releases lack it, and `draft` and `stage`. */
+  locate: { takes: object; gives: boolean };
+  draft: { takes: SaveTask; gives: Drafts };
   save: { takes: SaveTask; gives: ItemOutcome[] };
+  stage: { takes: StageTask; gives: null };
+  /** Only for clusters that have a machine of an earlier release. */
   restore: { takes: RestoreTask; gives: string | null };
 }
 
@@ -79,6 +86,9 @@ export function startTasks(router: Router, parts: SaverParts): RunTask {
     await view.reaches(revision, job.signal);
     await using restic = await openRestic(parts, credentials, "machine", job.signal);
     if (type === "save") return await new Saver(parts, restic, task, job).run();
+    if (type === "draft") return await new Saver(parts, restic, task, job).draft();
+    if (type === "stage") return await stageHere(parts, restic, task, job);
+    if (type === "locate") return await isNetworkMount(restic.location);
     if (type === "restore") return await restoreHere(parts, restic, task, job);
     if (type === "probe") return await repositoryId(restic, job.signal);
     throw new NodeError("bad-request", `unknown task ${type}`, { hint: "upgrade this machine" });

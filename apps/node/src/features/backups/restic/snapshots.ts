@@ -88,7 +88,9 @@ export function withoutIncomplete(all: readonly Snapshot[], known: readonly stri
 export function backupsOf(snapshots: readonly Snapshot[]): BackupInfo[] {
   const byId = new Map<string, Snapshot[]>();
   for (const one of snapshots.filter(isItem)) {
-    byId.set(one.backup, [...(byId.get(one.backup) ?? []), one]);
+    // A backup that another operation interrupts may save an item again.
+    const others = (byId.get(one.backup) ?? []).filter(({ item }) => item !== one.item);
+    byId.set(one.backup, [...others, one]);
   }
   return [...byId].map(([id, own]) => ({
     id,

@@ -5,24 +5,31 @@ import { NodeError } from "../../../errors.js";
 import {
   diskUsage,
   FILE_ENTRY,
-  freeBytes,
   ifMissing,
   type LocalVolumes,
-  RESERVE_BYTES,
-  runProgram,
   type Snapshot,
 } from "../../volumes/index.js";
 import { isWithin } from "../places.js";
-import type { Part, Target } from "../records.js";
-import { copyFiles, erase, InPlace, syncAll } from "./in-place.js";
-import { mountsWithin } from "./mounts.js";
+import type { CheckpointRecord, Part, Target } from "../records.js";
+import { copyFiles, erase, linkFiles, resolvePath, syncAll } from "./files.js";
+import { InPlace, type Source } from "./in-place.js";
+import { isSameMount, mountsWithin } from "./mounts.js";
+import { Room } from "./room.js";
+
+/** The facts of a record that decide what happens to the files which a target replaces. */
+type Restore = CheckpointRecord["restore"];
 
 const GROUP = "checkpoint";
 /** A snapshot needs only metadata. */
 const SNAPSHOT_BYTES = 16 << 20;
 const OPT_OUT = "leave it out with x-flotilla: { checkpoint: false } on its volume or mount";
 
-/** The parts of checkpoints on this machine: snapshots in the pool, and copies in `checkpoints/ID`. */
+/**
+ * The data of attempts on this machine's disk. A part is a snapshot in the pool, or files in
+ * `checkpoints/ID`. A target is a new volume copy, or files that wait near the ones they replace.
+ *
+ * `id` is the ID of the attempt's record. No method pauses a unit: that is the caller's job.
+ */
 export class CheckpointDisk {
   readonly #local: LocalVolumes;
   readonly #dataDirectory: string;
@@ -47,7 +54,10 @@ export class CheckpointDisk {
       const { path } = await this.#placeOf(part);
       await this.#check(part, path);
       sizes[part.name] = await diskUsage(path, signal);
-      if (part.method === "copy") await room.add(path, this.#directoryOf(""), sizes[part.name]);
+      const isLinked = isReplaced(part, staged.targets) && (await this.#canLink(path));
+      if (part.method === "copy" && !isLinked) {
+        await room.add(path, this.#directoryOf(""), sizes[part.name]);
+      }
     }
     for (const { source, inPlace } of staged.targets) {
       // A part that is yet to be taken has no size.
@@ -66,7 +76,7 @@ export class CheckpointDisk {
     return sizes;
   }
 
-  /** A snapshot first writes out the dirty data, and frozen writers would wait for that. */
+  /** Writes out the pool's dirty data. A snapshot would do that first, while its writers are frozen. */
   async flush(parts: readonly Part[]): Promise<void> {
     const { pool } = this.#local.disk;
     const chosen = parts.filter(({ method }) => method === "snapshot");
@@ -74,25 +84,48 @@ export class CheckpointDisk {
     if (chosen.length > 0) await pool.btrfs("filesystem", "sync", pool.directory);
   }
 
-  /** The snapshot is synced. */
+  /** Captures a part as a read-only snapshot, and syncs it. */
   async snapshot(id: string, part: Part): Promise<void> {
     const { pool } = this.#local.disk;
     const live = pool.subvolumeOf({ name: part.name, id: part.id ?? "" });
     await pool.btrfs("subvolume", "snapshot", "-r", live, this.#pathOf(id, part));
   }
 
-  /** The copy is not synced. */
-  async copy(id: string, part: Part, signal: AbortSignal): Promise<void> {
+  /**
+   * Captures a part as files, and does not sync them. Its writers must be paused.
+   *
+   * If one of `targets` replaces the part, the files are not duplicated: they get a second name in the
+   * checkpoint, and lose their first when the target is installed. That is a rename in two steps, of which
+   * the first can be dropped. No writer may start until the attempt is committed or discarded.
+   */
+  async copy(
+    id: string,
+    part: Part,
+    signal: AbortSignal,
+    targets: readonly Target[] = [],
+  ): Promise<void> {
     const { path, isFile } = await this.#placeOf(part);
-    const to = this.#pathOf(id, part);
-    await mkdir(to, { recursive: true });
-    await copyFiles(path, isFile ? join(to, FILE_ENTRY) : to, signal);
+    const directory = this.#pathOf(id, part);
+    const to = isFile ? join(directory, FILE_ENTRY) : directory;
+    await mkdir(directory, { recursive: true });
+    if (isReplaced(part, targets) && (await this.#canLink(path))) {
+      try {
+        return await linkFiles(path, to, signal);
+      } catch {
+        // Some file systems have no hard links.
+        await erase(directory, signal);
+        await mkdir(directory);
+      }
+    }
+    await copyFiles(path, to, signal);
   }
 
+  /** Syncs the parts that {@link CheckpointDisk.copy} has captured. */
   sync(signal: AbortSignal): Promise<void> {
     return syncAll(this.#directoryOf(""), signal);
   }
 
+  /** Deletes the parts of a checkpoint permanently. Parts that are missing are no error. */
   async delete(id: string, parts: readonly Part[], signal: AbortSignal): Promise<void> {
     const { pool } = this.#local.disk;
     for (const part of parts.filter(({ method }) => method === "snapshot")) {
@@ -110,7 +143,11 @@ export class CheckpointDisk {
     const { disk } = this.#local;
     const { source, name, inPlace } = target;
     const path = this.#pathOf(from, source);
-    if (inPlace) return new InPlace(await this.#placeOf(inPlace), id, signal).stage(path);
+    if (inPlace) {
+      const { isFile } = await this.#placeOf(inPlace);
+      const fill: Source["fill"] = (directory) => copyFiles(path, directory, signal);
+      return (await this.#inPlace(id, inPlace, undefined, signal)).stage({ isFile, fill });
+    }
     if (source.method === "snapshot") return disk.clone(path, { name, id });
     await disk.create({ name, id }, async (directory) => {
       if (isWithin(directory, disk.pool.directory)) await disk.pool.reserve(source.sizeBytes ?? 0);
@@ -119,24 +156,68 @@ export class CheckpointDisk {
     });
   }
 
-  async install(id: string, { name, owner, inPlace }: Target, signal: AbortSignal): Promise<void> {
-    // The volume may have been removed since.
-    const copy = { name, id: inPlace?.id ?? id };
-    if (
-      inPlace?.id !== undefined &&
-      (this.#local.recordOf(copy)?.discard ?? !this.#local.recordOf(copy))
-    )
-      return;
-    if (inPlace) return new InPlace(await this.#placeOf(inPlace), id, signal).install();
-    if (await this.#local.disk.has(copy)) await this.#local.announce({ name, id }, owner);
+  /** Prepares a target of a restore. `source` must sync the files that it writes. */
+  async stageFrom(
+    id: string,
+    { name, inPlace }: Target,
+    source: Source,
+    restore: Restore,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (inPlace === undefined) return this.#local.disk.create({ name, id }, source.fill);
+    await (await this.#inPlace(id, inPlace, restore, signal)).stage(source);
   }
 
-  async drop(id: string, { name, inPlace }: Target, signal: AbortSignal): Promise<void> {
+  /**
+   * Makes a committed target usable: it reports the new volume copy, or puts the files in place. No unit
+   * may use the target meanwhile. It can be repeated. Returns the paths that keep replaced files.
+   */
+  async install(
+    id: string,
+    target: Target,
+    signal: AbortSignal,
+    restore?: Restore,
+  ): Promise<string[]> {
+    const { name, owner, inPlace } = target;
+    if (inPlace === undefined) {
+      if (await this.#local.disk.has({ name, id })) await this.#local.announce({ name, id }, owner);
+      return [];
+    }
+    if (inPlace.id !== undefined) {
+      const record = this.#local.recordOf({ name, id: inPlace.id });
+      // The volume was removed since.
+      if (record === undefined || record.discard) return [];
+    }
+    return (await this.#inPlace(id, inPlace, restore, signal)).install();
+  }
+
+  /** Deletes a target that was not committed, however far it was staged. It can be repeated. */
+  async drop(
+    id: string,
+    { name, inPlace }: Target,
+    signal: AbortSignal,
+    restore?: Restore,
+  ): Promise<void> {
     if (inPlace === undefined) return this.#local.abandon({ name, id });
-    const place = await this.#placeOf(inPlace).catch((error: unknown) => {
-      if (!NodeError.is(error) || error.code !== "not-found") throw error;
-    });
-    if (place) await new InPlace(place, id, signal).drop();
+    await (await this.#inPlace(id, inPlace, restore, signal)).drop();
+  }
+
+  /** A rollback deletes the files that it replaces, because its own checkpoint has them. */
+  async #inPlace(id: string, place: Part, restore: Restore, signal: AbortSignal): Promise<InPlace> {
+    const { disk } = this.#local;
+    const copy = place.id === undefined ? undefined : { name: place.name, id: place.id };
+    if (copy && (await disk.isInPool(copy))) await disk.pool.open();
+    const path = await resolvePath(copy ? disk.pathOf(copy) : place.name);
+    const spared = await Promise.all(
+      [this.#dataDirectory, ...(restore?.spared ?? [])].map(resolvePath),
+    );
+    return new InPlace({ path, spared, earlier: restore ? "keep" : "delete" }, id, signal);
+  }
+
+  async #canLink(path: string): Promise<boolean> {
+    const directory = await realpath(this.#directoryOf(""));
+    const [from, to] = await Promise.all([stat(path), stat(directory)]);
+    return from.dev === to.dev && (await isSameMount(path, directory));
   }
 
   async #check({ name, id = "", method, path: own }: Part, path: string): Promise<void> {
@@ -179,35 +260,7 @@ function snapshotOf(id: string, { name }: Part): Snapshot {
   return { name, group: GROUP, id };
 }
 
-/** Adds up the space that copies need on each file system. */
-class Room {
-  readonly #needed = new Map<number, number>();
-  readonly #signal: AbortSignal;
-
-  constructor(signal: AbortSignal) {
-    this.#signal = signal;
-  }
-
-  /** Throws if the file system of `to` is too full for this copy and the earlier ones. */
-  async add(from: string, to: string, bytes = 0): Promise<void> {
-    const { dev } = await stat(to);
-    const needed = (this.#needed.get(dev) ?? RESERVE_BYTES) + bytes;
-    const free = await freeBytes(to);
-    if (needed <= free) return void this.#needed.set(dev, needed);
-    if (free >= RESERVE_BYTES && (await this.#hasReflinks(from, to))) return;
-    const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`;
-    throw new NodeError("failed", `it needs ${mib(needed)} at ${to}, but ${mib(free)} are free`, {
-      hint: `free some space, delete a checkpoint with flotilla compose rm-checkpoint, or ${OPT_OUT.replace("it", "large data")}`,
-    });
-  }
-
-  async #hasReflinks(from: string, to: string): Promise<boolean> {
-    const script = `probe=$(mktemp -p "$1" .flotilla-XXXXXX) && trap 'rm -f "$probe"' EXIT &&
-      file=$(find "$0" -type f -size +0 -print -quit) && cp --reflink=always -- "$file" "$probe"`;
-    const probed = runProgram(["sh", "-c", script, from, to], this.#signal);
-    return await probed.then(
-      () => true,
-      () => false,
-    );
-  }
+/** The targets of a project's copy have other names than their sources, and replace nothing. */
+function isReplaced(part: Part, targets: readonly Target[]): boolean {
+  return targets.some(({ name, source }) => name === part.name && source.name === part.name);
 }

@@ -146,7 +146,7 @@ export class Holds implements PreparationHook {
   }
 }
 
-/** Restarting one of these would run its work twice. */
-function isJob(model: UnitModel): boolean {
+/** Tells whether a unit runs to completion. Restarting it would run its work twice. */
+export function isJob(model: UnitModel): boolean {
   return isBatch(model) || ONE_OFF_LABEL in (model.container?.labels ?? {});
 }

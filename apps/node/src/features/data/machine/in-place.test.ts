@@ -17,9 +17,12 @@ function setUp() {
     echo old | tee kept/both kept/content kept/sub/file; ln -s both kept/link`);
   const list = (name: string) =>
     sh(`cd ${name}; find . -printf '%p %m %y %l\\n' | sort; grep -r . | sort`);
-  const at = (name: string, isFile = false) =>
-    new InPlace({ path: join(root, name), isFile }, "id", new AbortController().signal);
-  return { root, sh, list, at };
+  const at = (name: string, more = {}) => {
+    const options = { path: join(root, name), earlier: "delete", ...more };
+    return new InPlace(options, "id", new AbortController().signal);
+  };
+  const kept = (isFile = false) => ({ isFile, fill: async (to) => void sh(`cp -aT kept ${to}`) });
+  return { root, sh, list, at, kept };
 }
 
 it.for([
@@ -30,9 +33,9 @@ it.for([
     `rm -r data/* data/.added; mv ${STAGED} ${STAGED}.moving; mv ${STAGED}.moving/sub data`,
   ],
 ])("replaces a directory's files after a crash when %s", { timeout: 60_000 }, async ([, crash]) => {
-  const { root, sh, list, at } = setUp();
+  const { root, sh, list, at, kept } = setUp();
   const { ino } = statSync(join(root, "data"));
-  await at("data").stage(join(root, "kept"));
+  await at("data").stage(kept());
   sh(crash);
   await at("data").install();
   await at("data").install();
@@ -41,12 +44,45 @@ it.for([
 });
 
 it("drops staged files, and replaces a single file", { timeout: 60_000 }, async () => {
-  const { root, sh, list, at } = setUp();
+  const { sh, list, at, kept } = setUp();
   const before = list("data");
-  await at("data").stage(join(root, "kept"));
+  await at("data").stage(kept());
   await at("data").drop();
   expect(list("data")).toBe(before);
-  await at("data/both", true).stage(join(root, "kept"));
-  await at("data/both", true).install();
+  await at("data/both").stage(kept(true));
+  await at("data/both").install();
   expect(sh("cat data/both; ls data")).toBe("old\nboth\nlink\nsub\n");
+});
+
+it.for([
+  ["it began", ":"],
+  [
+    "it had put some files aside",
+    "mkdir data.before-restore-id; mv data/sub data.before-restore-id",
+  ],
+])("keeps the earlier files after a crash when %s", { timeout: 60_000 }, async ([, crash]) => {
+  const { root, sh, list, at, kept } = setUp();
+  const [before, { ino }] = [list("data"), statSync(join(root, "data"))];
+  const place = at("data", { earlier: "keep" });
+  await place.stage(kept());
+  expect(list("data")).toBe(before);
+  sh(crash);
+  await place.install();
+  expect(await place.install()).toEqual([join(root, "data.before-restore-id")]);
+  expect([list("data"), list("data.before-restore-id")]).toEqual([list("kept"), before]);
+  expect(statSync(join(root, "data")).ino).toBe(ino);
+});
+
+it("creates a missing path, and spares a repository inside one", { timeout: 60_000 }, async () => {
+  const { root, sh, list, at, kept } = setUp();
+  const missing = at("gone/data", { earlier: "keep" });
+  await missing.stage(kept());
+  expect([await missing.install(), list("gone/data")]).toEqual([[], list("kept")]);
+  sh("mkdir data/sub/repository; echo pack >data/sub/repository/pack");
+  const place = at("data", { earlier: "keep", spared: [join(root, "data/sub/repository")] });
+  await place.stage(kept());
+  await place.install();
+  expect(sh("cd data/sub; cat repository/pack file .before-restore-id/added")).toBe(
+    "pack\nold\nnew\n",
+  );
 });

@@ -1,82 +1,314 @@
-import { lstat, rename, rmdir } from "node:fs/promises";
-import { join } from "node:path";
-import { entriesOf, FILE_ENTRY, ifMissing, runProgram } from "../../volumes/index.js";
+import { chmod, chown, mkdir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
+import { dirname, join, relative } from "node:path";
+import { NodeError } from "../../../errors.js";
+import { diskUsage, entriesOf, FILE_ENTRY, freeBytes, runProgram } from "../../volumes/index.js";
+import { isWithin } from "../places.js";
+import { copyFiles, erase, syncAll, typeOf } from "./files.js";
+import { EARLIER, STAGED, UNFINISHED } from "./marks.js";
+import { mountsWithin } from "./mounts.js";
 
-const PREFIX = ".flotilla-rollback-";
 /** The mount point of an ext4 file system keeps its own. */
-const KEPT = "lost+found";
+const LOST_AND_FOUND = "lost+found";
+/** The suffix of the staged directory once the earlier files are out of the way. */
+const MOVING = ".moving";
+/** The suffix of the directory in which a single file is prepared. */
+const DRAFT = ".draft";
+/** Entries that one `rm` deletes. */
+const ERASED_MAX = 500;
 
-/** Copies a file, or the contents and attributes of a directory, with reflinks if possible. */
-export async function copyFiles(from: string, to: string, signal: AbortSignal): Promise<void> {
-  await runProgram(["cp", "--archive", "--reflink=auto", "-T", "--", from, to], signal);
+/** The files that replace others. */
+export interface Source {
+  /** It is a single file, which `fill` names `FILE_ENTRY`. */
+  readonly isFile: boolean;
+  /** Writes the files into an empty directory, and gives that its attributes. */
+  fill(directory: string): Promise<void>;
 }
 
-/** Deletes a file or a tree, if it exists. */
-export async function erase(path: string, signal: AbortSignal): Promise<void> {
-  await runProgram(["rm", "-rf", "--one-file-system", "--", path], signal);
-}
-
-/** Syncs the file system that has a path. */
-export async function syncAll(path: string, signal: AbortSignal): Promise<void> {
-  await runProgram(["sync", "--file-system", "--", path], signal);
+/** The place of a replacement. */
+export interface InPlaceOptions {
+  /** A real path. It may be missing. */
+  readonly path: string;
+  /** The fate of the files that are there now. */
+  readonly earlier: "keep" | "delete";
+  /** Real paths that stay as they are if they lie inside `path`. */
+  readonly spared?: readonly string[];
 }
 
 /**
  * Replaces the files of a directory, or a single file. The directory itself stays, because it may be a
- * mount point or a user's working directory. `install` can be repeated after a crash at any point.
+ * mount point or a user's working directory. So do the mount points inside it.
+ *
+ * `stage` changes nothing that units use, and `drop` undoes it. No unit may use the path during `install`.
+ * Both `install` and `drop` can be repeated after a crash at any point, by another instance.
  */
 export class InPlace {
-  readonly #path: string;
-  readonly #isFile: boolean;
+  readonly #options: InPlaceOptions;
+  readonly #id: string;
   readonly #signal: AbortSignal;
-  /** Has the new files. It is renamed to `#moving` once the earlier files are gone. */
-  readonly #staged: string;
-  readonly #moving: string;
 
-  constructor(place: { path: string; isFile: boolean }, id: string, signal: AbortSignal) {
-    const { path, isFile } = place;
-    [this.#path, this.#isFile, this.#signal] = [path, isFile, signal];
-    this.#staged = isFile ? path + PREFIX + id : join(path, PREFIX + id);
-    this.#moving = `${this.#staged}.moving`;
+  constructor(options: InPlaceOptions, id: string, signal: AbortSignal) {
+    this.#options = options;
+    this.#id = id;
+    this.#signal = signal;
   }
 
-  /** Copies a checkpoint's directory to the same file system, and syncs it. */
-  async stage(source: string): Promise<void> {
-    await copyFiles(this.#isFile ? join(source, FILE_ENTRY) : source, this.#staged, this.#signal);
-    await syncAll(this.#path, this.#signal);
+  /** Prepares the new files near the path, and syncs them. Throws if they could not be installed. */
+  async stage(source: Source): Promise<void> {
+    const staged = await this.#chooseStage(source);
+    const directory = source.isFile ? staged + DRAFT : staged;
+    await mkdir(dirname(staged), { recursive: true });
+    await mkdir(directory, { mode: 0o700 });
+    await source.fill(directory);
+    if (source.isFile) {
+      await rename(join(directory, FILE_ENTRY), staged);
+      await erase(directory, this.#signal);
+    } else if ((await typeOf(this.#options.path)) === "directory") {
+      await this.#movable(this.#options.path, await this.#fixed());
+      await this.#requireRoom(staged);
+    }
+    await syncAll(dirname(staged), this.#signal);
   }
 
+  /** Deletes the staged files, if there are any. */
   async drop(): Promise<void> {
-    await erase(this.#staged, this.#signal);
-    await syncAll(this.#path, this.#signal);
+    for (const staged of await this.#stages()) {
+      for (const path of [staged, staged + DRAFT]) {
+        if ((await typeOf(path)) === "missing") continue;
+        await erase(path, this.#signal);
+        await syncAll(dirname(path), this.#signal);
+      }
+    }
   }
 
-  async install(): Promise<void> {
-    const [path, signal] = [this.#path, this.#signal];
-    const exists = (one: string): Promise<boolean> => lstat(one).then(() => true, ifMissing(false));
-    if (await exists(this.#staged)) {
-      if (!this.#isFile) {
-        const others = ["!", "-name", KEPT, "!", "-samefile", this.#staged];
-        const remove = ["-exec", "rm", "-rf", "--one-file-system", "--", "{}", "+"];
-        await runProgram(
-          ["find", path, "-mindepth", "1", "-maxdepth", "1", ...others, ...remove],
-          signal,
-        );
-        await syncAll(path, signal);
+  /** Puts the staged files in place, and syncs them. Returns the paths that keep the earlier ones. */
+  async install(): Promise<string[]> {
+    const { path } = this.#options;
+    for (const staged of await this.#stages()) {
+      const type = await typeOf(staged);
+      if (type === "directory" && (await typeOf(path)) === "directory") {
+        await writeFile(join(path, UNFINISHED), "");
+        await this.#sync();
+        await this.#clear(staged);
+        await this.#sync();
+        await rename(staged, staged + MOVING);
+        await this.#sync();
+      } else if (type !== "missing") {
+        await this.#swap(staged);
       }
-      await rename(this.#staged, this.#isFile ? path : this.#moving);
-      await syncAll(path, signal);
+      if ((await typeOf(staged + MOVING)) !== "missing") await this.#finish(staged + MOVING);
     }
-    if (await exists(this.#moving)) {
-      if (await exists(join(path, KEPT))) await erase(join(this.#moving, KEPT), signal);
-      for (const name of await entriesOf(this.#moving)) {
-        await rename(join(this.#moving, name), join(path, name));
-      }
-      // The staged directory is empty now, so this copies only its owner, mode and attributes.
-      await copyFiles(this.#moving, path, signal);
-      await syncAll(path, signal);
-      await rmdir(this.#moving);
-    }
-    await syncAll(path, signal);
+    return this.#options.earlier === "keep" ? this.#keptPaths() : [];
   }
+
+  /** Returns the directory, and those that are mounted inside it. */
+  async #roots(): Promise<string[]> {
+    const { path, spared = [] } = this.#options;
+    const roots: string[] = [];
+    for (const one of new Set([path, ...(await mountsWithin(path))])) {
+      const isSpared =
+        one !== path &&
+        spared.some((outer) => outer !== path && isWithin(one, outer) && isWithin(outer, path));
+      if (!isSpared && (await typeOf(one)) === "directory") roots.push(one);
+    }
+    return roots;
+  }
+
+  /** Returns the paths inside the directory that cannot be renamed with it. */
+  async #fixed(): Promise<string[]> {
+    const { path, spared = [] } = this.#options;
+    const all = [...(await mountsWithin(path)), ...spared];
+    return all.filter((one) => one !== path && isWithin(one, path));
+  }
+
+  #beside(mark: string): string {
+    return this.#options.path + mark + this.#id;
+  }
+
+  /** Returns every place that staged files can have. */
+  async #stages(): Promise<string[]> {
+    const inside = (await this.#roots()).map((root) => join(root, STAGED + this.#id));
+    return [this.#beside(STAGED), ...inside];
+  }
+
+  /** The units of a restore still run, so its files wait outside the directory if they can. */
+  async #chooseStage({ isFile }: Source): Promise<string> {
+    const { path, earlier } = this.#options;
+    const hasMounts = (await mountsWithin(path)).length > 0;
+    const isDirectory = (await typeOf(path)) === "directory";
+    if (isFile && isDirectory && (hasMounts || (await this.#fixed()).length > 0)) {
+      throw new NodeError("failed", `the new data is a file, but ${path} cannot be renamed`);
+    }
+    if (isFile || !isDirectory || (earlier === "keep" && !hasMounts)) return this.#beside(STAGED);
+    let roomiest = { root: path, bytes: -1 };
+    for (const root of await this.#roots()) {
+      const bytes = await freeBytes(root);
+      if (bytes > roomiest.bytes) roomiest = { root, bytes };
+    }
+    return join(roomiest.root, STAGED + this.#id);
+  }
+
+  /** Files that belong to another mount are copied there by `install`, which must not fail for space. */
+  async #requireRoom(staged: string): Promise<void> {
+    const { path } = this.#options;
+    const roots = await this.#roots();
+    if (roots.length === 1) return;
+    const sizes = new Map<string, number>();
+    // The innermost come first, so that their files are not counted for the mounts around them.
+    for (const root of roots.sort((a, b) => b.length - a.length)) {
+      const share = join(staged, relative(path, root));
+      const all = (await typeOf(share)) === "missing" ? 0 : await diskUsage(share, this.#signal);
+      const inner = [...sizes].filter(([other]) => isWithin(other, root));
+      const needed = inner.reduce((left, [, bytes]) => left - bytes, all);
+      sizes.set(root, needed);
+      const free = await freeBytes(root);
+      if (root === dirname(staged) || needed <= free) continue;
+      const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`;
+      throw new NodeError(
+        "failed",
+        `it needs ${mib(needed)} at ${root}, but ${mib(free)} are free`,
+        {
+          hint: "free some space; the present data is kept, so both must fit",
+        },
+      );
+    }
+  }
+
+  /** Returns the earlier entries that can be renamed, by their directories. */
+  async #movable(directory: string, fixed: readonly string[]): Promise<Map<string, string[]>> {
+    const { earlier, spared = [] } = this.#options;
+    const own: string[] = [];
+    const found = new Map<string, string[]>();
+    for (const name of await entriesOf(directory)) {
+      const path = join(directory, name);
+      const isOurs = name === STAGED + this.#id || name === UNFINISHED;
+      const isKept = earlier === "keep" && name.startsWith(EARLIER);
+      if (isOurs || isKept || name === LOST_AND_FOUND || spared.includes(path)) continue;
+      if (!fixed.some((one) => isWithin(one, path))) {
+        own.push(name);
+      } else if ((await typeOf(path)) === "directory") {
+        for (const [inner, names] of await this.#movable(path, fixed)) found.set(inner, names);
+      } else {
+        throw new NodeError("failed", `a file is mounted at ${path}`, { hint: "unmount it first" });
+      }
+    }
+    return own.length > 0 ? found.set(directory, own) : found;
+  }
+
+  /** Takes the earlier files out of the directory. */
+  async #clear(staged: string): Promise<void> {
+    const { path, earlier } = this.#options;
+    for (const [directory, names] of await this.#movable(path, await this.#fixed())) {
+      if (earlier === "delete") {
+        for (let start = 0; start < names.length; start += ERASED_MAX) {
+          const paths = names.slice(start, start + ERASED_MAX).map((name) => join(directory, name));
+          await runProgram(["rm", "-rf", "--one-file-system", "--", ...paths], this.#signal);
+        }
+        continue;
+      }
+      const isBeside = directory === path && staged === this.#beside(STAGED);
+      const kept = isBeside ? this.#beside(EARLIER) : join(directory, EARLIER + this.#id);
+      await mkdir(kept, { recursive: true, mode: 0o700 });
+      if (isBeside) await copyOwnerAndMode(path, kept);
+      for (const name of names) await rename(join(directory, name), join(kept, name));
+    }
+  }
+
+  /** Moves the new files into the emptied directory. */
+  async #finish(moving: string): Promise<void> {
+    const { path } = this.#options;
+    await this.#moveIn(moving, path, await this.#fixed());
+    await this.#sync();
+    await rm(join(path, UNFINISHED), { force: true });
+    // The staged directory is empty now, so this copies only its owner, mode and attributes.
+    await copyFiles(moving, path, this.#signal);
+    await this.#sync();
+    await rmdir(moving);
+    await this.#sync();
+  }
+
+  async #moveIn(from: string, to: string, fixed: readonly string[]): Promise<void> {
+    const { spared = [] } = this.#options;
+    const signal = this.#signal;
+    const trash = `${STAGED}${this.#id}.copied`;
+    await erase(join(from, trash), signal);
+    for (const name of await entriesOf(from)) {
+      const [source, target] = [join(from, name), join(to, name)];
+      const isFixed = fixed.some((one) => isWithin(one, target));
+      const hasOwn = name === LOST_AND_FOUND && (await typeOf(target)) !== "missing";
+      if (hasOwn || spared.includes(target) || (isFixed && (await typeOf(source)) === "file")) {
+        await erase(source, signal);
+      } else if (isFixed) {
+        await this.#moveIn(source, target, fixed);
+        await copyFiles(source, target, signal);
+        await rmdir(source);
+      } else if (!(await renameIfSameMount(source, target))) {
+        await erase(target, signal);
+        await copyFiles(source, target, signal);
+        await syncAll(to, signal);
+        // A source that was half deleted would replace the whole copy after a crash.
+        await rename(source, join(from, trash));
+        await erase(join(from, trash), signal);
+      }
+    }
+  }
+
+  /** Replaces a single file, a path that is missing, or one of another type. */
+  async #swap(staged: string): Promise<void> {
+    const { path, earlier } = this.#options;
+    const signal = this.#signal;
+    const kept = this.#beside(EARLIER);
+    const isMounted = (await mountsWithin(path)).includes(path);
+    const isUnkept = (await typeOf(path)) !== "missing" && (await typeOf(kept)) === "missing";
+    if (earlier === "keep" && isUnkept) {
+      if (isMounted) {
+        await copyFiles(path, kept + DRAFT, signal);
+        await syncAll(dirname(path), signal);
+      }
+      await rename(isMounted ? kept + DRAFT : path, kept);
+      await syncAll(dirname(path), signal);
+    }
+    if (isMounted) {
+      await copyFiles(staged, path, signal);
+      await syncAll(path, signal);
+      await erase(staged, signal);
+    } else {
+      await rename(staged, path);
+    }
+    await syncAll(dirname(path), signal);
+  }
+
+  async #keptPaths(): Promise<string[]> {
+    const { path } = this.#options;
+    const directories = new Set([path]);
+    for (const fixed of await this.#fixed()) {
+      for (let one = fixed; one !== path; one = dirname(one)) directories.add(one);
+    }
+    const inside = [...directories].map((directory) => join(directory, EARLIER + this.#id));
+    const kept: string[] = [];
+    for (const one of [this.#beside(EARLIER), ...inside]) {
+      if ((await typeOf(one)) !== "missing") kept.push(one);
+    }
+    return kept;
+  }
+
+  async #sync(): Promise<void> {
+    await runProgram(["sync", "--file-system", "--", ...(await this.#roots())], this.#signal);
+  }
+}
+
+async function renameIfSameMount(from: string, to: string): Promise<boolean> {
+  try {
+    await rename(from, to);
+    return true;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EXDEV") return false;
+    throw error;
+  }
+}
+
+async function copyOwnerAndMode(from: string, to: string): Promise<void> {
+  const { uid, gid, mode } = await stat(from);
+  // Only root may give files away.
+  await chown(to, uid, gid).catch(() => undefined);
+  await chmod(to, mode);
 }

@@ -3,13 +3,22 @@ import { join } from "node:path";
 import { NodeError } from "../../../errors.js";
 import { shellWord } from "../../../shell-word.js";
 
-/** A directory has this file while its files are neither the earlier nor the restored ones. */
+// The names that a replacement in place leaves on a disk. Earlier releases use the same ones.
+
+/** With the attempt's ID, it names the new files: inside the directory, or as a suffix of its name. */
+export const STAGED = ".flotilla-rollback-";
+/** With the attempt's ID, it names the files that a restore has replaced, in the same two places. */
+export const EARLIER = ".before-restore-";
+/** A directory has this file while its files are neither the earlier nor the new ones. */
 export const UNFINISHED = ".flotilla-restoring";
 
-/** Throws if a crash has interrupted the restore of a path. */
-export async function requireWhole(path: string): Promise<void> {
+/** Patterns for the files that are no part of the data around them. */
+export const NOT_DATA: readonly string[] = [`**/${EARLIER}*`, `**/*${STAGED}*`];
+
+/** Throws if the files at a path are half replaced. The hint restores `name`. */
+export async function requireWhole(path: string, name: string = path): Promise<void> {
   if (!(await lstat(join(path, UNFINISHED)).catch(() => undefined))) return;
-  throw new NodeError("failed", `the restore of ${path} was interrupted`, {
-    hint: `run flotilla backup restore ${shellWord(path)}`,
+  throw new NodeError("failed", `the restore of ${name} was interrupted`, {
+    hint: `run flotilla backup restore ${shellWord(name)}`,
   });
 }

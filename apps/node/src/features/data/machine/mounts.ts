@@ -10,3 +10,9 @@ export async function mountsWithin(path: string): Promise<string[]> {
     .map((line) => (line.split(" ")[4] ?? "").replaceAll(/\\(\d{3})/g, decode))
     .filter((mount) => mount !== "" && isWithin(mount, path));
 }
+
+/** Tells whether one mount has both real paths, so that files can be linked from one to the other. */
+export async function isSameMount(one: string, other: string): Promise<boolean> {
+  const mounts = await mountsWithin("/");
+  return mounts.every((mount) => isWithin(one, mount) === isWithin(other, mount));
+}

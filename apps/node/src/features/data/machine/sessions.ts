@@ -3,11 +3,12 @@ import { NodeError } from "../../../errors.js";
 import { modelOf } from "../../../state/ties.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Frozen, Volumes } from "../../volumes/index.js";
-import { isWriter, type Place } from "../places.js";
+import { isWithin, isWriter, type Place } from "../places.js";
 import { type Operation, type Report, SESSION_MS } from "../protocol.js";
-import type { CheckpointRecord, Part } from "../records.js";
+import type { CheckpointRecord, Part, Target } from "../records.js";
 import type { CheckpointDisk } from "./checkpoint-disk.js";
-import type { Hold, Holds } from "./holds.js";
+import { type Hold, type Holds, isJob, type UnitFilter } from "./holds.js";
+import type { Source } from "./in-place.js";
 
 /** The parts of the daemon that {@link Sessions} uses. */
 export interface SessionOptions
@@ -25,6 +26,9 @@ interface Session {
   readonly timer: NodeJS.Timeout;
   work: Promise<unknown>;
   hold?: Hold | undefined;
+  /** Keeps jobs from starting until the writers have stopped. */
+  jobBlock?: Disposable | undefined;
+  /** Keeps the writers that are to be frozen from starting. */
   block?: Disposable | undefined;
   frozen?: Frozen | undefined;
   pausedMs: number;
@@ -33,22 +37,26 @@ interface Session {
 /** A deposed leader's request may arrive after the next one has settled the checkpoint. */
 const SETTLED_MAX = 1_000;
 const PAUSED = "it was paused for a checkpoint";
+const REPLACING = "its data is being put in place";
 
 /** Carries out the leader's requests on this machine. */
 export class Sessions {
   readonly #options: SessionOptions;
   readonly #open = new Map<string, Session>();
+  /** The targets that are being filled from a backup, by the ID of their record. */
+  readonly #filling = new Set<{ id: string; abort: AbortController; work: Promise<unknown> }>();
   #settled: string[] = [];
   #settling: Promise<unknown> = Promise.resolve();
 
   constructor(options: SessionOptions) {
     this.#options = options;
-    options.holds.block((model) => this.#awaitsData(model), "its data is being put in place");
+    options.holds.block((model) => this.#awaitsData(model), REPLACING);
     options.closing.addEventListener("abort", () => {
       for (const id of this.#open.keys()) void this.#close(id);
     });
   }
 
+  /** Carries out one request for this machine's share of a record. See `OPERATIONS`. */
   async run(operation: Operation, id: string, whole: CheckpointRecord): Promise<Report> {
     const record = this.#ownShare(whole);
     if (operation === "settle") {
@@ -73,31 +81,74 @@ export class Sessions {
     return report ?? {};
   }
 
+  /** Prepares one target of a restore. It is aborted if the record is settled meanwhile. */
+  async stage(
+    id: string,
+    record: CheckpointRecord,
+    target: Target,
+    source: (signal: AbortSignal) => Source,
+    signal: AbortSignal,
+  ): Promise<void> {
+    if (this.#settled.includes(id)) throw interrupted();
+    const abort = new AbortController();
+    const either = AbortSignal.any([signal, abort.signal]);
+    const work = this.#options.disk.stageFrom(id, target, source(either), record.restore, either);
+    const filling = { id, abort, work: work.catch(() => undefined) };
+    this.#filling.add(filling);
+    await work.finally(() => this.#filling.delete(filling));
+  }
+
+  /** Tells whether committed files have yet to be put into a volume or path of this machine. */
+  isInstalling(name: string): boolean {
+    const isSame = (other: string): boolean =>
+      other === name || (name.startsWith("/") && (isWithin(name, other) || isWithin(other, name)));
+    return [...this.#options.view.records.checkpoint.values()].some(({ value }) => {
+      const { committed, targets = [] } = this.#ownShare(value).staged ?? {};
+      return (
+        committed &&
+        targets.some(
+          ({ inPlace }) => inPlace && [inPlace.name, ...(inPlace.covers ?? [])].some(isSame),
+        )
+      );
+    });
+  }
+
   async #work(
     operation: Operation,
     id: string,
-    { parts, staged = { from: id, targets: [] } }: CheckpointRecord,
+    { parts, restore, staged = { from: id, targets: [] } }: CheckpointRecord,
     session: Session,
   ): Promise<Report | undefined> {
-    const { disk, holds, freeze } = this.#options;
+    const { disk, holds, freeze, view } = this.#options;
     const { signal } = session.abort;
     const those = (keep: (part: Part) => boolean) => (model: UnitModel) =>
       this.#writes(model, parts.filter(keep));
     const copied = parts.filter(({ method }) => method === "copy");
+    const inPlace = staged.targets.flatMap((target) => target.inPlace ?? []);
+    const mustStop: UnitFilter = restore
+      ? (model) => this.#writes(model, inPlace, true)
+      : those(({ pause }) => pause === "stop");
     switch (operation) {
       case "prepare":
-        return { sizes: await disk.measure(parts, staged, signal) };
+        return restore ? {} : { sizes: await disk.measure(parts, staged, signal) };
+      case "quiesce": {
+        const isAwaited: UnitFilter = (model) => isJob(model) && mustStop(model);
+        session.jobBlock ??= holds.block(isAwaited, restore ? REPLACING : PAUSED);
+        return { jobs: holds.running(isAwaited).map(({ name }) => name.name) };
+      }
       case "stop":
+        if (restore) {
+          // The record must hold the units back before this session, which may end at any time, does not.
+          await view.refresh({ signal });
+          if (inPlace.length > 0) session.hold = await holds.hold(mustStop, signal, REPLACING);
+          return;
+        }
         session.block = holds.block(
           those(({ pause }) => pause === "freeze"),
           PAUSED,
         );
         if (parts.some(({ pause }) => pause === "stop")) {
-          session.hold = await holds.hold(
-            those(({ pause }) => pause === "stop"),
-            signal,
-            PAUSED,
-          );
+          session.hold = await holds.hold(mustStop, signal, PAUSED);
         }
         await holds.spawned(
           those(({ pause }) => pause === "freeze"),
@@ -116,7 +167,7 @@ export class Sessions {
         if (!copied.some(({ pause }) => pause === "freeze")) await thaw(session);
         return;
       case "copy":
-        for (const part of copied) await disk.copy(id, part, signal);
+        for (const part of copied) await disk.copy(id, part, signal, staged.targets);
         await resume(session);
         if (copied.length > 0) await disk.sync(signal);
         return { pausedMs: Math.ceil(session.pausedMs) };
@@ -126,17 +177,24 @@ export class Sessions {
     }
   }
 
-  async #settle(id: string, { state, parts, staged }: CheckpointRecord): Promise<Report> {
+  async #settle(id: string, { state, parts, staged, restore }: CheckpointRecord): Promise<Report> {
     const { disk, closing } = this.#options;
     this.#settled = [...this.#settled.slice(-SETTLED_MAX), id];
     await this.#close(id);
-    for (const target of staged?.targets ?? []) {
-      await (staged?.committed
-        ? disk.install(id, target, closing)
-        : disk.drop(id, target, closing));
+    for (const { abort, work } of [...this.#filling].filter((one) => one.id === id)) {
+      abort.abort(interrupted());
+      await work;
+    }
+    const earlier: Record<string, readonly string[]> = {};
+    // The files that are staged for an inner path would be moved away with the outer one.
+    const depth = ({ inPlace }: Target): number => (restore ? (inPlace?.path?.length ?? 0) : 0);
+    for (const target of (staged?.targets ?? []).toSorted((a, b) => depth(b) - depth(a))) {
+      if (staged?.committed)
+        earlier[target.name] = await disk.install(id, target, closing, restore);
+      else await disk.drop(id, target, closing, restore);
     }
     if (state === "discarded") await disk.delete(id, parts, closing);
-    return {};
+    return restore ? { earlier } : {};
   }
 
   async #close(id: string): Promise<void> {
@@ -165,7 +223,9 @@ export class Sessions {
   /** The store has this fact, so that it also holds after a reboot. */
   #awaitsData(model: UnitModel): boolean {
     return [...this.#options.view.records.checkpoint.values()].some(({ value }) => {
-      if (value.state !== "taking" && !value.staged?.committed) return false;
+      // The units of a restore keep running, and may restart, until all of its data has arrived.
+      const isSwitching = value.state === "taking" && (!value.restore || !!value.restore.stops);
+      if (!isSwitching && !value.staged?.committed) return false;
       const places = this.#ownShare(value).staged?.targets.map((one) => one.inPlace ?? one);
       return this.#writes(model, places ?? [], true);
     });
@@ -199,7 +259,9 @@ async function thaw(session: Session): Promise<void> {
 
 async function resume(session: Session): Promise<void> {
   using hold = session.hold;
+  using _jobBlock = session.jobBlock;
   session.hold = undefined;
+  session.jobBlock = undefined;
   await thaw(session);
   if (hold?.units.length) session.pausedMs = performance.now() - hold.since;
 }

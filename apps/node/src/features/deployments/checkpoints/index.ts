@@ -1,10 +1,9 @@
 import { type CheckpointInfo, type Finding, machineDown } from "@flotilla/client";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { nameOfMachine } from "../../../state/roster.js";
-import { checkpointsOf, type Data, machinesOf } from "../../data/index.js";
+import { type Coordinator, checkpointsOf, type Data, machinesOf } from "../../data/index.js";
 import type { Feature, FeatureContext } from "../../feature.js";
 import { cannotRemove, type Projects } from "../../projects/index.js";
-import { Coordinator } from "./controller/coordinator.js";
 import { checkpointRoutes } from "./routes.js";
 
 export { findCheckpoint } from "./plan/choose.js";
@@ -21,8 +20,7 @@ export function openCheckpoints(
   needs: { readonly data: Data; readonly projects: Projects },
 ): Checkpoints {
   const { view } = context;
-  const { ask } = needs.data;
-  const coordinator = new Coordinator({ ...context, ask, now: () => performance.now() });
+  const { coordinator } = needs.data;
   needs.projects.revisions.checkpoints.push((project) => describeCheckpoints(view, project));
   needs.projects.leftovers.push({
     async check(project) {
@@ -35,9 +33,8 @@ export function openCheckpoints(
   return {
     coordinator,
     checks: { cluster: () => checkpointFindings(view) },
-    start({ router, engine }) {
+    start({ router }) {
       checkpointRoutes(router, context);
-      engine?.addController("checkpoints", coordinator);
     },
   };
 }
@@ -63,7 +60,12 @@ function checkpointFindings(view: ClusterView): Finding[] {
       .map((machine) => nameOfMachine(view, machine))
       .map(
         (name): Finding => ({
-          ...{ severity: "warning", code: "checkpoint-restore-waits", where: project, key: name },
+          ...{
+            severity: "warning",
+            code: "checkpoint-restore-waits",
+            where: project || "cluster",
+            key: name,
+          },
           what: `${name} is down, and has yet to put the restored data in place`,
           hint: "start it; it finishes the restore before it starts the containers",
           causedBy: [machineDown(name)],

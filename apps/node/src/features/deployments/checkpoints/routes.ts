@@ -1,5 +1,6 @@
 import type { Router } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
+import { claimFence, claimsOn } from "../../../state/claims.js";
 import { unchanged } from "../../../state/registry.js";
 import { dropWrites } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
@@ -8,6 +9,8 @@ import { findCheckpoint } from "./plan/choose.js";
 
 /** The parts of the daemon that the route uses. */
 type RouteOptions = Pick<FeatureContext, "store" | "keys" | "view">;
+
+const ATTEMPTS = 10;
 
 /** Adds the route that deletes a checkpoint. */
 export function checkpointRoutes(router: Router, options: RouteOptions): void {
@@ -23,19 +26,23 @@ export function checkpointRoutes(router: Router, options: RouteOptions): void {
     }
     await view.refresh();
     const { id, revision } = findCheckpoint(project, Number(given), options);
-    const isRead = [...view.records.checkpoint.values()].some(
-      ({ value }) => value.state === "taking" && value.staged?.from === id,
-    );
-    const modRevision = view.records.checkpoint.get(id)?.modRevision ?? 0;
-    const compare = [unchanged(keys.of("checkpoint", id), modRevision)];
-    const result = isRead
-      ? undefined
-      : await store.txn({ compare, success: dropWrites([id], options) });
-    if (!result?.succeeded) {
-      const message = `cannot delete the checkpoint of revision ${revision}: a deployment is using it`;
-      throw new NodeError("project-conflict", message, { hint: "try again when that has ended" });
+    const refuse = (reason: string, hint: string): NodeError => {
+      const message = `cannot delete the checkpoint of revision ${revision}: ${reason}`;
+      return new NodeError("project-conflict", message, { hint });
+    };
+    for (let attempt = 0, isDropped = false; !isDropped; attempt++) {
+      if (attempt === ATTEMPTS) throw refuse("too many concurrent changes", "try again");
+      const [claim] = claimsOn(view, `checkpoint:${id}`);
+      if (claim !== undefined) throw refuse(`it is in use by ${claim.what}`, claim.hint);
+      const modRevision = view.records.checkpoint.get(id)?.modRevision ?? 0;
+      const fence = claimFence(options);
+      const result = await store.txn({
+        compare: [unchanged(keys.of("checkpoint", id), modRevision), fence.compare],
+        success: [...dropWrites([id], options), fence.write],
+      });
+      await view.reaches(result.revision);
+      isDropped = result.succeeded;
     }
-    await view.reaches(result.revision);
     call.response.writeHead(204).end();
   });
 }

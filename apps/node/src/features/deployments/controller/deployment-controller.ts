@@ -1,16 +1,19 @@
-import { isActiveDeployment, type ProjectRevision } from "@flotilla/client";
+import { type DeploymentFailure, isActiveDeployment, type ProjectRevision } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { NodeError } from "../../../errors.js";
+import { claimFence } from "../../../state/claims.js";
 import { nested, transactions } from "../../../state/guarded-writes.js";
+import { CLAIM_WAIT_MS } from "../../../state/overlap.js";
 import { unchanged } from "../../../state/registry.js";
 import { REQUEST_BYTES } from "../../../store/node-store.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Projects } from "../../projects/index.js";
 import { refuseUnconfined } from "../admission.js";
+import { blockerOf, isGranted, missingNeed } from "../claims.js";
 import type { DeploymentLog, StoredDeployment } from "../deployment-log.js";
 import { changesFile } from "../plan/service-steps.js";
 import { isJob } from "../plan/wanted.js";
@@ -36,6 +39,8 @@ export interface DeploymentControllerOptions
 /** This leader's knowledge of one active deployment. */
 interface Progress {
   program?: Program;
+  /** Since when another operation has been in its way. */
+  blockedSinceMs?: number;
   /** The tasks that had begun under an earlier leader. */
   inherited?: readonly number[];
   /** By task and step, or by the record's revision while it is being prepared. */
@@ -96,7 +101,43 @@ export class DeploymentController implements Controller {
       return undefined;
     }
     progress.program = program;
-    return this.#runTasks(stored, program, progress, leadership);
+    const granted = isGranted(stored.record)
+      ? stored
+      : await this.#claim(stored, progress, leadership);
+    return typeof granted === "number"
+      ? granted
+      : this.#runTasks(granted, program, progress, leadership);
+  }
+
+  /** Takes the deployment's claims. Returns the time until the next attempt if it cannot. */
+  async #claim(
+    stored: StoredDeployment,
+    progress: Progress,
+    term: number,
+  ): Promise<StoredDeployment | number> {
+    const { view, now } = this.#options;
+    const { project, id, record } = stored;
+    const fail = async (failure: DeploymentFailure): Promise<number> => {
+      if (record.revision) await this.#options.revisions.catchUp(project, "failed");
+      await this.#write(stored, { phase: "failed", failure }, term);
+      return 0;
+    };
+    const blocker = blockerOf(view, `${project}/${id}`, record);
+    if (blocker !== undefined) {
+      progress.blockedSinceMs ??= now();
+      if (now() - progress.blockedSinceMs < CLAIM_WAIT_MS) return CHECK_MS;
+      const message = `the deployment was not started: it waited ${CLAIM_WAIT_MS / 60_000} minutes for ${blocker.what}`;
+      return fail({ code: "in-use", message, hint: blocker.hint });
+    }
+    const missing = missingNeed(view, record);
+    if (missing !== undefined) {
+      const message = `the deployment was not started: ${missing.replace(":", " ")} was removed`;
+      return fail({ code: "in-use", message, hint: "run the command again" });
+    }
+    const fence = claimFence(this.#options);
+    const claims = { operations: [], needs: [], ...record.claims, granted: true };
+    const fenced = { compare: [fence.compare], writes: [[fence.write]] };
+    return (await this.#write(stored, { claims }, term, fenced)) ?? 0;
   }
 
   async #expire(stored: StoredDeployment, { memories }: Progress, term: number): Promise<number> {

@@ -2,11 +2,11 @@ import { readText, type UnitStatusReport } from "@flotilla/client";
 import type { Compare } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
 import { removeStoreKeys } from "../../container-store/index.js";
+import { type Coordinator, holderOfDeployment } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import { lastFilesKey, type Ownership, type ProjectLeftovers } from "../../projects/index.js";
 import type { Vault } from "../../secrets/index.js";
 import { listVolumes, removeVolume } from "../../volumes/index.js";
-import type { Coordinator } from "../checkpoints/controller/coordinator.js";
 import { ownedVolumes } from "../owned-volumes.js";
 import type { Effects } from "./step-run.js";
 
@@ -41,7 +41,10 @@ export function clusterEffects(options: EffectsOptions): Effects {
       for (const volume of volumes) {
         await view.refresh();
         if (!ownedVolumes(project, options).has(volume) || !(await isCurrent())) continue;
-        await removeVolume(options, volume, {});
+        const active = [...view.records.deployment].find(
+          ([name, { value }]) => name.startsWith(`${project}/`) && value.phase === "running",
+        );
+        await removeVolume(options, volume, {}, active && holderOfDeployment(active[0]));
       }
       if (keys && (await isCurrent())) await removeStoreKeys(project, options);
     },

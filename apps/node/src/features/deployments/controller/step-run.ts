@@ -1,7 +1,7 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import type { Compare, RequestOp } from "@flotilla/kv";
+import type { Origin, Prepared } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
-import type { Origin, Prepared } from "../checkpoints/controller/coordinator.js";
 import type { DataJob, Program, Step, Task } from "../program.js";
 import type { ProjectReader } from "../project-reader.js";
 import type { Readiness } from "./readiness.js";

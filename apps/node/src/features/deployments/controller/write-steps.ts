@@ -1,6 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
 import { parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import { claimFence, claimsByName } from "../../../state/claims.js";
 import { instancesOf } from "../../../state/instances.js";
 import { isBatch, isDown } from "../../../state/launch.js";
 import { newRollout } from "../../../state/new-rollout.js";
@@ -30,7 +31,7 @@ export function writeStep(step: WriteStep, run: StepRun): Outcome {
     case "end-rollouts":
       return endRollouts(step, run);
     case "drop-checkpoints":
-      return { type: "next", writes: [dropWrites(step.ids, run)] };
+      return dropCheckpoints(step, run);
     case "rollout":
       return beginRollout(step, run);
     case "restart":
@@ -92,6 +93,23 @@ function destroy({ units }: StepOf<"destroy">, { keys, view }: StepRun): Outcome
   const instances = units.flatMap((name) => (name.includes("@.") ? instancesOf(name, view) : []));
   const all = new Set([...sources, ...units, ...instances]);
   return { type: "next", writes: [...all].map((name) => destroyOps(keys, name)) };
+}
+
+/** Retention leaves a checkpoint that is being read to the next deployment. `down -v` waits for it. */
+function dropCheckpoints({ ids }: StepOf<"drop-checkpoints">, run: StepRun): Outcome {
+  const { view, origin } = run;
+  const claims = claimsByName(view, "checkpoint");
+  const [reader] = ids.flatMap((id) => claims.get(id) ?? []);
+  if (reader && view.records.deployment.get(origin.deployment)?.value.action === "down") {
+    return inTime(run, `${reader.what}, which reads a checkpoint`, { hint: reader.hint });
+  }
+  const unused = ids.filter((id) => !claims.has(id));
+  const fence = claimFence(run);
+  return {
+    type: "next",
+    compare: [fence.compare],
+    writes: [[...dropWrites(unused, run), fence.write]],
+  };
 }
 
 function endRollouts({ units }: StepOf<"end-rollouts">, { keys, view }: StepRun): Outcome {

@@ -1,10 +1,10 @@
 import type { Logger } from "pino";
 import type { Controller } from "../../../engine/engine.js";
+import { claimsByName } from "../../../state/claims.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { retainedReferences } from "../../../state/retained.js";
 import { type Catalog, hasProjectTag } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
-import { hasUnreadableUsers, imageUsers, pinnedImages } from "../pins.js";
+import { hasUnreadableUsers, neededImages, pinnedImages } from "../pins.js";
 import { digestsOfProjects } from "../project-tags.js";
 import type { SignatureStore } from "../trust/signature-store.js";
 import { isUnderPressure } from "./disk-level.js";
@@ -40,7 +40,7 @@ interface Seen {
 }
 
 /**
- * Removes images that have no tag and no user from the cluster; the machines then delete their
+ * Removes images that have no tag and no claim from the cluster; the machines then delete their
  * copies. Ages are in memory, so a wrong clock cannot shorten them and a new leader only acts later.
  */
 export class UnusedImages implements Controller {
@@ -76,7 +76,7 @@ export class UnusedImages implements Controller {
     const { view, catalog } = this.#options;
     const { image, imageTag } = view.records;
     const tagged = [...imageTag.values()].map(({ value }) => value.digest);
-    const used = new Set([...tagged, ...digestsOfProjects(view), ...imageUsers(view).keys()]);
+    const used = new Set([...tagged, ...digestsOfProjects(view), ...neededImages(view).keys()]);
     const seen = new Map<string, Seen>();
     const due: [string, number][] = [];
     let inHistory: ReadonlySet<string> | undefined;
@@ -107,7 +107,7 @@ export class UnusedImages implements Controller {
 /** Returns the images of the revisions that `flotilla rollback --to` and `compose rollback` offer. */
 function historicImages(view: ClusterView): Set<string> {
   const { rollouts, units } = view;
-  const retained = [...retainedReferences(view).keys()].map((one) => one.replace(/^image:/, ""));
+  const retained = claimsByName(view, "image").keys();
   const revisions = [...rollouts].flatMap(([name, { value }]) =>
     [name, ...value.units].some((unit) => units.has(unit)) ? (value.history ?? []) : [],
   );

@@ -5,6 +5,7 @@ import { sendJson } from "../../../api/http-errors.js";
 import { flagOption } from "../../../api/query.js";
 import { type Call, type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
+import { claimsOn } from "../../../state/claims.js";
 import { MachineData } from "../../../state/machine-data.js";
 import {
   MANAGER_CAPABILITY,
@@ -92,6 +93,11 @@ function refuseDataLoss(
   id: string,
   { name }: MemberRecord,
 ): void {
+  const [claim] = claimsOn(view, `machine:${id}`);
+  if (claim !== undefined) {
+    const message = `cannot remove ${name}: it is in use by ${claim.what}`;
+    throw new NodeError("membership-conflict", message, { hint: claim.hint });
+  }
   const data = new MachineData(view, models).on(id);
   if (data.length === 0) return;
   const held = data.map(({ what }) => what).join(", ");

@@ -19,7 +19,15 @@ export interface PoolWriterOptions {
 }
 
 /** A write of one of these can make a machine one that must never be deleted. */
-const PROTECTING = ["member", "volume", "volumeCopy", "volumeMove", "sticky"] as const;
+const PROTECTING = [
+  "member",
+  "volume",
+  "volumeCopy",
+  "volumeMove",
+  "volumeSnapshots",
+  "sticky",
+  "claimFence",
+] as const;
 
 /**
  * Writes one pool's decisions. Each is one transaction, which fails if another engine leads, or if

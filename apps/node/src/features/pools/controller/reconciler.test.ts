@@ -250,22 +250,34 @@ describe("machines that must never be deleted", () => {
     "the target of a move": (world, id) =>
       world.put("volumeMove", "1", { to: id, units: [], volumes: [] }),
     "a sticky unit": (world, id) => world.put("sticky", "db.service", home(id)),
+    "a user's snapshot": (world, id) => world.put("volumeSnapshots", id, { volumes: ["data"] }),
   };
+  /** A checkpoint is taken only on a machine that has the volume, so it races with no deletion. */
+  const checkpoint = (world, machine) =>
+    world.put("checkpoint", copy, {
+      ...{ project: "shop", projectCreatedAt: 0, deployment: "", term: 0, at: 0, pausedMs: 0 },
+      state: "ready",
+      revision: 1,
+      parts: [{ name: "data", machine, method: "copy", pause: "stop" }],
+    });
 
-  it.each(Object.entries(PROTECTIONS))("keeps %s: idle, surplus and dead", async (_, protect) => {
-    const world = await settled(0, { min: 1 });
-    const [id] = world.workers;
-    await protect(world, id);
-    await world.setPool({ min: 0 });
-    await world.run(20 * MINUTE);
-    await world.setPool({ max: 0 });
-    await world.run(20 * MINUTE);
-    expect(findings(world)).toContain("pool-machine-kept");
-    await world.crash(id);
-    world.serverOf(id)!.state = "failed";
-    await world.run(20 * MINUTE);
-    expect(world.deleted).toEqual([]);
-  });
+  it.each(Object.entries({ ...PROTECTIONS, "a checkpoint": checkpoint }))(
+    "keeps %s: idle, surplus and dead",
+    async (_, protect) => {
+      const world = await settled(0, { min: 1 });
+      const [id] = world.workers;
+      await protect(world, id);
+      await world.setPool({ min: 0 });
+      await world.run(20 * MINUTE);
+      await world.setPool({ max: 0 });
+      await world.run(20 * MINUTE);
+      expect(findings(world)).toContain("pool-machine-kept");
+      await world.crash(id);
+      world.serverOf(id)!.state = "failed";
+      await world.run(20 * MINUTE);
+      expect(world.deleted).toEqual([]);
+    },
+  );
 
   it.each(Object.entries(PROTECTIONS))(
     "keeps %s that races with the deletion",

@@ -2,7 +2,7 @@ import { splitPins } from "@flotilla/client";
 import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
-import { FEATURE_KINDS } from "../../../daemon/features.js";
+import { CONSTRAINTS, FEATURE_KINDS } from "../../../daemon/features.js";
 import { RolloutController } from "../../../engine/rollouts/rollout-controller.js";
 import { ClusterPlanner } from "../../../state/cluster-planner.js";
 import { ClusterView } from "../../../state/cluster-view.js";
@@ -23,7 +23,7 @@ async function startCluster() {
   const member = await startStore();
   onTestFinished(() => member.stop());
   const store = member.local;
-  const view = new ClusterView({ store, keys });
+  const view = new ClusterView({ store, keys, constraints: CONSTRAINTS });
   view.start();
   onTestFinished(() => view[Symbol.asyncDispose]());
   const leadership = (await store.put(keys.engine, "m1")).revision;

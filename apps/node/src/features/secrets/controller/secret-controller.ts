@@ -4,6 +4,7 @@ import type { Logger } from "pino";
 import { Attempts } from "../../../engine/attempts.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
+import { claimFence, claimsByName } from "../../../state/claims.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { instancesOf } from "../../../state/instances.js";
 import type { RegistryKeys } from "../../../state/keys.js";
@@ -114,24 +115,36 @@ export class SecretController implements Controller {
   async #collect(leadership: number): Promise<void> {
     const { keys, view } = this.#options;
     for (const kind of ["secret", "config"] as const) {
+      let claims: ReadonlyMap<string, unknown> | undefined;
+      const isClaimed = (value: string): boolean => {
+        claims ??= claimsByName(view, kind);
+        return claims.has(value);
+      };
       for (const [name, { value, modRevision }] of view.records[kind]) {
         // An unreadable unit or rollout may use any version.
         if (value.versions.length === 1 || hasUnreadableUsers(view)) continue;
-        const uses = this.#uses();
         const reference = referenceOf(kind, name);
-        const needed = new Set(uses.get(reference)?.map(({ version }) => version));
-        const old = value.versions.slice(0, -1);
-        const unused = old
-          .filter((version) => !needed.has(version))
-          .slice(0, deletionsMax(this.#options.store));
+        // Most versions have a unit, which is known without reading every file again.
+        const running = new Set(
+          this.#uses()
+            .get(reference)
+            ?.map(({ version }) => version),
+        );
+        const unused = value.versions
+          .slice(0, -1)
+          .filter((version) => !running.has(version))
+          .filter((version) => !isClaimed(`${name}/${version}`))
+          .slice(0, deletionsMax(this.#options.store) - 1);
         if (unused.length === 0) continue;
         const versions = value.versions.filter((version) => !unused.includes(version));
         const key = keys.of(kind, name);
+        const fence = claimFence(this.#options);
         const success = [
+          fence.write,
           putOp(key, encodeRecord(kind, { ...value, versions })),
           ...unused.map((version) => deleteOp(valueKey(keys, valueId(reference, version)))),
         ];
-        await this.#write(leadership, [unchanged(key, modRevision)], success);
+        await this.#write(leadership, [unchanged(key, modRevision), fence.compare], success);
         return;
       }
     }

@@ -3,12 +3,14 @@ import { messageOf } from "@flotilla/internal";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
+import { claimFence } from "../../../state/claims.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { putOp, unchanged } from "../../../state/registry.js";
 import { modelOf } from "../../../state/ties.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
 import {
   clearMoves,
+  moveBlockers,
   planMove,
   policiesOf,
   unchangedVolumes,
@@ -45,8 +47,9 @@ export class StandbyController implements Controller {
       const unfitMs = (standby: string): number => this.#unfitMs(group, standby, unfitSince);
       const facts = observe(this.#context, group, Date.now(), unfitMs);
       if (facts === undefined) continue;
-      await this.#take(nextStep(facts), group, leadership).catch((error: unknown) =>
-        log.warn({ volume: name, reason: messageOf(error) }, "cannot update a standby; retrying"),
+      await this.#take(nextStep(facts), group, facts.primary === "leaving", leadership).catch(
+        (error: unknown) =>
+          log.warn({ volume: name, reason: messageOf(error) }, "cannot update a standby; retrying"),
       );
     }
     this.#unfitSince = unfitSince;
@@ -93,7 +96,12 @@ export class StandbyController implements Controller {
     );
   }
 
-  async #take(step: StandbyStep, group: StandbyGroup, leadership: number): Promise<void> {
+  async #take(
+    step: StandbyStep,
+    group: StandbyGroup,
+    isLeaving: boolean,
+    leadership: number,
+  ): Promise<void> {
     const { view, keys, log } = this.#context;
     if (step.type === "none" || step.type === "wait") return;
     const states = group.volumes.map((name) => stateOf(view, name)!);
@@ -105,7 +113,10 @@ export class StandbyController implements Controller {
         return this.#putHome(group.volumes[i]!, { ...home, standby });
       });
     } else if (step.type === "move") {
-      writes = this.#startMove(planMove(this.#context, group, step.machine, {}));
+      const move = planMove(this.#context, group, step.machine, {});
+      // A machine that shuts down cannot wait, so this move counts as a failover.
+      if (!isLeaving && moveBlockers(view, move).length > 0) return;
+      writes = this.#startMove(move);
     } else if (step.type === "promote") {
       const { primary } = group;
       const reported = view.records.standbyReport.get(primary)?.modRevision ?? 0;
@@ -121,6 +132,9 @@ export class StandbyController implements Controller {
       const record = step.type === "stop-units" ? next : { ...next, failure };
       writes = [putOp(keys.of("volumeMove", id), encodeRecord("volumeMove", record))];
     }
+    const fence = claimFence(this.#context);
+    if (step.type === "move") guards.push(fence.compare);
+    if (step.type === "move" || step.type === "promote") writes.push(fence.write);
     if (await this.#commit(leadership, writes, guards)) {
       log.info({ volumes: group.volumes, ...step }, "standby step");
     }

@@ -2,12 +2,15 @@ import { randomUUID } from "node:crypto";
 import { messageOf } from "@flotilla/internal";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
+import { claimFence } from "../../../state/claims.js";
 import { encodeRecord } from "../../../state/records.js";
-import { noneUnder, putOp } from "../../../state/registry.js";
+import { putOp } from "../../../state/registry.js";
 import { modelOf } from "../../../state/ties.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
+import { moveBlockers } from "../claims.js";
 import { activeMove } from "../placement.js";
 import { needsConversion, policiesOf } from "../policy.js";
+import { unchangedVolumes } from "../routes/volume-changes.js";
 import type { VolumeControllerOptions } from "./binder.js";
 import { planMove } from "./plan-move.js";
 
@@ -35,13 +38,16 @@ export class Converter implements Controller {
         const move = planMove(this.#options, start, home.machine, { force: true });
         const volumes = move.volumes.map((one) => one.name);
         if (activeMove(view, { units: move.units, volumes }) !== undefined) continue;
-        const current = (["volume", "volumeMove"] as const).map((kind) => ({
-          ...noneUnder(keys.of(kind, "")),
-          ...({ target: "mod", result: "less", revision: view.revision + 1 } as const),
-        }));
+        // A deployment has asked for the conversion, and is complete only with it.
+        const isBlocked = moveBlockers(view, move).some(
+          ({ operation }) => operation !== "deployment" && operation !== "data-rollback",
+        );
+        if (isBlocked) continue;
+        const fence = claimFence(this.#options);
+        const record = putOp(keys.of("volumeMove", randomUUID()), encodeRecord("volumeMove", move));
         const { succeeded } = await commit(this.#options, leadership, {
-          compare: current,
-          success: [putOp(keys.of("volumeMove", randomUUID()), encodeRecord("volumeMove", move))],
+          compare: [...unchangedVolumes(this.#options), fence.compare],
+          success: [record, fence.write],
         });
         if (succeeded) this.#tried.set(name, home.id);
       } catch (error) {

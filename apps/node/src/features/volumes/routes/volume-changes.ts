@@ -8,6 +8,7 @@ import type {
 } from "@flotilla/client";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
+import { claimFence, claimsOn } from "../../../state/claims.js";
 import { isFinished } from "../../../state/launch.js";
 import { isFromCompose } from "../../../state/local-data.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -24,6 +25,7 @@ import {
   newerOrphanHint,
   unknownVolume,
 } from "../catalog.js";
+import { moveBlockers } from "../claims.js";
 import { attempt, conflict, type VolumeContext, waitUntil } from "../context.js";
 import { type MoveOptions, planMove } from "../controller/plan-move.js";
 import { allCopies, copyKey, newCopyId, recordOf } from "../copies.js";
@@ -47,7 +49,7 @@ export interface Selection {
 }
 
 /** Attempts at a change that concurrent ones overtake. */
-const ATTEMPTS = 5;
+const ATTEMPTS = 20;
 
 /** Moves a volume, with the units and volumes that have to stay with it. */
 export function moveVolume(
@@ -121,11 +123,15 @@ export function targetMachine({ view }: VolumeContext, given: string): string {
   throw conflict(`machine ${name} does not support volumes`, "upgrade its flotillad");
 }
 
-/** Records a move for the leader and the machines to carry out, and waits for its end. */
+/**
+ * Records a move for the leader and the machines to carry out, and waits for its end. Throws if another
+ * operation is in its way, unless that is `holder`, on whose behalf it runs.
+ */
 export async function runMove(
   context: VolumeContext,
   plan: () => VolumeMove,
   signal: AbortSignal,
+  holder?: string,
 ): Promise<MoveResult> {
   const { view, keys } = context;
   const id = randomUUID();
@@ -140,7 +146,11 @@ export async function runMove(
     const guards = group.volumes
       .filter((name) => !allCopies(view).some((copy) => copy.name === name))
       .map((name) => noneUnder(keys.of("volumeCopy", `${name}@`)));
-    return { writes: [...clearMoves(context, group), record], guards };
+    const writes = [...clearMoves(context, group), record];
+    const blocker = moveBlockers(view, planned).find((one) => one.holder !== holder);
+    if (blocker === undefined) return { writes, guards };
+    const subject = group.volumes[0] ? `volume ${group.volumes[0]}` : group.units[0];
+    throw conflict(`cannot change ${subject}: it is in use by ${blocker.what}`, blocker.hint);
   });
   const machineName = nameOfMachine(view, planned.to);
   await waitUntil(view, signal, () => {
@@ -179,7 +189,10 @@ export async function createVolume(
   });
 }
 
-/** Marks the copies of a volume for deletion. Their machines delete them, now or when they return. */
+/**
+ * Marks the copies of a volume for deletion. Their machines delete them, now or when they return.
+ * Throws if a unit or an operation uses it, unless that is `holder`, on whose behalf it runs.
+ */
 export async function removeVolume(
   context: VolumeContext,
   name: string,
@@ -189,6 +202,7 @@ export async function removeVolume(
     orphaned = id !== undefined,
     machine: given,
   }: RemoveVolumeQuery & Pick<Selection, "id">,
+  holder?: string,
 ): Promise<void> {
   const { view, keys } = context;
   const machine = given === undefined ? undefined : findMachine(view, given);
@@ -229,11 +243,19 @@ export async function removeVolume(
       }
       if (volume.state !== "orphaned") {
         refuseInUse(context, volume, force);
+        refuseClaimed(context, name, holder);
         if (machine !== undefined) refuseDeletingStandby(context, volume);
         if (!volume.anonymous) writes.push(deleteOp(keys.of("volume", name)));
         if (view.records.volumeName.has(name)) writes.push(deleteOp(keys.of("volumeName", name)));
       }
       if (volume.machine === "") continue;
+      const [staging] = claimsOn(view, `volume-copy:${name}@${volume.id}`);
+      if (staging) {
+        throw conflict(
+          `cannot remove ${name}@${volume.id}: it is in use by ${staging.what}`,
+          staging.hint,
+        );
+      }
       const copy = allCopies(view).find(
         (one) => one.name === name && one.id === volume.id && one.machine === volume.machine,
       );
@@ -284,6 +306,15 @@ function refuseInUse({ view }: VolumeContext, volume: VolumeInfo, force: boolean
   }
 }
 
+/** A backup that only reads notices the removal, and a checkpoint has data of its own. */
+function refuseClaimed({ view }: VolumeContext, name: string, holder: string | undefined): void {
+  const claim = claimsOn(view, `volume:${name}`).find(
+    (one) => one.type !== "operation" || (one.holder !== holder && one.operation !== "backup"),
+  );
+  if (claim === undefined) return;
+  throw conflict(`cannot remove volume ${name}: it is in use by ${claim.what}`, claim.hint);
+}
+
 /** Refuses a group that is being moved, and returns the writes that forget its failed moves. */
 export function clearMoves({ view, keys }: VolumeContext, group: DataGroup): RequestOp[] {
   for (const name of group.volumes) {
@@ -303,7 +334,7 @@ export function clearMoves({ view, keys }: VolumeContext, group: DataGroup): Req
     .map(([id]) => deleteOp(keys.of("volumeMove", id)));
 }
 
-/** Commits a decision, unless a volume or a move has changed since the view that it was made from. */
+/** Commits a decision, unless a volume, a move or a claim has changed since the view that it was made from. */
 async function change(
   { view, store, keys }: VolumeContext,
   decide: () => { readonly writes: RequestOp[]; readonly guards?: Compare[] },
@@ -312,7 +343,11 @@ async function change(
     const { writes, guards = [] } = decide();
     if (writes.length === 0) return;
     const current = unchangedVolumes({ view, keys });
-    const result = await store.txn({ compare: [...current, ...guards], success: writes });
+    const fence = claimFence({ view, keys });
+    const result = await store.txn({
+      compare: [...current, ...guards, fence.compare],
+      success: [...writes, fence.write],
+    });
     await view.reaches(result.revision);
     if (result.succeeded) return;
   }

@@ -42,3 +42,28 @@ it("accepts a freeze during which a unit exited, but not one during which a unit
   pids["job.service"] = 3;
   await expect(second.thaw()).rejects.toThrow("a container started meanwhile");
 });
+
+it("captures other units' volumes during a freeze, but not those of the frozen ones", async () => {
+  const pool = {
+    ...{ reserve() {}, holds: () => true, directoryOf() {}, subvolumeOf() {}, pathOf() {} },
+    btrfs() {},
+  };
+  const capturer = new Capturer(pool, { usersOf: ({ id }) => [id] }, () => 1);
+  const captured = [];
+  const capture = (id) =>
+    capturer
+      .capture(
+        [
+          { name: "a", id },
+          { name: "b", id },
+        ],
+        "standby",
+      )
+      .then(() => captured.push(id));
+  const frozen = await capturer.freeze(() => ["shop.service"]);
+  const both = [capture("shop.service"), capture("blog.service")];
+  await vi.waitFor(() => expect(captured).toEqual(["blog.service"]));
+  await frozen.thaw();
+  await Promise.all(both);
+  expect(captured).toEqual(["blog.service", "shop.service"]);
+});

@@ -23,8 +23,11 @@ export class Capturer {
   readonly #pool: SnapshotPool;
   readonly #local: LocalVolumes;
   readonly #pidOf: (unit: string) => number;
-  /** One capture must not thaw the units of another. */
-  #turn: Promise<unknown> = Promise.resolve();
+  /** One capture must not thaw the units of another. Those without a common unit do not wait. */
+  readonly #turns = new Set<{
+    readonly units: () => readonly string[];
+    readonly over: Promise<void>;
+  }>();
 
   /** `pidOf` returns a unit's main process, or 0. */
   constructor(pool: SnapshotPool, local: LocalVolumes, pidOf: (unit: string) => number) {
@@ -34,31 +37,46 @@ export class Capturer {
   }
 
   /** The snapshots are synced. If it fails, none remains. It fails unless the pool has `freeBytes`. */
-  capture(
+  async capture(
     copies: readonly CopyName[],
     group: string,
     freeBytes: number = NEEDED_BYTES,
   ): Promise<Snapshot[]> {
-    const captured = this.#turn.then(async () => {
+    const release = await this.#awaitTurn(() => this.#writers(copies).map(([unit]) => unit));
+    try {
       await this.#pool.reserve(freeBytes);
-      return this.#capture(copies, group);
-    });
-    this.#turn = captured.catch(() => undefined);
-    return captured;
+      return await this.#capture(copies, group);
+    } finally {
+      release();
+    }
   }
 
-  /** Freezes the units that `units` lists. Captures wait until they are thawed. */
-  freeze(units: () => readonly string[]): Promise<Frozen> {
-    let release = (): void => {};
-    const released = new Promise<void>((resolve) => {
-      release = resolve;
+  /** Freezes the units that `units` lists. Captures that would freeze one of them wait for the thaw. */
+  async freeze(units: () => readonly string[]): Promise<Frozen> {
+    const release = await this.#awaitTurn(units);
+    return this.#freeze(units, release).catch((error: unknown) => {
+      release();
+      throw error;
     });
-    const frozen = this.#turn.then(() => this.#freeze(units, release));
-    this.#turn = frozen.then(
-      () => released,
-      () => undefined,
-    );
-    return frozen;
+  }
+
+  /** Resolves once nothing else may freeze one of these units. The result ends the turn. */
+  async #awaitTurn(units: () => readonly string[]): Promise<() => void> {
+    const rival = () => {
+      const own = this.#turns.size === 0 ? [] : units();
+      return [...this.#turns].find((turn) => turn.units().some((unit) => own.includes(unit)));
+    };
+    for (let other = rival(); other !== undefined; other = rival()) await other.over;
+    let end = (): void => {};
+    const over = new Promise<void>((resolve) => {
+      end = resolve;
+    });
+    const turn = { units, over };
+    this.#turns.add(turn);
+    return () => {
+      this.#turns.delete(turn);
+      end();
+    };
   }
 
   async #freeze(units: () => readonly string[], release: () => void): Promise<Frozen> {

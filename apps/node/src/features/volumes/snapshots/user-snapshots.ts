@@ -1,4 +1,5 @@
 import type { VolumeSnapshot } from "@flotilla/client";
+import { encodeRecord } from "../../../state/records.js";
 import { allModels } from "../catalog.js";
 import { conflict, type VolumeContext } from "../context.js";
 import { type CopyName, newCopyId } from "../copies.js";
@@ -17,6 +18,7 @@ export class UserSnapshots {
   readonly #context: VolumeContext;
   readonly #local: LocalVolumes;
   readonly #capturer: Capturer;
+  #reporting: Promise<unknown> = Promise.resolve();
 
   constructor(context: VolumeContext, local: LocalVolumes, capturer: Capturer) {
     this.#context = context;
@@ -50,6 +52,7 @@ export class UserSnapshots {
       copies.push(copy);
     }
     const [first] = await this.#capturer.capture(copies, USER_GROUP);
+    await this.#reportSoon();
     return { id: first!.id, volumes: copies.map((copy) => copy.name).sort() };
   }
 
@@ -70,6 +73,35 @@ export class UserSnapshots {
     const { pool } = this.#local.disk;
     for (const snapshot of await this.#partsOf(id)) await pool.delete(snapshot);
     await pool.btrfs("filesystem", "sync", pool.directory);
+    await this.#reportSoon();
+  }
+
+  /** Tells the cluster which volumes have snapshots here, so that this machine is not deleted. */
+  report(): Promise<void> {
+    const reported = this.#reporting.then(() => this.#report());
+    this.#reporting = reported.catch(() => undefined);
+    return reported;
+  }
+
+  /** A manager of an earlier release refuses the record. The periodic report makes up for a failure. */
+  #reportSoon(): Promise<void> {
+    return this.report().catch(() => undefined);
+  }
+
+  async #report(): Promise<void> {
+    const { view, store, keys, machineId } = this.#context;
+    const { pool } = this.#local.disk;
+    // A pool that cannot be mounted still has its snapshots.
+    if (!view.connected || (pool.exists && !pool.isOpen)) return;
+    const all = pool.exists ? await pool.list(USER_GROUP) : [];
+    const volumes = [...new Set(all.map(({ name }) => name))].sort();
+    const known = view.records.volumeSnapshots.get(machineId)?.value.volumes ?? [];
+    if (volumes.join() === known.join()) return;
+    const key = keys.of("volumeSnapshots", machineId);
+    const { revision } = await (volumes.length === 0
+      ? store.delete(key)
+      : store.put(key, encodeRecord("volumeSnapshots", { volumes })));
+    await view.reaches(revision);
   }
 
   async #partsOf(id: string): Promise<Snapshot[]> {

@@ -5,9 +5,9 @@ import { encodeRecord } from "../../../../state/records.js";
 import { noneUnder, putOp, unchanged } from "../../../../state/registry.js";
 import { REQUEST_BYTES } from "../../../../store/node-store.js";
 import { txnOpsMax } from "../../../../store/txn-limit.js";
-import { type CheckpointRecord, machinesOf, type Target } from "../../../data/index.js";
+import { type CheckpointRecord, commitWrites, type Target } from "../../../data/index.js";
 import { setProjectTags } from "../../../images/index.js";
-import { listVolumes, switchWrites, unchangedVolumes } from "../../../volumes/index.js";
+import { listVolumes, unchangedVolumes } from "../../../volumes/index.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "../../controller/step-run.js";
 import { writeStep } from "../../controller/write-steps.js";
 import type { DataStep } from "../../program.js";
@@ -24,7 +24,6 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
   if ("failure" in prepared) return { type: "fail", failure: prepared.failure };
   if (isTrial) return { type: "next" };
   const { id, record } = prepared;
-  const { staged, revision } = record;
   const fail = (reason: string): Outcome => {
     const message = `cannot ${job.verb}: ${reason}; nothing was changed`;
     const hint = "run the command again";
@@ -34,22 +33,16 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
   if (known?.value.state !== "taking") return fail("it was interrupted");
   const obstacle = changedData(record, run) ?? (units.length > 0 ? startedUnit(run) : undefined);
   if (obstacle !== undefined) return fail(obstacle);
-  const committed: CheckpointRecord = {
-    ...record,
-    ...(record.units && { units: withLateResults(record, run) }),
-    state: revision === undefined ? "discarded" : "ready",
-    ...(staged && { staged: { ...staged, committed: true } }),
-  };
+  const taken = { ...record, ...(record.units && { units: withLateResults(record, run) }) };
   const key = keys.of("checkpoint", id);
   const writes = [
     ...units.flatMap((one) => {
       const outcome = writeStep(one, run);
       return outcome.type === "next" ? (outcome.writes ?? []) : [];
     }),
-    ...newCopies(id, record, run),
     ...ownersOfNew(record, run),
     ...setProjectTags(keys, run.project, step.images ?? {}).map((write) => [write]),
-    [putOp(key, encodeRecord("checkpoint", committed))],
+    ...commitWrites(run, id, taken),
     ...(job.retains
       ? [
           [
@@ -128,19 +121,4 @@ function startedUnit({ reader, project, view }: StepRun): string | undefined {
     .units(project)
     .find(({ name, desired }) => desired === "launched" && !isFinished(view, name));
   return started && `${started.shown} was started meanwhile`;
-}
-
-/** The checkpoint has the data of the previous copies, so they are discarded. */
-function newCopies(id: string, record: CheckpointRecord, run: StepRun): RequestOp[][] {
-  return machinesOf(record).flatMap((to) => {
-    const targets =
-      record.staged?.targets.filter((one) => one.source.machine === to && !one.inPlace) ?? [];
-    const volumes = targets.map(({ name, owner }) => {
-      const part = record.parts.find((one) => one.name === name && one.machine === to);
-      const previous = part?.id && { previous: { machine: to, id: part.id } };
-      return { name, id, fetch: false, ...previous, ...(owner && { owner }) };
-    });
-    const units = [...new Set(targets.flatMap(({ owner }) => owner?.unit ?? []))];
-    return targets.length === 0 ? [] : [switchWrites(run, { to, units, volumes })];
-  });
 }

@@ -1,35 +1,39 @@
-import { once } from "node:events";
-import { type DeploymentFailure, isActiveDeployment } from "@flotilla/client";
-import { messageOf, sleep } from "@flotilla/internal";
-import { commit } from "../../../../engine/commit.js";
-import type { Controller } from "../../../../engine/engine.js";
-import { NodeError } from "../../../../errors.js";
-import { toJobError } from "../../../../job-error.js";
-import { withLimit } from "../../../../limited.js";
-import { encodeRecord } from "../../../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../../../state/registry.js";
-import { downMachines, nameOfMachine } from "../../../../state/roster.js";
-import { isRestoredBetween } from "../../../../store/restore-store.js";
+import type { DeploymentFailure } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
+import { commit } from "../../../engine/commit.js";
+import type { Controller } from "../../../engine/engine.js";
+import { toJobError } from "../../../job-error.js";
+import { claimsOn, operationsOf } from "../../../state/claims.js";
+import { encodeRecord } from "../../../state/records.js";
+import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
+import { downMachines } from "../../../state/roster.js";
+import { isRestoredBetween } from "../../../store/restore-store.js";
+import type { FeatureContext } from "../../feature.js";
+import { newCopyId } from "../../volumes/index.js";
 import {
-  type AskMachine,
   type CheckpointRecord,
   isOfLiveProject,
   machinesOf,
-  type Operation,
   type Part,
-  type Report,
-  SESSION_MS,
-} from "../../../data/index.js";
-import type { FeatureContext } from "../../../feature.js";
-import { newCopyId } from "../../../volumes/index.js";
-import type { DataJob } from "../../program.js";
+  type Target,
+} from "../records.js";
+import { askMachine, Lockstep, type LockstepOptions } from "./lockstep.js";
 
 /** The parts of the daemon that {@link Coordinator} uses. */
 export interface CoordinatorOptions
-  extends Pick<FeatureContext, "store" | "keys" | "view" | "log"> {
-  readonly ask: AskMachine;
-  /** A monotonic clock in milliseconds. */
-  readonly now: () => number;
+  extends LockstepOptions,
+    Pick<FeatureContext, "store" | "keys"> {}
+
+/** A checkpoint to take, and volumes or paths to fill from it or from an earlier one. */
+export interface CaptureJob
+  extends Pick<CheckpointRecord, "project" | "revision" | "parts" | "units"> {
+  /** Follows "cannot" in the message of a failure. */
+  readonly verb: string;
+  /** The images, secrets and config files of the revision. They are kept with its checkpoint. */
+  readonly retains?: string[];
+  /** The checkpoint that has the targets' sources. Default: the new one. */
+  readonly from?: string;
+  readonly targets?: Target[];
 }
 
 /** The deployment that a job belongs to, as `PROJECT/ID`, and the leader's term. */
@@ -40,7 +44,6 @@ export type Prepared =
   | { readonly id: string; readonly record: CheckpointRecord }
   | { readonly failure: DeploymentFailure };
 
-const RENEW_MS = SESSION_MS / 5;
 const RETRY_MS = 5_000;
 
 /**
@@ -67,7 +70,7 @@ export class Coordinator implements Controller {
     this.#retryAt = new Map([...this.#retryAt].filter(([, at]) => at > now()));
     for (const id of [...view.records.checkpoint.keys()]) {
       const value = view.records.checkpoint.get(id)?.value;
-      if (value && this.#isAbandoned(value, term)) await this.#discard(id, term);
+      if (value && this.#isAbandoned(id, value, term)) await this.#discard(id, term);
       for (const machine of this.#unsettled(id)) {
         const key = `${id}/${machine}`;
         if (this.#retryAt.has(key) || this.#settling.has(key)) continue;
@@ -83,8 +86,11 @@ export class Coordinator implements Controller {
     return this.#settling.size + this.#retryAt.size > 0 ? RETRY_MS / 5 : undefined;
   }
 
-  /** Takes a job's checkpoint and stages its targets. With `isTrial`, it only checks that both fit. */
-  async prepare(job: DataJob, origin: Origin, isTrial: boolean): Promise<Prepared> {
+  /**
+   * Takes a job's checkpoint and stages its targets. With `isTrial`, it only checks that both fit. It
+   * never rejects. The caller commits the result; otherwise it is discarded when the deployment ends.
+   */
+  async prepare(job: CaptureJob, origin: Origin, isTrial: boolean): Promise<Prepared> {
     const { view } = this.#options;
     const id = newCopyId();
     const { targets, from = id, verb, retains: _, ...rest } = job;
@@ -93,103 +99,40 @@ export class Coordinator implements Controller {
       projectCreatedAt: view.records.project.get(job.project)?.value.createdAt ?? 0,
       ...(targets && { staged: { from, targets } }),
     };
-    const abort = new AbortController();
+    using machines = new Lockstep(this.#options, id, record);
     try {
       await this.#settleEarlier(record);
-      if (isTrial) await this.#askAll("prepare", id, record, abort.signal);
+      if (isTrial) await machines.all("prepare");
       else await this.#write(id, record, 0, origin.term);
-      return { id, record: isTrial ? record : await this.#take(id, record, abort) };
+      return { id, record: isTrial ? record : await this.#take(id, record, machines) };
     } catch (error) {
       const { message, hint = "fix the cause, and run the command again" } = toJobError(error);
       const text = `cannot ${verb}: ${message}; nothing was changed`;
       return { failure: { code: "checkpoint-failed", message: text, hint } };
-    } finally {
-      abort.abort();
     }
   }
 
-  async #take(
-    id: string,
-    record: CheckpointRecord,
-    abort: AbortController,
-  ): Promise<CheckpointRecord> {
-    const { signal } = abort;
-    const all = (operation: Operation) => this.#askAll(operation, id, record, signal);
-    const prepared = all("prepare");
-    void this.#renew(id, record, abort);
-    const reports = await prepared;
+  async #take(id: string, record: CheckpointRecord, machines: Lockstep): Promise<CheckpointRecord> {
+    const reports = await machines.open();
     const parts = record.parts.map((part) => ({
       ...part,
       sizeBytes: reports.get(part.machine)?.sizes?.[part.name] ?? 0,
     }));
-    await all("stop");
+    await machines.awaitJobs((awaitedJobs) =>
+      this.#update(id, record.term, (known) => ({ ...known, awaitedJobs })),
+    );
+    await machines.all("stop");
     const captured = this.#turn.then(async () => {
-      await all("freeze");
+      await machines.all("freeze");
       const at = Date.now();
-      await all("snapshot");
+      await machines.all("snapshot");
       return at;
     });
     this.#turn = captured.catch(() => undefined);
     const at = await captured;
-    const pauses = [...(await all("copy")).values()].map(({ pausedMs = 0 }) => pausedMs);
-    if (record.staged) await all("stage");
+    const pauses = [...(await machines.all("copy")).values()].map(({ pausedMs = 0 }) => pausedMs);
+    if (record.staged) await machines.all("stage");
     return { ...record, parts, at, pausedMs: Math.max(0, ...pauses) };
-  }
-
-  /** Keeps the sessions open, and gives the attempt up as soon as one is lost. */
-  async #renew(id: string, record: CheckpointRecord, abort: AbortController): Promise<void> {
-    const { view } = this.#options;
-    const { signal } = abort;
-    try {
-      for (await sleep(RENEW_MS, signal); !signal.aborted; await sleep(RENEW_MS, signal)) {
-        const isTaking = view.records.checkpoint.get(id)?.value.state === "taking";
-        if (!isTaking || !view.connected) throw new Error("it was interrupted");
-        const gone = machinesOf(record).find((machine) => !view.machines.has(machine));
-        if (gone) throw lost(nameOfMachine(view, gone));
-        await this.#askAll("renew", id, record, signal);
-      }
-    } catch (error) {
-      abort.abort(error);
-    }
-  }
-
-  async #askAll(
-    operation: Operation,
-    id: string,
-    record: CheckpointRecord,
-    signal: AbortSignal,
-  ): Promise<Map<string, Report>> {
-    signal.throwIfAborted();
-    const answers = machinesOf(record).map(
-      async (machine) =>
-        [machine, await this.#ask(machine, operation, id, record, signal)] as const,
-    );
-    const done = new AbortController();
-    const aborted = once(signal, "abort", done).then(() => Promise.reject(signal.reason));
-    return new Map(await Promise.race([Promise.all(answers), aborted]).finally(() => done.abort()));
-  }
-
-  #ask(...request: Parameters<AskMachine>): Promise<Report> {
-    const { ask, view, log } = this.#options;
-    const [machine, operation, id, record, signal] = request;
-    const { project } = record;
-    if (operation !== "renew") log.info({ project, id, machine }, `checkpoint step: ${operation}`);
-    // A machine that has lost power leaves its connections open.
-    const answer =
-      operation === "renew"
-        ? withLimit(signal, SESSION_MS, (limit) => ask(machine, operation, id, record, limit))
-        : ask(...request);
-    return answer.catch((error: unknown) => {
-      const { code, message, hint } = toJobError(error);
-      const name = nameOfMachine(view, machine);
-      if (
-        /unreachable|unavailable|timeout|uncertain/.test(code) ||
-        !view.machines.has(machine) ||
-        (error as Error).name === "TimeoutError"
-      )
-        throw lost(name);
-      throw new NodeError("failed", `on ${name}: ${message}`, hint ? { hint } : {});
-    });
   }
 
   /** Leftovers of an earlier attempt must not become part of this checkpoint, or undo its restore. */
@@ -200,21 +143,29 @@ export class Coordinator implements Controller {
       const value = all.get(id)?.value;
       if (value?.project !== project) continue;
       const isOwn = value.state === "taking" && value.deployment === deployment;
-      if (isOwn || this.#isAbandoned(value, term)) await this.#discard(id, term);
+      if (isOwn || this.#isAbandoned(id, value, term)) await this.#discard(id, term);
       for (const machine of this.#unsettled(id)) {
         if (machinesOf(record).includes(machine)) await this.#settle(id, machine, term);
       }
     }
   }
 
-  #isAbandoned(record: CheckpointRecord, term: number): boolean {
+  #isAbandoned(id: string, record: CheckpointRecord, term: number): boolean {
     const { view } = this.#options;
-    if (record.state !== "taking") {
-      const isUnknown = view.unreadable.has(`projects/${record.project}`);
-      return record.state === "ready" && !isUnknown && !isOfLiveProject(view, record);
+    switch (record.state) {
+      case "discarded":
+        return false;
+      case "ready":
+        if (isOfLiveProject(view, record) || view.unreadable.has(`projects/${record.project}`))
+          return false;
+        return claimsOn(view, `checkpoint:${id}`).length === 0;
+      case "taking": {
+        // A restore is directed by the manager that got its request, whoever leads.
+        if (record.restore === undefined && record.term !== term) return true;
+        const holder = record.restore?.holder ?? holderOfDeployment(record.deployment);
+        return !operationsOf(view).some((claim) => claim.holder === holder);
+      }
     }
-    const deployment = view.records.deployment.get(record.deployment)?.value;
-    return record.term !== term || deployment === undefined || !isActiveDeployment(deployment);
   }
 
   /** Returns the machines that have work left, unless they are down and may return. */
@@ -243,7 +194,7 @@ export class Coordinator implements Controller {
     if (asked === undefined) return;
     // A machine that was removed from the cluster never answers.
     if (view.machines.has(machine)) {
-      await this.#ask(machine, "settle", id, asked, new AbortController().signal);
+      await askMachine(this.#options, machine, "settle", id, asked, new AbortController().signal);
     }
     await this.#update(id, term, ({ staged, ...known }) => {
       const isDeleted = (part: Part) => asked.state === "discarded" && part.machine === machine;
@@ -302,7 +253,7 @@ export class Coordinator implements Controller {
   }
 }
 
-function lost(machine: string): NodeError {
-  const hint = `run the command again once flotilla machine ls shows ${machine} as up`;
-  return new NodeError("failed", `${machine} is down or does not answer`, { hint });
+/** Returns the holder of the claims of the deployment `PROJECT/ID`. */
+export function holderOfDeployment(deployment: string): string {
+  return `deployment ${deployment}`;
 }

@@ -1,0 +1,57 @@
+import type { ReferenceClaim, Resource, ResourceKind } from "../../state/claims.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { PlacementConstraint, StoredData } from "../../state/placement-constraint.js";
+import { machinesOf } from "./records.js";
+
+/** Stops the units of a restore, and tells the core what checkpoints hold and need. */
+export const dataConstraint: PlacementConstraint = {
+  tie: (model, view) =>
+    stoppedUnits(view).has(model.name.name) ? { reason: "its data is being restored" } : undefined,
+  // A unit is planned again when its tie ends too, because the planner tracks tied units.
+  tiedUnits: stoppedUnits,
+  storedData: storedCheckpoints,
+  references: attemptClaims,
+};
+
+/** The planner asks for every unit, so the answer is kept until a record changes. */
+const cache = new WeakMap<ClusterView, { readonly version: number; readonly units: Set<string> }>();
+
+function stoppedUnits(view: ClusterView): Set<string> {
+  const version = view.versionOf("checkpoint");
+  const known = cache.get(view);
+  if (known?.version === version) return known.units;
+  const units = new Set(
+    [...view.records.checkpoint.values()].flatMap(({ value }) =>
+      value.state === "taking" ? (value.restore?.stops ?? []) : [],
+    ),
+  );
+  cache.set(view, { version, units });
+  return units;
+}
+
+function storedCheckpoints(view: ClusterView): StoredData[] {
+  return [...view.records.checkpoint.values()].flatMap(({ value }) => {
+    const what = `a part of the checkpoint of revision ${value.revision} of project ${value.project}`;
+    const machines = value.state === "ready" ? machinesOf(value) : [];
+    return machines.map((machine) => ({ machine, what, isUnused: true }));
+  });
+}
+
+/** An attempt needs its machines, the checkpoint that it reads, and the volume copies that it stages. */
+function attemptClaims(view: ClusterView, kind: ResourceKind): ReferenceClaim[] {
+  if (kind !== "machine" && kind !== "checkpoint" && kind !== "volume-copy") return [];
+  return [...view.records.checkpoint].flatMap(([id, { value }]): ReferenceClaim[] => {
+    const { state, staged, restore, deployment } = value;
+    const resources: Resource[] = [];
+    if (state === "taking") {
+      resources.push(...machinesOf(value).map((machine) => `machine:${machine}` as const));
+      if (staged !== undefined) resources.push(`checkpoint:${staged.from}`);
+    }
+    // This claim outlasts a failed attempt, until the machine has dropped the copy.
+    for (const { name, inPlace } of staged?.committed ? [] : (staged?.targets ?? [])) {
+      if (inPlace === undefined) resources.push(`volume-copy:${name}@${id}`);
+    }
+    const what = restore ? "a restore" : `a deployment of project ${deployment.split("/")[0]}`;
+    return [{ type: "pending", what, hint: "try again when that has ended", resources }];
+  });
+}

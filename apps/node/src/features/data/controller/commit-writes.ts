@@ -1,0 +1,44 @@
+import type { RequestOp } from "@flotilla/kv";
+import { encodeRecord } from "../../../state/records.js";
+import { putOp } from "../../../state/registry.js";
+import type { FeatureContext } from "../../feature.js";
+import { switchWrites } from "../../volumes/index.js";
+import { type CheckpointRecord, machinesOf } from "../records.js";
+
+/**
+ * Returns the writes that commit an attempt, in groups. All of them must be in one transaction, on the
+ * condition that neither the record nor any volume has changed.
+ *
+ * The staged volume copies take effect. A volume's previous copy is discarded if the record has its data
+ * as a part, and is left as an orphan otherwise. `followers` lists, by machine, the sticky units that get
+ * that machine as their home, besides the owners of anonymous volumes.
+ */
+export function commitWrites(
+  context: Pick<FeatureContext, "view" | "keys" | "models">,
+  id: string,
+  record: CheckpointRecord,
+  followers: ReadonlyMap<string, readonly string[]> = new Map(),
+): RequestOp[][] {
+  const { staged, revision, parts } = record;
+  const switches = machinesOf(record).map((to) => {
+    const targets =
+      staged?.targets.filter((one) => one.source.machine === to && !one.inPlace) ?? [];
+    const volumes = targets.map(({ name, owner }) => {
+      const part = parts.find((one) => one.name === name && one.machine === to);
+      const previous = part?.id && { previous: { machine: to, id: part.id } };
+      return { name, id, fetch: false, ...previous, ...(owner && { owner }) };
+    });
+    const owners = targets.flatMap(({ owner }) => owner?.unit ?? []);
+    const units = [...new Set([...owners, ...(followers.get(to) ?? [])])];
+    return volumes.length + units.length === 0 ? [] : switchWrites(context, { to, units, volumes });
+  });
+  const committed: CheckpointRecord = {
+    ...record,
+    state: revision === undefined ? "discarded" : "ready",
+    ...(staged && { staged: { ...staged, committed: true } }),
+  };
+  return [
+    ...switches.filter((writes) => writes.length > 0),
+    [putOp(context.keys.of("checkpoint", id), encodeRecord("checkpoint", committed))],
+  ];
+}

@@ -1,0 +1,36 @@
+import { stat } from "node:fs/promises";
+import { NodeError } from "../../../errors.js";
+import { freeBytes, RESERVE_BYTES, runProgram } from "../../volumes/index.js";
+
+/** Adds up the space that copies need on each file system. */
+export class Room {
+  readonly #needed = new Map<number, number>();
+  readonly #signal: AbortSignal;
+
+  constructor(signal: AbortSignal) {
+    this.#signal = signal;
+  }
+
+  /** Throws if the file system of `to` is too full for this copy and the earlier ones. */
+  async add(from: string, to: string, bytes = 0): Promise<void> {
+    const { dev } = await stat(to);
+    const needed = (this.#needed.get(dev) ?? RESERVE_BYTES) + bytes;
+    const free = await freeBytes(to);
+    if (needed <= free) return void this.#needed.set(dev, needed);
+    if (free >= RESERVE_BYTES && (await this.#hasReflinks(from, to))) return;
+    const mib = (count: number): string => `${Math.ceil(count / 2 ** 20)} MiB`;
+    throw new NodeError("failed", `it needs ${mib(needed)} at ${to}, but ${mib(free)} are free`, {
+      hint: "free some space, delete a checkpoint with flotilla compose rm-checkpoint, or leave large data out with x-flotilla: { checkpoint: false } on its volume or mount",
+    });
+  }
+
+  async #hasReflinks(from: string, to: string): Promise<boolean> {
+    const script = `probe=$(mktemp -p "$1" .flotilla-XXXXXX) && trap 'rm -f "$probe"' EXIT &&
+      file=$(find "$0" -type f -size +0 -print -quit) && cp --reflink=always -- "$file" "$probe"`;
+    const probed = runProgram(["sh", "-c", script, from, to], this.#signal);
+    return await probed.then(
+      () => true,
+      () => false,
+    );
+  }
+}
