@@ -6,6 +6,7 @@ import { digestOf } from "../../../test/support/image-state.js";
 import { withImages } from "../../../test/support/image-world.js";
 import { resolveUnit } from "../../state/unit-resolver.js";
 import { pinnedImages } from "../images/pins.js";
+import { ProjectImages } from "../images/project-images.js";
 import { COPIES_CAPABILITY } from "./copies/rules.js";
 
 const TAG = "localhost/base:latest";
@@ -67,6 +68,15 @@ describe("a project's image", () => {
       name === "stage m1" ? Promise.reject(new Error("no room")) : work();
     expect((await world.deploy({ action: "rollback", data: true })).phase).toBe("failed");
     expect(world.nextDigest(TAG)).toBe(SECOND);
+  });
+
+  it("remains visible to a limited caller for as long as a checkpoint needs it", async () => {
+    const world = await deployed();
+    await world.pushImage(TAG, SECOND);
+    await world.up([web()], { checkpoint: true });
+    await world.deploy({ action: "down" });
+    const sees = (project) => new ProjectImages(world, project).names().has(FIRST);
+    expect([sees("shop"), sees("other")]).toEqual([true, false]);
   });
 
   it("is at first the source's or the checkpoint's in a copy", async () => {

@@ -52,6 +52,11 @@ export class ProjectImages {
     const digests = [...imageUsers(view)].flatMap(([digest, users]) =>
       [...users].some((unit) => this.#isOwn(unit)) ? digest : [],
     );
+    // A checkpoint's images stay the project's after `down`, and after their tags have moved.
+    for (const [key, { value }] of view.records.retained) {
+      if (!key.startsWith(`${this.project}/`)) continue;
+      digests.push(...value.references.flatMap((one) => /^image:(.*)/.exec(one)?.[1] ?? []));
+    }
     for (const [digest, { value }] of image) {
       const own = value.projects?.find(({ name }) => name === this.project);
       if (own !== undefined) digests.push(digest);

@@ -1,8 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
-import { IMAGE, service } from "../../../../test/support/deployment-world.js";
+import { ADMIN, IMAGE, service } from "../../../../test/support/deployment-world.js";
 import { retainedReferences } from "../../../state/retained.js";
 import { anonymousName } from "../../volumes/index.js";
+import { COPIES_CAPABILITY } from "../copies/rules.js";
 import { whyNotRestorable } from "./restorable.js";
 
 const ROLLBACK = { action: "rollback", data: true };
@@ -136,6 +137,24 @@ describe("a rollback with data", () => {
       "the checkpoint of shop_db is on m2, but the volume is on m1",
     );
   });
+});
+
+it("copies a checkpoint with a volume that its project has removed since", async () => {
+  const world = await upgraded();
+  for (const [id, { value }] of [...world.view.machines]) {
+    await world.put("machine", id, {
+      ...value,
+      capabilities: [...value.capabilities, COPIES_CAPABILITY],
+    });
+  }
+  await world.deploy({ action: "down" });
+  await removeVolume(world, "shop_db");
+  const request = { action: "up", services: [], copy: { from: "shop", checkpointOf: 1 } };
+  const { copy, checkpoint } = await world.deployer.plan("old", request, ADMIN);
+  expect([copy.volumes.shop_db, namesIn(checkpoint.data)]).toEqual([
+    "old_db",
+    ["shop_db", "shop_uploads"],
+  ]);
 });
 
 it("keeps the last checkpoint of a revision that worked, however often an upgrade is retried", async () => {
