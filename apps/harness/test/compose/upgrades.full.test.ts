@@ -277,11 +277,11 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
           `printf 'FROM ${BUSYBOX}\\nENV V=${version}\\n' >Dockerfile`;
         const versions = () =>
           app.ok(
-            "flotilla compose up >&2; flotilla compose exec -T web printenv V; flotilla compose run --rm -T web printenv V",
+            "flotilla compose up >&2; flotilla compose exec -T web sh -c 'echo $V'; flotilla compose run --rm -T web sh -c 'echo $V'",
           );
         await app.ok(`${source(1)}; flotilla compose up`);
         await admin.ok(`${source(2)}; flotilla compose -p try-${name} up --build --from ${name}`);
-        expect(await admin.ok(`flotilla compose -p try-${name} exec -T web printenv V`)).toBe(
+        expect(await admin.ok(`flotilla compose -p try-${name} exec -T web sh -c 'echo $V'`)).toBe(
           "2\n",
         );
         await admin.ok(`flotilla compose -p try-${name} down -v`);
