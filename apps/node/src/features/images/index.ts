@@ -50,7 +50,7 @@ import { trustRoutes } from "./routes/trust-routes.js";
 import { type ImageTags, imageTags } from "./tags.js";
 import { createTrust } from "./trust/create-trust.js";
 import { trustFindings } from "./trust/findings.js";
-import { signatureConstraint } from "./trust/policy.js";
+import { policyOf, signatureConstraint } from "./trust/policy.js";
 import { TRUST_KINDS } from "./trust/records.js";
 import { startUpkeep } from "./upkeep.js";
 
@@ -103,6 +103,12 @@ export const imagesFeature: FeatureDefinition<Images, Needs> = {
     network: networkFeature,
     names: namesFeature,
     projects: projectsFeature,
+  },
+  capabilityUsers: {
+    trust(view) {
+      const { keys, requireSignatures } = policyOf(view);
+      return keys.length > 0 || requireSignatures ? ["the policy for image signatures"] : [];
+    },
   },
   open: openImages,
 };
