@@ -115,12 +115,12 @@ describe.runIf(canRunNetworkCluster && canRunIngress && hasServers)(
       };
       project.write({ db: db("6s"), migrate }, { volumes: { data: {} } });
       const output = await project.ok("up");
-      expect(output).toMatch(
-        /db-1: starting.*first health check runs after 6 s.*migrate-1: completed/s,
-      );
       const times = await project.ok("exec", "db", "cat", "/tmp/began", "/tmp/checks");
       const [began, firstCheck] = times.split("\n").map(Number);
       expect(firstCheck - began).toBeGreaterThanOrEqual(4);
+      expect(output).toMatch(
+        /db-1: starting.*first health check runs after 6 s.*migrate-1: completed/s,
+      );
       // With Docker's timing, this update would outlast the test.
       project.write({ db: db("1h"), migrate }, { volumes: { data: {} } });
       expect(await project.ok("up", "db")).not.toContain("first health check");

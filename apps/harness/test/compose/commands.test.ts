@@ -299,9 +299,9 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
 
   it("reports unsupported keys and missing objects before it changes anything", async () => {
     const app = project("bad");
-    app.write({ services: { a: IDLE, b: { ...IDLE, pid: "host" } } });
+    app.write({ services: { a: IDLE, b: { ...IDLE, uts: "host" } } });
     expect((await app.run("up")).stderr).toMatch(
-      /compose\.yaml:\d+: services\.b\.pid: not supported/,
+      /compose\.yaml:\d+: services\.b\.uts: not supported/,
     );
     const b = { ...IDLE, secrets: ["s"], ports: ["81:80"], scale: 2 };
     app.write({ services: { a: IDLE, b }, secrets: { s: { external: true } } });

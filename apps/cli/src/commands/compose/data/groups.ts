@@ -89,6 +89,7 @@ export function machineNameOf(id: string, { machines }: DataFacts): string {
 export function suits(machine: MachineInfo, services: readonly ConvertedService[]): boolean {
   const facts: Readonly<Record<string, string | undefined>> = {
     ...machine.metadata,
+    ...Object.fromEntries((machine.capabilities ?? []).map((name) => [`flotilla.${name}`, "yes"])),
     "flotilla.machine": machine.id,
     "flotilla.architecture": machine.architecture,
   };
