@@ -62,11 +62,11 @@ it("prints warnings with their line", async () => {
 });
 
 it("fails for a mistake in x-flotilla, and warns of Docker's keys that up refuses", async () => {
-  const docker = "services:\n  db:\n    image: a\n    pid: host\n  web: {image: UPPER}\n";
+  const docker = "services:\n  db:\n    image: a\n    uts: host\n  web: {image: UPPER}\n";
   const warned = await compose("config -q", [docker]);
   expect(warned.code).toBe(0);
   expect(warned.text).toMatch(
-    /^WARNING: .*0\.yaml:4: services\.db\.pid: .*up refuses it\n {2}hint/,
+    /^WARNING: .*0\.yaml:4: services\.db\.uts: .*up refuses it\n {2}hint/,
   );
   expect(warned.text).toMatch(/0\.yaml:5: services\.web\.image: /);
   const own = "services:\n  db:\n    x-flotilla: {schedule: often, machin: m1}\n";

@@ -37,6 +37,11 @@ export const DIFFERENCES: Record<string, readonly Difference[]> = {
       values: { "addresses of two replicas": "1" },
     },
     {
+      reason:
+        "The only container of a service connects from the address that its name resolves to.",
+      values: { "the server sees the address of its client": "0 (exit 1)" },
+    },
+    {
       reason: "A container has one address on all of its networks.",
       values: { "interfaces on two networks": "eth0" },
     },
