@@ -3,9 +3,13 @@ import type {
   DeploymentLine,
   DeploymentPlan,
   DeploymentRequest,
+  KilledContainer,
+  KillRequest,
   PostPreparation,
   PutDeployment,
+  PutTurn,
   SubmittedDeployment,
+  Turn,
 } from "./api/deployments.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
@@ -16,6 +20,8 @@ import { resumed, SILENCE_MS } from "./resumed.js";
 
 /** A submission checks the images of all services before it responds, in milliseconds. */
 const SUBMIT_MS = 600_000;
+/** A request for a turn waits for up to 5 s. */
+const TURN_MS = 15_000;
 
 /** Tells whether a deployment keeps others of its project waiting. */
 export function isActiveDeployment({ phase }: Pick<DeploymentInfo, "phase">): boolean {
@@ -56,6 +62,24 @@ export class DeploymentClient {
   plan(name: string, body: DeploymentRequest, options: CallOptions = {}): Promise<DeploymentPlan> {
     const input = { ...options, parameters: { name }, body };
     return call(this.#connection, "POST /flotilla/v1/deployments/:name/plan", input);
+  }
+
+  /** Sends a signal to a project's containers, even during a deployment. */
+  kill(name: string, body: KillRequest, options: CallOptions = {}): Promise<KilledContainer[]> {
+    const input = { ...options, parameters: { name }, body, timeoutMs: SUBMIT_MS };
+    return call(this.#connection, "POST /flotilla/v1/deployments/:name/kill", input);
+  }
+
+  /** Takes a place in a project's queue. Repeat it within 30 s, until `id` is reserved or submitted. */
+  awaitTurn(name: string, id: string, body: PutTurn, options: CallOptions = {}): Promise<Turn> {
+    const input = { ...options, parameters: { name, id }, body, timeoutMs: TURN_MS };
+    return call(this.#connection, "PUT /flotilla/v1/deployments/:name/:id/turn", input);
+  }
+
+  /** Gives up a place in a project's queue. */
+  async leaveQueue(name: string, id: string, options: CallOptions = {}): Promise<void> {
+    const input = { ...options, parameters: { name, id } };
+    await call(this.#connection, "DELETE /flotilla/v1/deployments/:name/:id/turn", input);
   }
 
   /** Reserves a project while the caller builds and uploads. Repeat it within 30 s until the start. */

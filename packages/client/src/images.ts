@@ -187,11 +187,11 @@ export class ImageClient {
   async #follow<T, E>(
     route: Route,
     input: Pick<Request, "body" | "upload"> & { parameters?: Record<string, string> },
-    { signal, onProgress, project }: ProgressOptions<E> & ProjectImageQuery = {},
+    { signal, onProgress, project, deployment }: ProgressOptions<E> & ProjectImageQuery = {},
   ): Promise<T> {
     const { parameters, ...content } = input;
     const method = route.slice(0, route.indexOf(" "));
-    const path = pathOf(route, parameters, { project });
+    const path = pathOf(route, parameters, { project, deployment });
     const response = await this.#connection.open({ method, path, signal, ...content });
     return readOutcome(response, onProgress);
   }

@@ -68,6 +68,11 @@ export class TestDocker implements AsyncDisposable {
     return `#!/bin/sh\nexec ${quoted(enter)} --wdns="$PWD" env ${env} docker "$@"\n`;
   }
 
+  /** Kills the daemon and its containers, and starts the daemon again. */
+  reboot(): Promise<void> {
+    return this.#engine.reboot();
+  }
+
   /** Runs `docker` with these arguments, whatever its exit status. */
   async attempt(args: readonly string[], options: DockerOptions = {}): Promise<DockerResult> {
     const { enter, environment, socket } = this.#engine;

@@ -131,6 +131,19 @@ export class TestEngine implements AsyncDisposable {
     }
   }
 
+  /** Kills the engine and its containers, as a power loss does, and starts the engine again. */
+  async reboot(): Promise<void> {
+    const running = (await this.call("GET", "/containers/json")) as { Id: string }[];
+    const details = await Promise.all(
+      running.map(({ Id }) => this.call("GET", `/containers/${Id}/json`)),
+    );
+    await this.kill();
+    for (const { State } of details as { State: { Pid: number } }[]) {
+      if (State.Pid > 0) attempt(() => process.kill(State.Pid, "SIGKILL"));
+    }
+    await this.resume();
+  }
+
   /** Starts the process that serves the API, unless it runs. */
   async resume(): Promise<void> {
     if (this.#process !== undefined) return;

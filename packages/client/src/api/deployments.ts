@@ -38,8 +38,10 @@ export interface WantedService {
   readonly scaled?: boolean;
   /** The services after whose update or restart this one is restarted. */
   readonly restartsAfter?: readonly string[];
-  /** `always` replaces containers that are unchanged. `never` keeps those that differ. */
+  /** `always` replaces containers that are unchanged. `never` keeps those that differ, and refuses to add to them. */
   readonly recreate?: "always" | "never";
+  /** Runs a job again that has completed. Managers need the capability `deployment-queue`. */
+  readonly rerun?: boolean;
 }
 
 /** Creates and updates services. */
@@ -75,7 +77,7 @@ export interface RollbackRequest {
   readonly action: "rollback";
   /**
    * Default: the newest revision that differs from the deployed state, and has not failed or been
-   * cancelled. With `data`, the previous revision.
+   * cancelled. After an `up` that did not succeed, it need not differ. With `data`, the previous revision.
    */
   readonly revision?: number;
   /** Also restores the revision's checkpoint. The replaced data becomes a checkpoint too. */
@@ -106,8 +108,61 @@ export interface DownRequest {
   readonly keys?: boolean;
 }
 
+/** Removes stopped containers. The plan warns of those that are kept because others need them. */
+export interface RemoveRequest {
+  readonly action: "rm";
+  /** Default: all. */
+  readonly services?: readonly string[];
+  /** Only these of their containers. Default: all. */
+  readonly units?: readonly string[];
+  /** Also delete their anonymous volumes. */
+  readonly volumes?: boolean;
+}
+
 /** A change of a project. */
-export type DeploymentRequest = UpRequest | RollbackRequest | LifecycleRequest | DownRequest;
+export type DeploymentRequest =
+  | UpRequest
+  | RollbackRequest
+  | LifecycleRequest
+  | DownRequest
+  | RemoveRequest;
+
+/** Sends a signal to containers. */
+export interface KillRequest {
+  /** Default: all. */
+  readonly services?: readonly string[];
+  /** Such as `SIGHUP`. With `SIGKILL`, the containers are stopped too. */
+  readonly signal: string;
+}
+
+/** The effect of a {@link KillRequest} on one container. */
+export interface KilledContainer {
+  /** Such as `web-2`. */
+  readonly name: string;
+  readonly unit: string;
+  /** The ID of its machine. */
+  readonly machine?: string;
+  /** It had a process, which got the signal. */
+  readonly isSignalled: boolean;
+  /** It stays stopped. A job that is being updated is rolled back instead. */
+  readonly isStopped: boolean;
+}
+
+/** Takes a place in a project's queue. */
+export interface PutTurn {
+  /** The time since the command began, in milliseconds. The oldest command goes first. */
+  readonly ageMs: number;
+}
+
+/** A place in a project's queue. */
+export interface Turn {
+  /** The project is free, and accepts no other deployment before this one. */
+  readonly isNext: boolean;
+  /** The number of places before this one. */
+  readonly ahead: number;
+  /** The deployment that has the project. */
+  readonly active?: Pick<DeploymentInfo, "id" | "action" | "author" | "at">;
+}
 
 /** The change of one service. */
 export interface ServicePlan {
@@ -172,6 +227,8 @@ export interface DeploymentPlan {
   readonly containers: readonly PlannedContainer[];
   /** The volumes that are deleted. */
   readonly volumes: readonly string[];
+  /** The ID of the machine on which to create each new volume of a service that is deployed. */
+  readonly homes?: Readonly<Record<string, string>>;
   /** There is nothing to change and nothing to wait for. */
   readonly settled: boolean;
   readonly warnings: readonly string[];
@@ -323,6 +380,16 @@ export interface DeploymentRoutes {
     takes: DeploymentRequest;
     gives: DeploymentPlan;
   };
+  /** Signals containers at once, even during a deployment. */
+  "POST /flotilla/v1/deployments/:name/kill": {
+    role: "deploy";
+    takes: KillRequest;
+    gives: KilledContainer[];
+  };
+  /** Queues the deployment `:id` for 30 s. A repetition renews that, and waits up to 5 s for its turn. */
+  "PUT /flotilla/v1/deployments/:name/:id/turn": { role: "deploy"; takes: PutTurn; gives: Turn };
+  /** Takes the deployment `:id` out of the queue. */
+  "DELETE /flotilla/v1/deployments/:name/:id/turn": { role: "deploy"; gives: null };
   /** Reserves the project for 30 s, or renews that; 409 `deployment-in-progress` if another has it. */
   "POST /flotilla/v1/deployments/:name/:id/prepare": {
     role: "deploy";

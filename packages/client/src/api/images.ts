@@ -207,6 +207,8 @@ export interface DiffQuery {
 export interface ProjectImageQuery {
   /** The project's name. Its builds and pulls do not change what other projects deploy. */
   readonly project?: string;
+  /** The ID of the deployment that has reserved the project. A build or pull ends when that does. */
+  readonly deployment?: string;
 }
 
 /** The images to export. */

@@ -1,7 +1,7 @@
 import type { Client } from "@flotilla/client";
 import { CliError } from "../../errors.js";
 import { destroyUnits } from "./deployed.js";
-import { STOP_MS } from "./kill.js";
+import { STOP_MS } from "./stop-containers.js";
 import type { ClusterPoller } from "./up/cluster-poller.js";
 
 /** Destroys units, and waits until no machine has them or the `others`. */

@@ -47,6 +47,7 @@ export async function down(
     volumes: named = [],
     kept = [],
     foreign = [],
+    spared = new Map<string, string>(),
   } = file ? await projectVolumes(api, file, services) : {};
   for (const volume of foreign) {
     context.warn(`warning: volume ${volume} is kept: project ${project} does not own it`);
@@ -63,6 +64,9 @@ export async function down(
   const isPlanned = (deletesData || dryRun) && (await deploymentsOn(api, project)) !== undefined;
   const plan = isPlanned ? await api.deployments.plan(project, request).catch(ifAbsent) : undefined;
   const volumes = [...new Set([...named, ...(plan?.volumes ?? [])])];
+  const sparedLines = [...spared].flatMap(([name, reason]) =>
+    volumes.includes(name) ? [] : `  volume ${name}: kept, because ${reason}\n`,
+  );
   const { dropsCheckpoints: checkpoints = [] } = plan ?? {};
   const result = {
     ...{ project, services: removed, volumes, kept },
@@ -80,6 +84,7 @@ export async function down(
       ...result.services.map((service) => `  remove ${printable(service)}\n`),
       ...oneOffs.map(({ name }) => `  remove ${printable(name)}\n`),
       ...volumes.map((volume) => `  delete volume ${volume}\n`),
+      ...sparedLines,
       ...checkpoints.map((revision) => `  delete the checkpoint of revision ${revision}\n`),
       ...images.map((image) => `  remove image ${printable(image)}\n`),
       hasKeys ? "  delete the project's keys in the store\n" : "",
@@ -89,6 +94,7 @@ export async function down(
   }
   const deleted = await remove(context, project, request, { services, oneOffs, snapshot });
   for (const volume of deleted) await output.say(`  volume ${volume}: deleted\n`);
+  for (const line of sparedLines) await output.say(line);
   for (const one of checkpoints) await output.say(`  checkpoint of revision ${one}: deleted\n`);
   for (const image of images) {
     await api.images.remove(image).then(
@@ -130,13 +136,6 @@ async function remove(
   const isEmpty = removed.services.length + removed.oneOffs.length === 0 && !request.keys;
   if (isEmpty && !(await api.projects.get(project).catch(ifAbsent))) return [];
   return (await deploy(context, project, request)).plan.volumes;
-}
-
-/** Deletes the secrets and config files that no unit or rollback of the project needs. */
-export async function removeUnusedFiles(context: Context, project: string): Promise<void> {
-  const isOlder = (await deploymentsOn(context.api, project)) === undefined;
-  if (isOlder) await (await olderManagers()).removeUnusedFiles(context.api, project);
-  else await deploy(context, project, { action: "down", services: [] });
 }
 
 function usesStore(service: Service): boolean {

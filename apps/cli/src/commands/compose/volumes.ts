@@ -45,6 +45,8 @@ export interface ProjectVolumes {
   readonly kept: readonly string[];
   /** The declared volumes that the project does not own, which it keeps too. */
   readonly foreign: readonly string[];
+  /** The other volumes that it keeps, each with the reason. */
+  readonly spared: ReadonlyMap<string, string>;
 }
 
 /** Returns the volumes of a project by the cluster's record, except those of inactive profiles. */
@@ -72,8 +74,16 @@ export async function projectVolumes(
     return isOwned === true && stems.includes(stem);
   };
   const [volumes, kept, foreign] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const external = Object.values(project.volumes).flatMap((one) => (one.external ? one.name : []));
+  const spared = new Map<string, string>();
   for (const { name, anonymous, units, state } of all) {
     const isOwned = owns === undefined || owns.volume?.includes(name);
+    const hasOwner = anonymous
+      ? units.some((unit) => owns?.unit?.includes(unit.replace(/(@\d+)?\.service$/, "")))
+      : owns?.volume?.includes(name);
+    if (external.includes(name)) spared.set(name, "it is external");
+    else if (hasOwner && state !== "deleting")
+      spared.set(name, "no active service of the file uses it");
     if (anonymous) {
       if (units.length > 0 && units.every(isOwnUnit)) volumes.add(name);
     } else if (known?.copy) {
@@ -86,7 +96,8 @@ export async function projectVolumes(
       else if (state !== "deleting") foreign.add(name);
     }
   }
-  return { volumes: [...volumes], kept: [...kept], foreign: [...foreign] };
+  for (const name of [...volumes, ...kept]) spared.delete(name);
+  return { volumes: [...volumes], kept: [...kept], foreign: [...foreign], spared };
 }
 
 /** Returns the lines that name the kept volumes of bind mounts and the command that deletes them. */

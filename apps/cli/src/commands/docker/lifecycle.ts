@@ -4,11 +4,11 @@ import { printable } from "../../output/printable.js";
 import { hasProcess, isStopped } from "../compose/containers.js";
 import { selectDeployed, timerOf } from "../compose/deployed.js";
 import { destroyAndWait } from "../compose/destroy.js";
-import { stopContainers } from "../compose/kill.js";
-import { removable, removeContainers } from "../compose/rm.js";
+import { planRemoval } from "../compose/rm.js";
 import { startContainers } from "../compose/start-containers.js";
 import { timeoutOption } from "../compose/stop.js";
-import { ClusterPoller, readSnapshot } from "../compose/up/cluster-poller.js";
+import { stopContainers } from "../compose/stop-containers.js";
+import { ClusterPoller } from "../compose/up/cluster-poller.js";
 import { removeAnonymousVolumes } from "../images/one-off.js";
 import { type DockerContainer, findContainer, getContainer, listContainers } from "./names.js";
 import { forEach, muted, type Verb } from "./shared.js";
@@ -143,11 +143,10 @@ export async function removeOneOffs(
 async function removeReplicas(context: Context, all: Containers, volumes: boolean): Promise<void> {
   const left = new Set(all.flatMap(({ unit }) => (unit.compose ? unit.name : [])));
   for (const project of new Set(all.flatMap(({ unit }) => unit.compose?.project ?? []))) {
-    const snapshot = await readSnapshot(context.api);
-    const targets = { project, snapshot, services: selectDeployed(snapshot.units, project, []) };
-    const free = await removable(context, targets, ({ unit }) => left.has(unit.name));
-    await removeContainers(muted(context), targets, free, volumes);
-    for (const { unit } of free) left.delete(unit.name);
+    const request = { action: "rm", units: [...left], volumes } as const;
+    const { containers, run } = await planRemoval(muted(context), project, request);
+    if (containers.length > 0) await run();
+    for (const { unit } of containers) left.delete(unit);
   }
   const hint = "also name the containers that need it";
   if (left.size > 0) throw new CliError(`cannot remove ${[...left].join(", ")}`, { hint });

@@ -23,12 +23,14 @@ export interface LocalBuild {
   readonly progress: Pick<TransferProgress, "count" | "onProgress">;
   /** The Compose project that builds the image. */
   readonly project?: string | undefined;
+  /** The deployment that the image is for. */
+  readonly reservation?: { readonly deployment: string; readonly signal: AbortSignal } | undefined;
 }
 
 /** Builds an image, and sends only the files that have changed since the last build of its context. */
 export async function sendBuild(api: Client, build: LocalBuild): Promise<ImageInfo[]> {
-  const { body, source, environment, progress, project } = build;
-  const options = { onProgress: progress.onProgress, ...(project && { project }) };
+  const { body, source, environment, progress, project, reservation } = build;
+  const options = { onProgress: progress.onProgress, ...(project && { project }), ...reservation };
   const send = (request: PostBuild, tar: AsyncIterable<Uint8Array>): Promise<ImageInfo[]> =>
     api.images.build(request, progress.count("sending the context", tar), options);
   const file = recordPath(source, environment);

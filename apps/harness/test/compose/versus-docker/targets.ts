@@ -17,50 +17,82 @@ export type Place = "machine" | "client" | "limited";
 /** These call the programs of `flotilla docker link`. In the others, `docker` is `flotilla` itself. */
 export const PLAIN_SCRIPTS = ["plain", "restore"];
 
-/** Reports each command that fails outside of `see`, and removes the project at the end. */
+/** Reports each command that fails outside of `see`. The project stays as it is, for the reboot. */
 const PRELUDE = `set -E
 trap 'echo "@ failed in line $LINENO => \${BASH_COMMAND%%[[:cntrl:]]*}"' ERR
-trap 'docker compose --profile "*" down -v >&2' EXIT
 . "$0"`;
+
+/** A container, as `docker ps -a` and `docker logs` show it. */
+export interface Listed {
+  readonly isRunning: boolean;
+  /** It belongs to a Compose service. */
+  readonly isService: boolean;
+  readonly logLines: number;
+}
+
+const LISTING = `docker ps -a --format '{{.Names}} {{.State}} {{.Label "com.docker.compose.oneoff"}}' |
+  while read -r name state oneoff; do
+    lines=0; [ "$state" = running ] || lines=$(docker logs "$name" 2>&1 </dev/null | wc -l)
+    echo "$name $state $lines $oneoff"
+  done`;
 
 /** A place to run scripts, in which the command `docker` is Docker's or Flotilla's. */
 export class Target implements AsyncDisposable {
   readonly #root = mkdtempSync(join(tmpdir(), "flotilla-versus-"));
   /** Has the commands of the scripts, and is the build context of their image. */
   readonly #bin = join(this.#root, "bin");
-  readonly #enter: readonly string[];
+  readonly #enter: () => readonly string[];
   readonly #backend: AsyncDisposable;
+  /** Cuts the power of all machines, and waits until the daemons are up again. */
+  readonly reboot: () => Promise<void>;
   #variables: readonly string[] = [];
   /** Returns further variables for the script of a project. */
   #prepare = async (_project: string): Promise<string[]> => [];
 
-  private constructor(backend: AsyncDisposable, enter: readonly string[]) {
+  private constructor(
+    backend: AsyncDisposable,
+    enter: () => readonly string[],
+    reboot: () => Promise<void>,
+  ) {
     this.#backend = backend;
     this.#enter = enter;
+    this.reboot = reboot;
     cpSync(join(import.meta.dirname, "image"), this.#bin, { recursive: true });
     cpSync("/bin/busybox", join(this.#bin, "busybox"));
   }
 
   static async docker(): Promise<Target> {
     const docker = await TestDocker.start();
-    const target = new Target(docker, docker.host.enter);
+    const target = new Target(
+      docker,
+      () => docker.host.enter,
+      () => docker.reboot(),
+    );
     writeFileSync(join(target.#bin, "docker"), docker.script, { mode: 0o755 });
     return target;
   }
 
   /** Scripts run on the only machine of a cluster, or on another computer that controls three. */
   static async flotilla(place: Place): Promise<Target> {
-    const cluster = await startNetworkCluster({
-      machines: place === "machine" ? 1 : 3,
-      // The machines share this host's files, except for those that they unpack.
-      prepare: (machine) => machine.exec("mount", "-t", "tmpfs", "cache", "/var/cache"),
-    });
+    // The machines share this host's files, except for those that they unpack.
+    const prepare = (machine) => machine.exec("mount", "-t", "tmpfs", "cache", "/var/cache");
+    const cluster = await startNetworkCluster({ machines: place === "machine" ? 1 : 3, prepare });
+    async function reboot(): Promise<void> {
+      await cluster.powerOff();
+      for (const machine of cluster.machines) {
+        await machine.host.reset();
+        await machine.boot();
+        await prepare(machine);
+        machine.start();
+      }
+      await Promise.all(cluster.machines.map((machine) => machine.printed(/node is up/)));
+    }
     const [first] = cluster.machines;
     const [enter, variable] =
       place === "machine"
-        ? [first.enter, `FLOTILLA_ENDPOINT=unix://${first.data}/api.sock`]
-        : [cluster.client.enter, `XDG_CONFIG_HOME=${first.env["XDG_CONFIG_HOME"]}`];
-    const target = new Target(cluster, enter);
+        ? [() => first.enter, `FLOTILLA_ENDPOINT=unix://${first.data}/api.sock`]
+        : [() => cluster.client.enter, `XDG_CONFIG_HOME=${first.env["XDG_CONFIG_HOME"]}`];
+    const target = new Target(cluster, enter, reboot);
     target.#variables = [variable];
     const script = `#!/bin/sh\nexec ${process.execPath} ${FLOTILLA} "$@"\n`;
     writeFileSync(join(target.#bin, "docker"), script, { mode: 0o755 });
@@ -105,6 +137,26 @@ export class Target implements AsyncDisposable {
     return { seen: { ...seen, "exit code": `${code}` }, log: stderr };
   }
 
+  /** Runs plain `docker` commands, which must succeed. Returns their output. */
+  async docker(commands: string): Promise<string> {
+    const script = `set -eo pipefail; PATH=${this.#root}/linked:$PATH; ${commands}`;
+    const { code, stdout, stderr } = await this.#run(this.#root, [script]);
+    expect(code, stderr).toBe(0);
+    return stdout;
+  }
+
+  /** Lists the containers of all projects, by name. */
+  async containers(): Promise<Map<string, Listed>> {
+    const rows = (await this.docker(LISTING)).trim().split("\n");
+    return new Map(
+      rows.map((row) => {
+        const [name, state, lines, oneOff] = row.split(" ");
+        const isService = oneOff === "False";
+        return [name, { isRunning: state === "running", isService, logLines: Number(lines) }];
+      }),
+    );
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#backend[Symbol.asyncDispose]();
     rmSync(this.#root, { recursive: true, force: true });
@@ -116,7 +168,7 @@ export class Target implements AsyncDisposable {
   }
 
   #run(directory: string, script: readonly string[], further: readonly string[] = []) {
-    const [command, ...enter] = this.#enter;
+    const [command, ...enter] = this.#enter();
     const variables = [
       `PATH=${this.#bin}:/usr/sbin:/usr/bin:/sbin:/bin`,
       `HOME=${this.#root}`,

@@ -17,14 +17,17 @@ export function stateFindings(
     const time = since === undefined ? "" : ` since ${utc(since)}`;
     const isManager = view.records.member.get(id)?.value.role === "manager";
     const isOutside = isManager && !store.members.some((member) => member.name === name);
-    const removal =
-      data.on(id).length > 0 ? `--force ${name}, which gives up the data there` : name;
+    const stored = data.on(id);
+    const removal = stored.length > 0 ? `--force ${name}, which gives up the data there` : name;
+    const restore = stored.some(({ isUnused }) => !isUnused)
+      ? "first restore its data on another machine, as the hint of each waiting unit says. Then "
+      : "";
     return {
       severity: "warning",
       code: "machine-down",
       where: name,
       what: `is down${time}${isOutside ? "; it is a manager, but not a member of the store" : ""}`,
-      hint: `start flotillad there. If the machine is lost, run flotilla machine remove ${removal}`,
+      hint: `start flotillad there. If the machine is lost, ${restore}run flotilla machine remove ${removal}`,
       explains: displacedBy(view, id).map((where) => ({ codes: ["unit-unplaced"], where })),
     };
   });

@@ -19,6 +19,8 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "GET /flotilla/v1/units/:name/processes",
   "POST /flotilla/v1/deployments/:name/plan",
   "POST /flotilla/v1/deployments/:name/:id/prepare",
+  "PUT /flotilla/v1/deployments/:name/:id/turn",
+  "DELETE /flotilla/v1/deployments/:name/:id/turn",
   "POST /flotilla/v1/path-identity",
   "POST /flotilla/v1/plan",
   "POST /flotilla/v1/projects/:name/check",
@@ -35,12 +37,13 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "POST /flotilla/v1/units/:name/input": "attach",
   "POST /flotilla/v1/units/:name/port": "port-forward",
   "POST /flotilla/v1/images/build": "build",
+  "POST /flotilla/v1/deployments/:name/kill": "kill",
   "POST /flotilla/v1/projects/:name/deployments": "up",
   "POST /flotilla/v1/projects/:name/rollback": "rollback",
   [JOIN_ROUTE]: "join",
 } satisfies Partial<Record<Route | typeof JOIN_ROUTE, string>>;
 
-const DEPLOYMENT_ACTIONS = ["up", "rollback", "down", "start", "stop", "restart"];
+const DEPLOYMENT_ACTIONS = ["up", "rollback", "down", "start", "stop", "restart", "rm"];
 
 const VERBS: Readonly<Partial<Record<string, string>>> = {
   GET: "get",

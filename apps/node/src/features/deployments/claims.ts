@@ -83,7 +83,7 @@ export function claimsOfProgram(
     targets.flatMap((one) => (one.inPlace ? [] : one.name)),
   );
   const operations: Claims["operations"] = [];
-  if ((action !== "stop" && action !== "down") || removed.length > 0) {
+  if (!/^(stop|down|rm)$/.test(action) || removed.length > 0) {
     operations.push({
       type: (own.some(({ targets }) => targets)
         ? "data-rollback"

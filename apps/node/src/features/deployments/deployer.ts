@@ -26,6 +26,7 @@ import { rollbackTarget } from "./rollback-target.js";
 import { settingsAfter } from "./service-settings.js";
 import { afterStopping, type Request, type Submission, type UnattendedUp } from "./unattended.js";
 import { vindicateRevision } from "./vindicate.js";
+import { newVolumeHomes } from "./volume-homes.js";
 
 /** The parts of the daemon that {@link Deployer} uses. */
 export interface DeployerOptions
@@ -176,7 +177,9 @@ export class Deployer {
     const state: ProjectState = {
       project,
       units: reader.units(project, { isLimited: caller.project !== undefined }),
-      volumes: request.action === "down" ? ownedVolumes(project, this.#options) : new Map(),
+      volumes: /^(down|rm)$/.test(request.action)
+        ? ownedVolumes(project, this.#options)
+        : new Map(),
       digestOf: (reference) =>
         chosenDigest(images, reference) ?? digestOf(reference, caller, scope),
       boundsOf: (template) => view.records.autoscaler.get(template)?.value.policy,
@@ -193,12 +196,22 @@ export class Deployer {
     const steps = planDeployment(request, afterStopping(given, state));
     const planned = await withData(steps, { given, request }, state, this.#options);
     const program = withCopy(planned, copy, this.#options);
+    const isUp = given.action === "up";
+    const isAwaited = isUp && (given.until ?? "ready") === "ready";
+    const homes = isUp ? newVolumeHomes(program, this.#options) : {};
+    const plan = {
+      ...program.plan,
+      warnings: [...warnings, ...steps.plan.warnings],
+      ...(isUp &&
+        this.#options.deployments.needsSubmission(project, isAwaited) && { settled: false }),
+      ...(Object.keys(homes).length > 0 && { homes }),
+    };
     return this.#routes.review({
       request,
       state,
       caller,
       copy,
-      program: { ...program, plan: { ...program.plan, warnings } },
+      program: { ...program, plan },
     });
   }
 
@@ -233,6 +246,7 @@ export class Deployer {
         !!program.plan.restoresData ||
         services.some(({ action }) => action !== "none" && action !== "start"));
     if (request.action === "down") await keepLastFiles(project, request, this.#options);
+    if (request.action === "rm") await keepLastFiles(project, { action: "down" }, this.#options);
     if (candidate.copy) await saveCopy(project, candidate.copy, this.#options);
     if (isRevision && request.action === "up" && caller.project === undefined) {
       await writer.declare(project, request);

@@ -5,6 +5,7 @@ import { encodeRecord } from "../../state/records.js";
 import { deleteOp, noneUnder, putOp, unchanged } from "../../state/registry.js";
 import type { FeatureContext } from "../feature.js";
 import type { Program } from "./program.js";
+import { DeploymentQueue } from "./queue.js";
 import type { DeploymentRecord } from "./records.js";
 
 /** A deployment as the view has it. */
@@ -33,9 +34,15 @@ const PART_BYTES = 256 * 1024;
 
 /** The deployments of projects. At most one of each project is active. */
 export class DeploymentLog {
+  readonly queue: DeploymentQueue;
   readonly #options: Pick<FeatureContext, "store" | "keys" | "view">;
 
-  constructor(options: Pick<FeatureContext, "store" | "keys" | "view">) {
+  /** `now` returns milliseconds since the epoch. */
+  constructor(
+    options: Pick<FeatureContext, "store" | "keys" | "view">,
+    now: () => number = () => Date.now(),
+  ) {
+    this.queue = new DeploymentQueue(options, now);
     this.#options = options;
   }
 
@@ -65,6 +72,33 @@ export class DeploymentLog {
     });
   }
 
+  /** Returns the latest `up` if it has not succeeded, and no rollback has since. */
+  failedUp(project: string): DeploymentRecord | undefined {
+    const { record } =
+      this.list(project).findLast(
+        ({ record: { action, phase } }) =>
+          action === "up" || (action === "rollback" && phase === "done"),
+      ) ?? {};
+    return record?.phase === "done" ? undefined : record;
+  }
+
+  /**
+   * Tells whether an `up` must be submitted even if it changes nothing. One that is ahead of it could
+   * still change the project, or it is to confirm the state that an earlier one has left.
+   */
+  needsSubmission(project: string, isAwaited: boolean): boolean {
+    const failed = isAwaited ? this.failedUp(project) : undefined;
+    return this.queue.list(project).length > 0 || (!!failed && !isActiveDeployment(failed));
+  }
+
+  /** Throws NodeError if a deployment has ended, so that work for it must change nothing. */
+  refuseEnded(project: string, id: string): void {
+    const { record } = this.find(project, id) ?? {};
+    if (record === undefined || isActiveDeployment(record)) return;
+    const message = `the ${record.action} of project ${project} was cancelled`;
+    throw new NodeError("project-conflict", record.failure?.message ?? message);
+  }
+
   /** Creates a deployment, unless it exists. Throws `deployment-in-progress` if another is in the way. */
   async reserve(
     project: string,
@@ -82,12 +116,16 @@ export class DeploymentLog {
       if ((isActive && last.id !== cancels) || (after ?? last?.id ?? "") !== (last?.id ?? "")) {
         throw inProgress(project, last);
       }
+      // A rollback that cancels a deployment takes its place.
+      const [next = id] = isActive ? [] : this.queue.list(project);
+      if (next !== id) throw inProgress(project, undefined);
       const range = noneUnder(keys.of("deployment", `${project}/`));
       const { revision } = await store.txn({
         compare: [{ ...range, target: "mod", result: "less", revision: view.revision + 1 }],
         success: [
           this.putOp(keys.of("deployment", `${project}/${id}`), record),
           ...(isActive ? [this.putOp(last.key, { ...last.record, phase: "cancelled" })] : []),
+          ...this.queue.deletions(project, id),
           ...all.slice(0, 1 - KEPT).flatMap((old) => this.deletions(old)),
         ],
       });

@@ -26,6 +26,7 @@ import { deploymentLeftovers } from "./leftovers.js";
 import { describeDeployment } from "./progress.js";
 import { ProjectReader } from "./project-reader.js";
 import { holdController } from "./protection/route-guard.js";
+import { QUEUE_CAPABILITY, QUEUE_KINDS } from "./queue.js";
 import { DEPLOYMENT_KINDS, DEPLOYMENTS_CAPABILITY } from "./records.js";
 import { deploymentRoutes } from "./routes.js";
 
@@ -53,7 +54,7 @@ interface Needs extends Readonly<Record<string, Feature>> {
 /** Deployments: one planner and one controller for every change of a Compose project. */
 export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
   name: "deployments",
-  kinds: DEPLOYMENT_KINDS,
+  kinds: { ...DEPLOYMENT_KINDS, ...QUEUE_KINDS },
   constraint: deploymentClaims,
   needs: {
     containerStore: containerStoreFeature,
@@ -81,12 +82,15 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
   const { coordinator, ...checkpoints } = openCheckpoints(parts, needs);
   const deployer: Deployments["deployer"] = (resolvers) =>
     new Deployer({ ...parts, resolvers, digestOf: needs.images.digestOf });
+  needs.images.reservations.push((project, id) => parts.deployments.refuseEnded(project, id));
   leftovers.push(copyGrants(parts));
   leftovers.push(lastFilesLeftovers({ ...parts, vault: needs.secrets.vault }));
   leftovers.push(deploymentLeftovers(context, parts.deployments));
   return {
     ...checkpoints,
-    capabilities: context.member.isWorker ? [] : [DEPLOYMENTS_CAPABILITY, COPIES_CAPABILITY],
+    capabilities: context.member.isWorker
+      ? []
+      : [DEPLOYMENTS_CAPABILITY, QUEUE_CAPABILITY, COPIES_CAPABILITY],
     resolver: copyResolver(parts),
     list: (project) =>
       parts.deployments.list(project).map((one) => describeDeployment(one, context)),

@@ -14,6 +14,7 @@ import {
   versionOf,
 } from "../projects/index.js";
 import { currentVersion } from "../secrets/index.js";
+import type { DeploymentLog } from "./deployment-log.js";
 import { tagsIn } from "./image-tags.js";
 import { isTimer } from "./names.js";
 import type { Target } from "./plan/plan-up.js";
@@ -23,7 +24,10 @@ import type { RestoredService } from "./plan/wanted.js";
 /** The parts of the daemon that {@link rollbackTarget} uses. */
 export interface RollbackOptions
   extends Pick<FeatureContext, "view" | "models">,
-    Pick<Projects, "ownership" | "revisions"> {}
+    Pick<Projects, "ownership" | "revisions"> {
+  /** Needed only to choose the default revision. */
+  readonly deployments?: Pick<DeploymentLog, "failedUp">;
+}
 
 /**
  * Reads a revision as the services to deploy. Throws NodeError if it cannot be restored. With
@@ -37,7 +41,7 @@ export async function rollbackTarget(
 ): Promise<Target & { readonly images: TagDigests }> {
   const stored = await options.revisions.known(project);
   const deployed = deployedGroups(project, options);
-  const revision = choose(stored, deployed, number, options);
+  const revision = choose(project, stored, deployed, number, options);
   if (revision === undefined) {
     const problem = number === undefined ? "no earlier revision" : `no revision ${number}`;
     throw new NodeError("project-conflict", `project ${project} has ${problem}`, {
@@ -76,21 +80,24 @@ export async function rollbackTarget(
 }
 
 function choose(
+  project: string,
   stored: readonly StoredRevision[],
   deployed: readonly UnitGroup[],
   number: number | undefined,
-  { view }: RollbackOptions,
+  { view, deployments }: RollbackOptions,
 ): StoredRevision | undefined {
   const hasFailed = ({ name, content }: UnitGroup): boolean => {
     const { phase = "", hash = "", contents = {} } = view.rollouts.get(name)?.value ?? {};
     const isRejected = ["failed", "reverting", "reverted"].includes(phase);
     return isRejected && versionOf(contents[hash] ?? "") === versionOf(content);
   };
-  return stored.findLast(({ revision, groups, outcome }) =>
-    number === undefined
-      ? !outcome && changedServices(deployed, groups).length > 0 && !groups.some(hasFailed)
-      : revision === number,
-  );
+  if (number !== undefined) return stored.find(({ revision }) => revision === number);
+  const worked = stored.filter(({ groups, outcome }) => !outcome && !groups.some(hasFailed));
+  // A failed `up` may have changed nothing, or undone its changes. The version before it is the goal.
+  const failed = deployments?.failedUp(project);
+  return failed === undefined
+    ? worked.findLast(({ groups }) => changedServices(deployed, groups).length > 0)
+    : worked.findLast(({ revision }) => revision < (failed.revision ?? Infinity));
 }
 
 function restored(

@@ -1,6 +1,11 @@
 import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
-import { type DeploymentInfo, isActiveDeployment, type ProjectRollback } from "@flotilla/client";
+import {
+  type DeploymentInfo,
+  isActiveDeployment,
+  type ProjectRollback,
+  type Turn,
+} from "@flotilla/client";
 import { liveManagers } from "../../api/auth/managers.js";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
@@ -12,10 +17,18 @@ import { nameOf } from "../projects/index.js";
 import { waitUntil } from "../volumes/index.js";
 import { Deployer, type DeployerOptions, type Submitted } from "./deployer.js";
 import type { StoredDeployment } from "./deployment-log.js";
+import { type KillOptions, killContainers } from "./kill.js";
 import { isWrite } from "./program.js";
 import { describeDeployment } from "./progress.js";
 import { DEPLOYMENTS_CAPABILITY } from "./records.js";
-import { PreparationSchema, RequestSchema, RollbackSchema, SubmissionSchema } from "./schemas.js";
+import {
+  KillSchema,
+  PreparationSchema,
+  RequestSchema,
+  RollbackSchema,
+  SubmissionSchema,
+  TurnSchema,
+} from "./schemas.js";
 
 /** Workers do not follow the records of deployments. */
 const MANAGER = { manager: true };
@@ -26,7 +39,7 @@ const KEEPALIVE_MS = 5_000;
 const ROLLBACK_MS = 540_000;
 
 /** Adds the routes that plan, submit, follow and cancel deployments. */
-export function deploymentRoutes(router: Router, options: DeployerOptions): void {
+export function deploymentRoutes(router: Router, options: DeployerOptions & KillOptions): void {
   const { view, deployments } = options;
   const deployer = new Deployer(options);
   const info = (stored: StoredDeployment): DeploymentInfo => describeDeployment(stored, options);
@@ -43,6 +56,22 @@ export function deploymentRoutes(router: Router, options: DeployerOptions): void
     .on("POST /flotilla/v1/deployments/:name/plan", async (call) => {
       const request = checked(RequestSchema, await readJson(call.request));
       sendJson(call.response, 200, await deployer.plan(nameOf(call), request, call.caller));
+    })
+    .on("POST /flotilla/v1/deployments/:name/kill", async (call) => {
+      const request = checked(KillSchema, await readJson(call.request));
+      sendJson(
+        call.response,
+        200,
+        await killContainers(nameOf(call), request, call.caller, options),
+      );
+    })
+    .on("PUT /flotilla/v1/deployments/:name/:id/turn", async (call) => {
+      const { ageMs } = checked(TurnSchema, await readJson(call.request));
+      sendJson(call.response, 200, await awaitTurn(call, ageMs, options));
+    })
+    .on("DELETE /flotilla/v1/deployments/:name/:id/turn", async (call) => {
+      await deployments.queue.leave(nameOf(call), idOf(call));
+      sendJson(call.response, 200, null);
     })
     .on("POST /flotilla/v1/deployments/:name/:id/prepare", async (call) => {
       const body = checked(PreparationSchema, await readJson(call.request));
@@ -102,6 +131,26 @@ function refuseOlder(machines: readonly string[], { view }: DeployerOptions): vo
   throw new NodeError("not-found", `the flotillad of ${older.name} cannot run deployments`, {
     hint: `update it, or send the request to ${older.name}`,
   });
+}
+
+/** Takes or renews a place in the queue. A renewal responds once it is next, or after a few seconds. */
+async function awaitTurn(call: Call, ageMs: number, options: DeployerOptions): Promise<Turn> {
+  const { view, deployments } = options;
+  const [project, id] = [nameOf(call), idOf(call)];
+  await view.refresh();
+  if (deployments.find(project, id) !== undefined) return { isNext: true, ahead: 0 };
+  const isRenewal = deployments.queue.list(project).includes(id);
+  await deployments.queue.join(project, id, ageMs);
+  const turn = (): Turn => {
+    const ahead = Math.max(0, deployments.queue.list(project).indexOf(id));
+    const other = deployments.list(project).find(({ record }) => isActiveDeployment(record));
+    if (other === undefined) return { isNext: ahead === 0, ahead };
+    const { action, author, at } = other.record;
+    return { isNext: false, ahead, active: { id: other.id, action, author, at } };
+  };
+  const signal = limited(call.signal, KEEPALIVE_MS);
+  if (isRenewal) await waitUntil(view, signal, () => turn().isNext).catch(() => undefined);
+  return turn();
 }
 
 /** Another manager may have accepted the deployment a moment ago. */

@@ -1,6 +1,12 @@
-import type { DeploymentRequest, PostPreparation, PutDeployment } from "@flotilla/client";
+import type {
+  DeploymentRequest,
+  KillRequest,
+  PostPreparation,
+  PutDeployment,
+  PutTurn,
+} from "@flotilla/client";
 import { PROJECT_RESOURCE_KINDS } from "@flotilla/client";
-import { isValidUnitName } from "@flotilla/units";
+import { isValidUnitName, parseSignal } from "@flotilla/units";
 import * as v from "valibot";
 
 const SERVICES_MAX = 500;
@@ -38,6 +44,7 @@ const Service = v.strictObject({
   scaled: flag,
   restartsAfter: optional(names),
   recreate: optional(v.picklist(["always", "never"])),
+  rerun: flag,
 });
 
 /** The body of the released rollback route. */
@@ -93,7 +100,25 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     volumes: optional(names),
     keys: flag,
   }),
+  v.strictObject({
+    action: v.literal("rm"),
+    services: optional(names),
+    units: optional(names),
+    volumes: flag,
+  }),
 ]);
+
+/** The body that sends a signal. */
+export const KillSchema: v.GenericSchema<unknown, KillRequest> = v.strictObject({
+  services: optional(names),
+  signal: v.pipe(
+    v.string(),
+    v.check((name) => parseSignal(name) === name, "must be a signal such as SIGTERM"),
+  ),
+});
+
+/** The body that takes a place in the queue. */
+export const TurnSchema: v.GenericSchema<unknown, PutTurn> = v.strictObject({ ageMs: count(0) });
 
 /** The body that reserves a project. */
 export const PreparationSchema: v.GenericSchema<unknown, PostPreparation> = v.strictObject({

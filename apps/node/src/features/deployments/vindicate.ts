@@ -1,6 +1,28 @@
-import { deployedGroups, versionOf } from "../projects/index.js";
+import { changedServices, deployedGroups, versionOf } from "../projects/index.js";
 import type { DeployerOptions } from "./deployer.js";
 import { hasStatus, type ProjectState } from "./plan/project-state.js";
+import type { Program } from "./program.js";
+
+/** An `up` that has succeeded removes the mark of the failed or cancelled revision that it completes. */
+export async function confirmRevision(
+  project: string,
+  { tasks }: Program,
+  options: Pick<DeployerOptions, "revisions" | "view" | "models" | "ownership">,
+): Promise<void> {
+  const last = (await options.revisions.stored(project)).at(-1);
+  if (last?.outcome === undefined) return;
+  const isReady = (service: string): boolean =>
+    tasks.some(
+      (task) =>
+        task.service === service &&
+        task.steps.some((step) => step.type === "await" && step.until === "ready"),
+    );
+  const changed = last.groups.filter(({ service }) => last.changed.includes(service));
+  const isSame = changedServices(deployedGroups(project, options), last.groups).length === 0;
+  if (isSame && changed.every(({ service }) => isReady(service))) {
+    await options.revisions.vindicate(project, last);
+  }
+}
 
 /**
  * A deployment that timed out or was cancelled may have reached its goal later. Its revision then loses
@@ -23,8 +45,10 @@ export async function vindicateRevision(
   );
   const isScheduled = (service: string): boolean =>
     units.some((one) => one.service === service && one.role === "timer");
+  // The other services say nothing about this revision.
   const isUp = units
+    .filter(({ service }) => last.changed.includes(service))
     .filter(({ role, service }) => role === "container" && !isScheduled(service))
-    .every((unit) => hasStatus(unit, "healthy", "running", "completed"));
+    .every((unit) => hasStatus(unit, "healthy", "running", "completed", "exited"));
   if (hasFiles && isUp) await revisions.vindicate(project, last);
 }

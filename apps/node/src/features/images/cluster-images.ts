@@ -233,6 +233,8 @@ export class ClusterImages {
   ): Promise<ImageInfo> {
     const { view, catalog, writer, runOn } = this.#options;
     const { digest } = image;
+    // The deployment that asked for the image may have been cancelled.
+    signal?.throwIfAborted();
     await (own ? own.add(image, image.tags) : writer.add(image, image.tags, image.cached, project));
     await runOn(machine, "hold", { digest }, { signal });
     await writer.catchUp();

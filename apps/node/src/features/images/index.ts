@@ -45,6 +45,7 @@ import { containerRoutes } from "./routes/container-routes.js";
 import { controlRoutes } from "./routes/control-routes.js";
 import { imageReadRoutes, imageWriteRoutes } from "./routes/image-routes.js";
 import { askLeaderToPull, imagePeerRoutes, machineRunner } from "./routes/peer-routes.js";
+import type { ReservationCheck } from "./routes/reservation.js";
 import { runRoute } from "./routes/run-route.js";
 import { trustRoutes } from "./routes/trust-routes.js";
 import { type ImageTags, imageTags } from "./tags.js";
@@ -66,6 +67,8 @@ const DEPLOYMENT_RETRY_MS = 2_000;
 export interface Images extends Feature {
   /** Each lists units that may start here at short notice. The machine keeps their images. */
   readonly expectedUnits: (() => readonly string[])[];
+  /** Each ends the builds and pulls of a deployment that has ended. */
+  readonly reservations: ReservationCheck[];
   /** Returns the options of a client for a reference's registry, with the cluster's login and CA. */
   clientOptionsFor(reference: string): Promise<RegistryClientOptions>;
   /** Returns the digest that a reference names for a caller in a project, if the cluster has the image. */
@@ -122,6 +125,7 @@ async function openImages(
   const { commands } = context.directory;
   const log = context.log.child({ part: "images" });
   const expectedUnits: Images["expectedUnits"] = [];
+  const reservations: Images["reservations"] = [];
   const { available, missing, limitations } = await checkContainerSupport({
     oci: context.config["oci-runtime"],
   });
@@ -189,6 +193,7 @@ async function openImages(
 
   return {
     expectedUnits,
+    reservations,
     async clientOptionsFor(reference) {
       const { accessOptions, connectionOptions } = await import("./registry-access.js");
       const access = accessOptions(await logins.for(reference));
@@ -257,7 +262,7 @@ async function openImages(
       buildSettingsRoutes(router, context);
       imagePeerRoutes(router, peer);
       imageReadRoutes(router, { ...parts, cluster, imagesOf });
-      imageWriteRoutes(router, { ...parts, cluster, imagesOf });
+      imageWriteRoutes(router, { ...parts, cluster, imagesOf, reservations });
       containerRoutes(router, { ...parts, cluster });
       controlRoutes(router, { ...base, supervisor, attachments, inEngine });
       trustRoutes(router, parts);

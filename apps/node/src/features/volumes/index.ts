@@ -40,6 +40,7 @@ import { dataHint, wayOut } from "./way-out.js";
 export { allModels, findVolume, listVolumes, unknownVolume } from "./catalog.js";
 export { moveBlockers } from "./claims.js";
 export { attempt, conflict, waitUntil } from "./context.js";
+export { chooseHome } from "./controller/homes.js";
 export { checkTarget, planMove } from "./controller/plan-move.js";
 export { switchWrites } from "./controller/switch-writes.js";
 export { anonymousName, type CopyName, copyKey, idBefore, newCopyId, timeOfId } from "./copies.js";

@@ -1,5 +1,11 @@
 import { stat } from "node:fs/promises";
-import type { CopyRequest, MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
+import type {
+  CopyRequest,
+  DeploymentPlan,
+  MachineInfo,
+  UnitInfo,
+  UnitStateInfo,
+} from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import {
   type BindPlan,
@@ -220,7 +226,10 @@ export class ProjectData {
   /** Creates the new volumes of local paths. If the new services are submitted, the cluster places them. */
   async createVolumes(
     binds: readonly PlannedBind[],
-    { isSubmitted = true }: { readonly isSubmitted?: boolean } = {},
+    {
+      isSubmitted = true,
+      homes = {},
+    }: { readonly isSubmitted?: boolean } & Pick<DeploymentPlan, "homes"> = {},
   ): Promise<void> {
     const { context } = this.#invocation;
     const roots = binds.filter(({ isNew, subpath }) => isNew && subpath === undefined);
@@ -236,7 +245,9 @@ export class ProjectData {
       if (isDefault && (await isMissing(bind.source))) continue;
       if (bind.isShared) await this.#stored.storeKey();
       const group = this.#groupOf(bind.volume);
-      const machine = chosen.get(group) ?? (group && this.#machineFor(group, isSubmitted));
+      const planned = Object.hasOwn(homes, bind.volume) ? homes[bind.volume] : undefined;
+      const machine =
+        chosen.get(group) ?? planned ?? (group && this.#machineFor(group, isSubmitted));
       chosen.set(group, await seedVolume(context, bind, machine));
     }
   }
@@ -272,7 +283,7 @@ export class ProjectData {
     return this.#groups.find(({ volumes }) => volumes.includes(volume));
   }
 
-  /** The cluster chooses for new services. It does not know a deployed service's next file. */
+  /** The choice for `run`, and for managers whose plans have no `homes`. They choose for new services. */
   #machineFor({ homes, current, services }: DataGroup, isSubmitted = true): string | undefined {
     if (homes[0] !== undefined) return homes[0].machine;
     const { machines, deployed } = this.#facts;

@@ -1,4 +1,5 @@
-import type { Client } from "@flotilla/client";
+import { type Client, isActiveDeployment } from "@flotilla/client";
+import { CliError } from "../../../errors.js";
 import { onInterrupt } from "./follow.js";
 
 /** The cluster ends a reservation after 30 s without renewal. */
@@ -6,6 +7,8 @@ const RENEWAL_MS = 5_000;
 
 /** Keeps other deployments of a project waiting while this one builds and uploads. */
 export interface Reservation extends AsyncDisposable {
+  /** Aborts once the reservation is found to be cancelled or expired. */
+  readonly signal: AbortSignal;
   /** The cluster has taken over, so disposal no longer cancels the deployment. */
   handOver(): void;
 }
@@ -20,7 +23,14 @@ export async function reserve(
   await api.deployments.prepare(project, id, { after });
   // If a renewal or the cancellation fails, the reservation expires, which the submission reports.
   const quietly = (call: Promise<unknown>): Promise<unknown> => call.catch(() => undefined);
-  const renewal = setInterval(() => quietly(api.deployments.prepare(project, id)), RENEWAL_MS);
+  const lost = new AbortController();
+  async function renew(): Promise<void> {
+    const deployment = await api.deployments.prepare(project, id);
+    if (isActiveDeployment(deployment)) return;
+    const message = deployment.failure?.message ?? `the up of project ${project} was cancelled`;
+    lost.abort(new CliError(message, { code: deployment.failure?.code ?? "cancelled" }));
+  }
+  const renewal = setInterval(() => quietly(renew()), RENEWAL_MS);
   const cancel = (): Promise<unknown> => quietly(api.deployments.cancel(project, id));
   const interruption = onInterrupt(cancel);
   let isHeld = true;
@@ -30,6 +40,7 @@ export async function reserve(
     interruption[Symbol.dispose]();
   };
   return {
+    signal: lost.signal,
     handOver,
     async [Symbol.asyncDispose]() {
       if (isHeld) await cancel();

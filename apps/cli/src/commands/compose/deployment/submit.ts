@@ -1,20 +1,17 @@
-import { randomUUID } from "node:crypto";
 import {
   type Client,
   ClientError,
   type DeploymentInfo,
   type DeploymentRequest,
-  isActiveDeployment,
   type PutDeployment,
   type SubmittedDeployment,
 } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
-import { printable } from "../../../output/printable.js";
-import { shortTime } from "../../../output/times.js";
 import { ifAbsent } from "../ownership.js";
 import { withRetries } from "../up/cluster-poller.js";
 import { follow } from "./follow.js";
+import { Place } from "./turn.js";
 
 /** Loads the code that changes a project if a manager is too old to run deployments. */
 export function olderManagers(): Promise<typeof import("../older-managers/index.js")> {
@@ -38,14 +35,6 @@ export function isOvertaken(error: unknown): boolean {
   return ClientError.is(error) && error.code === "deployment-in-progress";
 }
 
-/** Waits until a deployment has ended, and says whose it is. */
-export async function waitFor({ api, warn }: Context, other: DeploymentInfo): Promise<void> {
-  const { project, id, action, author, at } = other;
-  warn(printable(`Waiting for the ${action} that ${author} began at ${shortTime(at)}.`));
-  warn(`  hint: flotilla compose -p ${project} cancel stops it`);
-  for await (const _ of api.deployments.follow(project, id));
-}
-
 /** Submits a deployment. The ID makes it safe to repeat the request while the cluster is unavailable. */
 export function submit(
   api: Client,
@@ -64,14 +53,19 @@ export async function submitInTurn(
   expected?: string,
 ): Promise<SubmittedDeployment> {
   const { api } = context;
+  await using place = new Place(context, project);
   for (;;) {
     try {
-      return await submit(api, project, randomUUID(), { request, ...(expected && { expected }) });
+      const submitted = await submit(api, project, place.id, {
+        request,
+        ...(expected && { expected }),
+      });
+      place.used();
+      return submitted;
     } catch (error) {
       if (!isOvertaken(error)) throw error;
     }
-    const other = (await api.deployments.list(project)).find(isActiveDeployment);
-    if (other !== undefined) await waitFor(context, other);
+    await place.wait();
   }
 }
 

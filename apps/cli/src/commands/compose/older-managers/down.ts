@@ -7,7 +7,7 @@ import { readDependencies } from "../dependencies.js";
 import { type DeployedService, isInOthersPod } from "../deployed.js";
 import { destroyAndWait } from "../destroy.js";
 import type { Removed } from "../down.js";
-import { setStopTimeouts } from "../kill.js";
+import { setStopTimeouts } from "../stop-containers.js";
 import { ClusterPoller } from "../up/cluster-poller.js";
 import { inStopOrder } from "./stop-order.js";
 import { removeUnusedFiles } from "./unused-files.js";

@@ -1,7 +1,7 @@
 import type { Context } from "../../../context.js";
 import { containersOf, oneOffsOf, type Targets } from "../containers.js";
 import { readDependencies } from "../dependencies.js";
-import { stopContainers } from "../kill.js";
+import { stopContainers } from "../stop-containers.js";
 import { inStopOrder } from "./stop-order.js";
 import { setTimers } from "./timers.js";
 

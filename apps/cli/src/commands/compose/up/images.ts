@@ -7,7 +7,7 @@ import { printable } from "../../../output/printable.js";
 import { concurrently } from "../../../units/concurrently.js";
 import { implicitBuildArgs, sentContexts } from "../../images/build-inputs.js";
 import { TransferProgress } from "../../images/progress.js";
-import { sendBuild } from "../../images/send-build.js";
+import { type LocalBuild, sendBuild } from "../../images/send-build.js";
 import { credentialsFor } from "../../images/shared.js";
 import type { Invocation } from "../invocation.js";
 
@@ -30,6 +30,7 @@ export interface ImageOptions {
 /** How to fetch images, and the project that gets them. */
 interface FetchOptions extends ImageOptions {
   readonly project?: string;
+  readonly reservation?: LocalBuild["reservation"];
 }
 
 /** Returns the digest that a reference names in the cluster. */
@@ -98,7 +99,7 @@ export async function fetchImages(
     await context.output.say(`Building ${plan.tags[0]}\n`);
     using progress = new TransferProgress(process.stderr, options);
     const pull = plan.pull || options.pull === "always";
-    await buildImage(invocation, { ...plan, pull }, platform, progress, options.project);
+    await buildImage(invocation, { ...plan, pull }, platform, progress, options);
     built.add(plan.tags[0]);
   }
 
@@ -148,7 +149,7 @@ async function pullImage(
     const credentials = await credentialsFor([reference], environment, context);
     await context.api.images.pull(
       { reference, credentials, ...(platform && { platform }) },
-      { onProgress, ...(options.project && { project: options.project }) },
+      { onProgress, ...(options.project && { project: options.project }), ...options.reservation },
     );
     return undefined;
   } catch (error) {
@@ -172,7 +173,7 @@ async function buildImage(
   build: BuildPlan,
   platform: string | undefined,
   progress: TransferProgress,
-  project: string | undefined,
+  { project, reservation }: FetchOptions,
 ): Promise<void> {
   const { context: directory, dockerfile, tags, labels, target, network, noCache, pull } = build;
   const { context, environment } = invocation;
@@ -191,5 +192,5 @@ async function buildImage(
     ...(network !== undefined && { network }),
   };
   const source = { directory, dockerfile, contexts };
-  await sendBuild(context.api, { body, source, environment, progress, project });
+  await sendBuild(context.api, { body, source, environment, progress, project, reservation });
 }

@@ -1,4 +1,3 @@
-import { randomUUID } from "node:crypto";
 import {
   ClientError,
   type DeploymentPlan,
@@ -13,13 +12,8 @@ import { containersOf, hasProcess } from "../containers.js";
 import { selectDeployed } from "../deployed.js";
 import { follow } from "../deployment/follow.js";
 import { reserve } from "../deployment/reservation.js";
-import {
-  isOvertaken,
-  needsNewerManagers,
-  olderManagers,
-  submit,
-  waitFor,
-} from "../deployment/submit.js";
+import { isOvertaken, needsNewerManagers, olderManagers, submit } from "../deployment/submit.js";
+import { Place } from "../deployment/turn.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
 import { readSnapshot } from "./cluster-poller.js";
 import { checkConfinement } from "./confinement.js";
@@ -40,11 +34,18 @@ export async function up(
   options: UpOptions,
 ): Promise<void> {
   checkOptions(options);
+  const beganMs = performance.now();
   const selection = { ...(await loadWithSelection(invocation, names)), names };
-  if (foregroundOption(options) === undefined) return deploy(invocation, selection, options);
+  async function deployInTurn(all: UpOptions): Promise<void> {
+    await using place = new Place(invocation.context, selection.project.name, beganMs);
+    await deploy(invocation, selection, all, place);
+  }
+  if (foregroundOption(options) === undefined) return deployInTurn(options);
   const { untilExit } = await import("./until-exit.js");
   const started = { ...options, awaited: new Set<string>() };
-  return untilExit(invocation, selection, options, () => deploy(invocation, selection, started));
+  return untilExit(invocation, selection, options, (watched) =>
+    deployInTurn({ ...started, watched }),
+  );
 }
 
 /** The conversion depends on the deployed state, so it is repeated after every other deployment. */
@@ -52,8 +53,13 @@ async function deploy(
   invocation: Invocation,
   selection: Selection,
   options: UpOptions,
+  place: Place,
 ): Promise<void> {
   const { context } = invocation;
+  const afterOthers = async (): Promise<void> => {
+    await place.wait();
+    return deploy(invocation, selection, options, place);
+  };
   const { api, output } = context;
   let read = await readProject(invocation, selection, options);
   const { project, data, deployments } = read;
@@ -61,11 +67,7 @@ async function deploy(
     throw needsNewerManagers("checkpoints");
   }
   if (deployments === undefined) return (await olderManagers()).up(invocation, read, options);
-  const other = deployments.find(isActiveDeployment);
-  if (other !== undefined && !options.dryRun) {
-    await waitFor(context, other);
-    return deploy(invocation, selection, options);
-  }
+  if (deployments.some(isActiveDeployment) && !options.dryRun) return afterOthers();
   const request = upRequest(read, options);
   const planning = api.deployments.plan(project.name, request).catch(asScaleError(options));
   const endpoints = readEndpoints(api, read.services);
@@ -86,6 +88,7 @@ async function deploy(
       invocation,
       { ...selection, dropped: [...(selection.dropped ?? []), ...dropped] },
       options,
+      place,
     );
   }
   for (const warning of changes.warnings) context.warn(printable(warning));
@@ -94,10 +97,13 @@ async function deploy(
   if (options.dryRun) return;
   const isSettled = changes.settled && !needsPreparation(plan);
   if (!isSettled) {
-    const submitted = await prepareAndSubmit(invocation, read, { plan, request }, options).catch(
-      (error: unknown) => (isOvertaken(error) ? undefined : Promise.reject(error)),
-    );
-    if (submitted === undefined) return deploy(invocation, selection, options);
+    const submitted = await prepareAndSubmit(
+      invocation,
+      read,
+      { plan, request, place },
+      options,
+    ).catch((error: unknown) => (isOvertaken(error) ? undefined : Promise.reject(error)));
+    if (submitted === undefined) return afterOthers();
     const revised = projectPlan(read, submitted.plan, options);
     await output.say(revisedText(plan, revised, deploymentsOf(services)));
     const pause = pauseWarning(revised);
@@ -115,24 +121,35 @@ async function deploy(
 async function prepareAndSubmit(
   invocation: Invocation,
   { project: { name }, services, data, stored, deployments = [] }: ReadProject,
-  { plan, request }: { readonly plan: ProjectPlan; readonly request: UpRequest },
+  {
+    plan,
+    request,
+    place,
+  }: { readonly plan: ProjectPlan; readonly request: UpRequest; readonly place: Place },
   options: UpOptions,
 ): Promise<SubmittedDeployment> {
   const { api } = invocation.context;
-  const id = randomUUID();
+  const { id } = place;
   const after = deployments.at(-1)?.id ?? "";
-  if (!needsPreparation(plan)) return submit(api, name, id, { request, after });
+  if (!needsPreparation(plan)) {
+    const submitted = await submit(api, name, id, { request, after });
+    place.used();
+    return submitted;
+  }
   await using reservation = await reserve(api, name, id, after);
+  place.used();
   if (plan.images.length > 0) {
-    await fetchImages(invocation, plan.images, services, { ...options, project: name });
+    const own = { project: name, reservation: { deployment: id, signal: reservation.signal } };
+    await fetchImages(invocation, plan.images, services, { ...options, ...own });
     await data.warnOfAnonymousVolumes(services, () => true);
   }
+  reservation.signal.throwIfAborted();
   await stored.store(services.flatMap(({ files }) => files));
   // The cluster places a new volume where all of its users can run, so it must know them first.
   const hold = plan.binds.some(({ isNew }) => isNew);
   const submitted = await submit(api, name, id, { request, hold });
   if (hold) {
-    await data.createVolumes(plan.binds);
+    await data.createVolumes(plan.binds, submitted.plan);
     await api.deployments.start(name, id);
   }
   reservation.handOver();

@@ -16,6 +16,8 @@ export interface UpOptions extends ImageOptions, CopyOptions {
   readonly start?: boolean;
   /** The services that must become healthy or complete. Others need only start. Default: all. */
   readonly awaited?: ReadonlySet<string>;
+  /** The services whose exit is the result. They run even if they have before, and are not rolled back. */
+  readonly watched?: readonly string[];
   readonly forceRecreate?: boolean;
   /** If false, containers that exist are kept even if they differ. */
   readonly recreate?: boolean;

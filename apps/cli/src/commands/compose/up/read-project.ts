@@ -69,7 +69,16 @@ export async function readProject(
   const inactive = mates.filter((one) => Object.hasOwn(project.services, one));
   const isNamed = (service: string): boolean =>
     names.length === 0 ? !inactive.includes(service) : names.includes(service);
-  const isForced = (service: string): boolean => options.forceRecreate === true && isNamed(service);
+  // Without deployments, only a new container runs a completed job again.
+  const reruns = (service: string): boolean =>
+    deployments === undefined &&
+    options.watched?.includes(service) === true &&
+    units.some(
+      ({ compose, finished }) =>
+        finished && compose?.project === name && compose.service === service,
+    );
+  const isForced = (service: string): boolean =>
+    (options.forceRecreate === true && isNamed(service)) || reruns(service);
   const { copy } = copyRequest(options);
   if (copy && deployments === undefined) {
     const message = `cannot make project ${name} a copy of ${copy.from}: a manager is too old`;

@@ -1,4 +1,4 @@
-import type { UpRequest, WantedService } from "@flotilla/client";
+import type { MachineInfo, UpRequest, WantedService } from "@flotilla/client";
 import { resourcesOf } from "../ownership.js";
 import { copyRequest } from "./copy.js";
 import { checkOptions, type UpOptions } from "./options.js";
@@ -26,7 +26,7 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
 
 function wantedService(
   deployment: Deployment,
-  { project, recreates }: ReadProject,
+  { project, recreates, snapshot, machines }: ReadProject,
   options: UpOptions,
 ): WantedService {
   const { service, unit, content, instances, timer, update, onePerMachine } = deployment;
@@ -36,7 +36,13 @@ function wantedService(
     const { healthcheck, deploy } = project.services[name] ?? {};
     return (healthcheck?.start_period ?? deploy?.update_config?.failure_action) !== undefined;
   });
-  const recreate = options.recreate === false ? "never" : names.some(recreates) && "always";
+  const isWatched = names.some((name) => options.watched?.includes(name));
+  const isDue =
+    isWatched && snapshot.units.some((one) => one.finished && instances.includes(one.name));
+  // A manager of an earlier release runs a completed job again only in a new container.
+  const rerun = isDue && machines.every(knowsRerun);
+  const isForced = names.some(recreates) && options.recreate !== false;
+  const recreate = isForced || (isDue && !rerun) ? "always" : options.recreate === false && "never";
   const { atOnce, healthyMs, deadlineMs, revert, surge } = update;
   return {
     ...{ unit, content, instances, onePerMachine },
@@ -45,12 +51,17 @@ function wantedService(
       atOnce,
       healthyMs: Math.ceil(healthyMs),
       deadlineMs: Math.ceil(deadlineMs),
-      revert,
+      revert: revert && !isWatched,
       surge,
       strict,
     },
     scaled: options.scale?.some((one) => one.startsWith(`${service}=`)) === true,
     restartsAfter: deployment.dependencies.flatMap((one) => (one.restart ? one.service : [])),
     ...(recreate && { recreate }),
+    ...(rerun && { rerun }),
   };
+}
+
+function knowsRerun({ capabilities = [] }: MachineInfo): boolean {
+  return !capabilities.includes("deployments") || capabilities.includes("deployment-queue");
 }

@@ -11,7 +11,8 @@ import { checkCluster } from "./preflight.js";
 import type { ReadProject } from "./read-project.js";
 
 /** The cluster's part of a plan. */
-export type Changes = Pick<DeploymentPlan, "services" | "containers" | "copy"> & CheckpointChanges;
+export type Changes = Pick<DeploymentPlan, "services" | "containers" | "copy" | "homes"> &
+  CheckpointChanges;
 
 /** Adds the client's part to a plan: images, uploads and local paths. */
 export function projectPlan(read: ReadProject, changes: Changes, options: UpOptions): ProjectPlan {
@@ -26,7 +27,10 @@ export function projectPlan(read: ReadProject, changes: Changes, options: UpOpti
     ...("from" in copy && { copy: copy as CopyPlan }),
     images: planImages(services, images, options),
     uploads: [...new Set(missing.map(({ origin }) => origin))],
-    binds,
+    binds: binds.map((bind) => {
+      const home = read.machines.find(({ id }) => id === changes.homes?.[bind.volume]);
+      return home && bind.isNew && !bind.linkedPath ? { ...bind, machine: home.name } : bind;
+    }),
     services: changes.services.filter(({ service }) => !isOrphan(service)),
     containers: changes.containers,
     ...(changes.checkpoint && { checkpoint: changes.checkpoint }),

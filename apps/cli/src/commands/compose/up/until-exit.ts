@@ -24,7 +24,7 @@ export async function untilExit(
   invocation: Invocation,
   { project, selected, names }: Selection,
   options: UpOptions,
-  deploy: () => Promise<void>,
+  deploy: (watched: readonly string[]) => Promise<void>,
 ): Promise<void> {
   const { api, output } = invocation.context;
   const { exitCodeFrom: source, timeout } = options;
@@ -35,9 +35,6 @@ export async function untilExit(
       exitCode: 2,
     });
   }
-  const began = performance.now();
-  await deploy();
-  if (options.dryRun) return;
   // A job that other services wait for is meant to exit.
   const awaited = Object.values(project.services).flatMap(({ depends_on = {} }) =>
     Object.keys(depends_on).filter(
@@ -45,6 +42,9 @@ export async function untilExit(
     ),
   );
   const watched = started.filter((name) => name === source || !awaited.includes(name));
+  const began = performance.now();
+  await deploy(watched);
+  if (options.dryRun) return;
   const first = await firstExit(invocation, watched, options);
   await output.say(
     `${printable(first.container.name)} exited with code ${first.code}; stopping the others\n`,

@@ -20,6 +20,7 @@ import { isJob } from "../plan/wanted.js";
 import { isWrite, type Program, type Task } from "../program.js";
 import type { ProjectReader } from "../project-reader.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
+import { confirmRevision } from "../vindicate.js";
 import { awaitDependencies } from "./await-dependencies.js";
 import { failureOf, runStep } from "./run-step.js";
 import { servingServices } from "./served.js";
@@ -28,7 +29,7 @@ import { type Effects, type Outcome, StepMemory } from "./step-run.js";
 /** The parts of the daemon that {@link DeploymentController} uses. */
 export interface DeploymentControllerOptions
   extends Pick<FeatureContext, "store" | "keys" | "view" | "models" | "log">,
-    Pick<Projects, "confinement" | "revisions"> {
+    Pick<Projects, "confinement" | "revisions" | "ownership"> {
   readonly deployments: DeploymentLog;
   readonly reader: ProjectReader;
   readonly effects: Effects;
@@ -195,7 +196,7 @@ export class DeploymentController implements Controller {
         progress.memories.delete(`${index}.${own.step}`);
       }
     }
-    if (tasks.every(hasEnded)) await this.#finish(stored, tasks, leadership);
+    if (tasks.every(hasEnded)) await this.#finish(stored, program, tasks, leadership);
     else if (tasks !== stored.record.tasks) await this.#write(stored, { tasks }, leadership);
     return waitMs;
   }
@@ -256,7 +257,12 @@ export class DeploymentController implements Controller {
     return held ?? runStep(step, stepRun);
   }
 
-  async #finish(stored: StoredDeployment, tasks: TaskRecord[], leadership: number): Promise<void> {
+  async #finish(
+    stored: StoredDeployment,
+    program: Program,
+    tasks: TaskRecord[],
+    leadership: number,
+  ): Promise<void> {
     const { revisions, log } = this.#options;
     const { project, id, record } = stored;
     const warnings = [...record.warnings];
@@ -273,6 +279,9 @@ export class DeploymentController implements Controller {
           if (!NodeError.is(error) || error.code !== "bad-request") throw error;
           warnings.push(`warning: cannot record the revision: ${error.message}`);
         });
+    }
+    if (record.action === "up" && phase === "done") {
+      await confirmRevision(project, program, this.#options);
     }
     const change = {
       tasks,

@@ -65,7 +65,9 @@ function compareUnits(
   const hasDownContainer = ({ name }: ProjectUnit): boolean =>
     state.units.some((one) => one.pod === name && !inactive.includes(one.service) && isDown(one));
   // A rollback leaves stopped containers stopped.
-  const down = isRestored ? [] : kept.filter((one) => isDown(one) || hasDownContainer(one));
+  const isDue = (one: ProjectUnit): boolean =>
+    isDown(one) || hasDownContainer(one) || (!!wanted.rerun && hasStatus(one, "completed"));
+  const down = isRestored ? [] : kept.filter(isDue);
   const start = down.map(({ name }) => name);
   const plan = { service, changed: [], instances, add, start, remove, replace: [] };
   if (own === undefined && kept.length === 0) {

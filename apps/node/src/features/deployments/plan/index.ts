@@ -1,8 +1,9 @@
-import type { DownRequest, LifecycleRequest } from "@flotilla/client";
+import type { DownRequest, LifecycleRequest, RemoveRequest } from "@flotilla/client";
 import type { TagDigests } from "../../images/index.js";
 import type { Program } from "../program.js";
 import { planLifecycle } from "./plan-lifecycle.js";
 import { planDown } from "./plan-removal.js";
+import { planRm } from "./plan-rm.js";
 import { planUp, type Target } from "./plan-up.js";
 import type { ProjectState } from "./project-state.js";
 
@@ -10,7 +11,8 @@ import type { ProjectState } from "./project-state.js";
 export type PlanRequest =
   | (Target & { readonly action: "up" | "rollback"; readonly images?: TagDigests })
   | LifecycleRequest
-  | DownRequest;
+  | DownRequest
+  | RemoveRequest;
 
 /**
  * Turns a request into the plan that is shown and the steps that are run. It is a pure function.
@@ -23,6 +25,8 @@ export function planDeployment(request: PlanRequest, state: ProjectState): Progr
       return planUp(request, state);
     case "down":
       return planDown(request, state);
+    case "rm":
+      return planRm(request, state);
     default:
       return planLifecycle(request, state);
   }

@@ -158,7 +158,9 @@ function noteContainers(
       const known = before.find((one) => one.name === name);
       const pod = units.find((one) => one.name === known?.pod);
       const isDue =
-        known && ((pod && isDown(pod)) || (isDown(known) && !inactive.includes(service)));
+        known &&
+        ((pod && isDown(pod)) ||
+          ((isDown(known) || known.finished) && !inactive.includes(service)));
       if (known === undefined)
         builder.note(
           { name, shown: containerName(service, name), service, role: "container" },

@@ -42,7 +42,8 @@ export function launchSteps(change: ServiceChange, state: ProjectState): Step[] 
     // Launching a rollout's extra instance again makes it an ordinary one.
     steps.push(...putFiles(wanted, add, false).map((step) => ({ ...step, again: true })));
     const units = start.flatMap((name) => toStart(name, change, state));
-    if (units.length > 0) steps.push({ type: "put", units, desired: "launched" });
+    const again = wanted.rerun && { again: true };
+    if (units.length > 0) steps.push({ type: "put", units, desired: "launched", ...again });
   }
   if (timer && action !== "none") {
     const stored = state.units.find(({ name }) => name === timer.unit);
@@ -140,7 +141,7 @@ function restartSteps(wanted: Wanted, units: readonly string[]): Step[] {
 /** Launching a pod starts all of its containers, so one that is up gets only those that it lacks. */
 function toStart(name: string, { inactive }: ServiceChange, { units }: ProjectState): string[] {
   const own = units.find((one) => one.name === name);
-  if (own === undefined || isDown(own)) return [name];
+  if (own === undefined || isDown(own) || own.finished) return [name];
   return units
     .filter((one) => one.pod === name && isDown(one) && !inactive.includes(one.service))
     .map((one) => one.name);

@@ -55,7 +55,7 @@ export class RouteGuard {
   /** Adds the effects on routes to a finished plan. Throws NodeError if a rollback would open a path. */
   review(planned: Planned): Planned {
     const { request, state, program, copy } = planned;
-    if (request.action !== "up" && request.action !== "rollback" && request.action !== "down") {
+    if (!/^(up|rollback|down|rm)$/.test(request.action)) {
       return planned;
     }
     const present = { claims: this.#routes.claims(), routes: this.#routes.table().routes };

@@ -18,6 +18,7 @@ import type { LocalImages } from "../local-images.js";
 import type { Logins } from "../logins.js";
 import type { ImagesOf } from "../project-images.js";
 import { canonicalTag } from "../references.js";
+import { whileReserved } from "./reservation.js";
 import { BODIES } from "./schemas.js";
 
 /** The parts that the image routes depend on. */
@@ -116,14 +117,19 @@ export function imageReadRoutes(router: Router, options: ImageRoutesOptions): vo
 }
 
 /** Adds the routes that change the cluster's images and logins. */
-export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): void {
+export function imageWriteRoutes(
+  router: Router,
+  options: ImageRoutesOptions & Parameters<typeof whileReserved>[1],
+): void {
   const { catalog, writer, cluster, service, logins, imagesOf } = options;
   router
     .on("POST /flotilla/v1/images/pull", async (call) => {
       const body = checked(BODIES.pull, await readJson(call.request));
       const project = projectOf(call);
       await respondWithJob(call, (job) =>
-        cluster.pull(body, { ...job, project, own: imagesOf(call.caller) }),
+        whileReserved(call, options, (signal) =>
+          cluster.pull(body, { ...job, signal, project, own: imagesOf(call.caller) }),
+        ),
       );
     })
     .on("POST /flotilla/v1/images/push", async (call) => {
@@ -137,12 +143,11 @@ export function imageWriteRoutes(router: Router, options: ImageRoutesOptions): v
     .on("POST /flotilla/v1/images/build", (call) =>
       respondWithJob(call, async (job) => {
         const { head, upload } = await inTime(call.request, splitUpload(call.request));
-        return cluster.build(checked(BODIES.build, head), {
-          ...job,
-          upload,
-          project: projectOf(call),
-          own: imagesOf(call.caller),
-        });
+        const body = checked(BODIES.build, head);
+        const more = { upload, project: projectOf(call), own: imagesOf(call.caller) };
+        return whileReserved(call, options, (signal) =>
+          cluster.build(body, { ...job, ...more, signal }),
+        );
       }),
     )
     .on("POST /flotilla/v1/aci", (call) =>

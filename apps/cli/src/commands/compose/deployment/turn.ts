@@ -1,0 +1,87 @@
+import { randomUUID } from "node:crypto";
+import { type DeploymentInfo, isActiveDeployment, type Turn } from "@flotilla/client";
+import type { Context } from "../../../context.js";
+import { printable } from "../../../output/printable.js";
+import { shortTime } from "../../../output/times.js";
+import { ifAbsent } from "../ownership.js";
+import { withRetries } from "../up/cluster-poller.js";
+import { onInterrupt } from "./follow.js";
+
+/** The cluster drops a place after 30 s without renewal. */
+const RENEWAL_MS = 5_000;
+
+/** One command's place in a project's queue. It takes one only if it has to wait. */
+export class Place implements AsyncDisposable {
+  /** The ID of the command's deployment. */
+  readonly id: string = randomUUID();
+  readonly #context: Context;
+  readonly #project: string;
+  readonly #beganMs: number;
+  #interruption: Disposable | undefined;
+  #renewal: NodeJS.Timeout | undefined;
+  #renewing: Promise<unknown> = Promise.resolve();
+  /** The deployment that the last message was about. */
+  #announced: string | undefined;
+
+  /** `beganMs` is the time at which the command began, from `performance.now()`. */
+  constructor(context: Context, project: string, beganMs: number = performance.now()) {
+    this.#context = context;
+    this.#project = project;
+    this.#beganMs = beganMs;
+  }
+
+  /** Waits until the project is free and all commands that began earlier have had their turn. */
+  async wait(): Promise<void> {
+    clearInterval(this.#renewal);
+    this.#interruption ??= onInterrupt(() => this[Symbol.asyncDispose]());
+    for (;;) {
+      const turn = await withRetries(() => this.#ask(), ["uncertain"]).catch(ifAbsent);
+      if (turn === undefined) return this.#waitWithoutQueue();
+      if (turn.isNext) break;
+      if (turn.active) this.#announce(turn.active, turn.ahead);
+    }
+    this.#renewal = setInterval(() => {
+      this.#renewing = this.#ask().catch(() => undefined);
+    }, RENEWAL_MS);
+  }
+
+  /** Call this once the project is reserved, which uses the place up. */
+  used(): void {
+    clearInterval(this.#renewal);
+    this.#interruption?.[Symbol.dispose]();
+    this.#interruption = undefined;
+  }
+
+  /** If the place cannot be given up, it expires. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#interruption === undefined) return;
+    this.used();
+    await this.#renewing;
+    await this.#context.api.deployments.leaveQueue(this.#project, this.id).catch(() => undefined);
+  }
+
+  #ask(): Promise<Turn> {
+    const ageMs = Math.ceil(performance.now() - this.#beganMs);
+    return this.#context.api.deployments.awaitTurn(this.#project, this.id, { ageMs });
+  }
+
+  /** A manager of an earlier release keeps no queue. */
+  async #waitWithoutQueue(): Promise<void> {
+    const { deployments } = this.#context.api;
+    this.used();
+    const other = (await deployments.list(this.#project)).find(isActiveDeployment);
+    if (other === undefined) return;
+    this.#announce(other, 0);
+    for await (const _ of deployments.follow(this.#project, other.id));
+  }
+
+  #announce(other: Pick<DeploymentInfo, "id" | "action" | "author" | "at">, ahead: number): void {
+    const { id, action, author, at } = other;
+    const { warn } = this.#context;
+    if (id === this.#announced) return;
+    this.#announced = id;
+    const more = ahead === 0 ? "" : `, and for ${ahead} more in the queue`;
+    warn(printable(`Waiting for the ${action} that ${author} began at ${shortTime(at)}${more}.`));
+    warn(`  hint: flotilla compose -p ${this.#project} cancel stops it`);
+  }
+}

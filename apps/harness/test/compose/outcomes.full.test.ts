@@ -1,0 +1,108 @@
+import { waitFor } from "@flotilla/test-support";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import {
+  BUSYBOX,
+  canRunNetworkCluster,
+  type NetworkCluster,
+  startNetworkCluster,
+} from "../network/cluster.js";
+import { shellProject } from "./project.js";
+import { script } from "./test-project.js";
+
+const idle = (more = {}) => script("exec sleep 1000", more);
+const after = (job: string) => ({
+  depends_on: { [job]: { condition: "service_completed_successfully" } },
+});
+
+let cluster: NetworkCluster;
+
+const phaseOf = async (project: string) =>
+  (await cluster.api.deployments.list(project).catch(() => [])).at(-1)?.phase;
+
+describe.runIf(canRunNetworkCluster)("the outcome of a command", { timeout: 300_000 }, () => {
+  beforeAll(async () => {
+    cluster = await startNetworkCluster({ machines: 1 });
+    await cluster.buildBusybox();
+  }, 180_000);
+  afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  it("is that of this run of the tests, although they have passed before", async () => {
+    const tests = script("[ ! -e /data/ran ] || exit 3; touch /data/ran", {
+      volumes: ["data:/data"],
+    });
+    const services = { tests, report: script("true", after("tests")) };
+    const app = shellProject(cluster, "suite", { services, volumes: { data: {} } });
+    await app.ok("flotilla compose up --exit-code-from tests");
+    expect((await app.run("flotilla compose up --exit-code-from tests")).code).not.toBe(0);
+  });
+
+  it("is that of the tests if only a failure aborts", async () => {
+    const tests = script("trap 'exit 0' TERM; sleep 8 & wait; exit 3");
+    const app = shellProject(cluster, "seeded", { services: { seed: script("true"), tests } });
+    const up = "flotilla compose up --exit-code-from tests --abort-on-container-failure";
+    expect((await app.run(up)).code).toBe(3);
+  });
+
+  it("is the version of the last client that began", async () => {
+    const version = (V: string) => ({ services: { web: idle({ environment: { V } }) } });
+    const app = shellProject(cluster, "queue", version("a"));
+    await app.ok("flotilla compose up");
+    await cluster.api.deployments.prepare("queue", "the-first");
+    const waiting = [];
+    for (const one of ["b", "c", "d"]) {
+      app.write(version(one));
+      waiting.push(app.ok(`flotilla compose up 2>${one}.log`));
+      await waitFor(`${one} to wait`, async () => {
+        await cluster.api.deployments.prepare("queue", "the-first");
+        return (await app.run(`grep Waiting ${one}.log`)).code === 0;
+      });
+    }
+    await app.ok("flotilla compose cancel");
+    await Promise.all(waiting);
+    expect(app.read("d.log")).toContain("for 2 more in the queue");
+    expect(await app.ok("flotilla compose exec -T web sh -c 'echo $V'")).toBe("d\n");
+  });
+
+  it("is no tag if the build was cancelled", async () => {
+    const files = { Dockerfile: `FROM ${BUSYBOX}\nRUN echo slow step; sleep 4\n` };
+    const web = { ...idle(), image: undefined, build: "." };
+    const app = shellProject(cluster, "built", { services: { web } }, files);
+    const building = app.run("flotilla compose up --build");
+    await waitFor("the reservation", async () => (await phaseOf("built")) === "preparing");
+    await app.ok("flotilla compose cancel");
+    expect(await building).toMatchObject({ code: 1, stderr: expect.stringContaining("cancelled") });
+    expect(await app.ok("flotilla image ls")).not.toContain("built-web");
+  });
+
+  it("is the earlier result of a job that hung and was killed", async () => {
+    const model = (command: string) => ({
+      services: { migrate: script(command), web: idle(after("migrate")) },
+    });
+    const app = shellProject(cluster, "hung", model("true"));
+    await app.ok("flotilla compose up");
+    app.write(model("exec sleep 1000"));
+    const updating = app.run("flotilla compose up");
+    await waitFor("the job to run", async () =>
+      (await cluster.api.states()).some(
+        (one) => one.name === "hung-migrate@1.service" && one.mainPid,
+      ),
+    );
+    await app.ok("flotilla compose kill migrate");
+    expect((await updating).stderr).toContain("it was rolled back");
+    expect(await cluster.api.unit("hung-migrate@1.service")).toMatchObject({ finished: true });
+  });
+
+  it("names what rm has removed, and what down -v keeps", async () => {
+    const model = (volumes: object) => ({
+      services: { web: idle({ volumes: Object.keys(volumes).map((one) => `${one}:/${one}`) }) },
+      volumes,
+    });
+    const app = shellProject(cluster, "tidy", model({ data: {}, old: {} }));
+    await app.ok("flotilla compose up; flotilla docker rm -f tidy-web-1");
+    expect(await app.ok("flotilla compose follow")).toContain("The rm of project tidy is done");
+    app.write(model({ data: {} }));
+    expect(await app.ok("flotilla compose down -v")).toMatch(
+      /volume tidy_data: deleted.*volume tidy_old: kept, because/s,
+    );
+  });
+});

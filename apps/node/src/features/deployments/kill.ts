@@ -1,0 +1,50 @@
+import type { KilledContainer, KillRequest } from "@flotilla/client";
+import type { Caller } from "../../api/auth/caller.js";
+import { NodeError } from "../../errors.js";
+import { desireOp, isThere } from "../../state/registry.js";
+import type { FeatureContext } from "../feature.js";
+import type { Projects } from "../projects/index.js";
+import { planKill } from "./plan/plan-kill.js";
+import type { ProjectReader } from "./project-reader.js";
+
+/** The parts of the daemon that {@link killContainers} uses. */
+export interface KillOptions
+  extends Pick<FeatureContext, "keys" | "view" | "peers">,
+    Pick<Projects, "writer"> {
+  readonly reader: ProjectReader;
+}
+
+/** Signals a project's containers. It does not wait for a deployment, because it ends one that hangs. */
+export async function killContainers(
+  project: string,
+  request: KillRequest,
+  caller: Caller,
+  options: KillOptions,
+): Promise<KilledContainer[]> {
+  const { view, keys, peers, reader, writer } = options;
+  await view.refresh();
+  const units = reader.units(project, { isLimited: caller.project !== undefined });
+  const killed = planKill(request, units, (template) => {
+    const rollout = view.rollouts.get(template)?.value;
+    return rollout?.phase === "running" && rollout.strategy.revert;
+  });
+  for (const { unit, machine = "" } of killed.filter(({ isSignalled }) => isSignalled)) {
+    const route = `POST /flotilla/v1/local/units/${encodeURIComponent(unit)}/signal` as const;
+    const sent = peers.open(machine, { route, body: { signal: request.signal } });
+    (await sent.catch(ignoreExited))?.resume();
+  }
+  const stopped = new Set(killed.flatMap(({ unit, isStopped }) => (isStopped ? unit : [])));
+  await writer.commit(
+    [...stopped].map((unit) => ({
+      // A one-off with `--rm` is destroyed when it exits.
+      compare: [isThere(keys.unit(unit))],
+      success: [desireOp(options, unit, "loaded")],
+    })),
+  );
+  return killed;
+}
+
+function ignoreExited(error: unknown): undefined {
+  if (!NodeError.is(error) || !/^(unknown-unit|not-launched)$/.test(error.code)) throw error;
+  return undefined;
+}

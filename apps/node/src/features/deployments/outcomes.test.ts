@@ -1,0 +1,164 @@
+import { setTimeout } from "node:timers/promises";
+import { describe, expect, it } from "vitest";
+import { ADMIN, service, startWorld } from "../../../test/support/deployment-world.js";
+import { whileReserved } from "../images/routes/reservation.js";
+import { killContainers } from "./kill.js";
+
+const web = (version: number, more = {}) => service("web", { version, ...more });
+const up = (...services) => ({ action: "up", services });
+const target = async (world) => (await world.plan({ action: "rollback" })).restores;
+const withJob = (version: number, job = {}) => [
+  service("migrate", { version, job: true, ...job }),
+  web(version, { needs: { migrate: "completed" } }),
+];
+
+describe("the queue", () => {
+  it("accepts deployments in the order in which their clients began", async () => {
+    const world = await startWorld();
+    const { queue } = world.deployments;
+    const submit = (id: string, version: number) =>
+      world.deployer.submit("shop", id, { request: up(web(version)) }, ADMIN);
+    const first = await world.submit(up(web(1)));
+    await queue.join("shop", "later", 10);
+    await queue.join("shop", "earlier", 20_000);
+    await world.finish(first.id);
+    // An `up` of what is deployed would be overtaken by those that wait.
+    expect((await world.plan(up(web(1)))).settled).toBe(false);
+    for (const id of ["later", "newcomer"]) {
+      await expect(submit(id, 3)).rejects.toMatchObject({ code: "deployment-in-progress" });
+    }
+    await submit("earlier", 2);
+    await world.finish("earlier");
+    await submit("later", 3);
+    expect(queue.list("shop")).toEqual([]);
+  });
+
+  it("drops a place that was given up, or is no longer renewed", async () => {
+    const world = await startWorld();
+    await world.deployments.queue.join("shop", "left", 0);
+    await world.deployments.queue.leave("shop", "left");
+    await world.put("queued", "shop/gone", { beganAt: 0, renewedAt: Date.now() - 31_000 });
+    expect((await world.up([web(1)])).phase).toBe("done");
+    expect(world.view.records.queued.size).toBe(0);
+  });
+});
+
+describe("rollback", () => {
+  it("keeps the version that worked after an up that undid its own changes", async () => {
+    const world = await startWorld();
+    await world.up([web(1)]);
+    await world.up([web(2)]);
+    expect((await world.up([web(3, { act: "fail" })])).phase).toBe("failed");
+    expect(await world.deploy({ action: "rollback" })).toMatchObject({ restores: 2 });
+    expect(world.events).toEqual([]);
+    expect(await target(world)).toBe(1);
+  });
+
+  it("keeps it after an up whose build failed, until an up succeeds", async () => {
+    const world = await startWorld();
+    await world.up([web(1)]);
+    await world.up([web(2)]);
+    await world.deployer.prepare("shop", "building", {}, ADMIN);
+    await world.deployer.cancel("shop", "building");
+    expect(await target(world)).toBe(2);
+    expect((await world.plan(up(web(2)))).settled).toBe(false);
+    await world.up([web(2)]);
+    expect(await target(world)).toBe(1);
+  });
+
+  it("returns all services to it after an up that updated some", async () => {
+    const world = await startWorld();
+    await world.up([service("api"), web(1)]);
+    await world.up([service("api", { version: 2 }), web(2)]);
+    await world.up([service("api", { version: 3 }), web(3, { act: "fail" })]);
+    expect(await world.deploy({ action: "rollback" })).toMatchObject({ restores: 2 });
+    expect(world.events).toEqual(["stop api@1", "start api@1 v2", "up api@1 v2"]);
+  });
+
+  it("returns to a cancelled version that a later up has confirmed", async () => {
+    const world = await startWorld();
+    await world.up([web(1)]);
+    const { id } = await world.submit(up(web(2)));
+    await world.tick();
+    await world.deployer.cancel("shop", id);
+    await world.up([web(2)]);
+    await world.deploy({ action: "stop" });
+    await world.up([web(3)]);
+    expect(await target(world)).toBe(2);
+  });
+});
+
+it("ends the build of a deployment that is cancelled", async () => {
+  const world = await startWorld();
+  await world.deployer.prepare("shop", "building", {}, ADMIN);
+  const reservations = [(project, id) => world.deployments.refuseEnded(project, id)];
+  const query = new URLSearchParams({ project: "shop", deployment: "building" });
+  const call = { query, caller: ADMIN, signal: new AbortController().signal };
+  const build = () =>
+    whileReserved(call, { ...world, reservations }, (signal) => setTimeout(60_000, 0, { signal }));
+  const refused = expect(build()).rejects.toThrow("the up of project shop was cancelled");
+  await world.deployer.cancel("shop", "building");
+  await refused;
+  await expect(build()).rejects.toThrow("was cancelled");
+});
+
+it("runs a completed job again on request", async () => {
+  const world = await startWorld();
+  await world.up(withJob(1));
+  const { plan } = await world.up(withJob(1, { rerun: true }));
+  expect(plan.containers).toMatchObject([{ name: "migrate-1", action: "start" }]);
+  expect(world.events).toEqual(["start migrate@1 v1", "up migrate@1 v1"]);
+});
+
+it("kills a job that is being updated without stopping it, so that its rollback restores it", async () => {
+  const world = await startWorld();
+  await world.up(withJob(1));
+  await world.submit(up(...withJob(2, { act: "migrate", lines: "Volume=shop_data:/data" })));
+  for (let ticks = 0; ticks < 4; ticks++) await world.tick();
+  const signalled = [];
+  const peers = { open: async (_, { route }) => void signalled.push(route) };
+  const killed = await killContainers("shop", { signal: "SIGKILL" }, ADMIN, { ...world, peers });
+  expect(killed.map(({ name, isStopped }) => [name, isStopped])).toEqual([
+    ["migrate-1", false],
+    ["web-1", true],
+  ]);
+  expect(signalled).toHaveLength(2);
+  const desired = (name: string) => world.view.desired.get(`shop-${name}@1.service`).value.state;
+  expect([desired("migrate"), desired("web")]).toEqual(["launched", "loaded"]);
+});
+
+it("removes stopped containers, except a job that a service needs", async () => {
+  const world = await startWorld();
+  await world.up([...withJob(1), service("old", { replicas: 2 })]);
+  await world.deploy({ action: "stop", services: ["old"] });
+  const left = () => Object.keys(world.files()).filter((name) => name.includes("old"));
+  await world.deploy({ action: "rm", units: ["shop-old@2.service"] });
+  expect(left()).toEqual(["shop-old@.service", "shop-old@1.service"]);
+  const { plan, action } = await world.deploy({ action: "rm" });
+  expect([action, ...plan.warnings]).toEqual([
+    "rm",
+    "warning: migrate-1 is kept: web-1 needs it to start",
+  ]);
+  expect(left()).toEqual([]);
+  await world.deploy({ action: "stop" });
+  await world.deploy({ action: "rm" });
+  expect(world.files()).toEqual({});
+});
+
+it("places a deployed service's new volume where its next file lets it run", async () => {
+  const world = await startWorld();
+  const { value } = world.view.machines.get("m1");
+  for (const id of ["m1", "m2"]) {
+    const capabilities = [...value.capabilities, "volumes"];
+    await world.put("machine", id, { ...value, id, name: id, capabilities });
+  }
+  const plain = service("web");
+  const withData = (lines: string) => ({
+    ...plain,
+    content: `${plain.content.replace("Network=shop_default", "Volume=shop_new:/data")}${lines}`,
+  });
+  await world.up([plain]);
+  expect((await world.plan(up(withData("")))).homes).toEqual({ shop_new: "m1" });
+  const moved = withData("[X-Flotilla]\nMachine=m2\n");
+  expect((await world.plan(up(moved))).homes).toEqual({ shop_new: "m2" });
+});

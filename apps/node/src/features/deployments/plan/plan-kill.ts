@@ -1,0 +1,30 @@
+import type { KilledContainer, KillRequest } from "@flotilla/client";
+import { templateOf } from "../names.js";
+import type { ProjectUnit } from "../project-reader.js";
+import { isJob } from "./wanted.js";
+
+/**
+ * Plans `kill`. As in Docker, SIGKILL also stops a container that is between two restarts. A job whose
+ * update `isReverted` on failure is not stopped: the rollback restores its earlier result, which its
+ * dependants need.
+ */
+export function planKill(
+  { services, signal }: KillRequest,
+  units: readonly ProjectUnit[],
+  isReverted: (template: string) => boolean,
+): KilledContainer[] {
+  return units
+    .filter(({ role }) => /^(container|extra|one-off)$/.test(role))
+    .filter(({ service }) => services?.includes(service) ?? true)
+    .flatMap(({ name: unit, shown: name, model, pod, containers }) =>
+      containers.flatMap(({ status, machine, state }) => {
+        const isSignalled = (state?.mainPid ?? 0) > 0;
+        const isUpdated = model && isJob({ model }) && isReverted(templateOf(pod ?? unit));
+        const isLive =
+          status !== "stopped" && status !== "completed" && !(isUpdated && isSignalled);
+        const isStopped = signal === "SIGKILL" && isLive;
+        if (!isSignalled && !isStopped) return [];
+        return { name, unit, ...(machine && { machine }), isSignalled, isStopped };
+      }),
+    );
+}

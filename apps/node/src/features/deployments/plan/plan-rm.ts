@@ -1,0 +1,67 @@
+import type { RemoveRequest } from "@flotilla/client";
+import { templateOf } from "../names.js";
+import type { Program } from "../program.js";
+import type { ProjectUnit } from "../project-reader.js";
+import { addRemovals, withPodContainers } from "./plan-removal.js";
+import { ProgramBuilder } from "./program-builder.js";
+import { conditionsOf, hasStatus, type ProjectState } from "./project-state.js";
+
+/** Plans `rm`, which removes stopped containers, and the services that then have none. */
+export function planRm(request: RemoveRequest, state: ProjectState): Program {
+  const builder = new ProgramBuilder({});
+  const containers = state.units.filter(({ role }) => /^(container|extra|one-off)$/.test(role));
+  const chosen = containers.filter(
+    (one) =>
+      (request.services?.includes(one.service) ?? true) &&
+      (request.units?.includes(one.name) ?? true) &&
+      isStopped(one, state),
+  );
+  const staying = containers.filter((one) => !chosen.includes(one) && one.role !== "one-off");
+  const warnings: string[] = [];
+  const free = chosen.filter((one) => {
+    const reason = whyKept(one, staying);
+    if (reason !== undefined) warnings.push(`warning: ${one.shown} is kept: ${reason}`);
+    return reason === undefined;
+  });
+  const left = containers.filter((one) => !free.includes(one) && one.role !== "one-off");
+  const kept = left.map(({ service }) => service);
+  const emptied = free.flatMap(({ role, service }) =>
+    role === "one-off" || kept.includes(service) ? [] : service,
+  );
+  const whole = state.units.filter(
+    ({ name, role, service, pod }) =>
+      free.some((one) => (one.pod ?? one.name) === name) ||
+      (/^(template|timer)$/.test(role) && !pod && emptied.includes(service)),
+  );
+  const removed = withPodContainers(whole, state);
+  addRemovals(builder, removed, state, kept);
+  const volumes = [...state.volumes].flatMap(([name, units]) =>
+    request.volumes && removed.some((one) => units.includes(one.name)) ? name : [],
+  );
+  if (removed.length > 0) builder.cleanUp(volumes);
+  const program = builder.build({ volumes });
+  return { ...program, plan: { ...program.plan, warnings } };
+}
+
+function isStopped(unit: ProjectUnit, { units }: ProjectState): boolean {
+  // A scheduled job is between two runs, not stopped.
+  const isScheduled = units.some(
+    (one) => one.service === unit.service && one.role === "timer" && one.desired === "launched",
+  );
+  if (isScheduled && unit.role !== "one-off") return false;
+  // A one-off stays active once it has exited.
+  return unit.containers.every(
+    ({ status, state }) =>
+      /^(stopped|exited|completed|failed)$/.test(status) || state?.sub === "exited",
+  );
+}
+
+function whyKept(unit: ProjectUnit, staying: readonly ProjectUnit[]): string | undefined {
+  const mate = staying.find(({ pod }) => pod !== undefined && pod === unit.pod);
+  if (mate !== undefined) return `it is removed only with ${mate.shown}`;
+  const dependant = staying.find(({ model }) =>
+    conditionsOf(model).some((condition) => condition.unit === templateOf(unit.name)),
+  );
+  const isNeeded = dependant !== undefined && hasStatus(unit, "completed");
+  return isNeeded ? `${dependant.shown} needs it to start` : undefined;
+}
