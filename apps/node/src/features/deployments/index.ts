@@ -1,4 +1,4 @@
-import type { DeploymentInfo } from "@flotilla/client";
+import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
 import type { UnitResolver } from "../../state/unit-resolver.js";
 import { containerStoreFeature } from "../container-store/index.js";
 import { type Data, dataFeature } from "../data/index.js";
@@ -67,6 +67,16 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
     scaling: scalingFeature,
     secrets: secretsFeature,
     volumes: volumesFeature,
+  },
+  capabilityUsers: {
+    [DEPLOYMENTS_CAPABILITY]: ({ records }) =>
+      [...records.deployment].flatMap(([key, { value }]) =>
+        isActiveDeployment(value) ? `a deployment of project ${key.split("/")[0]}` : [],
+      ),
+    [COPIES_CAPABILITY]: ({ records }) =>
+      [...records.project].flatMap(([name, { value }]) =>
+        value.copy && value.copy.state !== "removed" ? `the copy ${name}` : [],
+      ),
   },
   open: openDeployments,
 };
