@@ -301,7 +301,11 @@ describe.runIf(canRun)("the dashboard after an alert", { timeout: 600_000 }, () 
     await act(page, "Back up", "everything now", { step: /^Stop .*db-1 while its data is saved/ });
     const { items } = await cluster.api.backups.status();
     expect(items.filter(({ lastBackupAt }) => lastBackupAt)).toHaveLength(4);
-    await inspect("backups", (page) => row(page, "shop_data").getByText(/^the last \d+ (s|min)$/));
+    // The repository is a directory on the machines' own disk.
+    await inspect("backups", (page) =>
+      row(page, "shop_data").getByText("its backups are on the same machine"),
+    );
+    await row(page, "shop_data").getByText("everything").waitFor();
     expect(await (await open("reader", "backups")).locator("main button").count()).toBe(0);
   });
 

@@ -4,8 +4,15 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { isDataPath } from "../../state/local-data.js";
 import { nameOfMachine } from "../../state/roster.js";
 import { staysPut } from "../../state/ties.js";
-import { isWithin, whyNotData, writesTo } from "../data/index.js";
-import { allModels, copyKey, listVolumes } from "../volumes/index.js";
+import {
+  isWithin,
+  machineOfData,
+  presentVolumes,
+  whyNotData,
+  writablePaths,
+  writesTo,
+} from "../data/index.js";
+import { allModels, copyKey } from "../volumes/index.js";
 import type { BackupContext } from "./context.js";
 
 /** The key of the cluster's own state among the items. */
@@ -58,17 +65,15 @@ export function listItems(known: Known): Item[] {
   const { view } = known;
   const all = new Map(allModels(known).map((model) => [model.name.name, model]));
   const items: Item[] = [];
-  for (const volume of listVolumes(known)) {
-    const { name, id, machine, state, anonymous, units, path, destination = "" } = volume;
-    if (state !== "ready" && state !== "moving") continue;
+  for (const volume of presentVolumes(known)) {
+    const { name, id, machine, anonymous, units, path, owner } = volume;
     const users = units.flatMap((unit) => all.get(unit) ?? []);
     const [first] = users;
     // A unit that may fail over without its anonymous volumes does not depend on them.
     if (anonymous && (first === undefined || first.fleet.global || !staysPut(first))) continue;
     const isEmpty = view.records.volumeCopy.get(copyKey(volume, machine))?.value.empty;
     if (anonymous && (isEmpty || machineOf(first!, view) !== machine)) continue;
-    const owner = anonymous && { owner: { unit: first!.name.name, destination } };
-    const place = { type: "volume", name, ...owner } as const;
+    const place = { type: "volume", name, ...(owner && { owner }) } as const;
     items.push({
       ...describe(known, place, machine, users),
       key: volumeKey(name),
@@ -93,8 +98,7 @@ function pathItems(known: Known, models: readonly UnitModel[], assumed?: string)
   for (const model of models) {
     const machine = model.fleet.global ? "" : (machineOf(model, known.view) ?? assumed);
     if (machine === undefined) continue;
-    for (const { source, readOnly } of (model.pod ?? model.container)?.binds ?? []) {
-      if (readOnly || !isDataPath(source)) continue;
+    for (const source of writablePaths(model).filter(isDataPath)) {
       const paths = byMachine.get(machine) ?? new Map<string, UnitModel[]>();
       byMachine.set(machine, paths.set(source, [...(paths.get(source) ?? []), model]));
     }
@@ -119,7 +123,7 @@ function pathItems(known: Known, models: readonly UnitModel[], assumed?: string)
 }
 
 function machineOf({ name }: UnitModel, view: ClusterView): string | undefined {
-  return (view.records.sticky.get(name.name) ?? view.schedule.get(name.name))?.value.machine;
+  return machineOfData(view, name.name);
 }
 
 function describe(

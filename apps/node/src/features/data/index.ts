@@ -68,6 +68,7 @@ export {
   type Prepared,
 } from "./controller/coordinator.js";
 export { canReplaceData } from "./controller/replace-data.js";
+export { machineOfData, presentVolumes, writablePaths } from "./listing.js";
 export { resolvePath } from "./machine/files.js";
 export { type Hold, isJob, type UnitFilter } from "./machine/holds.js";
 export { InPlace, type Source } from "./machine/in-place.js";

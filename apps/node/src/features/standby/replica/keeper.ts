@@ -12,7 +12,9 @@ import { stateOf } from "../state.js";
 const SOURCE_FILE = ".source";
 
 const Source = v.object({
+  /** The ID of the volume copy that the snapshots are of. */
   copy: v.pipe(v.string(), v.regex(/^[0-9a-z]{16}$/)),
+  /** The volume's epoch then. 0 stands for an unknown, earlier one. */
   epoch: v.number(),
   /** The store's revision when this was written. */
   revision: v.number(),
@@ -21,7 +23,17 @@ const Source = v.object({
 });
 type Source = v.InferOutput<typeof Source>;
 
-/** Turns this machine's last snapshot of a replaced copy into an orphaned copy. */
+/**
+ * Keeps a standby from deleting the last data of a volume copy that was replaced.
+ *
+ * A standby holds snapshots of one copy of a volume, their *source*. If another copy takes effect, such as
+ * a restored one, the snapshots of that copy displace the earlier ones. If the source's machine is lost,
+ * the earlier ones are all that is left of its data. So when the source changes, and `mayBeLastCopy` says
+ * so, the keeper first clones the best snapshot into an orphaned copy, which only a user deletes.
+ *
+ * The file `.source` names the source of the snapshots on the disk. It is rewritten only after the orphan
+ * has been reported, so a crash repeats the work and skips none.
+ */
 export class SnapshotKeeper {
   readonly #context: StandbyContext;
   #turn: Promise<unknown> = Promise.resolve();
@@ -30,7 +42,10 @@ export class SnapshotKeeper {
     this.#context = context;
   }
 
-  /** It must succeed before any of the volume's snapshots is added or deleted. */
+  /**
+   * Brings `.source` up to date, and keeps an orphan if one is due. It must succeed before any of the volume's
+   * snapshots is added or deleted. It does nothing without the store, and can be repeated.
+   */
   settle(name: string): Promise<void> {
     const settled = this.#turn.then(() => this.#settle(name));
     this.#turn = settled.catch(() => undefined);
@@ -49,7 +64,7 @@ export class SnapshotKeeper {
     const isRestored = isRestoredBetween(known?.revision ?? 0, revision);
     if (known?.copy === copy && known.epoch === epoch && !isRestored) return;
     const held = (await pool.list(SNAPSHOT_GROUP, name)).map(({ id }) => id);
-    // Earlier releases wrote no file.
+    // Earlier releases wrote no file. Their snapshots are of the present copy if it still needs one of them.
     const isCurrent = neededSnapshots(state).some((id) => held.includes(id));
     const source = known ?? { copy, epoch: isCurrent ? epoch : 0, revision };
     const mayBeLast = mayBeLastCopy(state, source, {
@@ -65,6 +80,7 @@ export class SnapshotKeeper {
     await rename(`${file}.new`, file);
   }
 
+  /** Makes an orphan of the best complete snapshot among `held`. Returns that snapshot's ID, if there is one. */
   async #keep(name: string, source: Source, held: readonly string[]): Promise<string | undefined> {
     const { view, volumes, log } = this.#context;
     const { pool, local } = volumes;
@@ -88,6 +104,7 @@ export class SnapshotKeeper {
   }
 }
 
+/** A file that is missing or damaged counts as that of an earlier release. */
 async function readSource(file: string): Promise<Source | undefined> {
   try {
     return v.parse(Source, JSON.parse(await readFile(file, "utf8")));

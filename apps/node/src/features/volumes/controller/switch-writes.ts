@@ -10,33 +10,84 @@ import { switchedHome } from "./next-step.js";
 
 type Known = Pick<VolumeContext, "view" | "keys" | "models">;
 
-/** Returns the writes that put a move's new copies into effect. */
+type MovedVolume = VolumeMove["volumes"][number];
+
+/** A volume's copy on a machine. */
+interface Located {
+  readonly id: string;
+  readonly machine: string;
+}
+
+/** What a switch does with the copy that was in effect. */
+type Predecessor =
+  /** Its data is in the new copy or in a checkpoint, or the user has asked to replace it. */
+  | { readonly type: "discarded"; readonly copy: Located }
+  /** It may have data that nothing else has, as after a restore or a failover. It stays as an orphan. */
+  | { readonly type: "orphaned"; readonly copy: Located }
+  /** The volume is new, or anonymous. The earlier copies of an anonymous one are orphans by their age. */
+  | { readonly type: "none" };
+
+/**
+ * Returns the writes that put a move's new copies into effect, and give its sticky units their new machine.
+ * Moves, failovers, restores and data rollbacks all switch through this.
+ *
+ * The writes must be in one transaction. Before it, every unit that uses the volumes must have stopped, and
+ * every new copy that has data must be complete and synced on the machine `move.to`.
+ */
 export function switchWrites(context: Known, move: VolumeMove): RequestOp[] {
-  const { to, volumes, units } = move;
-  const { view, keys, models } = context;
-  const home = stickyRecord(view, to);
-  const writes: RequestOp[] = [];
+  // Orphans that share this time belong together, and can be switched back together.
   const now = Date.now();
-  for (const { name, id, previous, owner, snapshot } of volumes) {
-    const mark = (copy: { id: string; machine: string }, change: Records["volumeCopy"]) =>
-      writes.push(...markWrites(context, { name, id: copy.id }, copy.machine, change));
-    if (previous) mark(previous, { discard: true });
-    if (owner !== undefined) continue;
-    const known = view.records.volume.get(name)?.value;
-    if (known && !previous) mark(known, { replacedAt: now });
-    const made = view.records.volumeCopy.get(copyKey({ name, id }, to))?.value;
-    // An orphaned copy that takes effect again has been written to since it was promoted.
-    const base = snapshot ? made?.base : undefined;
-    const copy = { id, machineName: home.machineName, base };
-    const record = switchedHome(known, move, copy, now);
-    writes.push(putOp(keys.of("volume", name), encodeRecord("volume", record)));
-  }
-  for (const unit of units) {
+  return [
+    ...move.volumes.flatMap((volume) => [
+      ...predecessorWrites(context, volume, now),
+      ...homeWrites(context, move, volume, now),
+    ]),
+    ...stickyWrites(context, move),
+  ];
+}
+
+function predecessorOf({ view }: Known, { name, previous, owner }: MovedVolume): Predecessor {
+  if (previous !== undefined) return { type: "discarded", copy: previous };
+  const current = owner === undefined ? view.records.volume.get(name)?.value : undefined;
+  return current === undefined ? { type: "none" } : { type: "orphaned", copy: current };
+}
+
+function predecessorWrites(context: Known, volume: MovedVolume, now: number): RequestOp[] {
+  const predecessor = predecessorOf(context, volume);
+  if (predecessor.type === "none") return [];
+  const { id, machine } = predecessor.copy;
+  const change = predecessor.type === "discarded" ? { discard: true } : { replacedAt: now };
+  return markWrites(context, { name: volume.name, id }, machine, change);
+}
+
+/** An anonymous volume has no record of its home: each machine uses its newest copy. */
+function homeWrites(
+  { view, keys }: Known,
+  move: VolumeMove,
+  volume: MovedVolume,
+  now: number,
+): RequestOp[] {
+  const { name, id, owner, snapshot: isFromSnapshot } = volume;
+  if (owner !== undefined) return [];
+  const made = view.records.volumeCopy.get(copyKey({ name, id }, move.to))?.value;
+  // An orphaned copy that takes effect again has been written to since it was promoted.
+  const base = isFromSnapshot ? made?.base : undefined;
+  const { machineName } = stickyRecord(view, move.to);
+  const record = switchedHome(
+    view.records.volume.get(name)?.value,
+    move,
+    { id, machineName, base },
+    now,
+  );
+  return [putOp(keys.of("volume", name), encodeRecord("volume", record))];
+}
+
+function stickyWrites({ view, keys, models }: Known, { to, units }: VolumeMove): RequestOp[] {
+  const home = encodeRecord("sticky", stickyRecord(view, to));
+  return units.flatMap((unit) => {
     const model = modelOf(unit, view, models);
-    if (model === undefined || !isSticky(model)) continue;
-    writes.push(putOp(keys.of("sticky", unit), encodeRecord("sticky", home)));
-  }
-  return writes;
+    return model !== undefined && isSticky(model) ? putOp(keys.of("sticky", unit), home) : [];
+  });
 }
 
 /** Returns the write that changes the record of a copy, unless it has none or is discarded. */

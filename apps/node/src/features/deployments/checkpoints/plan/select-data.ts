@@ -12,12 +12,15 @@ import {
   FREEZER_CAPABILITY,
   isWithin,
   isWriter,
+  machineOfData,
   type Part,
+  presentVolumes,
   whyNotData,
+  writablePaths,
 } from "../../../data/index.js";
 import type { FeatureContext } from "../../../feature.js";
 import type { Projects, StoredRevision } from "../../../projects/index.js";
-import { allModels, listVolumes } from "../../../volumes/index.js";
+import { allModels } from "../../../volumes/index.js";
 import type { Wanted } from "../../plan/wanted.js";
 import type { ProjectReader, ProjectUnit } from "../../project-reader.js";
 
@@ -73,8 +76,7 @@ export function selectData(
   const others = allModels(options).filter(
     ({ name }) => !units.some((one) => one.name === name.name),
   );
-  const machineOf = (unit: string): string | undefined =>
-    (view.records.sticky.get(unit) ?? view.schedule.get(unit))?.value.machine;
+  const machineOf = (unit: string): string | undefined => machineOfData(view, unit);
   const selection: Selection = {
     parts: [],
     omitted: [],
@@ -87,7 +89,7 @@ export function selectData(
     const sharer = others.find(
       (model) =>
         (volumesOf(model).includes(name) && isWriter(model, [{ name }])) ||
-        (machineOf(model.name.name) === machine && dataPaths(model).some(overlaps)),
+        (machineOf(model.name.name) === machine && writablePaths(model).some(overlaps)),
     );
     if (sharer) selection.writtenOutside.add(name);
     if (others.some((model) => volumesOf(model).includes(name))) selection.readOutside.add(name);
@@ -103,9 +105,8 @@ export function selectData(
     else selection.parts.push(part);
   };
   const mounted = new Set(models.flatMap(volumesOf));
-  for (const volume of listVolumes(options)) {
-    const { name, state, anonymous, destination = "", machine, path } = volume;
-    if (state !== "ready" && state !== "moving") continue;
+  for (const volume of presentVolumes(options)) {
+    const { name, anonymous, destination = "", machine, path } = volume;
     const part = partOf(volume, freezes, options);
     if (anonymous) {
       const unit = containers.find((one) => one.name === volume.units[0]);
@@ -121,7 +122,7 @@ export function selectData(
     }
   }
   const addPaths = (model: UnitModel, machine: string | undefined): void => {
-    for (const name of dataPaths(model)) {
+    for (const name of writablePaths(model)) {
       if (machine === undefined && selection.parts.some((one) => one.name === name)) continue;
       const pause = pauseOf(machine ?? "", freezes, options);
       const unplaced = model.fleet.global ? PER_MACHINE : "no deployed container mounts it";
@@ -149,8 +150,6 @@ function containersOf(content: string, instances: readonly string[]): Container[
   });
 }
 
-/** Devices, sockets, and the uploads that Compose unpacks before each start. */
-const NO_FILES = /^(?:\/(?:dev|proc|run|sys|var\/run)|%[tTCEV])(?:\/|$)/;
 const PER_MACHINE = "every machine has its own";
 
 /** Returns the part for a copy of a volume. */
@@ -218,11 +217,4 @@ function pauseOf(machine: string, mayFreeze: boolean, { view }: PlanOptions): Pa
   const canFreeze =
     capabilities.includes(FREEZER_CAPABILITY) && !capabilities.includes(DOCKER_ENGINE);
   return mayFreeze && canFreeze ? "freeze" : "stop";
-}
-
-function dataPaths({ pod, container }: UnitModel): string[] {
-  const { binds = [] } = pod ?? container ?? {};
-  return binds.flatMap(({ source, readOnly }) =>
-    !readOnly && !NO_FILES.test(source) ? source : [],
-  );
 }
