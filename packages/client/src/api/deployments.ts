@@ -342,6 +342,8 @@ export interface DeploymentInfo {
   readonly data?: "applying" | "done" | "failed";
   /** The revision whose checkpoint it takes. A rollback to that one with `data` undoes the deployment. */
   readonly checkpointOf?: number;
+  /** Text for people: the operation or the jobs that it waits for before it changes anything. */
+  readonly waitingFor?: string;
 }
 
 /** Reserves a project. */

@@ -5,6 +5,7 @@ import {
   type ServiceProgress,
 } from "@flotilla/client";
 import type { FeatureContext } from "../feature.js";
+import { waitingFor } from "./claims.js";
 import { isMoving } from "./controller/write-steps.js";
 import type { StoredDeployment } from "./deployment-log.js";
 import { templateOf } from "./names.js";
@@ -26,6 +27,7 @@ export function describeDeployment(
     return describeService(own, isActiveDeployment(record), source);
   });
   const { checkpointOf } = record;
+  const awaited = waitingFor(source.view, `${project}/${id}`, record);
   const states = tasks.flatMap(({ role, state }) => (role === "data" ? state : []));
   const pending = isActiveDeployment(record) && !states.includes("failed") ? "applying" : "failed";
   const data = states.every((state) => state === "done") ? "done" : pending;
@@ -37,6 +39,7 @@ export function describeDeployment(
     ...(revision && { revision }),
     ...(states.length > 0 && { data }),
     ...(checkpointOf && { checkpointOf }),
+    ...(awaited && { waitingFor: awaited }),
   };
 }
 

@@ -35,6 +35,7 @@ export class ProgressLines {
   }
 
   next(info: DeploymentInfo): ProgressLine[] {
+    if (info.waitingFor !== undefined) return this.#once(`waiting for ${info.waitingFor}`);
     // The containers that are paused for their data would seem to fail.
     if (info.data === "applying" || info.data === "failed") return this.#dataLines(info);
     return [
