@@ -50,7 +50,8 @@ export function nextUpdate(
   return { ...next, type: group.isTemplate && next.name === group.name ? "rewrite" : "rollout" };
 }
 
-function repin(
+/** Returns a file with the current versions of its secrets, and the references that this changes. */
+export function repin(
   content: string,
   current: (reference: string) => string | undefined,
 ): Pick<SecretUpdate, "content" | "changed"> {

@@ -7,6 +7,7 @@ import { RolloutController } from "../../../engine/rollouts/rollout-controller.j
 import { ClusterPlanner } from "../../../state/cluster-planner.js";
 import { ClusterView } from "../../../state/cluster-view.js";
 import { registryKeys } from "../../../state/keys.js";
+import { isFinished, launchOf } from "../../../state/launch.js";
 import { Registry } from "../../../state/registry.js";
 import { UnitModels } from "../../../state/unit-models.js";
 import { resolveUnit } from "../../../state/unit-resolver.js";
@@ -35,7 +36,7 @@ async function startCluster() {
   const sealer = { seal: async (_, value) => value, unseal: async (_, value) => value };
   const vault = new Vault({ ...parts, sealer });
   const cluster = {
-    ...{ view, vault, registry, leadership },
+    ...{ store, view, vault, registry, leadership },
     control: (term = leadership) => new SecretController(parts).run(term),
     set: (name, value) => vault.set("secret", name, Buffer.from(value)),
     async submit(name, source) {
@@ -78,6 +79,21 @@ it("keeps the current version and the one that a rollback needs", async () => {
   expect(await cluster.stored()).toEqual(["three"]);
   await cluster.vault.remove("secret", "db", false);
   expect(await cluster.stored()).toEqual([]);
+});
+
+it("gives a completed Compose job the new version without running it again", async () => {
+  const cluster = await startCluster();
+  const { store, view, registry } = cluster;
+  const job = "shop-job@1.service";
+  const source = `${file("true")}[Service]\nType=oneshot\n[X-Compose]\nProject=shop\nService=job\n`;
+  for (const name of ["shop-job@.service", job]) await cluster.submit(name, source);
+  await registry.putUnit(job, view.units.get(job).value.content, "launched", { replace: true });
+  const finished = JSON.stringify({ launch: launchOf(view, job), machine: "m1", at: 0 });
+  await view.reaches((await store.put(keys.finished(job), finished)).revision);
+  await cluster.set("db", "two");
+  await cluster.settle();
+  expect([cluster.pinned("shop-job@.service"), cluster.pinned(job)]).toEqual([2, 2]);
+  expect(isFinished(view, job)).toBe(true);
 });
 
 it("does not retry a version that was rolled back until something changes", async () => {

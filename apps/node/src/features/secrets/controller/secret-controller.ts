@@ -7,6 +7,7 @@ import type { Controller } from "../../../engine/engine.js";
 import { claimFence, claimsByName } from "../../../state/claims.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { instancesOf } from "../../../state/instances.js";
+import { rewriteFinished } from "../../../state/keep-result.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { newRollout } from "../../../state/new-rollout.js";
 import { podOf } from "../../../state/pods.js";
@@ -16,7 +17,7 @@ import { revokedIn, type UnitResolver } from "../../../state/unit-resolver.js";
 import { deletionsMax } from "../../../store/txn-limit.js";
 import { currentVersion, referenceOf, type Use, usesOf, valueId } from "../usage.js";
 import { noNewUses, valueKey } from "../vault.js";
-import { nextUpdate, type UnitGroup } from "./next-update.js";
+import { nextUpdate, repin, type UnitGroup } from "./next-update.js";
 
 /** The parts of the daemon that {@link SecretController} uses. */
 export interface SecretControllerOptions {
@@ -87,10 +88,16 @@ export class SecretController implements Controller {
     const revoked = [...units.files]
       .flatMap(([unit, file]) => revokedIn(resolvers, unit, file))
       .map(({ kind, name }) => `${kind}:${name}`);
-    const update = nextUpdate(units, (reference) =>
-      revoked.includes(reference) ? undefined : currentVersion(view, reference),
-    );
+    const current = (reference: string): string | undefined =>
+      revoked.includes(reference) ? undefined : currentVersion(view, reference);
+    const update = nextUpdate(units, current);
     if (update === undefined) return;
+    // A rollout would run a finished container again. This write starts the next pass.
+    for (const [unit, file] of units.files) {
+      const next = repin(file, current);
+      const write = next.changed.length > 0 && rewriteFinished(this.#options, unit, next.content);
+      if (write) return void (await this.#write(leadership, write.compare, write.success));
+    }
     const { type, name, content, changed } = update;
     const put =
       type === "rewrite"
