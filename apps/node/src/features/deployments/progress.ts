@@ -105,6 +105,7 @@ function containersOf(
         ...{ name, service, unit, status, restarts: state?.restarts ?? 0 },
         ...(state && machine && machineName && { hash: state.hash, machine, machineName }),
         ...(detail && { detail }),
+        ...(state?.warnings && { warnings: state.warnings }),
         ...(parts.some((part) => (part.machine ?? machine) === machine) && { restarted: true }),
       };
     });
