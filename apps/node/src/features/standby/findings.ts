@@ -1,4 +1,5 @@
 import { type Finding, machineDown, unitDown } from "@flotilla/client";
+import { blockersOf, resourcesOf } from "../../state/claims.js";
 import { nameOfMachine } from "../../state/roster.js";
 import type { StandbyContext } from "./context.js";
 import { observe } from "./controller/observe.js";
@@ -9,7 +10,9 @@ import { standbyInfo } from "./status.js";
 /** Finds standby volumes that could not fail over, or that wait for an operator. */
 export function clusterFindings(context: StandbyContext): Finding[] {
   const groups = context.groups.current();
-  const findings = groups.flatMap((group) => findingOf(context, group) ?? []);
+  const findings = groups.flatMap((group) =>
+    [findingOf(context, group), drainFinding(context, group)].flatMap((one) => one ?? []),
+  );
   const what = quorumWarning(context);
   if (what === undefined) return findings;
   const finding = {
@@ -63,6 +66,24 @@ function findingOf(context: StandbyContext, group: StandbyGroup): Finding | unde
         : `stop and start flotillad on ${primary}, or reboot it`;
   const what = `it cannot fail over: ${problem}`;
   return { severity: "warning", code: "standby-missing", where, what, hint, causedBy };
+}
+
+/** A drain tries again until it succeeds, so only a finding shows what it waits for. */
+function drainFinding({ view }: StandbyContext, group: StandbyGroup): Finding | undefined {
+  const primary = view.machines.get(group.primary)?.value;
+  if (primary?.availability !== "draining") return undefined;
+  const resources = [...resourcesOf("volume", group.volumes), ...resourcesOf("unit", group.units)];
+  const blocker = blockersOf(view, { operation: "move", holder: "", resources }).find(
+    ({ operation }) => operation !== "move" && operation !== "failover",
+  );
+  if (blocker === undefined) return undefined;
+  return {
+    severity: "warning",
+    code: "standby-drain-waits",
+    where: group.volumes[0]!,
+    what: `its move off ${primary.name} waits for ${blocker.what}`,
+    hint: blocker.hint,
+  };
 }
 
 /** Finds snapshots of volumes that the cluster does not know. They may be the only copy, so they stay. */
