@@ -1,0 +1,85 @@
+// A command that a scenario has started, as the promises see it.
+import type { Process } from "./kernel/host.js";
+import type { Project } from "./project.js";
+
+const WITH_VALUE =
+  /^(-p|-e|--(profile|project|pull|scale|from|expire|checkpoint-of|exit-code-from|user|rmi|host|machine|backup|as))$/;
+const READS =
+  /^(doctor|explain|journal|status|list-\S+|\S+ (ls|logs|ps|history|follow|show|status))$/;
+const GROUPS = ["compose", "volume", "backup", "image", "machine", "project", "secret", "ingress"];
+
+export class Command {
+  readonly argv: readonly string[];
+  readonly directory: string;
+  /** Such as `compose up` or `doctor`. */
+  readonly verb: string;
+  readonly operands: readonly string[];
+  /** The project that it acts on. A command for the whole cluster has none. */
+  readonly project: string | undefined;
+  /** The files of its directory when it began. */
+  readonly files: Project;
+  readonly process: Process;
+  /** The date at which it began. */
+  readonly beganAt: number;
+  endedAt: number | undefined;
+  /** A machine or a daemon stopped or started while it ran. */
+  sawFault = false;
+  /** The operator gave up waiting for it. Its deployment may continue. */
+  wasInterrupted = false;
+  /** A container of its project started while it ran. */
+  hasStartedContainer = false;
+  /** The command that printed it as a hint. */
+  hintOf: Command | undefined;
+
+  constructor(argv: readonly string[], directory: string, files: Project, process: Process) {
+    this.argv = argv;
+    this.directory = directory;
+    this.files = files;
+    this.process = process;
+    this.beganAt = process.host.kernel.clock.wall;
+    const words = argv.filter(
+      (word, index) => !word.startsWith("-") && !WITH_VALUE.test(argv[index - 1]),
+    );
+    const verbLength = GROUPS.includes(words[0]) ? (words[1] === "snapshot" ? 3 : 2) : 1;
+    this.verb = words.slice(0, verbLength).join(" ");
+    this.operands = words.slice(verbLength);
+    this.project =
+      this.value("-p") ??
+      this.value("--project") ??
+      (words[0] === "compose" ? directory : undefined);
+  }
+
+  get line(): string {
+    return `flotilla ${this.argv.join(" ")}`;
+  }
+
+  get output(): string {
+    return this.process.output;
+  }
+
+  get succeeded(): boolean {
+    return this.process.exitCode === 0 && !this.wasInterrupted;
+  }
+
+  get onlyReads(): boolean {
+    return READS.test(this.verb);
+  }
+
+  /** The error that it ended with. */
+  get error(): string {
+    return /^flotilla: .*/ms.exec(this.output)?.[0].trim() ?? this.output.trim().split("\n").at(-1);
+  }
+
+  has(...options: string[]): boolean {
+    return options.some((option) => this.argv.includes(option));
+  }
+
+  value(option: string): string | undefined {
+    return this.has(option) ? this.argv[this.argv.indexOf(option) + 1] : undefined;
+  }
+
+  /** Tells whether it may change a project. */
+  concerns(project: string): boolean {
+    return !this.onlyReads && (this.project ?? project) === project;
+  }
+}

@@ -1,0 +1,124 @@
+// The Unix programs that the daemon runs on data, as far as it uses them.
+import { createHash } from "node:crypto";
+import { posix } from "node:path";
+import { buffer, text } from "node:stream/consumers";
+import { pack, sizeOf } from "../kernel/disk.js";
+import type { Program } from "../kernel/host.js";
+import { entriesOf } from "./ustar.js";
+
+/** Copying a volume takes long enough for other things to happen meanwhile. */
+const COPY_MS = 600;
+
+const operands = (args: string[]) => args.filter((word) => !word.startsWith("-"));
+const unsupported = ({ process, args }, name: string) =>
+  process.host.kernel.unsupported(`${name} ${args.join(" ")}`);
+
+/** Runs the rest of a command line as another program. */
+function runRest(call, [name, ...args]: string[]) {
+  const program = call.process.host.programs[name];
+  if (program === undefined) throw call.process.host.kernel.unsupported(`program ${name}`);
+  return program({ ...call, args });
+}
+
+/** The archive is JSON, padded to tar's blocks and followed by its end marker. */
+const tar: Program = async ({ args, stdin, stdout, process }) => {
+  const { disk } = process.host;
+  const directory = args.find((word) => word.startsWith("--directory=")).split("=")[1];
+  if (args.includes("--create")) {
+    const json = Buffer.from(JSON.stringify(pack(disk.get(directory))));
+    await process.sleep(COPY_MS);
+    stdout.write(Buffer.concat([json], 512 * (Math.ceil(json.length / 512) + 2)));
+    return;
+  }
+  const archive = await buffer(stdin);
+  await process.sleep(1);
+  if (archive[0] === "{".charCodeAt(0)) {
+    disk.unpack(directory, JSON.parse(archive.toString("utf8", 0, archive.indexOf(0))));
+    return;
+  }
+  for (const { path, type, content } of entriesOf(archive)) {
+    if (type === "directory") disk.makeDirectories(posix.join(directory, path));
+    if (type === "file") disk.write(posix.join(directory, path), content);
+  }
+};
+
+const find: Program = (call) => {
+  const { args, process } = call;
+  const { disk } = process.host;
+  // Files have no change times that a backup could miss.
+  if (args.includes("-newerct")) return;
+  if (!args.includes("-maxdepth") || !args.includes("rm")) throw unsupported(call, "find");
+  const after = (test: string) => args.filter((_, index) => args[index - 1] === test);
+  const kept = [...after("-name"), ...after("-samefile").map((path) => posix.basename(path))];
+  for (const name of disk.list(args[0]))
+    if (!kept.includes(name)) disk.remove(`${args[0]}/${name}`);
+};
+
+/** Takes cgroups, `--`, and pairs of a subvolume and its snapshot. Without pairs, it holds the freeze. */
+async function freezer(call, words: string[]): Promise<void> {
+  const { stdin, stdout, process } = call;
+  const pids = words.slice(0, words.indexOf("--")).map((path) => Number(posix.basename(path)));
+  const pairs = words.slice(words.indexOf("--") + 1);
+  const tasks = [...process.host.processes].filter(({ pid }) => pids.includes(pid));
+  for (const task of tasks) task.isFrozen = true;
+  process.once("end", () => {
+    for (const task of tasks) task.isFrozen = false;
+  });
+  if (pairs.length === 0) {
+    stdout.write("frozen\n");
+    await text(stdin);
+  }
+  for (let index = 0; index < pairs.length; index += 2) {
+    await runRest(call, ["btrfs", "subvolume", "snapshot", "-r", ...pairs.slice(index, index + 2)]);
+  }
+}
+
+/** Recognizes the daemon's scripts by their purpose. */
+const sh: Program = (call) => {
+  const [, script, , ...words] = call.args;
+  if (script.includes("cgroup.freeze")) return freezer(call, words);
+  if (script.includes("--reflink=always")) return 1;
+  if (script.includes("lsattr")) return 0;
+  throw unsupported(call, "sh");
+};
+
+export const UNIX_PROGRAMS: Record<string, Program> = {
+  tar,
+  find,
+  sh,
+  sync: ({ process }) => process.sleep(20),
+  nice: (call) => runRest(call, call.args),
+  mkfifo: ({ args, process }) => void process.host.disk.create(args.at(-1), "fifo"),
+  rm({ args, process }) {
+    for (const path of operands(args)) process.host.disk.remove(path);
+  },
+  mv({ args, process }) {
+    process.host.disk.rename(...operands(args));
+  },
+  async cp({ args, process }) {
+    const [from, to] = operands(args);
+    const tree = pack(process.host.disk.get(from));
+    await process.sleep(COPY_MS);
+    process.host.disk.unpack(to, tree);
+  },
+  du({ args, stdout, process }) {
+    const node = process.host.disk.find(args.at(-1));
+    if (node) stdout.write(`${sizeOf(node)}\t${args.at(-1)}\n`);
+    return node ? 0 : 1;
+  },
+  node(call) {
+    const [script, directory] = call.args;
+    if (!script.endsWith("volume-digest.js")) throw unsupported(call, "node");
+    const json = JSON.stringify(pack(call.process.host.disk.get(directory)));
+    call.stdout.write(createHash("sha256").update(json).digest("hex"));
+  },
+  // No machine has WireGuard, or users in a directory service.
+  wg: () => 1,
+  getent: () => 2,
+  // The daemon only checks that these exist.
+  ...Object.fromEntries(
+    ["ip", "nft", "nsenter", "conntrack", "mkfs.btrfs", "losetup", "findmnt", "fallocate"].map(
+      (name) => [name, () => 0],
+    ),
+  ),
+};

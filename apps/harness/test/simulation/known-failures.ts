@@ -1,0 +1,14 @@
+/**
+ * The one list of failures that the product is known to have, by kind. They fail no seed. Remove a kind
+ * with the change that fixes it. A kind that ends with `*` stands for all that begin with the rest.
+ */
+export const KNOWN_FAILURES: readonly string[] = [
+  // A rollback needs room for one more copy of the data, and `history` does not measure the disks.
+  "2/unrestorable: no room",
+];
+
+export function isKnown(kind: string): boolean {
+  return KNOWN_FAILURES.some((known) =>
+    known.endsWith("*") ? kind.startsWith(known.slice(0, -1)) : known === kind,
+  );
+}

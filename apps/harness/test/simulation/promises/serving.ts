@@ -1,0 +1,92 @@
+// Promise 5, and the part of promise 7 that concerns containers.
+import type { Container } from "../application.js";
+import type { Command } from "../command.js";
+import { isCopy } from "../scenario.js";
+import type { World } from "../world.js";
+import { countServing } from "./reboots.js";
+
+const RETURN_MS = 90_000;
+/** The exit status of a job whose server went away. */
+const LOST_SERVER = 2;
+const STOPS = /^compose (down|stop|kill|rm|create)$|^(stop|destroy)$/;
+
+/** Tells whether a command asks for a service to stop, or says that it stays stopped. */
+function isMeantToStop(command: Command, service: string): boolean {
+  const removal = new RegExp(
+    `^ +(remove|stop) +${service}\\b|\\b${service}\\b.*(stays|is left) (stopped|down)`,
+    "m",
+  );
+  return (
+    STOPS.test(command.verb) ||
+    command.has("--exit-code-from", `${service}=0`) ||
+    removal.test(command.output)
+  );
+}
+
+export function watchServing(world: World): void {
+  const { applications, clock, cluster } = world;
+  const servingBefore = new Map<Command, string[]>();
+  let faultAt = Number.NEGATIVE_INFINITY;
+  const isUndisturbed = () => world.isHealthy && clock.now > faultAt + 60_000;
+
+  world.on("fault", () => {
+    faultAt = clock.now;
+  });
+
+  world.on("begin", (command: Command) => {
+    if (world.isAtRest) servingBefore.set(command, [...countServing(world).keys()]);
+  });
+
+  world.checks.push(async ([command, ...others]) => {
+    if (others.length > 0 || command.sawFault || command.onlyReads) return;
+    const expected = (servingBefore.get(command) ?? []).filter((name) => {
+      const [project, service] = name.split(" ");
+      if (isCopy(project)) return false;
+      return !command.concerns(project) || (!command.succeeded && !isMeantToStop(command, service));
+    });
+    const missing = () => expected.filter((name) => !countServing(world).has(name));
+    if (await clock.until(() => missing().length === 0, RETURN_MS)) return;
+    const [name] = missing();
+    const detail = `${name} no longer serves after ${command.line}: ${command.error}`;
+    const state = cluster.isWhole
+      ? world.isHealthy
+        ? ""
+        : " on a full disk"
+      : " while a machine is down";
+    if (!command.concerns(name.split(" ")[0]))
+      world.report("7/another project stopped a service", detail);
+    else if (command.wasInterrupted)
+      world.report(`5/${command.verb} hangs without the service${state}`, detail);
+    else world.report(`5/a failed ${command.verb} stopped a service${state}`, detail);
+  });
+
+  /** A deployment fails through no fault of its own if another operation takes away what it needs. */
+  function blameRival(project: string | undefined, what: string, detail: string): void {
+    const recent = world.commands.filter(
+      ({ endedAt = clock.wall }) => endedAt > clock.wall - 60_000,
+    );
+    const own = world.running.filter(
+      (one) => one.verb === "compose up" && (project ?? one.project) === one.project,
+    );
+    const rivals = recent.filter(
+      (one) => one !== own[0] && (one.endedAt ?? clock.wall) >= own[0]?.beganAt,
+    );
+    const rival = rivals.find((one) => /^(backup run|image prune)$/.test(one.verb));
+    const hasOwnRival = rivals.some((one) => one.project === own[0].project && what === "server");
+    if (
+      rival &&
+      !hasOwnRival &&
+      isUndisturbed() &&
+      (rival.verb === "backup run") === (what === "server")
+    ) {
+      world.report(`5/${rival.verb} broke a deployment`, detail);
+    }
+  }
+
+  applications.on("exit", ({ task, project }: Container) => {
+    if (task.exitCode === LOST_SERVER)
+      blameRival(project, "server", `${task.sandbox.id} lost ${task.env.USES}`);
+  });
+  cluster.registry.onMissing = (digest) =>
+    blameRival(undefined, "image", `no machine has ${digest}`);
+}

@@ -1,0 +1,61 @@
+import { ProcessExit } from "./kernel/host.js";
+import type { Product } from "./product.js";
+import { watchCheckpoints } from "./promises/checkpoints.js";
+import { watchDeployments } from "./promises/deployments.js";
+import { watchHints } from "./promises/hints.js";
+import { watchReboots } from "./promises/reboots.js";
+import { watchRequests } from "./promises/requests.js";
+import { watchRows } from "./promises/rows.js";
+import { watchServing } from "./promises/serving.js";
+import type { Scenario } from "./scenario.js";
+import { World } from "./world.js";
+
+const WATCHERS = [
+  watchRows,
+  watchRequests,
+  watchDeployments,
+  watchServing,
+  watchCheckpoints,
+  watchReboots,
+  watchHints,
+];
+/** No scenario needs this many. A product that spins would otherwise hang the run. */
+const EVENTS_MAX = 3_000_000;
+
+export interface RunOptions {
+  /** Ends the run at the first failure of this kind. */
+  readonly until?: string | undefined;
+  readonly log?: ((line: string) => void) | undefined;
+}
+
+/** Runs a scenario in a new world. Failures of the kind `0/…` are crashes, or gaps in the simulation. */
+export async function run(
+  product: Product,
+  scenario: Scenario,
+  { until, log }: RunOptions = {},
+): Promise<World> {
+  const world = new World(product, scenario, log);
+  for (const watch of WATCHERS) watch(world);
+
+  function onError(error): void {
+    if (error instanceof ProcessExit) return;
+    world.report(
+      `0/uncaught: ${String(error?.message).replace(/\d+/g, "N").slice(0, 60)}`,
+      error?.stack,
+    );
+  }
+
+  async function watchdog(): Promise<void> {
+    while (world.clock.events < EVENTS_MAX) await world.clock.sleep(10_000);
+    world.report("0/the run does not end", `it has had ${EVENTS_MAX} events`);
+  }
+
+  process.on("unhandledRejection", onError).on("uncaughtException", onError);
+  const steps = world.run(() => world.failures.some(({ kind }) => kind === until)).catch(onError);
+  const ended = Promise.race([steps, watchdog()]).then(() => world.close());
+  await world.clock.run(ended.catch(onError), onError);
+  process.off("unhandledRejection", onError).off("uncaughtException", onError);
+  for (const gap of world.kernel.gaps)
+    world.report(`0/the simulation has no ${gap.slice(0, 60)}`, gap);
+  return world;
+}

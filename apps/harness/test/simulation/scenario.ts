@@ -1,0 +1,40 @@
+// A scenario is plain data, so that it can be shrunk, saved and run again.
+import type { Project, Release, Service } from "./project.js";
+
+export type Step =
+  /**
+   * Runs `flotilla` in a project's directory. With `nextAfter`, the next step begins after so many seconds,
+   * while the command may still run. A word such as `@checkpoint:0` is looked up first: see `references.ts`.
+   */
+  | { type: "command"; directory: string; line: string; nextAfter?: number }
+  /** Runs a command that the last one has printed. */
+  | { type: "hint"; choice: number }
+  | { type: "edit"; directory: string; service: string; change: Partial<Service> }
+  | { type: "edit-source"; directory: string; release: Release }
+  /** Moves a service's tag in the registry. */
+  | { type: "publish"; service: string; release: Release }
+  /** `machine` is a name or a reference, or `all`. */
+  | { type: "reboot"; machine: string; seconds: number }
+  | { type: "power-off"; machine: string }
+  | { type: "power-on" }
+  | { type: "restart-leader" }
+  | { type: "fill-disk"; machine: string; freeMiB: number }
+  | { type: "free-disks" }
+  | { type: "wait"; seconds: number }
+  /** Hours pass at once. Unless all machines are suspended meanwhile, only the date changes. */
+  | { type: "skip"; hours: number; suspends: boolean };
+
+export interface Scenario {
+  /** Decides latencies and IDs. */
+  readonly seed: number;
+  readonly machines: number;
+  /** The CLI runs on the first machine, and so uses bind mounts in place. */
+  readonly isLocal: boolean;
+  /** By directory, which is also the project's name. */
+  readonly projects: Readonly<Record<string, Project>>;
+  readonly steps: readonly Step[];
+}
+
+/** The name of a project's copy. Its commands run in the project's directory. */
+export const copyOf = (project: string) => `${project}-try`;
+export const isCopy = (project: string) => project.endsWith("-try");

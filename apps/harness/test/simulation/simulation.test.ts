@@ -1,0 +1,57 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { beforeAll, describe, expect, it } from "vitest";
+import { generate } from "./generate.js";
+import { isKnown } from "./known-failures.js";
+import { PROMISES } from "./promises/wording.js";
+import { shrink } from "./shrink.js";
+import { SITUATIONS } from "./situations.js";
+import { LIMIT, simulate } from "./spawn.js";
+
+const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8];
+const STEPS = 30;
+const unknown = ({ failures }) => failures.filter(({ kind }) => !isKnown(kind));
+
+describe("a simulated cluster", () => {
+  const names = Object.keys(SITUATIONS);
+  let runs = [];
+
+  // The first scenario also runs last, when the programs are loaded and have served the others.
+  beforeAll(async () => {
+    const scenarios = [...Object.values(SITUATIONS), ...SEEDS.map((seed) => generate(seed, STEPS))];
+    const result = await simulate(["--no-shrink"], [...scenarios, scenarios[0]]);
+    runs = result.runs;
+    expect(runs.length, result.text).toBe(scenarios.length + 1);
+  }, LIMIT.timeout);
+
+  it.each(names)("keeps its promises if %s", (name) => {
+    expect(runs[names.indexOf(name)].failures).toEqual([]);
+  });
+
+  it.each(SEEDS)("keeps its promises with seed %i", (seed) => {
+    const repeat = `npm run simulate -w @flotilla/harness -- --seed ${seed}`;
+    expect(unknown(runs[names.length + SEEDS.indexOf(seed)]), repeat).toEqual([]);
+  });
+
+  it("repeats a run exactly", () => {
+    expect(runs.at(-1)).toEqual(runs[0]);
+  });
+});
+
+it("shrinks a failure to the steps and services that it needs", async () => {
+  const scenario = generate(1, 60);
+  const needed = [scenario.steps[7], scenario.steps[41]];
+  const shrunk = await shrink(scenario, async ({ steps, projects }) => {
+    const fails = needed.every((step) => steps.includes(step)) && projects.shop?.services.web;
+    return fails ? steps.indexOf(needed[1]) + 1 : undefined;
+  });
+  expect(shrunk.steps).toEqual(needed);
+  expect(shrunk.projects.shop.services).toEqual({ web: { role: "server", setting: 1 } });
+});
+
+it("states the promises in the words of the manual", () => {
+  const page = join(import.meta.dirname, "../../../../docs/reference/guarantees.md");
+  const text = readFileSync(page, "utf8");
+  for (const [number, promise] of Object.entries(PROMISES))
+    expect(text).toContain(`${number}. ${promise}`);
+});

@@ -1,0 +1,158 @@
+// Fixed scenarios for situations that seeds reach rarely. Each broke a promise in release 05786415.
+import type { Service } from "./project.js";
+import type { Scenario, Step } from "./scenario.js";
+
+const directory = "shop";
+const server = (fields = {}): Service => ({ role: "server", setting: 1, ...fields });
+const job = (fields = {}): Service => ({ role: "job", setting: 1, seconds: 1, ...fields });
+const run = (line: string, nextAfter?: number): Step => ({
+  type: "command",
+  directory,
+  line,
+  nextAfter,
+});
+const edit = (service: string, change): Step => ({ type: "edit", directory, service, change });
+const source = (release): Step => ({ type: "edit-source", directory, release });
+const wait = (seconds: number): Step => ({ type: "wait", seconds });
+
+const afterMigration = { dependsOn: { migrate: "completed_successfully" } };
+const configureBackups = run("backup configure /mnt/backups --password-file ../password");
+const rollBackData = run("compose rollback --data --yes @checkpoint:0");
+const reboot: Step = { type: "reboot", machine: "all", seconds: 2 };
+const site = { host: "shop.example.com" };
+const wildcard = { host: "*.shop.example.com" };
+
+/** Each begins with `compose up`. */
+function situation(services, steps: Step[], setup = {}): Scenario {
+  const projects = { shop: { services, release: { version: 1 } } };
+  return {
+    seed: 1,
+    machines: 1,
+    isLocal: false,
+    projects,
+    steps: [run("compose up"), ...steps],
+    ...setup,
+  };
+}
+
+export const SITUATIONS: Record<string, Scenario> = {
+  "an automatic update fails while another service writes": situation(
+    { db: server({ data: "plain" }), web: server({ image: "pulled", autoUpdate: true }) },
+    [{ type: "publish", service: "web", release: { version: 2, fault: "crash" } }, wait(65)],
+  ),
+  "a rollback with data on a disk that is nearly full": situation(
+    { web: server({ data: "plain", isLarge: true }) },
+    [
+      { type: "fill-disk", machine: "m1", freeMiB: 1_000 },
+      run("compose up --checkpoint"),
+      rollBackData,
+    ],
+  ),
+  "a checkpoint after down, with an anonymous volume": situation(
+    { db: server({ data: "plain" }), web: server({ data: "anonymous" }) },
+    [
+      run("compose down"),
+      wait(5),
+      edit("web", { setting: 2 }),
+      run("compose up --checkpoint"),
+      wait(5),
+      rollBackData,
+    ],
+  ),
+  "a rollback with data past a migration": situation(
+    { db: server({ data: "plain" }), migrate: job({ shares: "db" }), web: server(afterMigration) },
+    [edit("migrate", { setting: 2 }), run("compose up --checkpoint"), rollBackData],
+  ),
+  "a reboot after a migration was killed": situation(
+    { migrate: job(), web: server(afterMigration) },
+    [
+      edit("migrate", { setting: 2, fault: "hang" }),
+      edit("web", { setting: 2 }),
+      run("compose up", 4),
+      run("compose kill migrate"),
+      wait(5),
+      reboot,
+    ],
+  ),
+  "a reboot after a detached command": situation({ web: server({ data: "plain" }) }, [
+    run("compose run -d -e TASK=1 -e TASK_SECONDS=0 web"),
+    reboot,
+  ]),
+  "several deployments wait for one": situation(
+    { web: server({ seconds: 4 }) },
+    [2, 3, 4, 5, 6, 7].flatMap((setting) => [edit("web", { setting }), run("compose up", 1)]),
+  ),
+  "a replica is added without recreating the others": situation({ web: server() }, [
+    edit("web", { setting: 2 }),
+    run("compose up --no-recreate --scale web=2"),
+  ]),
+  "up follows the rollback of a built image": situation({ web: server({ image: "built" }) }, [
+    source({ version: 2 }),
+    run("compose up --build"),
+    run("compose rollback"),
+    run("compose up"),
+  ]),
+  "a build is cancelled": situation({ web: server({ image: "built" }) }, [
+    source({ version: 2, buildSeconds: 20 }),
+    run("compose up --build", 2),
+    run("compose cancel"),
+    wait(20),
+    run("compose up"),
+  ]),
+  "a backup is restored to a directory that is used in place": situation(
+    { web: server({ data: "bind" }) },
+    [configureBackups, run("backup run"), run("backup restore --project shop")],
+    { isLocal: true },
+  ),
+  "a backup begins during a migration": situation(
+    {
+      db: server({ data: "plain" }),
+      migrate: job({ uses: "db", seconds: 15, dependsOn: { db: "healthy" } }),
+      web: server(afterMigration),
+    },
+    [configureBackups, edit("migrate", { setting: 2 }), run("compose up", 1), run("backup run")],
+  ),
+  "images are pruned during a migration": situation(
+    {
+      migrate: job({ image: "built", seconds: 15 }),
+      web: server({ image: "built", ...afterMigration }),
+    },
+    [source({ version: 2 }), run("compose up --build", 2), run("image prune --all"), wait(45)],
+  ),
+  "a service is updated while its dependency's machine is down": situation(
+    { db: server({ data: "plain" }), web: server({ dependsOn: { db: "started" } }) },
+    [
+      { type: "power-off", machine: "@home:shop:db" },
+      edit("web", { setting: 2 }),
+      run("compose up"),
+    ],
+    { machines: 3 },
+  ),
+  "a protected service is scaled to zero": situation(
+    {
+      web: server({ routes: [site] }),
+      admin: server({ routes: [{ ...site, path: "/admin", hasPassword: true }] }),
+    },
+    [run("compose up --scale admin=0")],
+  ),
+  "a copy builds the image that production uses": situation(
+    { web: server({ image: "named", data: "plain" }) },
+    [
+      source({ version: 2 }),
+      run("compose -p shop-try up --build --from shop"),
+      run("compose run --rm -e TASK=1 -e TASK_SECONDS=0 web"),
+    ],
+  ),
+  "a copy adds a name that production's wildcard serves": situation(
+    { web: server({ data: "plain", routes: [wildcard] }) },
+    [
+      edit("web", { routes: [wildcard, { host: "api.shop.example.com" }] }),
+      run("compose -p shop-try up --from shop"),
+    ],
+  ),
+  "up follows the expiry of a copy": situation({ web: server({ data: "named" }) }, [
+    run("compose -p shop-try up --from shop --expire 1m"),
+    { type: "skip", hours: 1, suspends: false },
+    run("compose -p shop-try up"),
+  ]),
+};
