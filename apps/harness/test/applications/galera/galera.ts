@@ -11,6 +11,7 @@ const query = (project: Project, member: string, sql: string) =>
 export const galera: Application = {
   name: "galera",
   images: ["mariadb"],
+  leftOut: { "backup and restore": "a backup stops all members at once, which ends the cluster" },
   async install(project) {
     await query(project, "node1", "CREATE TABLE orders (id SERIAL PRIMARY KEY, item TEXT)");
   },
