@@ -70,7 +70,8 @@ export function hasFailed(view: ClusterView, unit: string): boolean {
 export function isDown(view: ClusterView, unit: string): boolean {
   const launch = launchOf(view, unit);
   if (launch === undefined || isFinished(view, unit)) return false;
-  if (hasExited(view, unit) || hasFailed(view, unit)) return true;
+  const { lastRun } = view.desired.get(unit)?.value ?? {};
+  if (hasExited(view, unit) || (lastRun?.launch === launch && lastRun.exit)) return true;
   const states = [...(view.states.get(unit)?.values() ?? [])];
   return states.some(({ value }) => value.ended === launch && value.done !== true);
 }

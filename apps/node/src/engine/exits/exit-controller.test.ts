@@ -45,6 +45,13 @@ it("keeps the start of a one-off, but not that of an earlier run", async () => {
   expect(await report({ active: "active", run: { launch } })).toEqual({ launch });
 });
 
+it("lets a one-off that has succeeded be started again", async () => {
+  const { view, report } = await withContainer("Label=flotilla.one-off=yes");
+  const run = { launch, exit: { code: 0, failed: false } };
+  await report({ active: "inactive", ended: launch, done: true, run });
+  expect(isDown(view, UNIT)).toBe(true);
+});
+
 it("keeps the end of a one-off on a machine of an earlier release", async () => {
   const { report } = await withContainer("Label=flotilla.one-off=yes");
   expect(await report({ active: "active", sub: "exited" })).toMatchObject({ exit: { code: 0 } });
