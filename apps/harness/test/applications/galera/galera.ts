@@ -11,7 +11,6 @@ const query = (project: Project, member: string, sql: string) =>
 export const galera: Application = {
   name: "galera",
   images: ["mariadb"],
-  leftOut: { "backup and restore": "a backup stops all members at once, which ends the cluster" },
   async install(project) {
     await query(project, "node1", "CREATE TABLE orders (id SERIAL PRIMARY KEY, item TEXT)");
   },
@@ -34,5 +33,16 @@ export const galera: Application = {
   async check(project) {
     const size = await query(project, "node1", "SHOW STATUS LIKE 'wsrep_cluster_size'");
     expect(size).toBe(`wsrep_cluster_size\t${MEMBERS.length}`);
+  },
+  // Each member was saved while the others ran, so none was the last to leave. Galera's
+  // manual has the operator found the cluster from one member, which the others then copy.
+  async recover(project) {
+    const state = "/var/lib/mysql/grastate.dat";
+    const runOn = (member: string, program: string, ...args: string[]) =>
+      project.compose("run", "-T", "--rm", "--no-deps", "--entrypoint", program, member, ...args);
+    await project.compose("stop", "--timeout", "0");
+    await runOn("node1", "sed", "-i", "s/safe_to_bootstrap: 0/safe_to_bootstrap: 1/", state);
+    for (const member of MEMBERS.slice(1)) await runOn(member, "rm", state);
+    await project.compose("up");
   },
 };
