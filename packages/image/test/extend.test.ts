@@ -2,9 +2,11 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { checkContainerSupport, createRuntime } from "@flotilla/container";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { packPath } from "../src/build/context/index.js";
+import { digestOf, ImageError } from "../src/index.js";
 import { lockDirectory } from "../src/store/lock.js";
+import * as snapshots from "../src/store/snapshots.js";
 import * as syscalls from "../src/system/syscalls.js";
-import { filesOf, useScratch } from "./support/stores.js";
+import { expectFailure, filesOf, useScratch } from "./support/stores.js";
 
 const scratch = useScratch();
 
@@ -42,6 +44,7 @@ it("extends the parent's configuration as a Dockerfile would", async () => {
 it.skipIf(process.platform !== "linux")("locks the store on a machine without Perl", async () => {
   vi.spyOn(syscalls, "hasHelper").mockReturnValue(false);
   const helper = vi.spyOn(syscalls, "runSyscalls");
+  onTestFinished(() => void vi.restoreAllMocks());
   const directory = scratch.path();
   mkdirSync(directory);
   const lock = await lockDirectory(directory);
@@ -57,6 +60,36 @@ it("pulls without unpacking on a system other than Linux", async () => {
   pretend("darwin");
   await store.pull(source.source, "a");
   expect(filesOf(store).snapshots).toEqual([]);
+});
+
+function pretendNotRoot() {
+  vi.spyOn(process, "geteuid").mockReturnValue(1000);
+  onTestFinished(() => void vi.restoreAllMocks());
+}
+
+it.skipIf(process.geteuid() !== 0)("unpacks and verifies without root where it may", async () => {
+  const [source, store] = [await scratch.open(), await scratch.open()];
+  const layer = await layerWith(source, "1");
+  await source.createImage({ layers: [layer], tags: ["a"] });
+  const forged = { ...layer, diffId: digestOf(Buffer.from("other")) };
+  await source.createImage({ layers: [forged], tags: ["forged"] });
+  pretendNotRoot();
+  await store.pull(source.source, "a");
+  expect(filesOf(store).snapshots).toHaveLength(1);
+  await expectFailure(store.pull(source.source, "forged"), "digest-mismatch");
+});
+
+it.skipIf(process.platform !== "linux")("pulls without root where it may not unpack", async () => {
+  const [source, store] = [await scratch.open(), await scratch.open()];
+  const layer = await layerWith(source, "1");
+  await source.createImage({ layers: [layer], tags: ["a"] });
+  pretendNotRoot();
+  vi.spyOn(snapshots, "unpackLayers").mockRejectedValue(new ImageError("io", "EPERM: fchown"));
+  await expectFailure(store.pull(source.source, "a", { unpack: true }), "io");
+  const statuses = [];
+  await store.pull(source.source, "a", { onProgress: ({ status }) => statuses.push(status) });
+  expect(filesOf(store).blobs).toContain(layer.digest);
+  expect(statuses.at(-1)).toMatch(/done|exists/);
 });
 
 it.skipIf(process.geteuid() !== 0)(

@@ -49,7 +49,10 @@ export interface ResolveOptions extends AbortOptions {
 export interface PullOptions extends ResolveOptions, TransferOptions, LeaseOptions {
   /** A local name for the image. */
   readonly tag?: string | undefined;
-  /** Default: true for root on Linux with Perl, where that is possible. With false, only the blobs are fetched. */
+  /**
+   * With false, only the blobs are fetched. By default the layers are unpacked on Linux with Perl,
+   * unless the process is not root and fails to write their files.
+   */
   readonly unpack?: boolean | undefined;
 }
 

@@ -33,11 +33,12 @@ function classify(error: unknown): ImageError {
   if (ImageError.is(error)) return error;
   const code = errorCode(error);
   if (code === "ENOSPC" || code === "EDQUOT") return noSpace(code, error);
-  const needsRoot = (code === "EPERM" || code === "EACCES") && process.geteuid?.() !== 0;
-  return new ImageError("io", messageOf(error), {
-    cause: error,
-    hint: needsRoot
-      ? "check the permissions; unpacking layers requires root, so pull without it (unpack: false)"
-      : undefined,
-  });
+  return new ImageError("io", messageOf(error), { cause: error, hint: permissionHint(code) });
+}
+
+function permissionHint(code: string | undefined): string | undefined {
+  if (process.geteuid?.() === 0) return undefined;
+  if (code === "EACCES") return "check the permissions of the file and of its directories";
+  if (code !== "EPERM") return undefined;
+  return "check the permissions; unpacking layers requires root, so pull without it (unpack: false)";
 }

@@ -27,7 +27,9 @@ export async function importImage(
   options: ImportOptions,
 ): Promise<Image> {
   const { layers } = image;
-  const { unpack = process.geteuid?.() === 0 && hasHelper() } = options;
+  const { unpack = hasHelper() } = options;
+  // Without root, unpacking works only with capabilities or for files that the user owns.
+  const isOptional = options.unpack === undefined && process.geteuid?.() !== 0;
   checkLayers(outer, layers);
   const op = { ...outer, lease: outer.leases.create() };
   const progress = new Progress(options.onProgress);
@@ -41,7 +43,12 @@ export async function importImage(
         if (!unpack) progress.finish(layer);
       });
       if (!unpack) return downloads;
-      return [...downloads, unpackLayers(group, layers, progress, downloads)];
+      const unpacking = unpackLayers(group, layers, progress, downloads).catch(async (error) => {
+        if (!isOptional || toImageError(error).code !== "io") throw error;
+        await Promise.all(downloads);
+        for (const layer of layers) progress.finish(layer);
+      });
+      return [...downloads, unpacking];
     });
     for (const [digest, bytes] of documents) await op.content.writeDocument(digest, bytes);
     await outer.lease.add(image.digest);
