@@ -67,6 +67,7 @@ const CHECKS = {
     assert.match(failed.output, /rollout-failed/);
     assert.equal(failed.code, 1);
     assert.match(await flotilla("cat", "web.service"), /sleep 601/);
+    assert.equal(JSON.parse(await flotilla("rollout", "web.service", "-o", "json")).revision, 3);
   },
 
   async compose(project) {

@@ -8,9 +8,10 @@ async function deploy(file: string): Promise<void> {
     credential === undefined ? connectWithContext(process.env) : connectWithCredential(credential);
 
   const name = basename(file);
-  await cluster.putRollout(name, { content: await readFile(file, "utf8") });
+  const rollout = await cluster.putRollout(name, { content: await readFile(file, "utf8") });
   // Rejects with the code rollout-failed if the new version is unhealthy and was rolled back.
-  const { phase } = await cluster.waitForRollout(name, { signal: AbortSignal.timeout(600_000) });
+  const signal = AbortSignal.timeout(600_000);
+  const { phase } = await cluster.waitForRollout(rollout, { signal });
   console.log(`${name}: ${phase}`);
 }
 

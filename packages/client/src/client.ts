@@ -285,19 +285,23 @@ export class Client {
   }
 
   /**
-   * Yields the latest rolling update's state about twice a second, until it has ended or paused. After
-   * the first response, it tolerates half a minute without a node or the store.
+   * Yields a rolling update's state about twice a second, until it has ended or paused. Give the result
+   * of `putRollout`, or a name for the latest rollout. It stays with that revision if another rollout
+   * follows. After the first response, it tolerates half a minute without a node or the store.
    */
-  followRollout(name: string, options: CallOptions = {}): AsyncGenerator<RolloutInfo> {
-    return followRollout(() => this.rollout(name, options), options.signal);
+  followRollout(
+    rollout: string | RolloutInfo,
+    options: CallOptions = {},
+  ): AsyncGenerator<RolloutInfo> {
+    return followRollout(this, rollout, options);
   }
 
   /**
-   * Waits until the latest rolling update is done, or paused after its canaries. Rejects with
+   * Follows a rolling update until it is done, or paused after its canaries. Rejects with
    * `rollout-failed` if it failed or was rolled back. Aborting the wait does not stop the rollout.
    */
-  waitForRollout(name: string, options?: CallOptions): Promise<RolloutInfo> {
-    return outcomeOf(this.followRollout(name, options));
+  waitForRollout(rollout: string | RolloutInfo, options?: CallOptions): Promise<RolloutInfo> {
+    return outcomeOf(this.followRollout(rollout, options));
   }
 
   /** Lists the latest version of a template or unit and up to ten earlier ones, oldest first. */

@@ -33,6 +33,34 @@ it.each(["failed", "reverted"])("rejects when a rollout is %s", async (phase) =>
   });
 });
 
+const numbered = (revision, phase) => ({ ...rollout(phase), revision });
+
+it("does not take the success of a later rollout for its own", async () => {
+  const history = [numbered(2, "reverted"), numbered(3, "done")];
+  const api = await answering(numbered(2, "reverting"), numbered(3, "done"), history);
+  await expect(api.waitForRollout("web@.service")).rejects.toMatchObject({
+    code: "rollout-failed",
+    message: "web@.service was not deployed: revision 2 is reverted, and revision 3 followed it",
+  });
+});
+
+it("does not take the failure of a later rollout for its own", async () => {
+  const history = [numbered(2, "done"), numbered(3, "reverted")];
+  const api = await answering(numbered(3, "reverted"), history);
+  const outcome = await api.waitForRollout(numbered(2, "running"));
+  expect(outcome).toMatchObject({ revision: 2, phase: "done" });
+});
+
+it("waits for a node that is away, or still shows the previous rollout", async () => {
+  const api = await answering(null, numbered(1, "done"), numbered(2, "failed"));
+  await expect(api.waitForRollout(numbered(2, "running"))).rejects.toThrow("it is failed");
+});
+
+it("rejects if the history no longer has the rollout", async () => {
+  const api = await answering(numbered(30, "done"), [numbered(30, "done")]);
+  await expect(api.waitForRollout(numbered(2, "running"))).rejects.toThrow("no longer known");
+});
+
 it("stops waiting with the signal's reason", async () => {
   const api = await answering(rollout("running"));
   const waiting = api.waitForRollout("web@.service", { signal: AbortSignal.timeout(50) });

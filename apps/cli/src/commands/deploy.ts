@@ -163,7 +163,7 @@ async function follow(
   const { name } = first;
   const began = Date.now();
   let reported = -1;
-  const states = api.followRollout(name);
+  const states = api.followRollout(first);
   const last = await poll(
     context,
     `the rollout of ${name}`,

@@ -135,6 +135,7 @@ function rolloutInfo(
   const left = units.filter((unit) => view.units.has(unit));
   return {
     name,
+    revision: revisionsOf(name, record).at(-1)!.revision,
     phase,
     reason,
     ...(failure && { failure }),

@@ -41,6 +41,8 @@ export interface RolloutFailure {
 /** The progress of a rolling update. */
 export interface RolloutInfo {
   readonly name: string;
+  /** The number of its version in the history. Older nodes leave it out. */
+  readonly revision?: number;
   readonly phase: "running" | "paused" | "done" | "failed" | "reverting" | "reverted";
   readonly reason: string;
   /** The first failure, which `reason` describes. */
