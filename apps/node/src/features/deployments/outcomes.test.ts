@@ -81,7 +81,11 @@ describe("rollback", () => {
     const { id } = await world.submit(up(web(2)));
     await world.tick();
     await world.deployer.cancel("shop", id);
-    await world.up([web(2)]);
+    for (let ticks = 0; ticks < 10; ticks++) await world.tick();
+    const outcome = async () => (await world.revisions.list("shop")).at(-1).outcome;
+    expect(await outcome()).toBe("cancelled");
+    expect((await world.up([web(2)])).revision).toBeUndefined();
+    expect(await outcome()).toBeUndefined();
     await world.deploy({ action: "stop" });
     await world.up([web(3)]);
     expect(await target(world)).toBe(2);
