@@ -28,3 +28,19 @@ it("asks another machine once for an image that several containers need", async 
   expect(asked).toEqual([digest, id]);
   expect(await own.get(digest)).toMatchObject({ id });
 });
+
+it("lists the platforms' manifests of a stored index, without its attestations", async () => {
+  const entry = (digest, os, architecture) => ({ digest, platform: { os, architecture } });
+  const manifests = [entry("sha256:1", "linux", "amd64"), entry("sha256:2", "unknown", "unknown")];
+  const bytes = Buffer.from(JSON.stringify({ manifests }));
+  const store = { source: { getManifest: async () => ({ bytes }) } };
+  const settings = { daemonSocket: "/absent", missing: [], mirrors: [], insecureRegistries: [] };
+  const request = {
+    reference: "localhost:1/app:1",
+    digest: "sha256:0",
+    credentials: { logins: [], cas: {} },
+  };
+  expect(
+    await new Transfers(store, settings).manifests(request, new AbortController().signal),
+  ).toEqual([{ platform: "linux/amd64", digest: "sha256:1" }]);
+});
