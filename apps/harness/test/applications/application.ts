@@ -1,7 +1,13 @@
 import type { Project } from "./project.js";
 
 /** The steps that follow the first start on Flotilla. */
-export const STEPS = ["update", "reboot", "backup and restore", "checkpoint and undo"] as const;
+export const STEPS = [
+  "update",
+  "reboot",
+  "backup and restore",
+  "upgrade on a copy",
+  "checkpoint and undo",
+] as const;
 export type Step = (typeof STEPS)[number];
 
 /** A real application. The folder of its name has its Compose file. */
@@ -13,6 +19,8 @@ export interface Application {
   readonly programs?: readonly string[];
   /** Steps that do not run, each with the reason. */
   readonly leftOut?: Readonly<Partial<Record<Step, string>>>;
+  /** The services that run in a copy. Default: all. */
+  readonly copied?: readonly string[];
   /** Runs before the first `up`, for example to create keys. */
   prepare?(project: Project): Promise<void>;
   /** Runs at each boot of the machine, before any container starts. */

@@ -7,6 +7,7 @@ import { expect } from "vitest";
 import type { Application, Step } from "./application.js";
 import type { FlotillaEngine } from "./engines.js";
 import { eventually, linesOf, type Project } from "./project.js";
+import { ProjectCopy } from "./project-copy.js";
 
 /** A deployed application, and the state that it must have. */
 export class LifeCycle {
@@ -39,6 +40,7 @@ export class LifeCycle {
       update: () => this.#update(),
       reboot: () => this.#reboot(engine),
       "backup and restore": () => this.#backUpAndRestore(),
+      "upgrade on a copy": () => this.#upgradeCopy(),
       "checkpoint and undo": () => this.#checkpointAndUndo(),
     };
   }
@@ -66,6 +68,28 @@ export class LifeCycle {
     await project.cli("backup", "restore", "--project", project.name);
     await this.#application.recover?.(project);
     this.#records = saved;
+    await this.#verify();
+  }
+
+  async #upgradeCopy(): Promise<void> {
+    const { copied = [], recover, read } = this.#application;
+    const version = this.#version === "1" ? "2" : "1";
+    const copy = await ProjectCopy.of(this.#project, this.#application);
+    copy.set("VERSION", version);
+    await copy.explainFailure(async () => {
+      // A copy has the files of running members, as a backup does.
+      const options = recover ? ["--no-start"] : [];
+      await copy.compose("up", "--from", this.#project.name, ...options, ...copied);
+      await recover?.(copy);
+      for (const service of copied.length > 0 ? copied : this.#services) {
+        expect(await copy.exec(service, "printenv", "IMAGE_VERSION"), service).toBe(version);
+      }
+      await eventually("the copy's records", async () => {
+        expect((await read(copy)).toSorted()).toEqual(this.#records.toSorted());
+      });
+    });
+    await copy.compose("down", "--volumes");
+    await this.#expectVersion();
     await this.#verify();
   }
 

@@ -1,4 +1,4 @@
-import { appendFileSync, cpSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PATIENCE, waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
@@ -22,12 +22,22 @@ export class Project {
   readonly directory: string;
   readonly engine: Engine;
 
-  constructor(engine: Engine, { name }: Application) {
-    this.name = name;
-    this.directory = join(engine.root, name);
+  /** With `source`, it is a second checkout of that project, under another name. */
+  constructor(engine: Engine, { name }: Application, source?: Project) {
+    this.name = source ? `${name}-try` : name;
+    this.directory = join(engine.root, this.name);
     this.engine = engine;
     const filter = (path: string) => !path.endsWith(".ts");
     cpSync(join(import.meta.dirname, name), this.directory, { recursive: true, filter });
+    if (source) {
+      // These are the files that `prepare` has added. Directories hold the source's data.
+      const files = readdirSync(source.directory, { withFileTypes: true }).filter((one) =>
+        one.isFile(),
+      );
+      for (const file of files)
+        cpSync(join(source.directory, file.name), join(this.directory, file.name));
+      return;
+    }
     this.set("VERSION", "1");
     this.set("ADDRESS", engine.host.ip);
     // Some first starts succeed only if they are over before the first health check.
@@ -49,6 +59,11 @@ export class Project {
 
   compose(...args: string[]): Promise<string> {
     return this.cli("compose", "-f", join(this.directory, "compose.yaml"), ...args);
+  }
+
+  /** Returns the port of the machine on which a published port of the file is reached. */
+  port(published: number): number {
+    return published;
   }
 
   exec(service: string, ...command: string[]): Promise<string> {

@@ -14,7 +14,7 @@ function sshCommand(project: Project): string[] {
     ...["BatchMode=yes", "IdentityAgent=none", "StrictHostKeyChecking=accept-new"],
     `UserKnownHostsFile=${join(project.engine.root, "known_hosts")}`,
   ];
-  const identity = ["-i", keyOf(project), "-p", "2222"];
+  const identity = ["-i", keyOf(project), "-p", `${project.port(2222)}`];
   return ["ssh", "-F", "/dev/null", ...identity, ...options.map((option) => `-o${option}`)];
 }
 

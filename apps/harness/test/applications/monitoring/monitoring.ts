@@ -23,6 +23,8 @@ async function scrape(project: Project, selector: string) {
 /** A record is a series that node-exporter has reported once. The check compares the host's figures. */
 export const monitoring: Application = {
   name: "monitoring",
+  // A copy may not use the machine's network, as node-exporter does.
+  copied: ["prometheus"],
   images: ["prometheus"],
   async prepare({ directory }) {
     mkdirSync(join(directory, "textfiles"));
