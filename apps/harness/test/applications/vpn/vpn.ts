@@ -12,6 +12,7 @@ const SITE = "http://site.example/cgi-bin/echo";
 /** A record is a download through the tunnel, which another service of the project fetches. */
 export const vpn: Application = {
   name: "vpn",
+  leftOut: { "upgrade on a copy": "this step has not been tried with it yet" },
   images: ["openvpn"],
   async prepare({ directory }) {
     const lines = randomBytes(256).toString("hex").match(/.{32}/g)!;
