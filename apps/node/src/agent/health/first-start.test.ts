@@ -1,5 +1,13 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import {
+  mkdirSync,
+  mkdtempSync,
+  renameSync,
+  rmSync,
+  symlinkSync,
+  utimesSync,
+  writeFileSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
@@ -27,6 +35,15 @@ function machine() {
   return {
     source,
     units,
+    write(...names) {
+      for (const path of names.map((name) => join(source, name))) {
+        mkdirSync(dirname(path), { recursive: true });
+        writeFileSync(path, "data");
+      }
+    },
+    remove(...names) {
+      for (const name of names) rmSync(join(source, name), { recursive: true });
+    },
     fill: () => writeFileSync(join(source, "PG_VERSION"), "15"),
     arrive: () => departure.set(UNIT, { modRevision: 9, value: { from: [{ machine: "there" }] } }),
     healthy: () => starts.noteHealthy(UNIT),
@@ -73,6 +90,56 @@ it("data that was deleted is new, and data that was always empty is not", async 
   fill();
   await healthy();
   rmSync(join(source, "PG_VERSION"));
+  expect(await start()).toBe(5_000);
+});
+
+const DATABASE = ["PG_VERSION", "pg_hba.conf", "base/1", "base/2"].map((name) => `pgdata/${name}`);
+
+it.each([[[]], [["server.crt"]]])(
+  "an emptied subdirectory is new data, also with %j left",
+  async (others) => {
+    const { start, write, remove, healthy } = machine();
+    await start();
+    write(...DATABASE, ...others);
+    await healthy();
+    expect(await start()).toBeUndefined();
+    remove(...DATABASE);
+    expect(await start()).toBe(5_000);
+  },
+);
+
+it("files that a program removes or writes again leave its data the same", async () => {
+  const { start, write, remove, healthy, source } = machine();
+  await start();
+  write("app.db", "app.db-wal", "app.db-shm");
+  await healthy();
+  remove("app.db-wal", "app.db-shm");
+  write("next");
+  renameSync(join(source, "next"), join(source, "app.db"));
+  expect(await start()).toBeUndefined();
+});
+
+it("data that was restored in place is new, also after a failover", async () => {
+  const { start, write, remove, healthy, arrive, source } = machine();
+  write(...DATABASE);
+  arrive();
+  expect(await start()).toBeUndefined();
+  await healthy();
+  remove("pgdata");
+  write(...DATABASE);
+  for (const name of DATABASE) utimesSync(join(source, name), 1_000, 1_000);
+  expect(await start()).toBe(5_000);
+  await healthy();
+  expect(await start()).toBeUndefined();
+});
+
+it("looks for no file behind a symbolic link", async () => {
+  const { start, write, healthy, source } = machine();
+  await start();
+  write(...DATABASE);
+  await healthy();
+  renameSync(join(source, "pgdata"), join(source, "../outside"));
+  symlinkSync("../outside", join(source, "pgdata"));
   expect(await start()).toBe(5_000);
 });
 

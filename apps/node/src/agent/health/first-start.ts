@@ -7,20 +7,14 @@ export interface DataPlace {
   readonly moves: boolean;
 }
 
-/** An image that has been healthy on some data. */
-export interface HealthyRun {
-  /** The manifest digest. */
-  readonly image: string;
-  readonly data: readonly Pick<DataPlace, "source" | "isEmpty">[];
-}
-
 /** The facts about one start of a container. */
 export interface StartFacts {
-  readonly image: string;
   readonly data: readonly DataPlace[];
   /** A `VOLUME` of the image is in memory or in the writable layer, so it may start empty each time. */
   readonly hasVolatileData: boolean;
-  /** The unit has come from another machine, and its file has not changed since. */
+  /** The image has been healthy on this machine, and each place still has the data of that time. */
+  readonly wasHealthyOnData: boolean;
+  /** The unit has come from another machine, and has neither changed nor been healthy since. */
   readonly hasMoved: boolean;
 }
 
@@ -29,15 +23,10 @@ export interface StartFacts {
  * initialise or upgrade that data with a temporary server, which an early health check would mistake
  * for the real one, or disturb.
  */
-export function isFirstStart(start: StartFacts, earlier: readonly HealthyRun[]): boolean {
-  const { image, data } = start;
+export function isFirstStart(start: StartFacts): boolean {
+  const { data } = start;
   if (start.hasVolatileData) return true;
-  if (data.length === 0) return false;
-  const isIntact = (run: HealthyRun): boolean =>
-    data.every(({ source, isEmpty }) =>
-      run.data.some((then) => then.source === source && (then.isEmpty || !isEmpty)),
-    );
-  if (earlier.some((run) => run.image === image && isIntact(run))) return false;
+  if (data.length === 0 || start.wasHealthyOnData) return false;
   const hasBroughtData =
     data.some(({ isEmpty }) => !isEmpty) && data.every(({ isEmpty, moves }) => moves || !isEmpty);
   return !(start.hasMoved && hasBroughtData);

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { mkdir, opendir, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
+import { mkdir, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import type { PreparationHook, PreparationRequest, PreparedImage } from "@flotilla/supervisor";
@@ -9,6 +9,7 @@ import type { Logger } from "pino";
 import * as v from "valibot";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { isFromCompose, isTemporaryPath } from "../../state/local-data.js";
+import { hasSampledData, sampleData } from "./data-sample.js";
 import { type DataPlace, isFirstStart } from "./first-start.js";
 
 /** Compose's `start_interval` in milliseconds. Managers of every release accept a label. */
@@ -25,16 +26,28 @@ const UNITS_MAX = 4_096;
 /** Devices, sockets, the machine's configuration and uploaded files. */
 const NOT_DATA = /^\/(?:dev|etc|proc|sys|(?:var\/)?run)(?:\/|$)|\/flotilla-compose\//;
 
+const sample = v.pipe(v.array(v.object({ path: v.string(), createdMs: v.number() })), v.readonly());
 const run = v.object({
+  /** The manifest digest. */
   image: v.string(),
-  data: v.array(v.object({ source: v.string(), isEmpty: v.boolean() })),
+  data: v.array(v.object({ source: v.string(), sample })),
+  /** The revision of the unit's move to this machine. */
+  arrival: v.optional(v.number()),
 });
 const schema = v.object({
   /** Newest first. */
   healthy: v.array(run),
   /** The latest start, until it is healthy. */
-  pending: v.optional(v.object({ ...run.entries, isFirst: v.boolean(), intervalMs: v.number() })),
+  pending: v.optional(
+    v.object({
+      ...v.omit(run, ["data"]).entries,
+      sources: v.array(v.string()),
+      isFirst: v.boolean(),
+      intervalMs: v.number(),
+    }),
+  ),
 });
+type HealthyRun = v.InferOutput<typeof run>;
 type Memory = v.InferOutput<typeof schema>;
 
 export interface FirstStartsOptions {
@@ -76,11 +89,17 @@ export class FirstStarts implements PreparationHook {
     const data = await dataOf(container, request);
     const hasVolatileData = isVolatile(container, image, request);
     if (data.length === 0 && !hasVolatileData) return;
-    const start = { image: image.digest, data, hasVolatileData, hasMoved: this.#hasMoved(name) };
+    const [sources, arrival] = [data.map(({ source }) => source), this.#arrivalOf(name)];
     await this.#update(name, async ({ healthy }) => {
-      const isFirst = isFirstStart(start, healthy);
+      const earlier = healthy.find((one) => one.image === image.digest);
+      const isFirst = isFirstStart({
+        data,
+        hasVolatileData,
+        wasHealthyOnData: earlier !== undefined && (await hasDataOf(earlier, sources)),
+        hasMoved: arrival !== undefined && arrival !== healthy[0]?.arrival,
+      });
       const intervalMs = startIntervalOf(container, image);
-      const pending = { image: start.image, data, isFirst, intervalMs };
+      const pending = { image: image.digest, sources, arrival, isFirst, intervalMs };
       if (!request.signal.aborted) this.#starts.set(name, pending);
       return { healthy, pending };
     });
@@ -106,18 +125,21 @@ export class FirstStarts implements PreparationHook {
     this.#starts.set(unit, undefined);
     await this.#update(unit, async ({ healthy }) => {
       const data = await Promise.all(
-        start.data.map(async ({ source }) => ({ source, isEmpty: await isEmpty(source) })),
+        start.sources.map(async (source) => ({ source, sample: await sampleData(source) })),
       );
       const others = healthy.filter(({ image }) => image !== start.image);
-      return { healthy: [{ image: start.image, data }, ...others].slice(0, RUNS_MAX) };
+      const latest = { image: start.image, data, arrival: start.arrival };
+      return { healthy: [latest, ...others].slice(0, RUNS_MAX) };
     });
   }
 
-  #hasMoved(unit: string): boolean {
+  /** Returns the revision of a unit's move to this machine, unless its file has changed since. */
+  #arrivalOf(unit: string): number | undefined {
     const { view, machineId } = this.#options;
     const departure = view.records.departure.get(unit);
-    if (departure === undefined || departure.value.from[0]?.machine === machineId) return false;
-    return departure.modRevision > (view.units.get(unit)?.modRevision ?? Infinity);
+    if (departure === undefined || departure.value.from[0]?.machine === machineId) return undefined;
+    const isUnchanged = departure.modRevision > (view.units.get(unit)?.modRevision ?? Infinity);
+    return isUnchanged ? departure.modRevision : undefined;
   }
 
   #pathOf(unit: string): string {
@@ -183,7 +205,7 @@ function dataOf(
       .filter(({ readOnly, destination }) => !readOnly && !isTemporaryPath(destination))
       .map(async ({ source, destination }) => ({
         source,
-        isEmpty: await isEmpty(source),
+        isEmpty: (await sampleData(source)).length === 0,
         moves: named.includes(destination),
       })),
   );
@@ -200,18 +222,12 @@ function isVolatile(
     .some((path) => path !== "/" && !isTemporaryPath(path) && !mounted.includes(path));
 }
 
-/** A path that is missing or cannot be read counts as empty. So do hidden files, which `rm *` leaves. */
-async function isEmpty(path: string): Promise<boolean> {
-  try {
-    const entry = await stat(path);
-    if (!entry.isDirectory()) return entry.size === 0;
-    for await (const { name } of await opendir(path)) {
-      if (!name.startsWith(".") && name !== "lost+found") return false;
-    }
-    return true;
-  } catch {
-    return true;
+async function hasDataOf({ data }: HealthyRun, sources: readonly string[]): Promise<boolean> {
+  for (const source of sources) {
+    const then = data.find((one) => one.source === source);
+    if (then === undefined || !(await hasSampledData(source, then.sample))) return false;
   }
+  return true;
 }
 
 function startIntervalOf({ labels }: ContainerSection, { config }: PreparedImage): number {
