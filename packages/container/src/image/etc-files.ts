@@ -1,4 +1,5 @@
 import { readFile } from "node:fs/promises";
+import { hostname as ownHostname } from "node:os";
 import type { ContainerSpec } from "../runtime.js";
 
 const LOOPBACK = ["127.0.0.1\tlocalhost", "::1\tlocalhost ip6-localhost ip6-loopback"];
@@ -12,6 +13,7 @@ const MULTICAST = [
 export async function etcFiles(
   spec: ContainerSpec,
   hostname: string,
+  machineName: string = ownHostname(),
 ): Promise<ReadonlyMap<string, string>> {
   const linesOfHost = async (path: string, isInherited: boolean): Promise<string[]> => {
     const text = isInherited ? await readFile(path, "utf8").catch(() => "") : "";
@@ -25,21 +27,30 @@ export async function etcFiles(
   const text = (lines: readonly string[]): string => lines.map((line) => `${line}\n`).join("");
   return new Map([
     ["hostname", text([hostname])],
-    ["hosts", text(hostsLines(spec, hostname, hosts))],
+    ["hosts", text(hostsLines(spec, hostname, hosts, machineName))],
     ["resolv.conf", text(resolverLines(spec, resolver))],
   ]);
 }
 
 /** The first match wins, so the specification's entries come before the host's. */
-function hostsLines(spec: ContainerSpec, hostname: string, host: readonly string[]): string[] {
+function hostsLines(
+  spec: ContainerSpec,
+  hostname: string,
+  host: readonly string[],
+  machineName: string,
+): string[] {
   const own = (spec.hosts ?? []).map(({ address, name }) => `${address}\t${name}`);
   const multicast = spec.dockerDefaults && spec.network !== "host" ? MULTICAST : [];
   const lines = [...new Set([...LOOPBACK, ...multicast, ...own, ...host])];
   const isListed = lines.some((line) => line.split(/\s+/).includes(hostname));
+  // As in Docker, DNS answers for a machine that its own file does not list. A program would
+  // announce a loopback address to its peers.
+  const isMachine =
+    spec.dockerDefaults === "exact" && spec.network === "host" && hostname === machineName;
   const address = typeof spec.network === "object" ? spec.network.address : "127.0.1.1";
   // Erlang and `hostname -s` look the short form up.
   const names = new Set([hostname, hostname.split(".")[0]]);
-  return isListed ? lines : [...lines, `${address}\t${[...names].join(" ")}`];
+  return isListed || isMachine ? lines : [...lines, `${address}\t${[...names].join(" ")}`];
 }
 
 function resolverLines({ dns = {} }: ContainerSpec, host: readonly string[]): string[] {
