@@ -11,7 +11,7 @@ services:
     environment: { MODE: production }
     secrets: [password]
     configs: [motd]
-    healthcheck: { test: "wget -qO- http://127.0.0.1:8080/" }
+    healthcheck: { test: "wget -qO- http://127.0.0.1:8080/", interval: 2s, retries: 45 }
     depends_on:
       migrate: { condition: service_completed_successfully }
     volumes:
