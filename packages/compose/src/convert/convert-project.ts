@@ -7,6 +7,7 @@ import { planBinds } from "./binds.js";
 import { readCheckpoints } from "./checkpoints.js";
 import { type ProjectContext, replicasOf, type ServiceContext } from "./context.js";
 import { readDeployed } from "./deployed.js";
+import { warnOfDifferences } from "./docker-differences.js";
 import { readExtension, writeStore } from "./extension.js";
 import { planHostPaths } from "./host-paths.js";
 import { writeImage } from "./image.js";
@@ -130,6 +131,7 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
   await writeMounts(context);
   await writeSecrets(context);
   writeSecurity(context);
+  warnOfDifferences(context);
   writeHealth(context);
   writeRestart(context);
   writeResources(context);

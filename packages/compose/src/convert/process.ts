@@ -45,7 +45,10 @@ export function writeSecurity(context: ServiceContext): void {
   const { service, unit } = context;
   const { privileged, cap_add: added = [], cap_drop: dropped = [], userns_mode: users } = service;
   if (privileged) {
-    unit.warn(["privileged"], "the container gets all capabilities and the machine's devices");
+    unit.warn(
+      ["privileged"],
+      "the container gets all capabilities and the machine's devices; unlike in Docker, /sys/fs/cgroup stays read-only",
+    );
     unit.raw("X-Compose.Privileged", "true", ["privileged"]);
     unit.raw("Container.AddCapability", "all", ["privileged"]);
   } else {

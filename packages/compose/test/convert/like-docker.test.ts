@@ -3,8 +3,8 @@ import { convert, web } from "./support.js";
 
 const linesOf = async (keys: string, rest = "") =>
   (await convert(web(keys, rest))).of("web").content.split("\n");
-const noticesOf = async (keys: string) =>
-  (await convert(web(keys))).notices.map(({ key, message }) => `${key}: ${message}`);
+const noticesOf = async (keys: string, rest = "") =>
+  (await convert(web(keys, rest))).notices.map(({ key, message }) => `${key}: ${message}`);
 
 it.each(["site/public/", "./site/public", "site//public"])(
   "mounts the subpath %s",
@@ -41,6 +41,25 @@ it.each([
 ])("says that %j leaves the user namespace, until the file confirms it", async (keys, notice) => {
   expect(await noticesOf(keys)).toEqual([expect.stringMatching(notice)]);
   expect(await noticesOf(`${keys}\nuserns_mode: host`)).toEqual([]);
+});
+
+it.each([
+  ["privileged: true", "", /web.privileged: .*cgroup stays read-only/],
+  ["volumes: [/dev:/dev]", "", /web.volumes.*plugged in later/],
+  ["dns: [127.0.0.11, 127.0.0.2, 127.0.0.3]", "", /web.dns: .*127.0.0.2 is the only loopback/],
+  [
+    "networks: [lan, wan]\ncap_add: [NET_ADMIN]\nuserns_mode: host",
+    "networks: { lan: , wan: }",
+    /web.networks: .*one interface/,
+  ],
+  ['network_mode: "service:vpn"', "  vpn: { image: vpn }", /web.network_mode: .*IPC.* with vpn/],
+])("says how %j differs from Docker", async (keys, rest, notice) => {
+  expect(await noticesOf(keys, rest)).toEqual([expect.stringMatching(notice)]);
+});
+
+it("reports no difference that a service does not meet", async () => {
+  const keys = "networks: [lan, wan]\ndns: [127.0.0.1, 1.1.1.1]\nvolumes: [/dev/bus:/dev/bus]";
+  expect(await noticesOf(keys, "networks: { lan: , wan: }")).toEqual([]);
 });
 
 it("keeps the user namespace for capabilities that work in it", async () => {

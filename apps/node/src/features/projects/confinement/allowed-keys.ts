@@ -107,7 +107,7 @@ const resolvers = literal((line) =>
 );
 
 const DEFAULT_CAPABILITY =
-  /^CAP_(?:CHOWN|DAC_OVERRIDE|FOWNER|FSETID|KILL|NET_BIND_SERVICE|SETFCAP|SETGID|SETPCAP|SETUID|SYS_CHROOT)$/;
+  /^CAP_(?:AUDIT_WRITE|CHOWN|DAC_OVERRIDE|FOWNER|FSETID|KILL|NET_BIND_SERVICE|SETFCAP|SETGID|SETPCAP|SETUID|SYS_CHROOT)$/;
 
 const capabilities = literal(({ model }) =>
   model().container!.addedCapabilities.every((name) => DEFAULT_CAPABILITY.test(name))

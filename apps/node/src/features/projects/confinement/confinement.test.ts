@@ -174,7 +174,7 @@ Volume=/anonymous
 Volume=${UPLOAD}/content:/site:ro
 Mount=source=${UPLOAD}/content,"type=bind,destination=/my site"
 PublishPort=8000-8009:80-89
-AddCapability=CHOWN
+AddCapability=CHOWN AUDIT_WRITE
 DNS=192.0.2.53
 Ulimit=nofile=1024:4096
 Sysctl=net.core.somaxconn=1024

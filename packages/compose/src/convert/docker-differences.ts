@@ -1,0 +1,29 @@
+import type { ServiceContext } from "./context.js";
+
+const isOwnResolver = (server: string): boolean =>
+  /^127(?:\.\d+){3}$/.test(server) && server !== "127.0.0.11";
+
+/** Warns of the differences from Docker's container that the keys of a service make it meet. */
+export function warnOfDifferences({ name, service, unit, pod }: ServiceContext): void {
+  const { privileged, cap_add: added = [], networks = {}, dns = [], volumes = [] } = service;
+  if (pod !== undefined && pod.owner !== name) {
+    const message = `unlike in Docker, it also shares IPC and /dev/shm with ${pod.owner}, and is updated together with it`;
+    unit.warn(["network_mode"], message);
+  }
+  // Other programs rarely care which interface a network is on.
+  const managesNetwork = privileged || added.some((one) => /^(CAP_)?(NET_ADMIN|ALL)$/i.test(one));
+  if (managesNetwork && Object.keys(networks).length > 1) {
+    unit.warn(["networks"], "unlike in Docker, these networks share one interface, eth0");
+  }
+  const [resolver, ...others] = dns.filter(isOwnResolver);
+  if (others.length > 0) {
+    unit.warn(["dns"], `unlike in Docker, ${resolver} is the only loopback address that is used`);
+  }
+  for (const [index, { source = "", target }] of volumes.entries()) {
+    if (![source, target].every((path) => /^\/dev\/?$/.test(path))) continue;
+    unit.warn(
+      ["volumes", index, "source"],
+      "unlike in Docker, a device that is plugged in later appears only if it is in an existing subdirectory of /dev; restart the service to add others",
+    );
+  }
+}
