@@ -41,7 +41,7 @@ export class Project {
     this.set("VERSION", "1");
     this.set("ADDRESS", engine.host.ip);
     // Some first starts succeed only if they are over before the first health check.
-    this.set("CHECK_INTERVAL", `${15 * PATIENCE}s`);
+    this.set("CHECK_INTERVAL", `${Math.max(30, 15 * PATIENCE)}s`);
   }
 
   /** Sets a variable in the project's `.env`. */
