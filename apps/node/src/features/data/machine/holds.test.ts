@@ -22,3 +22,16 @@ it("waits for the process of a starting unit, but not for a unit that is held or
   await holds.spawned(() => true, AbortSignal.timeout(30_000));
   expect(looks).toBe(3);
 });
+
+it("does not count a one-off container that has exited as running", () => {
+  const supervisor = {
+    list: () => [
+      { name: "done.service", active: "active", sub: "exited" },
+      { name: "busy.service", active: "activating", sub: "start" },
+    ],
+    content: () => "[Container]\nImage=busybox\n[Service]\nType=oneshot\nRemainAfterExit=yes\n",
+  };
+  const holds = new Holds();
+  holds.start({ supervisor });
+  expect(holds.running(() => true).map(({ name }) => name.name)).toEqual(["busy.service"]);
+});

@@ -75,7 +75,9 @@ export class Holds implements PreparationHook {
       if (active === "inactive" || active === "failed" || sub === "preparing") return [];
       const content = supervisor.content(name) ?? "";
       const model = /^\[(Container|Pod)\]/m.test(content) && parseUnit(name, content).model;
-      return model && matches(model) ? [model] : [];
+      // With RemainAfterExit=, such as a one-off container that was not removed, it stays active.
+      const hasExited = sub === "exited" && model && model.pod === undefined;
+      return model && !hasExited && matches(model) ? [model] : [];
     });
   }
 
