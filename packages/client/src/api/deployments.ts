@@ -52,6 +52,11 @@ export interface UpRequest {
   readonly remove?: readonly string[];
   /** Services in these pods that are neither started again nor waited for. */
   readonly inactive?: readonly string[];
+  /**
+   * The project declares more services than these. Paths that a failed deployment has left closed then
+   * stay closed. The managers need the capability `route-holds`.
+   */
+  readonly partial?: boolean;
   /** The state that containers must reach. `created` leaves new ones stopped. Default: `ready`. */
   readonly until?: "created" | "started" | "ready";
   /** Services that must be `ready` even if `until` is `started`, besides those that others wait for. */

@@ -96,7 +96,7 @@ async function rollbackData(
   // The question must not come without its subject, even with -o json.
   if (yes) await output.say(text);
   else process.stderr.write(text);
-  // Otherwise they are printed when the deployment ends.
+  // Otherwise they are printed when the deployment begins.
   if (!yes || detach) printWarnings(context, plan);
   if (!yes && !(await confirm())) {
     throw new CliError("the rollback was not confirmed; nothing was changed", {

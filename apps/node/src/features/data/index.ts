@@ -117,6 +117,10 @@ export const dataFeature: FeatureDefinition<Data, Needs> = {
       [...records.checkpoint.values()].map(
         ({ value }) => `a checkpoint of project ${value.project}`,
       ),
+    [DATA_CAPABILITY]: ({ records }) =>
+      [...records.checkpoint.values()].flatMap(({ value }) =>
+        value.restore ? "a restore from a backup" : [],
+      ),
   },
   open: openData,
 };

@@ -1,4 +1,4 @@
-import { type IngressRule, parseUnitName } from "@flotilla/units";
+import { parseUnitName } from "@flotilla/units";
 import type { Caller } from "../../api/auth/caller.js";
 import { checkUnit } from "../../api/unit-routes.js";
 import { NodeError } from "../../errors.js";
@@ -12,6 +12,7 @@ import { withRecreateMark } from "./plan/compare-service.js";
 import type { PlanRequest } from "./plan/index.js";
 import type { ProjectState } from "./plan/project-state.js";
 import type { Program } from "./program.js";
+import type { HeldRules } from "./protection/review-routes.js";
 
 /** The parts of the daemon that {@link admit} uses. */
 export interface AdmissionOptions
@@ -29,7 +30,7 @@ export interface Candidate {
   readonly caller: Caller;
   readonly copy?: CopyChange;
   /** The protected routes that must stay closed while it runs. Absent if it cannot change routes. */
-  readonly held?: readonly IngressRule[];
+  readonly held?: HeldRules;
 }
 
 /**

@@ -221,7 +221,7 @@ export class Deployer {
     const number = data ? (await chooseCheckpoint(project, revision, options)).revision : revision;
     const target = await rollbackTarget(project, number, options, data);
     return {
-      ...(revertProtection ? target : this.#routes.keep(project, target)),
+      ...(revertProtection ? target : await this.#routes.keep(project, target)),
       action: "rollback",
     };
   }

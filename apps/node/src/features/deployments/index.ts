@@ -73,6 +73,12 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
       [...records.deployment].flatMap(([key, { value }]) =>
         isActiveDeployment(value) ? `a deployment of project ${key.split("/")[0]}` : [],
       ),
+    [QUEUE_CAPABILITY]: ({ records }) =>
+      [...records.deployment].flatMap(([key, { value }]) =>
+        isActiveDeployment(value) && /^(rm|kill)$/.test(value.action)
+          ? `the ${value.action} in project ${key.split("/")[0]}`
+          : [],
+      ),
     [COPIES_CAPABILITY]: ({ records }) =>
       [...records.project].flatMap(([name, { value }]) =>
         value.copy && value.copy.state !== "removed" ? `the copy ${name}` : [],

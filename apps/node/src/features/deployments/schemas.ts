@@ -59,6 +59,7 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     services: v.pipe(v.array(Service), v.maxLength(SERVICES_MAX)),
     remove: optional(names),
     inactive: optional(names),
+    partial: flag,
     awaited: optional(names),
     until: optional(v.picklist(["created", "started", "ready"])),
     deadlineMs: optional(count(1)),

@@ -88,6 +88,12 @@ function readValidPart(words: readonly string[]): IngressRule | undefined {
   return "message" in withPort ? undefined : withPort;
 }
 
+/** Returns the service whose unit would have this name in a project. That unit need not exist. */
+export function serviceNamed(project: string, unit: string): string | undefined {
+  if (!unit.startsWith(`${project}-`)) return undefined;
+  return unit.slice(project.length + 1).replace(/@?\.service$/, "");
+}
+
 /** Names a claim's unit in the words of its user. */
 export function ownerText({ owner, compose }: Pick<Claim, "owner" | "compose">): string {
   return compose ? `service ${compose.service} of project ${compose.project}` : owner;

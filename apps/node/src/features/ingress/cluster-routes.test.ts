@@ -61,3 +61,16 @@ it("keeps the routes of records that are damaged or newer", async () => {
   await write("b.service", JSON.stringify({ format: 99, content: file("a.test/b 1 allow=::1") }));
   expect(names()).toEqual(["a.test/a", "a.test/b"]);
 });
+
+it.each([
+  ["allow=::1", "green@.service"],
+  ["allow=::/0", "blue@.service"],
+])(
+  "gives an idle template's protected route, which another has with %s, to %s",
+  async (option, owner) => {
+    const { submit, routes } = await cluster();
+    await submit("blue@.service", file("a.test 1 allow=::1"));
+    await submit("green@1.service", file(`a.test 1 ${option}`));
+    expect(routes()).toMatchObject([{ claims: [{ owner }] }]);
+  },
+);

@@ -13,6 +13,7 @@ import { modelOf } from "../../state/ties.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { type Claim, claimsIn } from "./claims.js";
+import { isTemplate, withoutSuperseded } from "./idle-templates.js";
 import { isProtected, stricter } from "./protection.js";
 import { buildRoutes, type Hold, type Route, type RouteTable, routeName } from "./route-table.js";
 
@@ -43,14 +44,15 @@ export class ClusterRoutes {
   /** The claims of all units and templates, in the order in which they win conflicts. */
   claims(): Claim[] {
     const files = [...this.#files()].sort(([a, x], [b, y]) => x.age - y.age || (a < b ? -1 : 1));
-    const all = files.flatMap(([, { claims }]) => claims);
-    const isTemplate = ({ unit }: Claim): boolean => unit.includes("@.");
-    const running = new Set(all.filter((claim) => !isTemplate(claim)).map(({ owner }) => owner));
+    const declared = files.flatMap(([, { claims }]) => claims);
+    const instances = declared.filter((claim) => !isTemplate(claim));
+    const all = withoutSuperseded(declared, instances);
+    const running = new Set(instances.map(({ owner }) => owner));
     // Instances decide how a route is served, but their template's protection applies as well.
     const kept = all.filter(
       (claim) => !isTemplate(claim) || !running.has(claim.owner) || isProtected(claim.rule),
     );
-    // Earlier releases let a unit take the route of a template without instances. It keeps an open one.
+    // An idle template wins a conflict only if its route is protected.
     const yields = (claim: Claim): boolean =>
       isTemplate(claim) && (running.has(claim.owner) || !isProtected(claim.rule));
     return [...kept.filter((claim) => !yields(claim)), ...kept.filter(yields)];
@@ -59,8 +61,14 @@ export class ClusterRoutes {
   /** The protected routes that unfinished deployments keep. */
   holds(): Hold[] {
     return [...this.#view.records.ingressHold].flatMap(([project, { value }]) =>
-      value.rules.map((rule) => ({ project, rule })),
+      [...value.rules, ...(value.earlier ?? [])].map((rule) => ({ project, rule })),
     );
+  }
+
+  /** The project and service of a unit or template, if it exists and is from a Compose file. */
+  composeOf(unit: string): Claim["compose"] {
+    const stored = this.#view.units.get(unit)?.value;
+    return stored && this.#models.get(unit, stored).compose;
   }
 
   /** The current routes. */

@@ -4,7 +4,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { downMachines } from "../../state/roster.js";
 import { LEGO_DOWNLOAD } from "./certificates/lego.js";
 import { dnsFor, wantedBy } from "./certificates/wanted.js";
-import type { Claim } from "./claims.js";
+import { type Claim, ownerText } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { olderMachines, UPGRADE_HINT } from "./older-machines.js";
 import { isReadableByOlder } from "./protection.js";
@@ -26,7 +26,8 @@ export function ingressFindings(view: ClusterView, routes: ClusterRoutes, now: n
     ...versionFindings(view, all),
     ...all.flatMap((route) => closedFindings(view, routes, route)),
     ...conflicts.map(({ claim, message, hint }): Finding => {
-      const what = `Ingress= is ignored: ${message}`;
+      const subject = claim.compose ? `a route of ${ownerText(claim)}` : "Ingress=";
+      const what = `${subject} is ignored: ${message}`;
       return { severity: "error", code: "ingress-conflict", where: claim.unit, what, hint };
     }),
     ...all.flatMap((route) => backendFindings(view, routes, route)),
@@ -144,8 +145,9 @@ function backendFindings(view: ClusterView, routes: ClusterRoutes, route: Route)
   const command = compose
     ? `compose -p ${compose.project} logs ${compose.service}`
     : `status ${wanted.unit}`;
+  const hostNetwork = compose ? "network_mode: host" : "Network=host";
   const hint = lacksAddress
-    ? "a container has no address: turn on flotillad's --network, or use Network=host"
+    ? `a container has no address: turn on flotillad's --network, or use ${hostNetwork}`
     : `see flotilla ${command}`;
   const key = routeName(route.rule);
   const what = `${key} has no healthy backend`;

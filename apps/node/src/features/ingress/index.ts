@@ -10,6 +10,7 @@ import { MachineAddresses } from "./addresses/machine-addresses.js";
 import { ADDRESS_KINDS } from "./addresses/records.js";
 import { addressRoutes } from "./addresses/routes.js";
 import { addressEvents, addressFindings } from "./addresses/status.js";
+import { usersOfHolds, usersOfOptions } from "./capability-users.js";
 import { CertificateStore } from "./certificates/certificate-store.js";
 import { Issuer } from "./certificates/issuer.js";
 import { Lego } from "./certificates/lego.js";
@@ -24,18 +25,27 @@ import { ingressFindings } from "./findings.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
 import { RequestMetrics } from "./logs/metrics.js";
 import { logRoutes } from "./logs/routes.js";
-import { OPTIONS_CAPABILITY } from "./protection.js";
+import { HOLDS_CAPABILITY, OPTIONS_CAPABILITY } from "./protection.js";
 import { INGRESS_CAPABILITY } from "./proxy/caddy-unit.js";
 import { loginIdOf } from "./proxy/logins.js";
 import { MachineProxy } from "./proxy/machine-proxy.js";
-import { INGRESS_KINDS, PROXY_SETTINGS } from "./records.js";
+import { INGRESS_KINDS } from "./records.js";
 import { ingressResolver } from "./resolver.js";
 import { ingressRoutes } from "./routes.js";
 
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
+export { withoutSuperseded } from "./idle-templates.js";
 export { hostsOverlap, isProtected, protectionOf } from "./protection.js";
-export { compareRoutes, riskyChanges, rulesToHold } from "./route-changes.js";
-export { buildRoutes, exposes, type Route, routeFor, routeName } from "./route-table.js";
+export { compareRoutes, newProtectedRules, riskyChanges, rulesToHold } from "./route-changes.js";
+export {
+  buildRoutes,
+  byMatchingOrder,
+  exposes,
+  type Hold,
+  type Route,
+  routeFor,
+  routeName,
+} from "./route-table.js";
 export { ClusterRoutes };
 
 interface Needs {
@@ -50,16 +60,7 @@ export const ingressFeature: FeatureDefinition<Feature, Needs> = {
   kinds: { ...INGRESS_KINDS, ...ADDRESS_KINDS },
   followers: INGRESS_FOLLOWERS,
   needs: { secrets: secretsFeature, network: networkFeature, projects: projectsFeature },
-  capabilityUsers: {
-    [OPTIONS_CAPABILITY]: ({ records }) => {
-      const { trustedProxies = [] } = records.ingressProxySettings.get(PROXY_SETTINGS)?.value ?? {};
-      const { dns, eab } = records.ingressSettings.get(ACME_SETTINGS)?.value ?? {};
-      return [
-        ...(trustedProxies.length > 0 ? ["the trusted proxies"] : []),
-        ...((dns ?? eab) ? ["the ACME settings"] : []),
-      ];
-    },
-  },
+  capabilityUsers: { [OPTIONS_CAPABILITY]: usersOfOptions, [HOLDS_CAPABILITY]: usersOfHolds },
   open: openIngress,
 };
 
@@ -115,7 +116,7 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Featu
   let addresses: MachineAddresses | undefined;
 
   return {
-    capabilities: [OPTIONS_CAPABILITY, ...(proxy ? [INGRESS_CAPABILITY] : [])],
+    capabilities: [OPTIONS_CAPABILITY, HOLDS_CAPABILITY, ...(proxy ? [INGRESS_CAPABILITY] : [])],
     metrics: metrics && (() => metrics.render()),
     hooks: proxy ? [proxy.hook] : [],
     resolver: ingressResolver(view, routes),

@@ -4,6 +4,9 @@ import type { IngressOptions, IngressRule } from "@flotilla/units";
 /** Machines whose release knows the options of routes advertise this capability. */
 export const OPTIONS_CAPABILITY = "ingress-options";
 
+/** Machines with this capability keep a protected route that no instance declares. */
+export const HOLDS_CAPABILITY = "route-holds";
+
 /** Tells whether a route refuses some requests. */
 export function isProtected({ basicAuth, forwardAuth, allow }: IngressOptions): boolean {
   return (basicAuth ?? forwardAuth ?? allow) !== undefined;

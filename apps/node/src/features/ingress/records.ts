@@ -17,6 +17,10 @@ const storedKey = fields({
   sealedWith: v.string(),
 });
 
+const heldRules = v.array(
+  fields({ host: v.string(), path: v.string() }) as unknown as v.GenericSchema<IngressRule>,
+);
+
 const schemas = {
   acme: fields({
     directory: v.exactOptional(v.string()),
@@ -48,9 +52,9 @@ const schemas = {
   hold: fields({
     /** The ID of the deployment whose success ends it. */
     deployment: v.string(),
-    rules: v.array(
-      fields({ host: v.string(), path: v.string() }) as unknown as v.GenericSchema<IngressRule>,
-    ),
+    rules: heldRules,
+    /** The rules of an earlier deployment that failed. They outlast this one, which does not cover them. */
+    earlier: v.exactOptional(heldRules),
   }),
   signer: fields({
     key: storedKey,
@@ -132,7 +136,7 @@ export const INGRESS_KINDS = {
     writer: "manager",
     followers: proxyFollowers,
   },
-  /** By project: the protected routes that its latest deployment removes or moves to another service. */
+  /** By project: the protected routes that its latest deployment adds, removes or moves to another service. */
   ingressHold: {
     folder: "ingress-holds",
     schema: schemas.hold,

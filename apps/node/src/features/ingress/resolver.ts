@@ -5,8 +5,9 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest, UnitResolver } from "../../state/unit-resolver.js";
 import { currentVersion, referenceOf } from "../secrets/index.js";
-import { claimsOf } from "./claims.js";
+import { claimsOf, serviceNamed } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
+import { idleClaims, withoutSuperseded } from "./idle-templates.js";
 import { olderMachines, requireCurrentManagers, UPGRADE_HINT } from "./older-machines.js";
 import { isProtected, isReadableByOlder } from "./protection.js";
 import { buildRoutes, routeName } from "./route-table.js";
@@ -20,28 +21,29 @@ export function ingressResolver(view: ClusterView, routes: ClusterRoutes): UnitR
     const { name, model, copyOf, alongside = new Map<string, undefined>() } = request;
     const rules = model.flotilla.ingress;
     if (rules === undefined) return {};
-    checkKind(name, model);
     const { compose } = parseUnit(name, request.content);
     const subject = compose ? `service ${compose.service}` : name;
+    checkKind(name, model, compose?.service);
     const secrets = rules.flatMap(({ secrets, basicAuth }) =>
       [secrets?.cert, secrets?.key, basicAuth].flatMap((one) => one ?? []),
     );
     const missing = (): string | undefined => secrets.find((one) => !view.records.secret.has(one));
     // The files of one deployment are named after their project and service.
     const composeOf = (unit: string): typeof compose =>
-      compose && {
-        project: compose.project,
-        service: unit.slice(compose.project.length + 1).replace(/@?\.service$/, ""),
-      };
+      compose && { project: compose.project, service: serviceNamed(compose.project, unit) ?? unit };
+    const own = claimsOf(name, rules, { compose, copyOf });
     const conflict = () => {
-      const staying = routes.claims().filter(({ owner }) => !alongside.has(owner));
+      const present = withoutSuperseded(routes.claims(), own);
+      // As in the route table, an idle template's open routes lose every conflict, except with a copy.
+      const yielding = copyOf ? [] : idleClaims(present).filter(({ rule }) => !isProtected(rule));
+      const staying = present.filter((one) => !alongside.has(one.owner) && !yielding.includes(one));
       const coming = [...alongside].flatMap(([unit, next]) =>
         claimsOf(unit, next?.flotilla.ingress ?? [], { compose: composeOf(unit), copyOf }),
       );
       const others = [...staying, ...coming].filter(
         ({ unit, owner }) => unit !== name && owner !== name,
       );
-      const { conflicts } = buildRoutes([...others, ...claimsOf(name, rules, { compose, copyOf })]);
+      const { conflicts } = buildRoutes([...others, ...own]);
       return conflicts.find(({ claim }) => claim.unit === name);
     };
     // The cause may have been fixed a moment ago through another machine.
@@ -53,7 +55,13 @@ export function ingressResolver(view: ClusterView, routes: ClusterRoutes): UnitR
       });
     }
     const found = conflict();
-    if (found === undefined) return optionPins(view, routes, request, rules);
+    if (found === undefined) return optionPins(view, routes, { ...request, name: subject }, rules);
+    if (request.project && found.other && found.other.compose?.project !== request.project) {
+      const message = `${subject}: ${routeName(found.claim.rule)} conflicts with a route of another project`;
+      throw new NodeError("bad-unit", message, {
+        hint: "use another host or path, or ask an admin",
+      });
+    }
     const message = `${subject}: ${compose ? "" : "Ingress= "}${found.message}`;
     throw new NodeError("bad-unit", message, { hint: found.hint });
   };
@@ -88,19 +96,18 @@ function optionPins(
   return { [OPTIONS_PIN]: "required", ...Object.fromEntries(versions) };
 }
 
-function checkKind(name: string, { service, socket, container }: UnitModel): void {
+function checkKind(name: string, model: UnitModel, composeService: string | undefined): void {
+  const { service, socket, container } = model;
   if ((service ?? socket) === undefined || name === INGRESS_UNIT) {
     throw new NodeError("bad-unit", `${name}: this unit cannot have Ingress=`, {
       hint: "move Ingress= to the service, container or socket that listens on the port",
     });
   }
-  if (container?.network === "none") {
-    throw new NodeError(
-      "bad-unit",
-      `${name}: Ingress= cannot reach a container without a network`,
-      {
-        hint: "remove Network=none",
-      },
-    );
-  }
+  if (container?.network !== "none") return;
+  const [subject, setting] = composeService
+    ? [`service ${composeService}: ingress`, "network_mode: none"]
+    : [`${name}: Ingress=`, "Network=none"];
+  throw new NodeError("bad-unit", `${subject} cannot reach a container without a network`, {
+    hint: `remove ${setting}`,
+  });
 }

@@ -58,12 +58,29 @@ export function rulesToHold(
   transitions: readonly Transition[],
   removed: ReadonlySet<string>,
 ): IngressRule[] {
-  const rules = transitions.flatMap(({ place, from, to }) => {
+  return transitions.flatMap(({ place, from, to }) => {
     const staysWithOwner = from.claims.some(
       ({ owner }) => !removed.has(owner) && to?.claims.some((one) => one.owner === owner),
     );
     const isOpened = to !== undefined && to.rule.redirect === undefined && !isProtected(to.rule);
     return isProtected(from.rule) && !staysWithOwner && !isOpened ? { ...from.rule, ...place } : [];
   });
-  return [...new Map(rules.map((rule) => [routeName(rule), rule])).values()];
+}
+
+/**
+ * Returns the protected routes that are new to their services. Services are updated one after another,
+ * so another service's wider route may appear first.
+ */
+export function newProtectedRules(
+  project: string,
+  before: readonly Route[],
+  after: readonly Route[],
+): IngressRule[] {
+  const isNew = ({ rule, claims }: Route): boolean => {
+    const earlier = before.find((one) => routeName(one.rule) === routeName(rule))?.claims ?? [];
+    return claims.some(({ owner }) => !earlier.some((one) => one.owner === owner));
+  };
+  return after
+    .filter((route) => route.project === project && isProtected(route.rule) && isNew(route))
+    .map(({ rule }) => rule);
 }

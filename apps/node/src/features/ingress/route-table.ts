@@ -15,7 +15,7 @@ export interface Route {
   readonly closed?: Reason;
 }
 
-/** A protected route that a deployment removes or moves to another service. */
+/** A protected route that a deployment adds, removes or moves to another service. */
 export interface Hold {
   readonly project: string;
   readonly rule: IngressRule;
@@ -25,6 +25,8 @@ export interface Hold {
 export interface Reason {
   readonly message: string;
   readonly hint: string;
+  /** The claim that it contradicts. */
+  readonly other?: Claim;
 }
 
 /** A claim that contradicts an older one, or that of a copy's source. */
@@ -140,7 +142,7 @@ function unreadable(claim: Claim): Reason {
 function heldBy(project: string): Reason {
   return {
     message: `a deployment of project ${project} that changes it has not succeeded yet`,
-    hint: `wait for it, or repeat it; flotilla compose -p ${project} follow shows its state`,
+    hint: `wait for it, or run up for the whole project; flotilla compose -p ${project} follow shows its state`,
   };
 }
 
@@ -167,23 +169,30 @@ function routeConflict(claim: Claim, accepted: readonly Claim[]): Reason | undef
   if (other === undefined) return undefined;
   if (!other.rule.shared || !claim.rule.shared) {
     const message = `${name} is already served by ${ownerText(other)}`;
-    return { message, hint: takenHint(claim, other) };
+    return { message, hint: takenHint(claim, other), other };
   }
   const [own, others] = [claim, other].map(({ rule }) => JSON.stringify(optionsOf(rule)));
   if (other.rule.strip === claim.rule.strip && own === others) return undefined;
   const difference = own === others ? "another strip=" : "other options";
   const message = `${ownerText(other)} serves ${name} with ${difference}`;
-  return { message, hint: "make them equal" };
+  return { message, hint: "make them equal", other };
 }
 
-function takenHint(claim: Claim, { owner, compose, copyOf }: Claim): string {
-  const remove = compose
-    ? `run flotilla compose -p ${compose.project} down ${compose.service}`
-    : `destroy ${owner}`;
+function takenHint(claim: Claim, other: Claim): string {
+  const { copyOf } = other;
+  const remove = removalHint(claim, other);
   // A copy's data is thrown away, so it must not get a share of the requests.
   if (claim.copyOf ?? copyOf) return `use another host or path, or ${remove}`;
   const share = claim.compose ? "shared: true" : "shared=yes";
   return `use another host or path, ${remove}, or add ${share} to both to balance over them`;
+}
+
+function removalHint(claim: Claim, { owner, compose }: Claim): string {
+  if (compose === undefined) return `destroy ${owner}`;
+  // Between a `down` and the next `up`, a wider route would get the requests.
+  return compose.project === claim.compose?.project
+    ? `run up with --remove-orphans if it replaces ${compose.service}`
+    : `run flotilla compose -p ${compose.project} down ${compose.service}`;
 }
 
 /** Instances of one template may differ, as they do during a rolling update. */
@@ -193,6 +202,7 @@ function hostConflict(claim: Claim, first: Claim | undefined): Reason | undefine
   return {
     message: `${ownerText(first)} serves ${claim.rule.host} with ${tlsText(first.rule)}`,
     hint: "a host name has one certificate: give all of its routes the same TLS options",
+    other: first,
   };
 }
 
@@ -201,7 +211,8 @@ export function tlsText({ tls, secrets }: IngressRule): string {
   return secrets === undefined ? `tls=${tls}` : `cert=${secrets.cert} key=${secrets.key}`;
 }
 
-function byMatchingOrder({ rule: a }: Route, { rule: b }: Route): number {
+/** Sorts routes as {@link routeFor} needs them. */
+export function byMatchingOrder({ rule: a }: Route, { rule: b }: Route): number {
   const byName = (x: string, y: string): number => Number(x > y) - Number(x < y);
   return (
     Number(a.host.startsWith("*")) - Number(b.host.startsWith("*")) ||

@@ -3,6 +3,7 @@ import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { canBePublic } from "./certificates/next-action.js";
 import { ACME_SETTINGS, currentValueId, wantedBy } from "./certificates/wanted.js";
+import { serviceNamed } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { protectionOf } from "./protection.js";
 import { routeId } from "./proxy/backend-files.js";
@@ -70,8 +71,19 @@ export function whyClosed(
     return { what: `secret ${secret} ${login.error}`, hint };
   }
   if (!forwardAuth || routes.authBackends(forwardAuth).some(({ healthy }) => healthy)) return;
-  const what = `the authentication service ${forwardAuth.unit} has no healthy instance`;
-  return { what, hint: "start that service, or correct its name in forward-auth" };
+  const { unit } = forwardAuth;
+  const { project: owner = project, service = project && serviceNamed(project, unit) } =
+    routes.composeOf(unit) ?? {};
+  const correct = "or correct its name in forward-auth";
+  if (service === undefined) {
+    const what = `the authentication service ${unit} has no healthy instance`;
+    return { what, hint: `start that service, ${correct}` };
+  }
+  const name = owner === project ? service : `${service} of project ${owner}`;
+  return {
+    what: `the authentication service ${name} has no healthy container`,
+    hint: `run flotilla compose -p ${owner} up -d ${service}, ${correct}`,
+  };
 }
 
 /** The state of a host's certificate; undefined for plain HTTP. */

@@ -32,6 +32,12 @@ interface Needs {
 export const membershipFeature: FeatureDefinition<Feature, Needs> = {
   name: "membership",
   needs: { secrets: secretsFeature },
+  capabilityUsers: {
+    [CA_ROTATION_CAPABILITY]: ({ records }) =>
+      [...records.authority.values()].flatMap(({ value }) =>
+        value.phase === "done" ? [] : "the rotation of the CA",
+      ),
+  },
   open: openMembership,
 };
 

@@ -14,6 +14,12 @@ const ANSWER_MS = 200_000;
 export const restartsFeature: FeatureDefinition = {
   name: "restarts",
   kinds: RESTART_KINDS,
+  capabilityUsers: {
+    [RESTARTS_CAPABILITY]: ({ records }) =>
+      [...records.restart].flatMap(([name, { value }]) =>
+        value.phase === "running" ? `the rolling restart of ${name}` : [],
+      ),
+  },
   open: async (context) => ({
     capabilities: context.member.isWorker ? [] : [RESTARTS_CAPABILITY],
     start({ router, engine }) {

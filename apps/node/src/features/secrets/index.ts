@@ -44,6 +44,12 @@ export const secretsFeature: FeatureDefinition<Secrets> = {
   name: "secrets",
   kinds: SECRET_KINDS,
   constraint: { references: secretClaims },
+  capabilityUsers: {
+    secrets: ({ records }) => [
+      ...[...records.secret.keys()].map((name) => `secret ${name}`),
+      ...[...records.config.keys()].map((name) => `config ${name}`),
+    ],
+  },
   open: openSecrets,
 };
 

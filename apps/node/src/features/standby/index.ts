@@ -43,6 +43,10 @@ export const standbyFeature: FeatureDefinition<Feature, Needs> = {
   capabilityUsers: {
     [CAPABILITY]: ({ records }) =>
       [...records.volume].flatMap(([name, { value }]) => (value.standby ? `volume ${name}` : [])),
+    [ORPHAN_CAPABILITY]: ({ records }) =>
+      [...records.volume].flatMap(([name, { value }]) =>
+        value.standby && value.replacedIn !== undefined ? `the standby of volume ${name}` : [],
+      ),
   },
   open: openStandby,
 };

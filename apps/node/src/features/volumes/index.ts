@@ -4,6 +4,7 @@ import { messageOf } from "@flotilla/internal";
 import { PassLoop } from "../../pass-loop.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { DataAdvice } from "../../state/data-advice.js";
+import type { Records } from "../../state/records.js";
 import { isSticky } from "../../state/ties.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest } from "../../state/unit-resolver.js";
@@ -95,8 +96,19 @@ export const volumesFeature: FeatureDefinition<Volumes> = {
   kinds: VOLUME_KINDS,
   followers: VOLUME_FOLLOWERS,
   constraint: { ...dataConstraint, storedData: storedVolumes, operations: moveClaims },
+  capabilityUsers: {
+    volumes: (view) => volumesWith(view, () => true),
+    [LINK_CAPABILITY]: (view) => volumesWith(view, ({ path }) => path !== undefined),
+    [SNAPSHOT_CAPABILITY]: (view) => volumesWith(view, ({ snapshots }) => snapshots === true),
+  },
   open: openVolumes,
 };
+
+function volumesWith(view: ClusterView, test: (copy: Records["volumeCopy"]) => boolean): string[] {
+  return [...view.records.volumeCopy].flatMap(([key, { value }]) =>
+    test(value) && !value.discard ? `volume ${key.slice(0, key.lastIndexOf("@"))}` : [],
+  );
+}
 
 async function openVolumes(given: FeatureContext): Promise<Volumes> {
   const { view, directory } = given;

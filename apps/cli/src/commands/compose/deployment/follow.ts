@@ -40,6 +40,12 @@ export async function follow(context: Context, followed: Followed): Promise<Depl
     warn(`  hint: flotilla compose -p ${project} follow shows its progress`);
     warn(`  hint: flotilla compose -p ${project} cancel stops it`);
   });
+  const print = (warning: string): void => {
+    for (const line of warning.split(/\n(?= {2}hint: )/)) warn(printable(line));
+  };
+  // The user may still cancel. An `up` has shown the warnings of its plan already.
+  const early = followed.deployment.action === "up" ? [] : (followed.plan?.warnings ?? []);
+  early.forEach(print);
   const progress = new ProgressLines(followed);
   let last = followed.deployment;
   for await (last of api.deployments.follow(project, id)) {
@@ -50,9 +56,7 @@ export async function follow(context: Context, followed: Followed): Promise<Depl
       );
     }
   }
-  for (const warning of last.warnings) {
-    for (const line of warning.split(/\n(?= {2}hint: )/)) warn(printable(line));
-  }
+  last.warnings.filter((warning) => !early.includes(warning)).forEach(print);
   if (last.phase === "done") return last;
   const skipped = last.services.filter((one) => one.state === "skipped" && one.action !== "none");
   if (skipped.length > 0 && last.data !== "failed") {

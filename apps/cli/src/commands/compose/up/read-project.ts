@@ -34,6 +34,8 @@ export interface ReadProject {
   readonly orphans: readonly DeployedService[];
   /** Services of inactive profiles that are converted only because their pod is deployed with them. */
   readonly inactive: readonly string[];
+  /** The command names only some of the services. */
+  readonly isPartial: boolean;
   readonly recreates: (service: string) => boolean;
   readonly stored: StoredFiles;
   readonly machines: readonly MachineInfo[];
@@ -98,6 +100,7 @@ export async function readProject(
   );
   return {
     ...{ project, data, services, binds, orphans, inactive, stored, machines, images, deployments },
+    isPartial: names.length > 0,
     recreates: (service) => isForced(service) || relinked.has(service),
     snapshot: { units, states },
   };

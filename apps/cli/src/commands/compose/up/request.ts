@@ -14,6 +14,7 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
     services: deploymentsOf(services).map((one) => wantedService(one, read, options)),
     remove: removeOrphans ? orphans.map(({ service }) => service) : [],
     inactive,
+    ...(read.isPartial && read.machines.every(knowsPartial) && { partial: true }),
     until: start === false ? "created" : awaited ? "started" : "ready",
     awaited: [...(awaited ?? [])],
     checkpointPolicy: read.data.conversion.checkpoints,
@@ -60,6 +61,10 @@ function wantedService(
     ...(recreate && { recreate }),
     ...(rerun && { rerun }),
   };
+}
+
+function knowsPartial({ capabilities = [] }: MachineInfo): boolean {
+  return !capabilities.includes("deployments") || capabilities.includes("route-holds");
 }
 
 function knowsRerun({ capabilities = [] }: MachineInfo): boolean {

@@ -28,7 +28,7 @@ export function keepProtection<File extends UnitFile>(
   files: readonly File[],
   today: readonly Route[],
 ): File[] {
-  const { routes } = buildRoutes(files.flatMap(({ unit, content }) => claimsIn(unit, content)));
+  const routes = routesIn(files);
   const missing = today.flatMap(({ rule }) => {
     const wider = routeFor(routes, rule);
     const isMissing = wider && routeName(wider.rule) !== routeName(rule) && exposes(rule, wider);
@@ -58,6 +58,27 @@ export function keepProtection<File extends UnitFile>(
     }
     return text === source ? file : { ...file, content: withPins(text, pins) };
   });
+}
+
+/** Returns the routes that some unit files declare. */
+export function routesIn(files: readonly UnitFile[]): readonly Route[] {
+  return buildRoutes(files.flatMap(({ unit, content }) => claimsIn(unit, content))).routes;
+}
+
+/**
+ * Returns the last routes of the host names that a project no longer serves, as after `down`.
+ * `revisions` are ordered oldest first.
+ */
+export function formerRoutes(
+  today: readonly Route[],
+  revisions: readonly (readonly UnitFile[])[],
+): Route[] {
+  const former: Route[] = [];
+  for (const files of [...revisions].reverse()) {
+    const known = new Set([...today, ...former].map(({ rule }) => rule.host));
+    former.push(...routesIn(files).filter(({ rule }) => !known.has(rule.host)));
+  }
+  return former;
 }
 
 /** Returns the rules that {@link keepProtection} has written. */

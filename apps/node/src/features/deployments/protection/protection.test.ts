@@ -3,10 +3,13 @@ import { isActiveDeployment } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
 import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
+import { capabilityUsers } from "../../../daemon/features.js";
+import { parseUnit } from "../../../state/unit-models.js";
 import { ClusterRoutes } from "../../ingress/cluster-routes.js";
 import { protectionOf } from "../../ingress/protection.js";
 import { ingressResolver } from "../../ingress/resolver.js";
 import { routeFor } from "../../ingress/route-table.js";
+import { whyClosed } from "../../ingress/status.js";
 import { CopyController } from "../copies/controller.js";
 import { COPIES_CAPABILITY, copyResolver } from "../copies/rules.js";
 import { holdController } from "./route-guard.js";
@@ -100,6 +103,40 @@ describe("a protected path", () => {
     expect(world.answer("a.test/admin")).toBe("shop-web@.service");
   });
 
+  it.each([
+    ["down of another service", { action: "down", services: ["db"] }],
+    ["an up of some services", { action: "up", services: [web], partial: true }],
+    ["an automatic update", { action: "up", services: [web], isUnattended: true }],
+  ])("stays closed after a failed deployment through %s", async (_, request) => {
+    const world = await start();
+    await world.up([web, admin]);
+    const office = serving("office", [ADMIN_PATH], { needs: { db: "healthy" } });
+    await world.up([web, service("db", { act: "fail" }), office], { remove: ["admin"] });
+    const { answers, phase, plan } = await world.watch("a.test/admin", request);
+    expect([phase, answers, plan.warnings]).toEqual(["done", ["closed"], []]);
+
+    const whole = { action: "up", services: [web], remove: ["db"] };
+    expect((await world.plan(whole)).settled).toBe(false);
+    expect((await world.watch("a.test/admin", whole)).answers.at(-1)).toBe("shop-web@.service");
+  });
+
+  it("is closed before its service is updated, if another service gets the host name first", async () => {
+    const world = await start();
+    await world.up([web, admin]);
+    const next = (db) => [
+      serving("web", ["a.test 80", "b.test 80"]),
+      db,
+      serving("admin", [ADMIN_PATH, "b.test/admin 80 allow=::1"], {
+        needs: { web: "started", db: "healthy" },
+      }),
+    ];
+    const services = next(service("db", { act: "fail" }));
+    const { answers } = await world.watch("b.test/admin", { action: "up", services });
+    expect(answers).toEqual(["no route", "closed"]);
+    await world.up(next(service("db")));
+    expect(world.answer("b.test/admin")).toBe("shop-admin@.service allow");
+  });
+
   it("does not fall to the wider route while the whole project is removed", async () => {
     const world = await start();
     await world.up([web, admin]);
@@ -154,6 +191,42 @@ describe("a plan", () => {
     expect(await warningsWith("PublishPort=127.0.0.1:8080:80\nPublishPort=22:22")).toEqual([]);
   });
 
+  it("does not count a path that another project's failed deployment keeps closed", async () => {
+    const world = await start();
+    await world.deployIn("blog", [web]);
+    await world.up([serving("admin", [ADMIN_PATH])]);
+    const office = serving("office", [ADMIN_PATH], { needs: { db: "healthy" } });
+    await world.up([service("db", { act: "fail" }), office], { remove: ["admin"] });
+    const plan = await world.deployIn("blog", [serving("web", ["a.test 80"], { version: 2 })]);
+    expect(plan.warnings).toEqual([]);
+  });
+
+  it("advises --remove-orphans for a renamed service, because down would open its path", async () => {
+    const world = await start();
+    await world.up([web, admin]);
+    const error = await world.up([web, serving("office", [ADMIN_PATH])]).catch((one) => one);
+    expect(error.hint).toContain("--remove-orphans");
+    expect(error.hint).not.toContain("down");
+  });
+
+  it.each([
+    ["a.test 80", "a.test 80", "blog-web@.service"],
+    ["a.test 80 allow=::1", "a.test 80 allow=::1", "blog-web@.service allow"],
+    ["a.test 80 allow=::1", "a.test 80", "shop-web@.service allow"],
+  ])(
+    "leaves the route %s without replicas, and another's %s, to %s",
+    async (own, other, result) => {
+      const world = await start();
+      await world.up([{ ...serving("web", [own]), instances: [] }]);
+      const { warnings, message } = await world
+        .deployIn("blog", [serving("web", [other])])
+        .catch((error) => error);
+      expect(world.answer("a.test")).toBe(result);
+      expect(`${warnings ?? message}`).toMatch(/goes to another project|already served/);
+      expect(world.routes.table().conflicts).toEqual([]);
+    },
+  );
+
   it("names services, not units, if a route is taken", async () => {
     const world = await start();
     await world.up([web]);
@@ -178,6 +251,26 @@ describe("a rollback", () => {
     expect(answers.filter((one) => !/basic-auth|closed/.test(one))).toEqual([]);
     expect(world.answer(address)).toBe("shop-web@.service basic-auth");
     expect(warnings).toEqual([expect.stringContaining(`${address} keeps its present protection`)]);
+  });
+
+  it("keeps the password that the project had before down", async () => {
+    const world = await start();
+    await world.up([web]);
+    await world.up([serving("web", ["a.test 80 basic-auth=users"], { version: 2 })]);
+    await world.deploy({ action: "down" });
+    const { answers } = await world.watch("a.test", { action: "rollback", revision: 1 });
+    expect(answers).toEqual(["no route", "shop-web@.service basic-auth"]);
+  });
+
+  it("is refused after down if the protection's service is gone", async () => {
+    const world = await start();
+    await world.up([web]);
+    const rule = "a.test 80 forward-auth=shop-sso@.service:1/check";
+    await world.up([serving("web", [rule]), service("sso")]);
+    await world.deploy({ action: "down" });
+    await expect(world.plan({ action: "rollback", revision: 1 })).rejects.toMatchObject({
+      diagnostics: ["a.test needs the service sso for forward-auth"],
+    });
   });
 
   it("keeps the password also with data", async () => {
@@ -262,4 +355,34 @@ describe("a copy", () => {
       "Ingress=pr-12.b.test 80",
     ]);
   });
+});
+
+it("names the authentication service of a closed route as its Compose file does", async () => {
+  const world = await start();
+  await world.up([serving("web", ["a.test 80 forward-auth=shop-sso@.service:1/check"])]);
+  expect(whyClosed(world.view, world.routes, world.routes.table().routes[0])).toEqual({
+    what: "the authentication service sso has no healthy container",
+    hint: expect.stringContaining("flotilla compose -p shop up -d sso"),
+  });
+});
+
+it("names the protected paths that an earlier release would open", async () => {
+  const world = await start();
+  await world.up([web, admin]);
+  await world.tick();
+  expect(capabilityUsers("route-holds", world.view)).toEqual([]);
+  await world.up([web, { ...admin, instances: [] }]);
+  expect(capabilityUsers("route-holds", world.view)).toEqual([
+    "the protected route a.test/admin, which has no replica",
+  ]);
+});
+
+it("does not name another project to a limited caller whose route is taken", async () => {
+  const world = await start();
+  await world.up([web]);
+  const { unit: name, content } = inProject("blog", web);
+  const request = { name, content, model: parseUnit(name, content).model, project: "blog" };
+  const error = await ingressResolver(world.view, world.routes)(request).catch((one) => one);
+  expect(error.message).toBe("service web: a.test conflicts with a route of another project");
+  expect(error.hint).not.toContain("shop");
 });

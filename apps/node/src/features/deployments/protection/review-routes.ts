@@ -7,11 +7,14 @@ import {
   type Claim,
   claimsIn,
   compareRoutes,
+  type Hold,
   isProtected,
+  newProtectedRules,
   type Route,
   riskyChanges,
   routeName,
   rulesToHold,
+  withoutSuperseded,
 } from "../../ingress/index.js";
 import type { ProjectState } from "../plan/project-state.js";
 import type { Program } from "../program.js";
@@ -20,13 +23,22 @@ import type { Program } from "../program.js";
 export interface PresentRoutes {
   readonly claims: readonly Claim[];
   readonly routes: readonly Route[];
+  /** The holds that the deployment does not decide about. Some may be its project's. */
+  readonly holds: readonly Hold[];
 }
 
 /** The effect of a program on the cluster's routes. */
 export interface RouteReview {
   readonly changes: readonly RouteChange[];
   /** These stay protected until the deployment has succeeded. */
-  readonly held: readonly IngressRule[];
+  readonly held: HeldRules;
+}
+
+/** The protections that apply although no unit declares them. */
+export interface HeldRules {
+  readonly rules: readonly IngressRule[];
+  /** An earlier deployment has failed to deploy these. They also outlast this one's success. */
+  readonly earlier: readonly IngressRule[];
 }
 
 /** Compares the route table before and after a program. It is a pure function. */
@@ -51,9 +63,22 @@ export function reviewRoutes(
   const coming = Object.entries(files)
     .flatMap(([name, content]) => claimsIn(name, content))
     .map((claim) => ({ ...claim, copyOf }));
-  const after = buildRoutes([...staying, ...coming]).routes;
+  const declared = new Set(coming.map(({ rule }) => routeName(rule)));
+  const holds = present.holds.filter(
+    (hold) => hold.project !== project || !declared.has(routeName(hold.rule)),
+  );
+  const after = buildRoutes([...withoutSuperseded(staying, coming), ...coming], holds).routes;
   const transitions = compareRoutes(project, present.routes, after);
-  return { changes: riskyChanges(transitions), held: rulesToHold(transitions, removed) };
+  const rules = distinct([
+    ...rulesToHold(transitions, removed),
+    ...newProtectedRules(project, present.routes, after),
+  ]);
+  const earlier = distinct(holds.filter((one) => one.project === project).map(({ rule }) => rule));
+  return { changes: riskyChanges(transitions), held: { rules, earlier } };
+}
+
+function distinct(rules: readonly IngressRule[]): IngressRule[] {
+  return [...new Map(rules.map((rule) => [JSON.stringify(rule), rule])).values()];
 }
 
 /** Describes a change. It does not name the other project, which a limited caller must not learn. */

@@ -2,17 +2,29 @@ import { type CommitContext, commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, unchanged } from "../../../state/registry.js";
+import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
-import { ClusterRoutes, protectionOf, routeName } from "../../ingress/index.js";
+import {
+  byMatchingOrder,
+  ClusterRoutes,
+  exposes,
+  type Hold,
+  protectionOf,
+  routeFor,
+  routeName,
+} from "../../ingress/index.js";
+import type { Projects } from "../../projects/index.js";
 import type { Candidate } from "../admission.js";
 import type { DeploymentLog } from "../deployment-log.js";
+import type { PlanRequest } from "../plan/index.js";
 import type { Target } from "../plan/plan-up.js";
-import { keepProtection, keptRoutes } from "./keep-protection.js";
+import type { UnattendedUp } from "../unattended.js";
+import { formerRoutes, keepProtection, keptRoutes, routesIn } from "./keep-protection.js";
 import { changeText, publishedPortWarnings, reviewRoutes } from "./review-routes.js";
 
 /** The parts of the daemon that {@link RouteGuard} uses. */
-type RouteGuardOptions = Pick<FeatureContext, "store" | "keys" | "view" | "models">;
+type RouteGuardOptions = Pick<FeatureContext, "store" | "keys" | "view" | "models"> &
+  Pick<Projects, "revisions"> & { readonly deployments: DeploymentLog };
 
 /** The part that protection has in a rollback. */
 interface KeptProtection {
@@ -22,6 +34,8 @@ interface KeptProtection {
 
 type Planned = Omit<Candidate, "id">;
 
+/** The ID in a hold that the success of no present deployment ends. */
+const NO_DEPLOYMENT = "";
 const REVERT = "--revert-protection";
 
 /** Keeps deployments from opening a protected path without saying so. */
@@ -35,21 +49,54 @@ export class RouteGuard {
   }
 
   /** Gives a rollback's target the project's present protections. Throws NodeError if they cannot work. */
-  keep(project: string, target: Target): Target & KeptProtection {
-    const today = this.#routes.table().routes.filter((route) => route.project === project);
-    const services = keepProtection(target.services, today);
+  async keep(project: string, target: Target): Promise<Target & KeptProtection> {
+    const { view, revisions } = this.#options;
+    const groups = (await revisions.known(project)).map((one) => one.groups);
+    const present = this.#routes.table().routes.filter((route) => route.project === project);
+    const former = formerRoutes(
+      present,
+      groups.map((all) => all.map(({ name: unit, content }) => ({ unit, content }))),
+    );
+    const services = keepProtection(target.services, [...present, ...former].sort(byMatchingOrder));
+    const refuse = (cause: string): never => {
+      throw cannotKeep(project, target.restores, [cause]);
+    };
+    // The review of the plan sees only the present routes.
+    const restored = routesIn(services);
+    for (const { rule } of former) {
+      const route = routeFor(restored, rule);
+      if (route && exposes(rule, route)) refuse(`${routeName(rule)} would lose its protection`);
+    }
     const keptProtection = keptRoutes(target.services, services).map((rule) => {
-      const { unit = "" } = rule.forwardAuth ?? {};
-      const stored = this.#options.view.units.get(unit)?.value;
-      const { compose } = (stored && this.#options.models.get(unit, stored)) ?? {};
-      if (compose?.project === project && !services.some((one) => one.unit === unit)) {
-        const cause = `${routeName(rule)} needs the service ${compose.service} for forward-auth`;
-        throw cannotKeep(project, target.restores, [cause]);
+      const { basicAuth: secret, forwardAuth: { unit = "" } = {} } = rule;
+      const login =
+        groups.flat().find(({ name }) => name === unit) ?? this.#ownService(project, unit);
+      if (login && !services.some((one) => one.unit === unit)) {
+        refuse(`${routeName(rule)} needs the service ${login.service} for forward-auth`);
+      }
+      const isFormer = former.some((one) => one.rule.host === rule.host);
+      if (isFormer && secret !== undefined && !view.records.secret.has(secret)) {
+        refuse(`${routeName(rule)} needs the secret ${secret}, which no longer exists`);
       }
       const kinds = protectionOf(rule).join(", ");
       return `${routeName(rule)} keeps its present protection (${kinds}); ${REVERT} restores that of the revision`;
     });
     return { ...target, services, keptProtection };
+  }
+
+  #ownService(project: string, unit: string): { readonly service: string } | undefined {
+    const compose = this.#routes.composeOf(unit);
+    return compose?.project === project ? compose : undefined;
+  }
+
+  /** Leaves out the rules of a deployment that has succeeded, which the controller is about to remove. */
+  #holds(): Hold[] {
+    const { view, deployments } = this.#options;
+    return [...view.records.ingressHold].flatMap(([project, { value }]) => {
+      const { deployment, rules, earlier = [] } = value;
+      const isDone = deployments.find(project, deployment)?.record.phase === "done";
+      return [...(isDone ? [] : rules), ...earlier].map((rule) => ({ project, rule }));
+    });
   }
 
   /** Adds the effects on routes to a finished plan. Throws NodeError if a rollback would open a path. */
@@ -58,7 +105,9 @@ export class RouteGuard {
     if (!/^(up|rollback|down|rm)$/.test(request.action)) {
       return planned;
     }
-    const present = { claims: this.#routes.claims(), routes: this.#routes.table().routes };
+    const all = this.#holds();
+    const holds = coversProject(request) ? all.filter((one) => one.project !== state.project) : all;
+    const present = { claims: this.#routes.claims(), routes: this.#routes.table().routes, holds };
     const { changes, held } = reviewRoutes(program, state, present, copy?.record?.from);
     const kept =
       request.action === "rollback" ? (request as KeptProtection).keptProtection : undefined;
@@ -73,23 +122,38 @@ export class RouteGuard {
       ...changes.map((change) => `warning: ${changeText(change)}`),
       ...files.flatMap(({ unit, content }) => publishedPortWarnings(unit, content)),
     ];
-    const plan = { ...program.plan, warnings, ...(changes.length > 0 && { routes: changes }) };
+    const plan = {
+      ...program.plan,
+      warnings,
+      ...(changes.length > 0 && { routes: changes }),
+      // Only a submitted deployment ends a hold.
+      ...(holds.length < all.length && { settled: false }),
+    };
     return { ...planned, program: { ...program, plan }, held };
   }
 
   /** Stores the routes that a deployment holds, in place of the project's earlier ones. */
   async hold({ id, state: { project }, held }: Candidate): Promise<void> {
     const { store, keys, view } = this.#options;
-    if (held === undefined || (held.length === 0 && !view.records.ingressHold.has(project))) return;
+    if (held === undefined) return;
+    const [rules, earlier] = [[...held.rules], [...held.earlier]];
+    const isEmpty = rules.length + earlier.length === 0;
+    if (isEmpty && !view.records.ingressHold.has(project)) return;
     const key = keys.of("ingressHold", project);
-    const { revision } = await (held.length === 0
+    const { revision } = await (isEmpty
       ? store.delete(key)
-      : store.put(key, encodeRecord("ingressHold", { deployment: id, rules: [...held] })));
+      : store.put(key, encodeRecord("ingressHold", { deployment: id, rules, earlier })));
     await view.reaches(revision);
   }
 }
 
-/** Ends the holds of deployments that have succeeded. After a failure, the next deployment decides. */
+/** Tells whether a user has stated all of a project's routes. Only then may a hold's path be opened. */
+function coversProject(request: PlanRequest): boolean {
+  if (request.action === "up") return !request.partial && !(request as UnattendedUp).isUnattended;
+  return request.action === "rollback" || (request.action === "down" && !request.services);
+}
+
+/** Ends the holds of deployments that have succeeded. After a failure, a later deployment decides. */
 export function holdController(
   options: CommitContext & Pick<FeatureContext, "view"> & { readonly deployments: DeploymentLog },
 ): Controller {
@@ -100,8 +164,15 @@ export function holdController(
         const isDone = deployments.find(project, value.deployment)?.record.phase === "done";
         if (!isDone && view.records.project.has(project)) continue;
         const key = keys.of("ingressHold", project);
-        const write = { compare: [unchanged(key, modRevision)], success: [deleteOp(key)] };
-        await commit(options, leadership, write);
+        const rules = view.records.project.has(project) ? (value.earlier ?? []) : [];
+        const write =
+          rules.length === 0
+            ? deleteOp(key)
+            : putOp(key, encodeRecord("ingressHold", { deployment: NO_DEPLOYMENT, rules }));
+        await commit(options, leadership, {
+          compare: [unchanged(key, modRevision)],
+          success: [write],
+        });
       }
       return undefined;
     },

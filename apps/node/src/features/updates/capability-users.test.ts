@@ -1,0 +1,38 @@
+import { readdirSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, it } from "vitest";
+import { startImageState } from "../../../test/support/image-state.js";
+import { capabilityUsers, FEATURES } from "../../daemon/features.js";
+
+/** The files of the units that need one of these name it, so `unitsThatNeed` finds them. */
+const OF_UNITS = ["store", "network", "ingress"];
+/** Nothing that is stored depends on these. Each request checks for them, or they describe the machine. */
+const WITHOUT_USERS = ["freezer", "manager", "updates"];
+
+it("knows the users of every capability that has a constant", () => {
+  const source = join(import.meta.dirname, "../..");
+  const declared = readdirSync(source, { recursive: true })
+    .filter((file) => /(?<!\.test)\.ts$/.test(file))
+    .flatMap((file) => [
+      ...readFileSync(join(source, file), "utf8").matchAll(/const \w*CAPABILITY = "([a-z-]+)"/g),
+    ])
+    .map(([, name]) => name);
+  const known = FEATURES.flatMap((feature) => Object.keys(feature.capabilityUsers ?? {}));
+  expect(declared).toContain("route-holds");
+  expect(
+    declared.filter((name) => ![...known, ...OF_UNITS, ...WITHOUT_USERS].includes(name)),
+    "add it to its feature's capabilityUsers, or to a list in this file",
+  ).toEqual([]);
+});
+
+it("names data and operations that no unit's file mentions", async () => {
+  const { view, put } = await startImageState("m1");
+  await put("volumeCopy", "media@0123456789abcdef/m1", { path: "/srv/media" });
+  await put("volumeCopy", "db@0123456789abcdef/m1", { snapshots: true });
+  const restart = { parts: [], healthyMs: 0, deadlineMs: 1, awaitLast: true, reason: "" };
+  await put("restart", "a@.service", { ...restart, phase: "running" });
+  await put("restart", "b@.service", { ...restart, phase: "done" });
+  expect(
+    ["volume-links", "snapshots", "restarts"].map((one) => capabilityUsers(one, view)),
+  ).toEqual([["volume media"], ["volume db"], ["the rolling restart of a@.service"]]);
+});
