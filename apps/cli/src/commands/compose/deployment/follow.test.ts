@@ -18,3 +18,20 @@ it.each(["done", "cancelled"])(
     expect(lines).toEqual(["volume a\\x0ab: warning: few managers", "  hint: add one"]);
   },
 );
+
+it("prints the warnings of a down's plan once, before its progress", async () => {
+  const warnings = ["warning: a.test/admin loses its protection (basic-auth)"];
+  const deployment = { action: "down", phase: "done", warnings, services: [], containers: [] };
+  const lines: string[] = [];
+  const progress = () => {
+    lines.push("progress");
+    return [deployment];
+  };
+  const context = {
+    api: { deployments: { follow: progress } },
+    output: { say: async () => undefined },
+    warn: (line: string) => lines.push(line),
+  };
+  await follow(context, { deployment, plan: { services: [], containers: [], warnings } });
+  expect(lines).toEqual([...warnings, "progress"]);
+});
