@@ -135,6 +135,11 @@ export const SITUATIONS: Record<string, Scenario> = {
     },
     [run("compose up --scale admin=0")],
   ),
+  "the update that adds a password fails": situation({ web: server({ routes: [site] }) }, [
+    edit("web", { setting: 2, fault: "crash", routes: [{ ...site, hasPassword: true }] }),
+    run("compose up"),
+    wait(5),
+  ]),
   "a copy builds the image that production uses": situation(
     { web: server({ image: "named", data: "plain" }) },
     [

@@ -61,7 +61,11 @@ export class ClusterRoutes {
   /** The protected routes that unfinished deployments keep. */
   holds(): Hold[] {
     return [...this.#view.records.ingressHold].flatMap(([project, { value }]) =>
-      [...value.rules, ...(value.earlier ?? [])].map((rule) => ({ project, rule })),
+      [...value.rules, ...(value.earlier ?? [])].map((rule) => ({
+        project,
+        rule,
+        copyOf: value.copyOf,
+      })),
     );
   }
 

@@ -53,6 +53,8 @@ const schemas = {
     /** The ID of the deployment whose success ends it. */
     deployment: v.string(),
     rules: heldRules,
+    /** The source project, if the project is a copy. */
+    copyOf: v.exactOptional(v.string()),
     /** The rules of an earlier deployment that failed. They outlast this one, which does not cover them. */
     earlier: v.exactOptional(heldRules),
   }),

@@ -1,5 +1,6 @@
 import type { RouteChange } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
+import type { Claim } from "./claims.js";
 import { hostCovers, hostsOverlap, isProtected, lostProtection } from "./protection.js";
 import { exposes, type Place, type Route, routeFor, routeName } from "./route-table.js";
 
@@ -68,19 +69,23 @@ export function rulesToHold(
 }
 
 /**
- * Returns the protected routes that are new to their services. Services are updated one after another,
- * so another service's wider route may appear first.
+ * Returns the protections that a change adds. They apply from its start: another service's wider route
+ * may appear first, and an update that fails returns to its old file.
  */
 export function newProtectedRules(
   project: string,
   before: readonly Route[],
   after: readonly Route[],
 ): IngressRule[] {
-  const isNew = ({ rule, claims }: Route): boolean => {
-    const earlier = before.find((one) => routeName(one.rule) === routeName(rule))?.claims ?? [];
-    return claims.some(({ owner }) => !earlier.some((one) => one.owner === owner));
-  };
-  return after
-    .filter((route) => route.project === project && isProtected(route.rule) && isNew(route))
-    .map(({ rule }) => rule);
+  return after.flatMap(({ rule, claims, project: owning }) => {
+    if (owning !== project || !isProtected(rule)) return [];
+    const earlier = before.find((one) => routeName(one.rule) === routeName(rule));
+    const hasOwner = ({ owner }: Claim): boolean =>
+      earlier?.claims.some((one) => one.owner === owner) === true;
+    if (earlier === undefined || !claims.every(hasOwner)) return rule;
+    // If each list has clients that the other lacks, both together might lock everybody out.
+    const { allow: _, ...withoutAllow } = rule;
+    const added = lostProtection(earlier.rule, rule).includes("allow") ? withoutAllow : rule;
+    return lostProtection(added, earlier.rule).length > 0 ? added : [];
+  });
 }

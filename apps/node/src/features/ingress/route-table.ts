@@ -19,6 +19,7 @@ export interface Route {
 export interface Hold {
   readonly project: string;
   readonly rule: IngressRule;
+  readonly copyOf?: string | undefined;
 }
 
 /** A problem and its fix. */
@@ -95,17 +96,18 @@ export function buildRoutes(claims: readonly Claim[], holds: readonly Hold[] = [
       routes.set(name, { ...route, rule: stricter(route.rule, claim.rule) });
     }
   }
-  for (const { project, rule } of holds) {
+  for (const hold of holds) {
+    const { project, rule } = hold;
+    if (copyConflict(hold, claims) !== undefined) continue;
     const current = routeFor([...routes.values()].sort(byMatchingOrder), rule);
     if (current === undefined || !exposes(rule, current)) continue;
     const route = routes.get(routeName(rule));
     const held = route ? stricter(route.rule, rule) : onHost(rule);
+    // The project's own service goes on serving the route, with the protection added.
+    const isServed = route?.project === project && route.claims.length > 0;
     routes.set(routeName(rule), {
-      claims: [],
-      project,
-      ...route,
-      rule: held,
-      closed: heldBy(project),
+      ...{ claims: [], project, ...route, rule: held },
+      ...(!isServed && { closed: heldBy(project) }),
     });
   }
   return { routes: [...routes.values()].sort(byMatchingOrder), conflicts };
@@ -147,7 +149,10 @@ function heldBy(project: string): Reason {
 }
 
 /** The source always has precedence, even if it declares the name later. */
-function copyConflict({ copyOf, rule }: Claim, claims: readonly Claim[]): Reason | undefined {
+function copyConflict(
+  { copyOf, rule }: Claim | Hold,
+  claims: readonly Claim[],
+): Reason | undefined {
   if (copyOf === undefined) return undefined;
   const other = claims.find(
     (one) => one.compose?.project === copyOf && hostsOverlap(one.rule.host, rule.host),

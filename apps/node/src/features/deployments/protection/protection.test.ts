@@ -137,6 +137,21 @@ describe("a protected path", () => {
     expect(world.answer("b.test/admin")).toBe("shop-admin@.service allow");
   });
 
+  it("keeps a new password if the update that brings it fails", async () => {
+    const world = await start();
+    await world.up([web]);
+    const services = [serving("web", ["a.test 80 basic-auth=users"], { act: "fail" })];
+    const { answers, phase } = await world.watch("a.test", { action: "up", services });
+    expect(phase).toBe("failed");
+    expect(world.files()["shop-web@1.service"]).not.toContain("basic-auth");
+    expect([answers, world.answer("a.test")]).toEqual([
+      ["shop-web@.service", "shop-web@.service basic-auth"],
+      "shop-web@.service basic-auth",
+    ]);
+    expect((await world.up([web])).plan.routes).toMatchObject([{ loses: ["basic-auth"] }]);
+    expect(world.answer("a.test")).toBe("shop-web@.service");
+  });
+
   it("does not fall to the wider route while the whole project is removed", async () => {
     const world = await start();
     await world.up([web, admin]);
@@ -332,6 +347,16 @@ describe("a copy", () => {
     expect([phase, world.answer("new.test")]).toEqual(["done", "shop-web@.service"]);
     expect(plan.warnings).toEqual(["warning: new.test goes to another project"]);
     expect(world.routes.table().conflicts[0].hint).not.toContain("shared");
+  });
+
+  it("closes no path of its source after a failed deployment", async () => {
+    const world = await start();
+    await world.up([web]);
+    const guarded = serving("web", ["new.test/admin 80 allow=::1"], { act: "fail" });
+    await world.deployIn("try", [guarded], { copy });
+    expect(world.view.records.ingressHold.has("try")).toBe(true);
+    await world.up([serving("web", ["a.test 80", "new.test 80"])]);
+    expect(world.answer("new.test/admin")).toBe("shop-web@.service");
   });
 
   it("does not keep a name from a source that has a wildcard grant for it", async () => {

@@ -93,9 +93,9 @@ export class RouteGuard {
   #holds(): Hold[] {
     const { view, deployments } = this.#options;
     return [...view.records.ingressHold].flatMap(([project, { value }]) => {
-      const { deployment, rules, earlier = [] } = value;
+      const { deployment, rules, earlier = [], copyOf } = value;
       const isDone = deployments.find(project, deployment)?.record.phase === "done";
-      return [...(isDone ? [] : rules), ...earlier].map((rule) => ({ project, rule }));
+      return [...(isDone ? [] : rules), ...earlier].map((rule) => ({ project, rule, copyOf }));
     });
   }
 
@@ -133,16 +133,18 @@ export class RouteGuard {
   }
 
   /** Stores the routes that a deployment holds, in place of the project's earlier ones. */
-  async hold({ id, state: { project }, held }: Candidate): Promise<void> {
+  async hold({ id, state: { project }, held, copy }: Candidate): Promise<void> {
     const { store, keys, view } = this.#options;
     if (held === undefined) return;
     const [rules, earlier] = [[...held.rules], [...held.earlier]];
     const isEmpty = rules.length + earlier.length === 0;
     if (isEmpty && !view.records.ingressHold.has(project)) return;
+    const copyOf = copy?.record?.from;
+    const record = { deployment: id, rules, earlier, ...(copyOf && { copyOf }) };
     const key = keys.of("ingressHold", project);
     const { revision } = await (isEmpty
       ? store.delete(key)
-      : store.put(key, encodeRecord("ingressHold", { deployment: id, rules, earlier })));
+      : store.put(key, encodeRecord("ingressHold", record)));
     await view.reaches(revision);
   }
 }
@@ -168,7 +170,15 @@ export function holdController(
         const write =
           rules.length === 0
             ? deleteOp(key)
-            : putOp(key, encodeRecord("ingressHold", { deployment: NO_DEPLOYMENT, rules }));
+            : putOp(
+                key,
+                encodeRecord("ingressHold", {
+                  ...value,
+                  deployment: NO_DEPLOYMENT,
+                  rules,
+                  earlier: [],
+                }),
+              );
         await commit(options, leadership, {
           compare: [unchanged(key, modRevision)],
           success: [write],

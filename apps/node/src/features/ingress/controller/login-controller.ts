@@ -62,7 +62,9 @@ async function decide(
   secret: string,
   known: LoginRecord | undefined,
 ): Promise<LoginRecord> {
-  const users = claims.filter(({ rule }) => rule.basicAuth === secret);
+  const naming = claims.filter(({ rule }) => rule.basicAuth === secret);
+  // If only a hold names the secret, it protects all units of the route.
+  const users = naming.length > 0 ? naming : claims;
   if (!users.every(({ unit }) => mayUse(unit, secret))) {
     return { secret, error: NOT_GRANTED };
   }
