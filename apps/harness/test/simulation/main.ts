@@ -14,7 +14,7 @@ const USAGE = `Usage: npm run simulate -w @flotilla/harness -- [options]
 
   --seed N         the first seed (default: $SEED, or a new one)
   --seeds N        the number of seeds (default 1)
-  --seconds N      run further seeds until this much CPU time is used
+  --seconds N      begin further seeds for this long
   --steps N        the number of steps of each seed (default 30)
   --scenario FILE  run a saved scenario, or a list of them, instead of seeds
   --kind TEXT      fail on the kinds that contain this text, also known ones, and on no others
@@ -48,7 +48,7 @@ function* scenariosOf(options): Generator<Scenario> {
   if (options.scenario) return yield* [JSON.parse(readFileSync(options.scenario, "utf8"))].flat();
   for (
     let count = 0;
-    count < Number(options.seeds) || cpuSeconds() < Number(options.seconds);
+    count < Number(options.seeds) || process.uptime() < Number(options.seconds);
     count++
   ) {
     yield generate(Number(options.seed) + count, Number(options.steps));

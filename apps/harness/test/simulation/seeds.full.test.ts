@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import { LIMIT, simulate } from "./spawn.js";
 
-it("keeps its promises with new seeds, for ten minutes of CPU time", LIMIT, async () => {
-  const { status, text } = await simulate(["--seconds=600"]);
+it("keeps its promises with new seeds, for ten minutes", LIMIT, async () => {
+  // The last seed runs to its end. Shrinking has no bound, so it is left to a run with --seed.
+  const { status, text } = await simulate(["--seconds=540", "--no-shrink"]);
   expect(status, text).toBe(0);
 });

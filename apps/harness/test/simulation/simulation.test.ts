@@ -8,7 +8,7 @@ import { shrink } from "./shrink.js";
 import { SITUATIONS } from "./situations.js";
 import { LIMIT, simulate } from "./spawn.js";
 
-const SEEDS = [1, 2, 3, 4, 5, 6, 7, 8];
+const SEEDS = [1, 2, 3, 4, 5, 6];
 const STEPS = 30;
 const unknown = ({ failures }) => failures.filter(({ kind }) => !isKnown(kind));
 

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import type { Scenario } from "./scenario.js";
 
 /** Its cost is CPU time, which a busy machine can stretch many times. */
-export const LIMIT = { timeout: 2 * 3_600_000 };
+export const LIMIT = { timeout: 3_600_000 };
 
 /** Runs `simulate.mjs`, on `scenarios` if they are given. `runs` has each run's events and failures. */
 export async function simulate(args: readonly string[], scenarios?: readonly Scenario[]) {

@@ -48,8 +48,9 @@ export function watchCheckpoints(world: World): void {
       // Without --yes, the command plans the rollback and then stops at its question.
       for (const revision of world.cluster.isWhole ? good : []) {
         const probe = await world.probe(`compose -p ${project} rollback --data ${revision}`);
-        if (!/not confirmed|in progress|being moved|has no checkpoint/.test(probe.error))
-          refused(probe);
+        if (/not confirmed|in progress|being moved|has no checkpoint/.test(probe.error)) continue;
+        world.transcript.shell(`${probe.line} </dev/null`);
+        refused(probe);
       }
     }
   });

@@ -165,9 +165,7 @@ export function watchRows(world: World): void {
       if (dataset.seenAt < command.beganAt || skips.some((line) => line.includes(dataset.name)))
         continue;
       const rows = rowsOf(dataset.text).map((row) => ({ row, ...written.get(row) }));
-      const late = rows.find(
-        (one) => one.writer?.startedAt > at + 1_000 && one.at < command.beganAt,
-      );
+      const late = rows.find((one) => one.writer?.startedAt > at && one.at < command.beganAt);
       if (late && rows[0].at < at) {
         world.report(
           `4/a data rollback left ${kindOf(dataset)} data`,
