@@ -1,5 +1,6 @@
 // Follows doctor's hints, as an operator would.
 import type { Finding } from "@flotilla/client";
+import { broken } from "../simulation/promises/wording.js";
 import { isRestorable, type Service, type Volume } from "./model.js";
 import type { Site } from "./site.js";
 
@@ -53,7 +54,9 @@ export async function follow(site: Site, service: Service, commands: readonly st
     const saved = source === "nothing" && volumes.find(isRestorable);
     if (saved) throw new Error(`${saved.name} has a backup, but doctor starts empty: ${command}`);
     const since = Date.now();
-    await site.ok(command);
+    await site.ok(command).catch((cause: Error) => {
+      throw new Error(broken(8, cause.message));
+    });
     for (const one of volumes) one.replace(since, source === "backup" ? one.backup : undefined);
   }
 }

@@ -4,6 +4,7 @@ import type { VolumeInfo } from "@flotilla/client";
 import { waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
 import type { NetworkMachine } from "../network/cluster.js";
+import { broken } from "../simulation/promises/wording.js";
 import { adviceFor, follow } from "./advice.js";
 import type { Service, Volume } from "./model.js";
 import { isInEffect, type Site, WAIT } from "./site.js";
@@ -53,7 +54,9 @@ export async function servicesWrite(site: Site, services = site.running): Promis
       if (repeated !== undefined) return repeated;
       [earlier, askedAt] = [new Set(fresh.map(({ commands }) => `${commands}`)), Date.now()];
     }
-    throw new Error(`these wait: ${waiting().map(({ name }) => name)}`);
+    throw new Error(
+      broken(4, `these do not write in their versions: ${waiting().map(({ name }) => name)}`),
+    );
   }
   for (;;) {
     const advice = await waitFor("the services, or a way out from doctor", nextAdvice, WAIT);
@@ -108,7 +111,7 @@ export async function checkRows(site: Site): Promise<void> {
   const blocks =
     plain && (await waitFor("a size", () => site.writers.of(plain).ask("blocks"), WAIT));
   if (Number(blocks) > SPARSE_BLOCKS_MAX) problems.push(`a sparse file takes ${blocks} blocks`);
-  if (problems.length > 0) throw new Error(problems.join("\n"));
+  if (problems.length > 0) throw new Error(broken(1, problems.join("\n")));
 }
 
 /** Waits until the cluster has recovered, and checks the rows. */
@@ -157,10 +160,10 @@ export async function checkOthers(site: Site, earlier: Map<Service, Observation>
   for (const [service, now] of await observe(site)) {
     if (site.named.has(service)) continue;
     const before = earlier.get(service);
-    const what = `${service.name}, which the step did not name`;
+    const what = broken(7, `the step changed ${service.name}, which it did not name`);
     expect([now.unit, now.copies], what).toEqual([before.unit, before.copies]);
     // An overloaded machine that misses its volume lease kills these units, as the manual says.
     if (now.missedRenewals > before.missedRenewals) continue;
-    expect(now.container, `the start of ${what}`).toBe(before.container);
+    expect(now.container, what).toBe(before.container);
   }
 }

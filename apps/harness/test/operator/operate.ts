@@ -8,6 +8,7 @@ import * as backups from "./steps/backups.js";
 import * as checkpoints from "./steps/checkpoints.js";
 import * as faults from "./steps/faults.js";
 import * as losses from "./steps/losses.js";
+import * as overlaps from "./steps/overlaps.js";
 import * as projects from "./steps/projects.js";
 import * as volumes from "./steps/volumes.js";
 
@@ -15,12 +16,14 @@ export const canOperate = canBackUp && canRunStandby && hasDisks;
 
 type Step = (site: Site, dice: Dice) => Promise<void>;
 
-/** Each step, and how many of 33 it makes up. A step first does what it depends on, such as `up`. */
+/** Each step, and how many of 36 it makes up. A step first does what it depends on, such as `up`. */
 const STEPS: Record<string, [Step, number]> = {
   up: [projects.up, 3],
   run: [projects.run, 2],
   down: [projects.down, 1],
   "down-volumes": [projects.downWithVolumes, 1],
+  overlap: [overlaps.overlap, 2],
+  prune: [checkpoints.prune, 1],
   rollback: [projects.rollback, 1],
   checkpoint: [checkpoints.checkpoint, 1],
   "rollback-data": [checkpoints.rollbackData, 1],
@@ -45,7 +48,7 @@ const STEPS: Record<string, [Step, number]> = {
   "restore-cluster": [losses.restoreCluster, 1],
 };
 
-/** Deals steps from shuffled decks, so that every 33 steps have all kinds. */
+/** Deals steps from shuffled decks, so that every 36 steps have all kinds. */
 function deal(dice: Dice, count: number): string[] {
   const deck = Object.entries(STEPS).flatMap(([name, [, copies]]) => Array(copies).fill(name));
   const decks = Array.from({ length: Math.ceil(count / deck.length) }, () => dice.shuffle(deck));

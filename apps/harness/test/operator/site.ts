@@ -51,6 +51,8 @@ export class Site implements AsyncDisposable {
   /** What the newest backup knew. Undefined if that backup is not complete. */
   lastBackup: { versions: Versions; volumes: Set<Volume> } | undefined;
   #version = 0;
+  /** The build context of the writer's image. */
+  #context = "";
 
   private constructor(cluster: NetworkCluster) {
     this.cluster = cluster;
@@ -70,6 +72,7 @@ export class Site implements AsyncDisposable {
     cpSync(join(import.meta.dirname, "projects"), this.directory, { recursive: true });
     writeFileSync(join(this.directory, "password"), PASSWORD);
     const context = busyboxContext(this.cluster.root);
+    this.#context = context;
     cpSync(join(this.directory, "writer"), join(context, "writer"));
     appendFileSync(join(context, "Dockerfile"), "\nCOPY writer /bin/writer\n");
     await Promise.all([
@@ -99,6 +102,13 @@ export class Site implements AsyncDisposable {
 
   get repository(): string {
     return join(this.cluster.root, "repository");
+  }
+
+  /** Moves the writer's tag to a new image, which each project gets with its next `up`. */
+  async rebuild(): Promise<void> {
+    await this.ok(
+      `flotilla image build -t localhost/writer --label build=${this.nextVersion()} ${this.#context}`,
+    );
   }
 
   nextVersion(): number {

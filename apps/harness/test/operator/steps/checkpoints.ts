@@ -3,11 +3,12 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isActiveDeployment } from "@flotilla/client";
 import { waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
+import { broken } from "../../simulation/promises/wording.js";
 import type { Dice } from "../dice.js";
 import { machinesAreUp, settle } from "../invariants.js";
 import type { Project, Row, Versions, Volume } from "../model.js";
 import { type Site, WAIT } from "../site.js";
-import { ensureUp } from "./projects.js";
+import { deploy, ensureUp } from "./projects.js";
 
 /** The state of a project that a checkpoint must hold. */
 interface Kept {
@@ -69,6 +70,23 @@ export async function rollbackData(site: Site, dice: Dice): Promise<void> {
   await settle(site);
   await site.ok(`${/To undo it: (.*)/.exec(output)[1]} --yes`);
   await restored(site, project, undo);
+}
+
+/** The checkpoint's image is neither tagged nor that of the previous revision when images are pruned. */
+export async function prune(site: Site, dice: Dice): Promise<void> {
+  await ensureUp(site, ...site.projects);
+  await site.rebuild();
+  const [project, kept] = await upgrade(site, dice);
+  await site.rebuild();
+  await deploy(site, project);
+  await site.ok("flotilla image prune");
+  await settle(site);
+  await site
+    .ok(`${compose(project)} rollback --data --yes ${kept.revision}`)
+    .catch((cause: Error) => {
+      throw new Error(broken(2, cause.message));
+    });
+  await restored(site, project, kept);
 }
 
 /** A machine loses power during the rollback. The project ends wholly before or wholly after it. */
