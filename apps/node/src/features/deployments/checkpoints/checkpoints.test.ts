@@ -256,6 +256,27 @@ describe("a rollback with data", () => {
     });
   });
 
+  it.for([ROLLBACK, { action: "up", services: shop(3), checkpoint: true }])(
+    "stops nothing if a volume was moved while the $action waited",
+    async (request) => {
+      const world = await upgraded();
+      const { id } = await world.submit(request);
+      world.disks.m1.set(`shop_db@${world.view.records.volume.get("shop_db").value.id}`, "two");
+      await world.addVolume("shop_db", "m1");
+      const requests: string[] = [];
+      world.hooks.around = (name, work) => {
+        requests.push(name);
+        return work();
+      };
+      const { failure } = await world.finish(id, () => expect(world.versions()).toEqual([2, 2]));
+      expect(failure).toMatchObject({
+        message: expect.stringContaining("volume shop_db was moved, replaced or removed meanwhile"),
+        hint: "run the command again",
+      });
+      expect(requests).toEqual([]);
+    },
+  );
+
   it.for(["a container is started", "a volume fails over", "it is cancelled"])(
     "changes nothing if %s meanwhile",
     async (event) => {

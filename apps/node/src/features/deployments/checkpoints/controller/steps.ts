@@ -1,3 +1,4 @@
+import type { DeploymentFailure, VolumeInfo } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import { transactions } from "../../../../state/guarded-writes.js";
 import { isFinished } from "../../../../state/launch.js";
@@ -5,7 +6,13 @@ import { encodeRecord } from "../../../../state/records.js";
 import { noneUnder, putOp, unchanged } from "../../../../state/registry.js";
 import { REQUEST_BYTES } from "../../../../store/node-store.js";
 import { txnOpsMax } from "../../../../store/txn-limit.js";
-import { type CheckpointRecord, commitWrites, type Target } from "../../../data/index.js";
+import {
+  type CheckpointRecord,
+  commitWrites,
+  type Part,
+  type Prepared,
+  type Target,
+} from "../../../data/index.js";
 import { setProjectTags } from "../../../images/index.js";
 import { listVolumes, unchangedVolumes } from "../../../volumes/index.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "../../controller/step-run.js";
@@ -17,18 +24,14 @@ import type { DataStep } from "../../program.js";
  * volumes' new copies, and the units that use them.
  */
 export function dataStep(step: DataStep, run: StepRun): Outcome {
-  const { view, keys, store, effects, memory, origin } = run;
+  const { view, keys, store, memory } = run;
   const { job, isTrial = false, units = [] } = step;
-  const prepared = memory.answer("", () => effects.prepareData(job, origin, isTrial))?.value;
+  const prepared = memory.answer("", () => prepare(step, run))?.value;
   if (prepared === undefined) return { type: "wait", ms: ANSWER_MS };
   if ("failure" in prepared) return { type: "fail", failure: prepared.failure };
   if (isTrial) return { type: "next" };
   const { id, record } = prepared;
-  const fail = (reason: string): Outcome => {
-    const message = `cannot ${job.verb}: ${reason}; nothing was changed`;
-    const hint = "run the command again";
-    return { type: "fail", failure: { code: "checkpoint-failed", message, hint } };
-  };
+  const fail = (reason: string): Outcome => ({ type: "fail", failure: failureOf(step, reason) });
   const known = view.records.checkpoint.get(id);
   if (known?.value.state !== "taking") return fail("it was interrupted");
   const obstacle = changedData(record, run) ?? (units.length > 0 ? startedUnit(run) : undefined);
@@ -70,15 +73,39 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
   };
 }
 
-/** A move, a failover or a restore may have overtaken the deployment. */
-function changedData(record: CheckpointRecord, run: StepRun): string | undefined {
-  const { parts } = record;
-  const volumes = listVolumes(run).filter(({ state }) => state === "ready");
+/**
+ * The plan names volume copies, and is older than the operations that the deployment has waited for.
+ * A machine would pause the writers for a copy that is out of use, or report it as lost data.
+ */
+function prepare(step: DataStep, run: StepRun): Promise<Prepared> {
+  const { job, isTrial = false } = step;
+  const current = listVolumes(run).filter(
+    ({ state }) => state !== "orphaned" && state !== "deleting",
+  );
+  const reason = replacedPart(job.parts, current);
+  if (reason !== undefined) return Promise.resolve({ failure: failureOf(step, reason) });
+  return run.effects.prepareData(job, run.origin, isTrial);
+}
+
+function failureOf({ job }: DataStep, reason: string): DeploymentFailure {
+  const message = `cannot ${job.verb}: ${reason}; nothing was changed`;
+  return { code: "checkpoint-failed", message, hint: "run the command again" };
+}
+
+/** Describes the first part whose volume copy is not among `volumes`. */
+function replacedPart(parts: readonly Part[], volumes: readonly VolumeInfo[]): string | undefined {
   const gone = parts.find(
     ({ name, id, machine }) =>
       id && !volumes.some((one) => one.name === name && one.id === id && one.machine === machine),
   );
-  if (gone) return `volume ${gone.name} was moved, replaced or removed meanwhile`;
+  return gone && `volume ${gone.name} was moved, replaced or removed meanwhile`;
+}
+
+/** A move, a failover or a restore may have overtaken the deployment. */
+function changedData(record: CheckpointRecord, run: StepRun): string | undefined {
+  const volumes = listVolumes(run).filter(({ state }) => state === "ready");
+  const replaced = replacedPart(record.parts, volumes);
+  if (replaced !== undefined) return replaced;
   // The volumes that are created must still be new. An empty one of the project's own may be replaced.
   const taken = newVolumes(record).find(({ name, source }) =>
     name === source.name
