@@ -4,6 +4,7 @@ import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { longTime } from "../../output/times.js";
+import { onInterrupt } from "../compose/deployment/follow.js";
 import { printable } from "../images/printable.js";
 import { TransferProgress } from "../images/progress.js";
 import {
@@ -77,7 +78,7 @@ export async function list(
 
 /** `flotilla backup restore`. */
 export async function restore(
-  { api, output }: Context,
+  { api, output, warn }: Context,
   volume: string | undefined,
   options: PostBackupRestore & Quiet,
 ): Promise<void> {
@@ -87,6 +88,10 @@ export async function restore(
     throw new CliError("give either a volume or --project", { hint, exitCode: 2 });
   }
   using progress = new TransferProgress(process.stderr, options);
+  using _interruption = onInterrupt(() => {
+    warn("Interrupted. The cluster continues the restore, and keeps the data that it replaces.");
+    warn("  hint: flotilla backup status shows it until it has ended");
+  });
   const request = { volume, project, backup, as, machine } as PostBackupRestore;
   await output.show(await api.backups.restore(request, progress), restoredText);
 }

@@ -61,6 +61,19 @@ describe("the restore of a project", () => {
     }
   });
 
+  it("says that an anonymous volume needs its unit, if the project is down", async () => {
+    const cluster = await twoProjects();
+    const snapshots = await backUp(cluster);
+    const volume = "anon-shop-old-1-de04d8053885";
+    const owner = { unit: "shop-old@1.service", destination: "/data" };
+    await cluster.put("volumeCopy", `${volume}@0123456789abcdef/m2`, owner);
+    const own = { id: volume, item: volume, time: NOW, format: "2", volume, project: "shop" };
+    expect(plan(cluster, [...snapshots, own], { project: "shop" })).toMatchObject({
+      places: OWN,
+      warnings: [expect.stringContaining(`no unit mounts ${volume}; deploy its unit first`)],
+    });
+  });
+
   it("brings a deleted volume back, unless its name has gone to another project", async () => {
     const cluster = await twoProjects();
     const snapshots = await backUp(cluster);

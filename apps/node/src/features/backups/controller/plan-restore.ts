@@ -130,7 +130,9 @@ function select<S extends Source>(
     if (project !== undefined) {
       const owners = ownersOf(known, snapshot, present);
       if (!owners.includes(project)) continue;
-      if (owners.some((one) => one !== project)) {
+      // Only its unit gives an anonymous volume an owner. One without a unit is refused below.
+      const isUnmounted = as === undefined && !present && original.startsWith("anon-");
+      if (!isUnmounted && owners.some((one) => one !== project)) {
         const message = `${original} or its backup does not belong to project ${project}`;
         refusals.push(conflict(message, "to restore it anyway, name it in place of --project"));
         continue;
