@@ -182,7 +182,7 @@ export function watchRows(world: World): void {
     for (const { task, directories } of applications.serving(project ?? command.directory)) {
       const path = `/srv/${command.directory}/${task.env.SERVICE}`;
       const mounted = directories.get(`/data/${task.env.SERVICE}`);
-      const inPlace = task.host === process.host && task.host.disk.find(path);
+      const inPlace = task.host === process.host ? task.host.disk.find(path) : undefined;
       if (mounted && inPlace?.entries.has("rows") && inPlace !== mounted) {
         world.report(
           "4/a restore detached a directory",
