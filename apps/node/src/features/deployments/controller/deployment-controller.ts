@@ -133,7 +133,10 @@ export class DeploymentController implements Controller {
     const missing = missingNeed(view, record);
     if (missing !== undefined) {
       const message = `the deployment was not started: ${missing.replace(":", " ")} was removed`;
-      return fail({ code: "in-use", message, hint: "run the command again" });
+      const hint = missing.startsWith("image:")
+        ? "build, load or pull the image, and run the command again"
+        : "create it again or deploy without it";
+      return fail({ code: "in-use", message, hint });
     }
     const fence = claimFence(this.#options);
     const claims = { operations: [], needs: [], ...record.claims, granted: true };
