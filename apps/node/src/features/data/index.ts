@@ -83,7 +83,6 @@ export {
   DATA_CAPABILITY,
   dropWrites,
   FREEZER_CAPABILITY,
-  isOfLiveProject,
   machinesOf,
   type Part,
   type Target,
