@@ -20,7 +20,7 @@ const USAGE = `Usage: npm run simulate -w @flotilla/harness -- [options]
   --kind TEXT      fail on the kinds that contain this text, also known ones, and on no others
   --no-shrink      print failures without shrinking them
   --save FOLDER    write each shrunk failure there, as a scenario and as a script
-  --json FILE      write each run's failures and number of events there
+  --json FILE      write each run's failures, commands and number of events there
   --verbose        print commands, their output, containers and the daemons' logs
 
 SOURCES=CHECKOUT runs the sources of another checkout.`;
@@ -44,8 +44,30 @@ function cpuSeconds(): number {
   return (user + system) / 1e6;
 }
 
+/** Throws if an option is invalid. Otherwise a typing error could run no step, and pass. */
+function readOptions() {
+  const { values } = parseArgs({ options: OPTIONS });
+  for (const [name, least] of Object.entries({ seed: 0, seeds: 1, seconds: 0, steps: 1 })) {
+    if (!/^\d+$/.test(values[name]) || Number(values[name]) < least)
+      throw new Error(`--${name} must be a whole number from ${least}, not "${values[name]}"`);
+  }
+  return { ...values, scenarios: values.scenario && readScenarios(values.scenario) };
+}
+
+function readScenarios(file: string): Scenario[] {
+  const isScenario = (one) =>
+    Number.isInteger(one?.seed) && one.machines >= 1 && one.projects && Array.isArray(one.steps);
+  try {
+    const scenarios = [JSON.parse(readFileSync(file, "utf8"))].flat();
+    if (scenarios.length > 0 && scenarios.every(isScenario)) return scenarios;
+    throw new Error("a scenario needs a seed, machines, projects and steps");
+  } catch (error) {
+    throw new Error(`cannot read scenarios from ${file}: ${error.message}`);
+  }
+}
+
 function* scenariosOf(options): Generator<Scenario> {
-  if (options.scenario) return yield* [JSON.parse(readFileSync(options.scenario, "utf8"))].flat();
+  if (options.scenarios) return yield* options.scenarios;
   for (
     let count = 0;
     count < Number(options.seeds) || process.uptime() < Number(options.seconds);
@@ -74,9 +96,15 @@ async function printShrunk(product: Product, scenario: Scenario, kind: string, f
   console.log(`${file}.sh`);
 }
 
-/** Returns the exit status: 1 if a failure is not in the list of known ones. */
+/** Returns the exit status: 1 if a failure is not in the list of known ones, and 2 for bad options. */
 export async function main(bundles: string, sources: string): Promise<number> {
-  const { values: options } = parseArgs({ options: OPTIONS });
+  let options: ReturnType<typeof readOptions>;
+  try {
+    options = readOptions();
+  } catch (error) {
+    console.error(`${error.message}\nhint: --help lists the options`);
+    return 2;
+  }
   if (options.help) return console.log(USAGE) ?? 0;
   // Most errors are expected ones, such as that of an aborted signal, and their stacks are costly.
   if (!options.verbose) Error.stackTraceLimit = 0;
@@ -100,7 +128,13 @@ export async function main(bundles: string, sources: string): Promise<number> {
       kinds.set(failure.kind, entry);
     }
     steps += world.steps;
-    results.push({ seed: scenario.seed, events: world.clock.events, failures: world.failures });
+    results.push({
+      seed: scenario.seed,
+      events: world.clock.events,
+      failures: world.failures,
+      commands: world.commands.map(({ line, succeeded, output }) => ({ line, succeeded, output })),
+      skipped: world.skipped,
+    });
   }
   if (options.json) writeFileSync(options.json, JSON.stringify(results));
   const rate = (steps / cpuSeconds()).toFixed(1);

@@ -25,12 +25,18 @@ describe("a simulated cluster", () => {
   }, LIMIT.timeout);
 
   it.each(names)("keeps its promises if %s", (name) => {
-    expect(runs[names.indexOf(name)].failures).toEqual([]);
+    const { failures, commands, skipped } = runs[names.indexOf(name)];
+    expect(failures).toEqual([]);
+    // A product that refuses everything breaks no promise, so the situation must also have arisen.
+    expect(commands[0].succeeded, commands[0].output).toBe(true);
+    expect(skipped).toEqual([]);
   });
 
   it.each(SEEDS)("keeps its promises with seed %i", (seed) => {
     const repeat = `npm run simulate -w @flotilla/harness -- --seed ${seed}`;
-    expect(unknown(runs[names.length + SEEDS.indexOf(seed)]), repeat).toEqual([]);
+    const run = runs[names.length + SEEDS.indexOf(seed)];
+    expect(unknown(run), repeat).toEqual([]);
+    expect(run.commands[0].succeeded, run.commands[0].output).toBe(true);
   });
 
   it("repeats a run exactly", () => {

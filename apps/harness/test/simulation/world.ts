@@ -47,6 +47,8 @@ export class World extends EventEmitter {
   readonly checks: ((commands: readonly Command[]) => unknown)[] = [];
   /** They run before a reboot that no command overlaps, and may return a check to run after it. */
   readonly rebootChecks: (() => Promise<(() => unknown) | undefined>)[] = [];
+  /** The command lines that did not run, because they name something that does not exist. */
+  readonly skipped: string[] = [];
   steps = 0;
   readonly #scenario: Scenario;
   readonly #log: ((line: string) => void) | undefined;
@@ -224,7 +226,11 @@ export class World extends EventEmitter {
         const argv = [];
         for (const word of step.line.split(" "))
           argv.push(await lookUp(this, step.directory, word));
-        if (argv.includes(undefined) || this.#lacksCopy(argv)) return;
+        if (argv.includes(undefined) || this.#lacksCopy(argv)) {
+          this.skipped.push(step.line);
+          this.#log?.(`SKIPPED ${step.line}`);
+          return;
+        }
         await this.#command(argv, step.directory, step.nextAfter);
         return;
       }
@@ -285,6 +291,8 @@ export class World extends EventEmitter {
         if (step.suspends) this.clock.suspend(step.hours * 3_600_000);
         else this.clock.skipDate(step.hours * 3_600_000);
         return this.#wait(20);
+      default:
+        throw new Error(`unknown type of step: ${JSON.stringify(step)}`);
     }
   }
 

@@ -5,7 +5,7 @@ import type { World } from "../world.js";
 const CAUSES = {
   "an image is gone": /image/,
   "a secret is gone": /secret|config/,
-  "no room": /MiB|space/,
+  "no room": /MiB are free|MiB left|free some space|no space left/i,
   "a volume has moved": /volume move/,
   "a volume is shared": /shared/,
   "a volume is gone": /removed|no longer/,

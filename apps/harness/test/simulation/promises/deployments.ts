@@ -209,6 +209,23 @@ export function watchDeployments(world: World): void {
     }
   });
 
+  // `stop` and `down`. They may leave orphans, and the services of inactive profiles.
+  world.checks.push(async ([command, ...others]) => {
+    const { verb, project, directory, operands, files } = command;
+    if (!/^compose (stop|down)$/.test(verb) || project !== directory || others.length > 0) return;
+    if (!command.succeeded || command.sawFault || !world.isHealthy) return;
+    const survivors = () =>
+      servicesOf(files)
+        .filter(([name, { profile }]) => (operands.length > 0 ? operands.includes(name) : !profile))
+        .flatMap(([name]) => serversOf(project, name))
+        .filter(({ startedAt }) => startedAt < command.beganAt);
+    if (await clock.until(() => survivors().length === 0, GRACE_MS)) return;
+    world.report(
+      `4/${verb} succeeded, but a container still runs`,
+      `${command.line} left ${describe(survivors())}`,
+    );
+  });
+
   // One-off containers, and `up --exit-code-from`.
   world.checks.push(async (commands) => {
     for (const command of commands.filter(({ succeeded, sawFault }) => succeeded && !sawFault)) {

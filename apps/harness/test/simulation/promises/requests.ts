@@ -33,6 +33,13 @@ export function watchRequests(world: World): void {
   let openings: { route: Watched; at: number; by: Container }[] = [];
   let isDue = false;
 
+  /** A route that has had its password from the start needs it, even if no proxy has asked for it yet. */
+  function wasAlwaysProtected(route: Watched, { service }: Container): boolean {
+    const own = world.commands.filter(({ directory }) => directory === route.project);
+    const needsPassword = (one: Route) => urlOf(one) === urlOf(route) && one.hasPassword;
+    return own.every(({ files }) => files.services[service]?.routes?.some(needsPassword));
+  }
+
   function request(): void {
     isDue = false;
     for (const [index, { caddy }] of cluster.machines.entries()) {
@@ -47,6 +54,11 @@ export function watchRequests(world: World): void {
         if (!by) continue;
         if (by.project === route.project) {
           if (route.protectedAt) openings.push({ route: { ...route }, at: clock.wall, by });
+          else if (wasAlwaysProtected(route, by))
+            world.report(
+              "6/no password: it was never required",
+              `${by.task.sandbox.id} answered ${urlOf(route)}`,
+            );
           route.protectedAt = undefined;
           route.isOwned = true;
         } else if (

@@ -1,12 +1,15 @@
-// Promise 1, and the parts of promises 3, 4 and 7 that concern data. It sees only what containers see.
+// Promise 1, and the parts of promises 3, 4 and 7 that concern data.
 import type { Container } from "../application.js";
 import type { Command } from "../command.js";
+import type { Inode } from "../kernel/disk.js";
 import { MAX_LOSS_SECONDS } from "../project.js";
 import { isCopy } from "../scenario.js";
 import type { World } from "../world.js";
 
 /** The deployment of a command that did not succeed may take effect this much later. */
 const LATE_EFFECT_MS = 600_000;
+/** Rows that a container has read more recently are not looked for on the disks. */
+const IDLE_MS = 500;
 
 interface Row {
   readonly at: number;
@@ -21,6 +24,7 @@ class Dataset {
   /** The rows when a container last saw them. */
   text = "";
   seenAt = 0;
+  firstSeenAt = 0;
   /** The commands that may have replaced the rows since. */
   permits: Command[] = [];
   /** Each time that a container found other rows than the last one had left. */
@@ -51,6 +55,15 @@ function replacesData(command: Command, project: string): boolean {
   if (verb === "volume move") return command.has("--no-copy") || operands[0].includes("@");
   if (verb === "volume rm") return namesVolume && !operands[0].includes("@");
   return verb === "volume promote" ? namesVolume : verb === "volume snapshot restore";
+}
+
+/** Tells whether a file of rows in this tree has the row. */
+function hasRow({ entries }: Inode, row: string): boolean {
+  return [...entries].some(([name, node]) =>
+    node.type === "directory"
+      ? hasRow(node, row)
+      : name.startsWith("rows") && node.data.includes(`${row}\n`),
+  );
 }
 
 export function watchRows(world: World): void {
@@ -117,6 +130,7 @@ export function watchRows(world: World): void {
     }
     dataset.text = text;
     dataset.seenAt = clock.wall;
+    dataset.firstSeenAt ||= clock.wall;
     dataset.permits = dataset.permits.filter(
       ({ endedAt = clock.wall, succeeded }) => !succeeded && clock.wall < endedAt + LATE_EFFECT_MS,
     );
@@ -148,6 +162,30 @@ export function watchRows(world: World): void {
   world.on("begin", (command: Command) => {
     for (const dataset of datasets.values()) {
       if (replacesData(command, dataset.project)) dataset.permits.push(command);
+    }
+  });
+
+  // A removal that was refused has no late effect, and excuses no loss.
+  world.on("end", (command: Command) => {
+    const wasRefused = !command.succeeded && !command.wasInterrupted && !command.sawFault;
+    if (command.verb !== "volume rm" || !wasRefused || !world.isHealthy) return;
+    for (const dataset of datasets.values())
+      dataset.permits = dataset.permits.filter((one) => one !== command);
+  });
+
+  // No container may ever read these rows again, so a disk must have at least the oldest one.
+  world.checks.push(() => {
+    for (const dataset of datasets.values()) {
+      const { project, seenAt, text, permits } = dataset;
+      if (isCopy(project) || permits.length > 0 || seenAt > clock.wall - IDLE_MS) continue;
+      if (["anonymous", "standby"].includes(kindOf(dataset))) continue;
+      // A command that began before the first read has left no permit.
+      const hasLeftNoPermit = (one: Command) =>
+        one.beganAt <= dataset.firstSeenAt && replacesData(one, project);
+      const row = rowsOf(text).find(isAcknowledged);
+      if (row === undefined || world.commands.some(hasLeftNoPermit)) continue;
+      if (!world.cluster.machines.some(({ disk }) => hasRow(disk.get("/"), row)))
+        world.report(`1/rows deleted: ${kindOf(dataset)} data`, `no disk has ${dataset}`);
     }
   });
 
