@@ -2,6 +2,7 @@ import { describe, expect, it, vi } from "vitest";
 import { CLAIM_WAIT_MS } from "../../src/state/overlap.js";
 import { modelOf, tieOf } from "../../src/state/ties.js";
 import { shop } from "../support/checkpoint-world.js";
+import { service } from "../support/deployment-world.js";
 import { withBackups } from "./backups.js";
 import { gate, startShop } from "./world.js";
 
@@ -53,6 +54,31 @@ describe("a backup", { timeout: 60_000 }, () => {
       await job.report({ type: "resumed" });
       expect((await world.up(shop(3))).phase).toBe("done");
     }).then(([outcome]) => expect(outcome.error).toBeUndefined());
+  });
+
+  it("stops no service while a job of its project runs outside a deployment", async () => {
+    const world = await startShop();
+    const { backUp } = await withBackups(world);
+    await world.up([...shop(2), service("migrate", { job: true })]);
+    for (const id of ["unit/shop-migrate", "volume/shop_db"]) {
+      await world.put("owner", id, { project: "shop" });
+    }
+    const key = "shop-migrate@1.service/m1";
+    const idle = world.view.states.get("shop-db@1.service").get("m1").value;
+    await world.put("state", key, { ...idle, active: "activating", sub: "start" });
+    const [tasks, lines] = [[], []];
+    const saved = backUp(
+      ["shop_db"],
+      (type) => tasks.push(type),
+      async ({ text }) => lines.push(text),
+    );
+    await until(() => lines.length > 0 || tasks.includes("save"));
+    expect([tasks, lines]).toEqual([
+      ["draft"],
+      ["shop_db: waiting for shop-migrate@1.service to finish"],
+    ]);
+    await world.remove("state", key);
+    expect(await saved).toMatchObject([{ snapshot: "volume:shop_db" }]);
   });
 
   it("stops no member of a cluster while another is still starting", async () => {

@@ -1,12 +1,11 @@
 import { NodeError } from "../../../errors.js";
 import { blockersOf, watchInterruption } from "../../../state/claims.js";
 import { CLAIM_WAIT_MS } from "../../../state/overlap.js";
-import { modelOf } from "../../../state/ties.js";
-import { DATA_CAPABILITY, isJob } from "../../data/index.js";
+import { DATA_CAPABILITY } from "../../data/index.js";
 import { waitUntil } from "../../volumes/index.js";
 import { resourcesOfItems } from "../claims.js";
 import { errorText } from "../context.js";
-import { applicationsOf, mayStop, queuesOf } from "../groups.js";
+import { mayStop, queuesOf } from "../groups.js";
 import { type Item, listItems } from "../items.js";
 import { type Drafts, type ItemOutcome, RESUMED, type SaveTask } from "../machine/saver.js";
 import { requireCapable } from "../machine/tasks.js";
@@ -14,6 +13,7 @@ import type { BackupTags } from "../restic/snapshots.js";
 import type { Director } from "./director.js";
 import type { Claim, Operation } from "./operations.js";
 import { Slots } from "./slots.js";
+import { type Obstacle, obstacleToStop } from "./stop-obstacles.js";
 
 /** The items of one backup. */
 export interface SaveRequest {
@@ -29,12 +29,6 @@ type Attempt =
   /** Another operation was in the way of this claim. */
   | { readonly type: "blocked"; readonly claim: Claim["operation"] }
   | { readonly type: "interrupted"; readonly error: unknown };
-
-/** Something that a group has to wait for. */
-interface Obstacle {
-  readonly what: string;
-  readonly hint: string;
-}
 
 /** The time that the groups of one queue may still spend waiting. */
 interface Budget {
@@ -145,7 +139,8 @@ class GroupSaver {
       const drafts: Drafts | undefined =
         canDraft && items.some(mayStop) ? await runTask(machine, "draft", task, job) : undefined;
       if (drafts?.stops ?? items.some(mayStop)) {
-        const isFree = this.#startingPeer(items) === undefined && (await claim("backup-stop"));
+        const isFree =
+          obstacleToStop(this.#director, items) === undefined && (await claim("backup-stop"));
         if (!isFree) return { type: "blocked", claim: "backup-stop" };
       }
       const report: Operation["report"] = async (event) => {
@@ -181,8 +176,9 @@ class GroupSaver {
     let shown: string | undefined;
     try {
       await waitUntil(view, signal, () => {
-        const peer = claim === "backup-stop" ? this.#startingPeer(items) : undefined;
-        const obstacle: Obstacle | undefined = blockersOf(view, intent)[0] ?? peer;
+        const obstacle: Obstacle | undefined =
+          blockersOf(view, intent)[0] ??
+          (claim === "backup-stop" ? obstacleToStop(this.#director, items) : undefined);
         if (obstacle === undefined) return true;
         const { what, hint } = obstacle;
         if (now() - began >= budget.leftMs) {
@@ -198,40 +194,5 @@ class GroupSaver {
     } finally {
       budget.leftMs -= now() - began;
     }
-  }
-
-  /**
-   * Finds another member of the writers' cluster that is still starting, such as one that an earlier
-   * backup has stopped. Members are taken to be services of one application with data and the same image.
-   */
-  #startingPeer(items: readonly Item[]): Obstacle | undefined {
-    const { view, models } = this.#director;
-    const imageOf = (unit: string): string | undefined => {
-      const model = modelOf(unit, view, models);
-      return model && !isJob(model) ? model.container?.image : undefined;
-    };
-    const isStarting = (unit: string): boolean =>
-      [...(view.states.get(unit)?.values() ?? [])].some(
-        ({ value }) =>
-          value.active === "activating" ||
-          (value.active === "active" && value.health === "starting"),
-      );
-    const writers = items.filter(mayStop).flatMap((item) => item.writers);
-    const images = new Set(
-      writers.filter((unit) => !isStarting(unit)).flatMap((unit) => imageOf(unit) ?? []),
-    );
-    if (images.size === 0) return undefined;
-    const applications = new Set(items.flatMap(applicationsOf));
-    const peer = listItems(this.#director)
-      .filter((item) => mayStop(item) && applicationsOf(item).some((one) => applications.has(one)))
-      .flatMap((item) => item.writers)
-      .find(
-        (unit) => !writers.includes(unit) && images.has(imageOf(unit) ?? "") && isStarting(unit),
-      );
-    if (peer === undefined) return undefined;
-    return {
-      what: `${peer} to start`,
-      hint: "fix or stop that unit, or choose a backup method that stops nothing",
-    };
   }
 }

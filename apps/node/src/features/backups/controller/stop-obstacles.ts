@@ -1,0 +1,77 @@
+import { modelOf } from "../../../state/ties.js";
+import { isJob } from "../../data/index.js";
+import { applicationsOf, mayStop } from "../groups.js";
+import { type Item, type Known, listItems } from "../items.js";
+
+/** Something that a backup has to wait for. */
+export interface Obstacle {
+  /** Follows "waiting for". */
+  readonly what: string;
+  readonly hint: string;
+}
+
+/**
+ * Returns a unit that would be harmed if the writers of `items` stopped now, or undefined if there is none.
+ * Other operations are no obstacles here, because they have claims.
+ */
+export function obstacleToStop(known: Known, items: readonly Item[]): Obstacle | undefined {
+  return runningJob(known, items) ?? startingPeer(known, items);
+}
+
+/**
+ * Finds a job or one-off container of the items' project, which may be using the writers over the network.
+ * The items' own machine waits for the jobs that write to them.
+ */
+function runningJob(
+  { view, models, projects }: Known,
+  items: readonly Item[],
+): Obstacle | undefined {
+  const stopping = items.filter(mayStop);
+  const owners = new Set(stopping.flatMap(({ project }) => project ?? []));
+  const writers = new Set(stopping.flatMap((item) => item.writers));
+  for (const [unit, states] of view.states) {
+    if (writers.has(unit) || !owners.has(projects.ownership.ownerOf("unit", unit) ?? "")) continue;
+    const hasProcess = [...states.values()].some(
+      ({ value }) => value.sub === "start" || value.sub === "running",
+    );
+    const model = hasProcess ? modelOf(unit, view, models) : undefined;
+    if (model === undefined || !isJob(model)) continue;
+    return {
+      what: `${unit} to finish`,
+      hint: "stop that unit, or choose a backup method that stops nothing",
+    };
+  }
+  return undefined;
+}
+
+/**
+ * Finds another member of the writers' cluster that is still starting, such as one that an earlier
+ * backup has stopped. Members are taken to be services of one application with data and the same image.
+ */
+function startingPeer(known: Known, items: readonly Item[]): Obstacle | undefined {
+  const { view, models } = known;
+  const imageOf = (unit: string): string | undefined => {
+    const model = modelOf(unit, view, models);
+    return model && !isJob(model) ? model.container?.image : undefined;
+  };
+  const isStarting = (unit: string): boolean =>
+    [...(view.states.get(unit)?.values() ?? [])].some(
+      ({ value }) =>
+        value.active === "activating" || (value.active === "active" && value.health === "starting"),
+    );
+  const writers = items.filter(mayStop).flatMap((item) => item.writers);
+  const images = new Set(
+    writers.filter((unit) => !isStarting(unit)).flatMap((unit) => imageOf(unit) ?? []),
+  );
+  if (images.size === 0) return undefined;
+  const applications = new Set(items.flatMap(applicationsOf));
+  const peer = listItems(known)
+    .filter((item) => mayStop(item) && applicationsOf(item).some((one) => applications.has(one)))
+    .flatMap((item) => item.writers)
+    .find((unit) => !writers.includes(unit) && images.has(imageOf(unit) ?? "") && isStarting(unit));
+  if (peer === undefined) return undefined;
+  return {
+    what: `${peer} to start`,
+    hint: "fix or stop that unit, or choose a backup method that stops nothing",
+  };
+}
