@@ -152,6 +152,15 @@ describe("a protected path", () => {
     expect(world.answer("a.test")).toBe("shop-web@.service");
   });
 
+  it("keeps a new password if the failed update is repeated", async () => {
+    const world = await start();
+    await world.up([web]);
+    const services = [serving("web", ["a.test 80 basic-auth=users"], { act: "fail" })];
+    await world.watch("a.test", { action: "up", services });
+    const { answers, phase } = await world.watch("a.test", { action: "up", services });
+    expect([phase, answers]).toEqual(["failed", ["shop-web@.service basic-auth"]]);
+  });
+
   it("does not fall to the wider route while the whole project is removed", async () => {
     const world = await start();
     await world.up([web, admin]);

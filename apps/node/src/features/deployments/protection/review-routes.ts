@@ -69,9 +69,11 @@ export function reviewRoutes(
   );
   const after = buildRoutes([...withoutSuperseded(staying, coming), ...coming], holds).routes;
   const transitions = compareRoutes(project, present.routes, after);
+  // A protection that only a hold provides is still new, because this deployment replaces that hold.
+  const deployed = buildRoutes(present.claims).routes;
   const rules = distinct([
     ...rulesToHold(transitions, removed),
-    ...newProtectedRules(project, present.routes, after),
+    ...newProtectedRules(project, deployed, after),
   ]);
   const earlier = distinct(holds.filter((one) => one.project === project).map(({ rule }) => rule));
   return { changes: riskyChanges(transitions), held: { rules, earlier } };
