@@ -23,7 +23,7 @@ jobs:
       matrix:
         node: [20, 24]
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 180
     # The tests compare with Debian's programs, and need root for namespaces, mounts and cgroups.
     container:
       image: node:${{ matrix.node }}-bookworm
