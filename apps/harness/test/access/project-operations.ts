@@ -103,6 +103,8 @@ const deployment =
     };
     return { name, id, before, shows: id, ...more };
   };
+/** The deployment that joins a project's queue, and then leaves it. */
+const TURN = randomUUID();
 const VALUE = { body: { value: btoa("value") } };
 
 /**
@@ -238,6 +240,9 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "DELETE /projects/:name/checkpoints/:revision": project({ fails: "project-conflict" }),
   "POST /projects/:name/rollback": project({ body: { revision: 999 }, fails: "project-conflict" }),
   "POST /deployments/:name/plan": project({ body: { action: "stop" } }),
+  "POST /deployments/:name/kill": project({ body: { services: ["web"], signal: "SIGCONT" } }),
+  "PUT /deployments/:name/:id/turn": project({ id: TURN, body: { ageMs: 0 }, shows: "isNext" }),
+  "DELETE /deployments/:name/:id/turn": project({ id: TURN }),
   "PUT /deployments/:name/:id": deployment({ body: NO_CHANGE }),
   "POST /deployments/:name/:id/prepare": deployment({ body: {} }),
   "POST /deployments/:name/:id/start": deployment(),
