@@ -74,6 +74,8 @@ export interface LocalRuntime extends Runtime {
   fence(id: string, deadline: number | undefined): void;
   /** Returns the IDs that have a fence, including those of an earlier runtime. */
   fenced(): string[];
+  /** Returns the deadline that an earlier runtime gave to `fence`, as a time of `performance.now()`. */
+  inheritedFence?(id: string): number | undefined;
   detach(): Promise<void>;
 }
 
@@ -83,6 +85,12 @@ const SANDBOX_NOTE = "sandbox ";
 const SURVIVOR_NOTE = "survives ";
 const FENCE_NOTE = "fence ";
 const USER_NOTE = "user ";
+
+/** Returns how far CLOCK_MONOTONIC is ahead of `performance.now()`, in milliseconds. */
+function monotonicOffset(): number {
+  // In this order, a pause between the two readings makes a new deadline earlier.
+  return Number(process.hrtime.bigint() / 1_000_000n) - performance.now();
+}
 
 /** The dependencies of a runtime. */
 export interface RuntimeParts {
@@ -213,15 +221,18 @@ export class HelperRuntime implements LocalRuntime {
   }
 
   fence(id: string, deadline: number | undefined): void {
-    // In this order, a pause between the two readings makes the deadline earlier.
-    const offset = Number(process.hrtime.bigint() / 1_000_000n) - performance.now();
-    const value = deadline === undefined ? "" : String(Math.floor(deadline + offset));
+    const value = deadline === undefined ? "" : String(Math.floor(deadline + monotonicOffset()));
     this.#parts.host.note(`${FENCE_NOTE}${id}`, value);
   }
 
   fenced(): string[] {
     const keys = this.#parts.host.noteKeys().filter((key) => key.startsWith(FENCE_NOTE));
     return keys.map((key) => key.slice(FENCE_NOTE.length));
+  }
+
+  inheritedFence(id: string): number | undefined {
+    const note = this.#parts.kept?.notes.get(`${FENCE_NOTE}${id}`);
+    return note ? Number(note) - monotonicOffset() : undefined;
   }
 
   async adopt(id: string): Promise<HelperSandbox> {

@@ -238,12 +238,16 @@ test.skipIf(skip)("a fence kills its sandbox, also a survivor without a daemon",
   first.fence(ID, undefined);
   const { pid } = await fenced.start();
   first.hold(1);
-  first.fence(ID, performance.now() + 500);
+  const deadline = performance.now() + 500;
+  first.fence(ID, deadline);
   await first.detach();
   await until(() => !isAlive(pid));
   expect(isAlive(free.first.pid)).toBe(true);
   await using second = await testRuntime(options);
   expect(second.fenced()).toEqual([ID]);
+  // A pause between the readings of two clocks shifts it.
+  expect(Math.abs(second.inheritedFence(ID) - deadline)).toBeLessThan(5_000);
+  expect(second.inheritedFence("free.service")).toBeUndefined();
 });
 
 test.skipIf(skip)("a runtime that adopted its helper can hand over again", async () => {

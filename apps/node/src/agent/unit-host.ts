@@ -33,7 +33,7 @@ export interface LaunchMemory {
 }
 
 /** Deadlines at which the helper kills single units, even if flotillad hangs or has exited. */
-export type UnitFences = Pick<LocalRuntime, "canFence" | "fence" | "fenced">;
+export type UnitFences = Pick<LocalRuntime, "canFence" | "fence" | "fenced" | "inheritedFence">;
 
 /** The supervisor and runtime for this machine's units. */
 export interface UnitHost {

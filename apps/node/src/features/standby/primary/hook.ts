@@ -14,7 +14,7 @@ export class LeaseHook implements PreparationHook {
   readonly #deadlineOf: (volume: string) => number | undefined;
   /** The named volumes of each unit that is starting or has processes. */
   readonly #mounts = new Map<string, readonly string[]>();
-  /** The helper's deadlines, by unit. That of an earlier flotillad is unknown, and is 0 here. */
+  /** The helper's deadlines, by unit. One that an earlier flotillad has set is 0 here. */
   readonly #fences = new Map<string, number>();
   /** Units that the helper may have killed. They start again with the lease, whatever Restart= says. */
   readonly #killed = new Set<string>();
@@ -98,9 +98,15 @@ export class LeaseHook implements PreparationHook {
       return;
     }
     // The helper has killed the unit, which gets a new deadline when it starts again.
-    if (known !== undefined && known > 0 && known <= steadyNow()) return;
+    if (this.#hasExpired(unit, known)) return;
     this.#fences.set(unit, deadline);
     this.#units?.fences.fence(unit, deadline - performance.timeOrigin);
+  }
+
+  #hasExpired(unit: string, known: number | undefined): boolean {
+    if (known === undefined) return false;
+    if (known > 0) return known <= steadyNow();
+    return (this.#units?.fences.inheritedFence?.(unit) ?? Infinity) <= performance.now();
   }
 
   /** Returns Infinity if no volume has a standby, and undefined if the deadline must not be extended. */
