@@ -195,6 +195,8 @@ describe("routes", () => {
     expect(actions(false, undefined).sort()).toEqual([
       "deployments plan",
       "deployments prepare",
+      "deployments turn delete",
+      "deployments turn set",
       "path-identity",
       "plan",
       "projects check",
