@@ -10,7 +10,7 @@ import { type Invocation, projectNameOf } from "./invocation.js";
 import { ifAbsent } from "./ownership.js";
 import { loadComposeProject } from "./project.js";
 import { selection, timeoutOption } from "./stop.js";
-import { warnOfUnreachable } from "./unreachable.js";
+import { trackContainers, warnOfUnconfirmed } from "./unreachable.js";
 import { readSnapshot, type Snapshot } from "./up/cluster-poller.js";
 import { keptText, projectVolumes } from "./volumes.js";
 
@@ -93,7 +93,8 @@ export async function down(
     ];
     return output.show(result, () => `${lines.join("")}Dry run: nothing was changed.\n`);
   }
-  await warnOfUnreachable(context, [...containersOf(services, snapshot), ...oneOffs]);
+  const containers = [...containersOf(services, snapshot), ...oneOffs];
+  const findUnconfirmed = await trackContainers(api, containers);
   const deleted = await remove(context, project, request, { services, oneOffs, snapshot });
   for (const volume of deleted) await output.say(`  volume ${volume}: deleted\n`);
   for (const line of sparedLines) await output.say(line);
@@ -105,14 +106,23 @@ export async function down(
     );
   }
   if (hasKeys) await output.say("  keys in the store: deleted\n");
-  await output.show(result, () => {
+  const unconfirmed = await findUnconfirmed();
+  warnOfUnconfirmed(context, unconfirmed);
+  const mayRun = [...new Set(unconfirmed.map(({ container }) => container.name))];
+  await output.show({ ...result, ...(mayRun.length > 0 && { unconfirmed: mayRun }) }, () => {
     if (services.length + oneOffs.length + volumes.length === 0) {
       return `Project ${project} is not deployed.\n${keptText(kept)}`;
     }
-    const subject =
-      names.length === 0 ? `Project ${project} is down` : `Removed ${names.join(", ")}`;
+    const subject = summaryOf(project, names, mayRun);
     return `${subject}.${deletesData ? "" : " Volumes are kept."}\n${keptText(kept)}`;
   });
+}
+
+function summaryOf(project: string, names: readonly string[], mayRun: readonly string[]): string {
+  if (names.length + mayRun.length === 0) return `Project ${project} is down`;
+  const removed = `Removed ${names.length === 0 ? `project ${project}` : names.join(", ")}`;
+  if (mayRun.length === 0) return removed;
+  return `${removed}, but ${printable(mayRun.join(", "))} may still run`;
 }
 
 /** The containers that `down` removes, as the client has read them. */

@@ -1,12 +1,19 @@
 import { parseSignal } from "@flotilla/units";
+import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { containersOf, oneOffsOf, readTargets } from "./containers.js";
+import { containersOf, oneOffsOf, readTargets, type Targets } from "./containers.js";
 import { olderManagers } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
 import { ifAbsent } from "./ownership.js";
 import { untilStopped } from "./stop-containers.js";
-import { warnOfUnreachable } from "./unreachable.js";
+import {
+  requireReached,
+  requireStopped,
+  trackContainers,
+  withCheckedStops,
+  withoutReport,
+} from "./unreachable.js";
 
 /** `flotilla compose kill`. As in Docker, a container that gets SIGKILL is not restarted. */
 export async function kill(
@@ -21,7 +28,21 @@ export async function kill(
   }
   const targets = await readTargets(invocation, names);
   const replicas = containersOf(targets.services, targets.snapshot);
-  await warnOfUnreachable(context, [...replicas, ...oneOffsOf(targets, names)]);
+  const containers = [...replicas, ...oneOffsOf(targets, names)];
+  const stops = signal === "SIGKILL";
+  const tracked = stops ? containers : withoutReport(containers);
+  const findUnconfirmed = await trackContainers(context.api, tracked);
+  await send(withCheckedStops(context, findUnconfirmed), targets, names, signal);
+  if (stops) requireStopped(await findUnconfirmed());
+  else requireReached(`send ${signal} to`, await findUnconfirmed());
+}
+
+async function send(
+  context: Context,
+  targets: Targets,
+  names: readonly string[],
+  signal: string,
+): Promise<void> {
   const request = { signal, ...(names.length > 0 && { services: names }) };
   const killed = await context.api.deployments.kill(targets.project, request).catch(ifAbsent);
   if (killed === undefined) return (await olderManagers()).kill(context, targets, names, signal);

@@ -5,7 +5,7 @@ import type { Invocation } from "./invocation.js";
 import { warnOfLocalEdits } from "./local-edits.js";
 import { loadComposeProject } from "./project.js";
 import { selection, timeoutOption } from "./stop.js";
-import { warnOfUnreachable } from "./unreachable.js";
+import { requireReached, trackContainers, withoutReport } from "./unreachable.js";
 
 /** Options of `flotilla compose restart`. */
 export interface RestartOptions {
@@ -30,13 +30,15 @@ export async function restart(
     (one) => wanted.has(one.service) && (timerOf(one) === undefined || names.includes(one.service)),
   );
   await warnOfLocalEdits(invocation, { project, snapshot, services: chosen });
-  await warnOfUnreachable(context, containersOf(chosen, snapshot));
+  const unreported = withoutReport(containersOf(chosen, snapshot));
+  const findMissed = await trackContainers(context.api, unreported);
   if ((await deploymentsOn(context.api, project)) === undefined) {
-    return (await olderManagers()).restartServices(context, chosen, timeoutMs);
+    await (await olderManagers()).restartServices(context, chosen, timeoutMs);
+  } else if (chosen.length > 0) {
+    const all = chosen.map(({ service }) => service);
+    await deploy(context, project, { action: "restart", ...selection(all, timeoutMs) });
   }
-  if (chosen.length === 0) return;
-  const all = chosen.map(({ service }) => service);
-  await deploy(context, project, { action: "restart", ...selection(all, timeoutMs) });
+  requireReached("restart", await findMissed());
 }
 
 /** Adds the services that depend on these with `restart: true`, which only the Compose file says. */

@@ -3,11 +3,12 @@ import type { Context } from "../../context.js";
 import { printable } from "../../output/printable.js";
 import { muted } from "../docker/shared.js";
 import { confirm } from "./confirm.js";
-import { readTargets } from "./containers.js";
+import { containersOf, oneOffsOf, readTargets } from "./containers.js";
 import { follow } from "./deployment/follow.js";
 import { olderManagers, submitInTurn } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
-import { stop } from "./stop.js";
+import { requestStop } from "./stop.js";
+import { trackContainers, warnOfUnconfirmed } from "./unreachable.js";
 
 /** Options of `flotilla compose rm`. */
 export interface RmOptions {
@@ -24,8 +25,9 @@ export async function rm(
 ): Promise<void> {
   const { context } = invocation;
   const { output, warn } = context;
-  if (options.stop) await stop(invocation, names, {});
-  const { project } = await readTargets(invocation, names);
+  if (options.stop) await requestStop(invocation, names, {});
+  const targets = await readTargets(invocation, names);
+  const { project, services, snapshot } = targets;
   const { containers, run } = await planRemoval(context, project, {
     action: "rm",
     ...(names.length > 0 && { services: names }),
@@ -35,8 +37,13 @@ export async function rm(
   const shown = [...new Set(containers.map(({ name }) => printable(name)))];
   await output.say(`Going to remove ${shown.join(", ")}\n`);
   if (!options.force && !(await confirm())) return;
+  const removed = [...containersOf(services, snapshot), ...oneOffsOf(targets, names)].filter(
+    (one) => containers.some(({ unit }) => unit === one.unit.name),
+  );
+  const findUnconfirmed = await trackContainers(context.api, removed);
   await run();
   for (const name of shown) await output.say(`  ${name}: removed\n`);
+  warnOfUnconfirmed(context, await findUnconfirmed());
 }
 
 /** The stopped containers that nothing needs. */

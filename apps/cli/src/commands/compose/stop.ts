@@ -3,7 +3,12 @@ import { numberOption } from "../../number-option.js";
 import { containersOf, oneOffsOf, readTargets } from "./containers.js";
 import { deploy, deploymentsOn, olderManagers } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
-import { warnOfUnreachable } from "./unreachable.js";
+import {
+  requireStopped,
+  trackContainers,
+  type Unconfirmed,
+  withCheckedStops,
+} from "./unreachable.js";
 
 /** Parses `--timeout` to milliseconds. */
 export function timeoutOption(text: string | undefined): number | undefined {
@@ -11,24 +16,40 @@ export function timeoutOption(text: string | undefined): number | undefined {
   return text === undefined ? undefined : Math.min(numberOption("--timeout", text), 2e6) * 1_000;
 }
 
+/** Options of `flotilla compose stop`. */
+export interface StopOptions {
+  readonly timeout?: string;
+}
+
 /** `flotilla compose stop`. */
 export async function stop(
   invocation: Invocation,
   names: readonly string[],
-  { timeout }: { readonly timeout?: string },
+  options: StopOptions,
 ): Promise<void> {
-  const { context } = invocation;
+  requireStopped(await requestStop(invocation, names, options));
+}
+
+/** Stops containers. Resolves to those that may still run on a machine that is down. */
+export async function requestStop(
+  invocation: Invocation,
+  names: readonly string[],
+  { timeout }: StopOptions,
+): Promise<Unconfirmed[]> {
+  const { api } = invocation.context;
   const timeoutMs = timeoutOption(timeout);
   const targets = await readTargets(invocation, names);
   const { project, services, snapshot } = targets;
   const oneOffs = oneOffsOf(targets, names);
-  await warnOfUnreachable(context, [...containersOf(services, snapshot), ...oneOffs]);
-  const deployments = await deploymentsOn(context.api, project);
-  if (deployments === undefined) {
-    return (await olderManagers()).stopServices(context, targets, names, timeoutMs);
+  const containers = [...containersOf(services, snapshot), ...oneOffs];
+  const findUnconfirmed = await trackContainers(api, containers);
+  const context = withCheckedStops(invocation.context, findUnconfirmed);
+  if ((await deploymentsOn(api, project)) === undefined) {
+    await (await olderManagers()).stopServices(context, targets, names, timeoutMs);
+  } else if (services.length + oneOffs.length > 0) {
+    await deploy(context, project, { action: "stop", ...selection(names, timeoutMs) });
   }
-  if (services.length + oneOffs.length === 0) return;
-  await deploy(context, project, { action: "stop", ...selection(names, timeoutMs) });
+  return findUnconfirmed();
 }
 
 /** Returns the fields of a request for these services, or for all if none is named. */

@@ -1,7 +1,9 @@
+import { ClientError } from "@flotilla/client";
 import { expect, it, vi } from "vitest";
 import { contextOf } from "../../../test/context.js";
 import { wait } from "../compose/wait.js";
 import { restart, rm, stop } from "./lifecycle.js";
+import { logs } from "./logs.js";
 
 const replica = (service: string, more = {}) => ({
   name: `shop-${service}@1.service`,
@@ -52,27 +54,43 @@ it("refuses to remove a part of a pod before it stops that part", async () => {
   expect(stopped).toEqual(new Set());
 });
 
-it.for([
-  ["keeps it", { target: "m2" }, [], true],
-  ["has lost it", { target: undefined }, [{ machine: "m2", cause: "machine-down" }], true],
-  ["never had it", { target: undefined }, [], false],
-] as const)(
-  "stops a container while a machine that %s is down",
-  async ([, more, departures, warns]) => {
-    const { invocation, printed } = cluster(
-      [replica("web", { unplaced: "no machine", ...more })],
-      [],
-      {
-        downMachines: async () => [{ id: "m2", name: "server2" }],
-        explain: async () => ({ departures }),
-      },
-    );
-    await stop(invocation, ["shop-web-1"], {});
-    const warning =
-      "warning: cannot reach server2, so shop-web-1 may still run there until that machine returns";
-    expect(printed).toEqual([...(warns ? [warning] : []), "shop-web-1"]);
-  },
-);
+/** The container's machine is down, and keeps it because of a volume. */
+function withMachineDown() {
+  return cluster([replica("web", { unplaced: "no machine", target: "m2" })], [], {
+    downMachines: async () => [{ id: "m2", name: "server2" }],
+    explain: async () => ({}),
+  });
+}
+
+it("stores a stop that no machine confirms, and fails without printing the name", async () => {
+  const { invocation, stopped, printed } = withMachineDown();
+  await expect(stop(invocation, ["shop-web-1"], {})).rejects.toThrow(
+    "cannot confirm the stop of shop-web-1: cannot reach server2",
+  );
+  expect(stopped).toEqual(new Set(["shop-web@1.service"]));
+  expect(printed).toEqual([]);
+});
+
+it("does not stop a container whose machine cannot restart it", async () => {
+  const { invocation, stopped } = withMachineDown();
+  await expect(restart(invocation, ["shop-web-1"], {})).rejects.toThrow(
+    "cannot restart shop-web-1: cannot reach server2",
+  );
+  expect(stopped).toEqual(new Set());
+});
+
+it("prints an empty log for a container without a machine, unless it has had one", async () => {
+  const departures = [];
+  const { invocation } = cluster([replica("web", { target: undefined })], [], {
+    journal() {
+      throw new ClientError("not-found", "unit is not scheduled to a machine");
+    },
+    explain: async () => ({ departures }),
+  });
+  await expect(logs(invocation, ["shop-web-1"], {})).resolves.toBeUndefined();
+  departures.push({ machine: "m2", cause: "machine-down" });
+  await expect(logs(invocation, ["shop-web-1"], {})).rejects.toThrow("not scheduled");
+});
 
 it("does not take a stopped container without a machine for one that has succeeded", async () => {
   const { invocation } = cluster([replica("web", { desired: "loaded" })], []);

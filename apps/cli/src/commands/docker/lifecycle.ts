@@ -8,7 +8,13 @@ import { planRemoval } from "../compose/rm.js";
 import { startContainers } from "../compose/start-containers.js";
 import { timeoutOption } from "../compose/stop.js";
 import { setStopTimeouts, stopContainers } from "../compose/stop-containers.js";
-import { warnOfUnreachable } from "../compose/unreachable.js";
+import {
+  requireReached,
+  requireStopped,
+  trackContainers,
+  warnOfUnconfirmed,
+  withoutReport,
+} from "../compose/unreachable.js";
 import { ClusterPoller } from "../compose/up/cluster-poller.js";
 import { removeAnonymousVolumes } from "../images/one-off.js";
 import { type DockerContainer, findContainer, getContainer, listContainers } from "./names.js";
@@ -79,10 +85,11 @@ export const start: Verb = ({ context }, names) =>
 /** `flotilla docker stop`. */
 export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }) =>
   change(context, names, async (containers) => {
-    await warnOfUnreachable(context, containers);
+    const findUnconfirmed = await trackContainers(context.api, containers);
     await stopContainers(muted(context), containers, timeoutOption(timeout));
     const temporary = containers.filter(({ isTemporary }) => isTemporary);
     await removeOneOffs(context, temporary, true);
+    requireStopped(await findUnconfirmed());
   });
 
 /** `flotilla docker restart`. */
@@ -95,6 +102,9 @@ export const restart: Verb<{ timeout?: string }> = ({ context }, names, { timeou
       await context.api.put(unit.name, { desired: "launched" });
     }
     const timeoutMs = timeoutOption(timeout);
+    const findMissed = await trackContainers(context.api, withoutReport(containers));
+    // Such a container would be stopped and not start again, so nothing is changed.
+    requireReached("restart", await findMissed());
     const serving = containers.filter(isRunningService);
     // These go first, because a stopped container may wait for one of them to be healthy.
     await restartInPlace(context, serving, timeoutMs);
@@ -161,11 +171,12 @@ export const rm: Verb<{ force?: boolean; volumes?: boolean }> = async (
   }
   async function remove(containers: Containers): Promise<void> {
     const running = containers.filter((one) => !isStopped(one));
-    await warnOfUnreachable(context, running);
+    const findUnconfirmed = await trackContainers(context.api, containers);
     await stopContainers(muted(context), running, 0);
     const oneOffs = containers.filter(({ isOneOff }) => isOneOff);
     await removeOneOffs(context, oneOffs, volumes);
     await removeReplicas(context, containers, volumes);
+    warnOfUnconfirmed(context, await findUnconfirmed());
   }
   await change(context, names, remove, check);
 };

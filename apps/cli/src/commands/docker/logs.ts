@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import type { JournalLine, JournalQuery } from "@flotilla/client";
+import { type Client, ClientError, type JournalLine, type JournalQuery } from "@flotilla/client";
 import { printableOutput } from "../../output/printable.js";
 import { isStopped, machineOf } from "../compose/containers.js";
 import { shownLines, TAIL_MARGIN } from "../compose/log-lines.js";
@@ -42,9 +42,21 @@ export const logs: Verb<LogsOptions> = async ({ context: { api } }, [name = ""],
     }
   }
 
-  await print(shownLines(read(lines === undefined ? {} : { lines: lines + TAIL_MARGIN }), lines));
+  try {
+    await print(shownLines(read(lines === undefined ? {} : { lines: lines + TAIL_MARGIN }), lines));
+  } catch (error) {
+    const hasNoMachine = ClientError.is(error) && error.code === "not-found";
+    // As in Docker, a container that has never started has an empty log.
+    if (hasNoMachine && !(await hasLeftMachine(api, container.unit.name))) return;
+    throw error;
+  }
   if (!options.follow || hasEnded || isStopped(container)) return;
   await print(read({ follow: true }));
   // The last lines may be written after the report of the exit.
   await print(read({}));
 };
+
+async function hasLeftMachine(api: Client, unit: string): Promise<boolean> {
+  const { departures = [] } = await api.explain(unit);
+  return departures.length > 0;
+}

@@ -159,8 +159,7 @@ export class Target implements AsyncDisposable {
   async logLines(names: readonly string[]): Promise<Record<string, number>> {
     const counts: Record<string, number> = {};
     for (const name of names) {
-      // Flotilla's command fails for a container that has not been given a machine yet.
-      const count = `set +o pipefail; docker logs ${name} 2>&1 </dev/null | wc -l`;
+      const count = `docker logs ${name} 2>&1 </dev/null | wc -l`;
       counts[name] = Number(await this.docker(count));
     }
     return counts;

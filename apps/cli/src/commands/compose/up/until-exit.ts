@@ -11,7 +11,8 @@ import {
 import { timerOf } from "../deployed.js";
 import type { Invocation } from "../invocation.js";
 import { logs } from "../logs.js";
-import { stop } from "../stop.js";
+import { requestStop } from "../stop.js";
+import { warnOfUnconfirmed } from "../unreachable.js";
 import { ClusterPoller } from "./cluster-poller.js";
 import type { UpOptions } from "./options.js";
 import type { Selection } from "./read-project.js";
@@ -49,7 +50,9 @@ export async function untilExit(
   await output.say(
     `${printable(first.container.name)} exited with code ${first.code}; stopping the others\n`,
   );
-  await stop(invocation, started, timeout === undefined ? {} : { timeout });
+  // The exit code is the container's, so a machine that is down only causes a warning.
+  const stopOptions = timeout === undefined ? {} : { timeout };
+  warnOfUnconfirmed(invocation.context, await requestStop(invocation, started, stopOptions));
   const since = `${Math.ceil((performance.now() - began) / 1_000)}s`;
   if (!output.isData) await logs(invocation, started, { tail: "all", since, logPrefix: true });
   let { code } = first;
