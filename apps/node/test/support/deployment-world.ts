@@ -7,6 +7,7 @@ import { Deployer } from "../../src/features/deployments/deployer.js";
 import { DeploymentLog } from "../../src/features/deployments/deployment-log.js";
 import { describeDeployment } from "../../src/features/deployments/progress.js";
 import { ProjectReader } from "../../src/features/deployments/project-reader.js";
+import { workingGroups } from "../../src/features/deployments/working-groups.js";
 import { PodController } from "../../src/features/pods/controller/pod-controller.js";
 import { Confinement } from "../../src/features/projects/confinement/index.js";
 import { Ownership } from "../../src/features/projects/ownership.js";
@@ -65,6 +66,7 @@ export async function startWorld() {
     log: pino({ level: "silent" }),
     now: () => clock.ms,
   };
+  parts.revisions.observers.push((project) => workingGroups(project, parts, clock.ms));
   const deployer = new Deployer(parts);
   const more = { controllers: () => [] };
   /** Such as `start db@1 v1`, `up db@1 v1` and `stop db@1`, in order. */

@@ -123,6 +123,8 @@ export interface ProjectRevision {
   readonly withData?: boolean;
   /** Present if the deployment that left this state did not succeed. */
   readonly outcome?: "failed" | "cancelled";
+  /** The services whose version was never seen to work, for example because it was only created. */
+  readonly unconfirmed?: readonly string[];
   /** Present if the data that it ended with is kept. */
   readonly checkpoint?: CheckpointInfo;
 }

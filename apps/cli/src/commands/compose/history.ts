@@ -10,10 +10,11 @@ const COLUMNS: Columns<ProjectRevision> = {
   revision: ({ revision }) => `${revision}`,
   time: ({ at }) => shortTime(at),
   author: ({ author }) => printable(author ?? ""),
-  action: ({ cause, restores, outcome, withData }) =>
-    printable(
-      `${restores ? `${cause} to ${restores}` : cause}${withData ? " with data" : ""}${outcome ? ` (${outcome})` : ""}`,
-    ),
+  action: ({ cause, restores, outcome, unconfirmed, withData }) => {
+    const action = `${restores ? `${cause} to ${restores}` : cause}${withData ? " with data" : ""}`;
+    const mark = outcome ?? (unconfirmed && `${unconfirmed.join(", ")} unconfirmed`);
+    return printable(mark ? `${action} (${mark})` : action);
+  },
   checkpoint: ({ checkpoint }) =>
     checkpoint
       ? `${bytes(checkpoint.sizeBytes)} at ${shortTime(checkpoint.at)}${checkpoint.problem ? " (cannot be restored)" : ""}`

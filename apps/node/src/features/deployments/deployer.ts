@@ -304,6 +304,8 @@ export class Deployer {
     if (isRevision && request.action === "up")
       await vindicateRevision(candidate.state, this.#options);
     if (isRevision) await revisions.begin(project, caller.name, restores);
+    // This may be the last chance to see a version work that no deployment has awaited.
+    else await revisions.confirm(project);
     await this.#routes.hold(candidate);
     if (committing === undefined) await this.#setTags(project, images);
     await this.#submitNew(stored, program);

@@ -30,6 +30,7 @@ import { QUEUE_CAPABILITY, QUEUE_KINDS } from "./queue.js";
 import { DEPLOYMENT_KINDS, DEPLOYMENTS_CAPABILITY } from "./records.js";
 import { deploymentRoutes } from "./routes.js";
 import { reservationsOf } from "./staged-images.js";
+import { workingGroups } from "./working-groups.js";
 
 export { templateOf } from "./names.js";
 export type { ProjectUnit } from "./project-reader.js";
@@ -97,6 +98,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     deployments: new DeploymentLog(context),
     reader: new ProjectReader({ ...context, ownership }),
   };
+  revisions.observers.push((project) => workingGroups(project, parts, Date.now()));
   const checkpoints = openCheckpoints(parts, needs.projects);
   const deployer: Deployments["deployer"] = (resolvers) =>
     new Deployer({ ...parts, resolvers, digestOf: needs.images.digestOf });

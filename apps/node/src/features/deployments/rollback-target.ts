@@ -42,6 +42,14 @@ export async function rollbackTarget(
   const stored = await options.revisions.known(project);
   const deployed = deployedGroups(project, options);
   const revision = choose(project, stored, deployed, number, options);
+  const differs = ({ groups }: StoredRevision): boolean =>
+    changedServices(deployed, groups).length > 0;
+  if (revision === undefined && number === undefined && stored.some(differs)) {
+    const message = `project ${project} has no earlier revision that is known to have worked`;
+    throw new NodeError("project-conflict", message, {
+      hint: "flotilla compose history lists the revisions, and rollback REVISION restores any of them",
+    });
+  }
   if (revision === undefined) {
     const problem = number === undefined ? "no earlier revision" : `no revision ${number}`;
     throw new NodeError("project-conflict", `project ${project} has ${problem}`, {
@@ -92,9 +100,15 @@ function choose(
     return isRejected && versionOf(contents[hash] ?? "") === versionOf(content);
   };
   if (number !== undefined) return stored.find(({ revision }) => revision === number);
-  const worked = stored.filter(({ groups, outcome }) => !outcome && !groups.some(hasFailed));
   // A failed `up` may have changed nothing, or undone its changes. The version before it is the goal.
   const failed = deployments?.failedUp(project);
+  const broken = failed?.tasks?.flatMap(({ service, failure }) => (failure ? service : [])) ?? [];
+  // A service that never worked rules a revision out only if the rollback is to change or repair it.
+  const isUnconfirmed = ({ groups, unconfirmed = [] }: StoredRevision): boolean =>
+    [...broken, ...changedServices(deployed, groups)].some((one) => unconfirmed.includes(one));
+  const worked = stored.filter(
+    (one) => !one.outcome && !one.groups.some(hasFailed) && !isUnconfirmed(one),
+  );
   return failed === undefined
     ? worked.findLast(({ groups }) => changedServices(deployed, groups).length > 0)
     : worked.findLast(({ revision }) => revision < (failed.revision ?? Infinity));

@@ -33,10 +33,12 @@ export async function vindicateRevision(
   options: DeployerOptions,
 ): Promise<void> {
   const { revisions, deployments } = options;
-  const last = (await revisions.stored(project)).at(-1);
+  const last = (await revisions.confirm(project)).at(-1);
   const origin = deployments.list(project).find(({ record }) => record.revision === last?.revision);
   const program = last?.outcome && origin && (await deployments.program(origin));
   if (!last || !program) return;
+  // The containers that are up may still be those that its rollout is about to replace.
+  if (last.unconfirmed?.some((service) => last.changed.includes(service))) return;
   const deployed = deployedGroups(project, options);
   const hasFiles = Object.entries(program.files).every(([name, content]) =>
     [deployed, last.groups].every((groups) =>

@@ -65,6 +65,9 @@ export function ProjectRevisions(props: {
                   {one.outcome && (
                     <Badge tone={one.outcome === "failed" ? "bad" : "idle"} label={one.outcome} />
                   )}
+                  {!one.outcome && one.unconfirmed && (
+                    <Badge tone="idle" label={`${one.unconfirmed.join(", ")} unconfirmed`} />
+                  )}
                 </>
               ),
               Time: ({ at }) => <Ago time={at} />,

@@ -23,6 +23,7 @@ import type { ProjectReader } from "../project-reader.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { usesStaged } from "../staged-images.js";
 import { confirmRevision } from "../vindicate.js";
+import { workingGroups } from "../working-groups.js";
 import { failureSince } from "./await-containers.js";
 import { awaitDependencies } from "./await-dependencies.js";
 import { failureOf, runStep } from "./run-step.js";
@@ -306,6 +307,8 @@ export class DeploymentController implements Controller {
           warnings.push(`warning: cannot record the revision: ${error.message}`);
         });
     }
+    const ready = readyContainers(program, tasks);
+    await revisions.confirm(project, workingGroups(project, this.#options, Date.now(), ready));
     if (record.action === "up" && phase === "done") {
       await confirmRevision(project, program, this.#options);
     }
@@ -362,6 +365,14 @@ export class DeploymentController implements Controller {
     }
     return { ...stored, record, modRevision: revision };
   }
+}
+
+/** Returns the containers that a program has awaited until they were ready. */
+function readyContainers(program: Program, tasks: readonly TaskRecord[]): string[] {
+  return program.tasks
+    .filter((_, index) => tasks[index]?.state === "done")
+    .flatMap(({ steps }) => steps)
+    .flatMap((step) => (step.type === "await" && step.until === "ready" ? step.units : []));
 }
 
 /** Decides whether a task may proceed, given the progress of all tasks. */

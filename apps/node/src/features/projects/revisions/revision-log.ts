@@ -10,6 +10,7 @@ import type { FeatureContext } from "../../feature.js";
 import { type ProjectChange, type ProjectWriter, unknownProject } from "../project-writer.js";
 import type { ProjectRecord } from "../records.js";
 import { resourcesOf } from "../resources.js";
+import { runnableGroups, withConfirmations } from "./confirmation.js";
 import {
   changedServices,
   deployedGroups,
@@ -35,6 +36,8 @@ type Origin = Pick<
 /** Returns the checkpoints of a project, by revision. */
 type CheckpointSource = (project: string) => ReadonlyMap<number, CheckpointInfo>;
 
+type Observer = (project: string) => readonly UnitGroup[];
+
 type RestoreCheck = (project: string, revision: number) => Promise<string | undefined>;
 
 /** The parts of the daemon that {@link RevisionLog} uses. */
@@ -53,6 +56,7 @@ const StoredSchema: v.GenericSchema<StoredRevision> = fields({
   cause: v.string(),
   restores: v.exactOptional(v.number()),
   outcome: v.exactOptional(v.picklist(["failed", "cancelled"])),
+  unconfirmed: v.exactOptional(v.array(v.string())),
   withData: v.exactOptional(v.boolean()),
   services: v.array(fields({ service: v.string() })),
   changed: v.array(v.string()),
@@ -66,6 +70,8 @@ export class RevisionLog {
   readonly checkpoints: CheckpointSource[] = [];
   /** Each returns the reason if the checkpoint of a revision cannot be restored now. */
   readonly restoreChecks: RestoreCheck[] = [];
+  /** Each returns those deployed services of a project that work now. */
+  readonly observers: Observer[] = [];
   readonly #options: RevisionLogOptions;
 
   constructor(options: RevisionLogOptions) {
@@ -90,7 +96,7 @@ export class RevisionLog {
     const record = this.#options.ownership.project(project);
     if (record === undefined) throw unknownProject(project);
     const next = this.#next(project, record, stored, originOf(record));
-    return [...stored, ...(next ? [next] : [])];
+    return this.#confirmed(project, [...stored, ...(next ? [next] : [])]);
   }
 
   /** Like `known`, without the unit files. Unless `isBrief`, it checks each checkpoint. */
@@ -104,9 +110,13 @@ export class RevisionLog {
       }
     });
     await Promise.all(checked);
-    return all.map(({ groups: _groups, volumes: _volumes, ...revision }) => {
+    return all.map(({ groups: _groups, volumes: _volumes, unconfirmed = [], ...revision }) => {
       const checkpoint = checkpoints.get(revision.revision);
-      return { ...revision, ...(checkpoint && { checkpoint }) };
+      return {
+        ...revision,
+        ...(unconfirmed.length > 0 && { unconfirmed }),
+        ...(checkpoint && { checkpoint }),
+      };
     });
   }
 
@@ -152,7 +162,35 @@ export class RevisionLog {
   }
 
   /** Removes the mark of a failed or cancelled revision whose services have come up after all. */
-  async vindicate(project: string, { outcome: _, ...revision }: StoredRevision): Promise<void> {
+  vindicate(project: string, { outcome: _, ...revision }: StoredRevision): Promise<void> {
+    return this.#rewrite(project, revision);
+  }
+
+  /**
+   * Records that the versions in `working`, and those that the observers report, were seen to work.
+   * Returns the stored revisions.
+   */
+  async confirm(project: string, working: readonly UnitGroup[] = []): Promise<StoredRevision[]> {
+    const before = await this.stored(project);
+    const after = this.#confirmed(project, before, working);
+    for (const revision of after) {
+      if (!before.includes(revision)) await this.#rewrite(project, revision);
+    }
+    return after;
+  }
+
+  #confirmed(
+    project: string,
+    revisions: readonly StoredRevision[],
+    working: readonly UnitGroup[] = [],
+  ): StoredRevision[] {
+    return withConfirmations(revisions, () => [
+      ...working,
+      ...this.observers.flatMap((observer) => observer(project)),
+    ]);
+  }
+
+  async #rewrite(project: string, revision: StoredRevision): Promise<void> {
     const key = this.#key(project, revision.revision);
     const success = [putOp(key, JSON.stringify(revision))];
     await this.#options.store.txn({ compare: [isThere(key)], success });
@@ -209,6 +247,7 @@ export class RevisionLog {
       ...origin,
       services: describeServices(groups),
       changed: changedServices(before, groups),
+      unconfirmed: runnableGroups(groups).map(({ service }) => service),
       groups,
       volumes: [...new Set(volumes.map(({ name }) => name))],
     };
@@ -225,7 +264,7 @@ export class RevisionLog {
   }
 
   async #save(project: string, known: ProjectRecord, origin: Origin): Promise<ProjectChange> {
-    const stored = await this.stored(project);
+    const stored = await this.confirm(project);
     const next = this.#next(project, known, stored, origin);
     if (next === undefined) {
       const { deployment, ...rest } = known;
@@ -246,7 +285,7 @@ export class RevisionLog {
     const hasEnded = this.#checkpointsOf(project).has(known.revision ?? 0);
     const isSame = !hasEnded && changedServices(before, groups).length === 0;
     if (groups.length === 0 || isSame) return undefined;
-    return this.#build(known, stored, groups, origin);
+    return this.#confirmed(project, [...stored, this.#build(known, stored, groups, origin)]).at(-1);
   }
 
   #key(project: string, revision?: number): string {

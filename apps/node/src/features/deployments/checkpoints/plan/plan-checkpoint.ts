@@ -64,7 +64,10 @@ export async function withCheckpoint(
     next: awaitStopped(parts, afterStopping(request, state)),
   });
   const checkpoint = { revision, data: describeParts(parts, state.units, options), omitted };
-  const lastGood = [...earlier, last].findLast((one) => hasWorked(one.revision, known));
+  const candidates = [...earlier, last];
+  const lastGood =
+    candidates.findLast((one) => hasWorked(one.revision, known)) ??
+    candidates.findLast((one) => !hasFailed(one.revision, known));
   const dropped = earlier
     .slice(0, Math.max(0, earlier.length + 1 - (keep ?? KEPT_BY_DEFAULT)))
     .filter((one) => one !== lastGood);
@@ -91,10 +94,24 @@ async function requireRestorable(
   }
 }
 
-/** Tells whether a revision did not fail. One that no deployment has recorded continues the one before it. */
+/** Tells whether a revision did not fail, and the services that it changed were seen to work. */
 export function hasWorked(revision: number, known: readonly StoredRevision[]): boolean {
-  const deployed = known.findLast((one) => one.revision <= revision && one.cause !== "found");
-  return deployed?.outcome === undefined;
+  const { changed = [] } = deploymentOf(revision, known) ?? {};
+  const { unconfirmed = [] } = known.find((one) => one.revision === revision) ?? {};
+  return !hasFailed(revision, known) && !changed.some((service) => unconfirmed.includes(service));
+}
+
+/** Tells whether the deployment of a revision failed or was cancelled. */
+export function hasFailed(revision: number, known: readonly StoredRevision[]): boolean {
+  return deploymentOf(revision, known)?.outcome !== undefined;
+}
+
+/** A revision that no deployment has recorded continues the one before it. */
+function deploymentOf(
+  revision: number,
+  known: readonly StoredRevision[],
+): StoredRevision | undefined {
+  return known.findLast((one) => one.revision <= revision && one.cause !== "found");
 }
 
 /** Nothing stops before the machines have confirmed that the checkpoint fits. */

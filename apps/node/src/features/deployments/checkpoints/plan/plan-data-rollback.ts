@@ -18,7 +18,7 @@ import type { DataJob, Program, Step, Task, WriteStep } from "../../program.js";
 import type { ProjectUnit } from "../../project-reader.js";
 import { withDataFirst, withFacts } from "./extend-program.js";
 import { matchParts } from "./match-parts.js";
-import { hasWorked } from "./plan-checkpoint.js";
+import { hasFailed, hasWorked } from "./plan-checkpoint.js";
 import { restoredUnits, unitResults } from "./restored-units.js";
 import {
   describeParts,
@@ -122,7 +122,8 @@ function failureWarning(
   { view }: PlanOptions,
 ): string[] {
   if (hasWorked(revision, known)) return [];
-  const warning = `warning: revision ${revision} had failed, so its data may be partly migrated`;
+  const problem = hasFailed(revision, known) ? "had failed" : "was never seen to work";
+  const warning = `warning: revision ${revision} ${problem}, so its data may be partly migrated`;
   const good = checkpointsOf(view, project).findLast(
     (one) => one.revision < revision && hasWorked(one.revision, known),
   );

@@ -50,8 +50,10 @@ export function restoredUnits(
   const hasCompleted = (name: string, file: string): boolean => {
     if (results[name] !== undefined) return results[name] === "completed";
     // The project was down or stopped, or an earlier release took the checkpoint.
-    const { model } = parseUnit(name, file);
-    return revision?.outcome === undefined && model !== undefined && isBatch(model);
+    const { model, compose } = parseUnit(name, file);
+    const { outcome, unconfirmed = [] } = revision ?? {};
+    const hasWorked = outcome === undefined && !unconfirmed.includes(compose?.service ?? "");
+    return hasWorked && model !== undefined && isBatch(model);
   };
   const runs = (name: string): boolean =>
     results[name] !== undefined ||

@@ -1,0 +1,105 @@
+import { describe, expect, it } from "vitest";
+import { service, startWorld } from "../../../test/support/deployment-world.js";
+
+const db = (version: number, more = {}) => service("db", { version, ...more });
+const bad = db(2, { act: "fail" });
+const target = async (world) => (await world.plan({ action: "rollback" })).restores;
+const unconfirmed = async (world) =>
+  (await world.revisions.list("shop")).map((one) => one.unconfirmed?.join() ?? "");
+async function settle(world) {
+  for (let ticks = 0; ticks < 20; ticks++) await world.tick();
+}
+
+describe("rollback passes over a version that was never seen to work", () => {
+  it("after an update that was not awaited has reverted", async () => {
+    const world = await startWorld();
+    await world.up([db(1)]);
+    const hangs = db(2, { act: "migrate", lines: "Volume=shop_data:/data" });
+    expect((await world.up([hangs], { until: "started", deadlineMs: 5_000 })).phase).toBe("done");
+    await settle(world);
+    expect(await unconfirmed(world)).toEqual(["", "db", ""]);
+    // This replaces the record of the rollout that failed.
+    await world.up([db(3, { act: "fail" })]);
+    await world.up([db(1)]);
+    await expect(target(world)).rejects.toMatchObject({
+      message: "project shop has no earlier revision that is known to have worked",
+      hint: expect.stringContaining("rollback REVISION"),
+    });
+  });
+
+  it("if it was only created", async () => {
+    const world = await startWorld();
+    await world.up([db(1)]);
+    await world.up([bad], { until: "created" });
+    await world.up([db(3)]);
+    expect(await target(world)).toBe(1);
+  });
+
+  it("if it was created, and the up that started it has failed", async () => {
+    const world = await startWorld();
+    await world.up([db(1)]);
+    await world.up([bad], { until: "created" });
+    expect((await world.up([bad])).phase).toBe("failed");
+    expect(await target(world)).toBe(1);
+  });
+
+  it("if an up of another service has inherited it", async () => {
+    const world = await startWorld();
+    await world.up([service("web")]);
+    await world.up([bad]);
+    await world.up([service("web", { version: 2 })]);
+    await world.up([db(3)]);
+    expect(await target(world)).toBe(1);
+  });
+
+  it("if an older client has recorded it without an outcome", async () => {
+    const world = await startWorld();
+    await world.up([service("web")]);
+    await world.submit({ action: "up", services: [bad] });
+    await world.tick();
+    await world.revisions.end("shop", "older");
+    await settle(world);
+    await world.up([db(3)]);
+    expect(await target(world)).toBe(1);
+  });
+
+  it("if its deployment was cancelled, and the old containers still ran at the next up", async () => {
+    const world = await startWorld();
+    await world.up([db(1)]);
+    const { id } = await world.submit({ action: "up", services: [bad] });
+    await world.tick();
+    await world.deployer.cancel("shop", id);
+    await world.up([db(3)]);
+    expect((await world.revisions.list("shop"))[1].outcome).toBe("cancelled");
+    expect(await target(world)).toBe(1);
+  });
+});
+
+describe("rollback returns", () => {
+  it.each(["started", "created"])("to a version that came up after it was %s", async (until) => {
+    const world = await startWorld();
+    await world.up([db(1)]);
+    await world.up([db(2)], { until });
+    await world.deploy({ action: "start" });
+    await settle(world);
+    await world.deploy({ action: "stop" });
+    await world.up([db(3)]);
+    expect(await target(world)).toBe(2);
+  });
+
+  it("to a revision whose broken service it would not change", async () => {
+    const world = await startWorld();
+    await world.up([bad]);
+    await world.up([service("web")]);
+    await world.up([service("web", { version: 2 })]);
+    expect(await unconfirmed(world)).toEqual(["db", "db", "db"]);
+    expect(await target(world)).toBe(2);
+  });
+
+  it("to a revision with a service that has no replicas", async () => {
+    const world = await startWorld();
+    await world.up([service("web"), db(1, { replicas: 0 })]);
+    await world.up([service("web"), db(2)]);
+    expect(await target(world)).toBe(1);
+  });
+});

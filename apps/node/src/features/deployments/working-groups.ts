@@ -1,0 +1,50 @@
+import { isActive } from "../../state/rollout-history.js";
+import type { FeatureContext } from "../feature.js";
+import { deployedGroups, type Projects, type UnitGroup, versionOf } from "../projects/index.js";
+import { STABLE_MS } from "./controller/readiness.js";
+import type { Container, ProjectReader, ProjectUnit } from "./project-reader.js";
+
+/** The parts of the daemon that {@link workingGroups} uses. */
+export interface WorkingGroupsOptions
+  extends Pick<FeatureContext, "view" | "models">,
+    Pick<Projects, "ownership"> {
+  readonly reader: ProjectReader;
+}
+
+/**
+ * Returns the deployed services whose version works: no rollout is in progress, and all launched
+ * containers have that version and are ready. `nowMs` is in milliseconds since the epoch. `ready`
+ * names the containers that a deployment has just found ready.
+ */
+export function workingGroups(
+  project: string,
+  options: WorkingGroupsOptions,
+  nowMs: number,
+  ready: readonly string[] = [],
+): UnitGroup[] {
+  const { view, reader } = options;
+  const all = reader.units(project);
+  const isReady = ({ name, containers }: ProjectUnit): boolean =>
+    ready.includes(name) || containers.every((container) => isUp(container, nowMs));
+  return deployedGroups(project, options).filter(({ name, content, units }) => {
+    const rollout = view.rollouts.get(name)?.value;
+    if (rollout !== undefined && isActive(rollout)) return false;
+    const instances = all.filter((one) => Object.hasOwn(units, one.name));
+    const launched = all.filter(
+      (one) =>
+        one.role === "container" &&
+        one.desired === "launched" &&
+        Object.hasOwn(units, one.pod ?? one.name),
+    );
+    const version = versionOf(content);
+    const isCurrent = instances.every((one) => versionOf(one.content) === version);
+    return isCurrent && launched.length > 0 && launched.every(isReady);
+  });
+}
+
+/** A container that keeps crashing also looks running or exited for a moment. */
+function isUp({ status, state }: Container, nowMs: number): boolean {
+  if (status === "healthy" || status === "completed") return true;
+  const isStable = nowMs - (state?.changedAt ?? 0) >= STABLE_MS;
+  return (status === "running" || status === "exited") && isStable;
+}
