@@ -53,12 +53,15 @@ function simulate(seed: number) {
         Object.assign(machine, { isBusy: false, progress: isBadRelease ? "failed" : "done" });
       } else machine.isBusy = hasTurn(machine) && machine.progress === "pending";
     }
-    const plan = planRollout({ ...state, policy, machines, voters, now });
+    // The metadata is part of a machine's record, which ends with its lease.
+    const seen = machines.map((one) => (one.isUp ? one : { ...one, metadata: {} }));
+    const plan = planRollout({ ...state, policy, machines: seen, voters, now });
     const mustStop = state.phase === "failed" || machines.some((one) => one.progress === "failed");
     check(!mustStop || plan.begin.length === 0, "stop at the first failure");
     for (const [id, outcome] of Object.entries(plan.outcomes)) state.turns[id].outcome = outcome;
     for (const id of plan.begin) state.turns[id] = { at: now };
     Object.assign(state, { phase: plan.phase, reason: plan.reason });
+    check(plan.phase !== "done" || !machines.some(hasTurn), "not done during a turn");
     if (plan.begin.length === 0) continue;
 
     const begun = machines.filter(({ id }) => plan.begin.includes(id));

@@ -96,14 +96,13 @@ export function planRollout(situation: RolloutSituation): RolloutPlan {
   if (phase === "paused") return { ...stopped, phase, reason };
 
   const outcomeOf = (id: string): Turn["outcome"] => outcomes[id] ?? turns[id]?.outcome;
-  const active = machines.filter(({ id, isUp, isBusy }) => {
-    const hasTurn = id in turns && outcomeOf(id) === undefined;
-    return hasTurn || (isUp && isBusy);
-  });
+  const hasTurn = ({ id }: RolloutMachine): boolean => id in turns && outcomeOf(id) === undefined;
+  const active = machines.filter((one) => hasTurn(one) || (one.isUp && one.isBusy));
   const isWanted = ({ progress, metadata }: RolloutMachine): boolean =>
     progress === "pending" && isSelected(policy, metadata);
   const waiting = machines.filter((one) => isWanted(one) && one.isUp && !active.includes(one));
-  const underWay = active.filter(isWanted);
+  // A machine that reboots during its turn has no metadata that the policy could select.
+  const underWay = active.filter((one) => hasTurn(one) || isWanted(one));
   if (waiting.length + underWay.length === 0) return { ...stopped, phase: "done", reason: "" };
   const running = { ...stopped, phase: "running" as const, reason: "" };
   if (waiting.length === 0) return running;
