@@ -1,4 +1,4 @@
-// Builds of earlier releases, for the compatibility tests.
+// Builds of earlier releases, for the compatibility tests and the benchmarks.
 import { execFile } from "node:child_process";
 import {
   existsSync,
@@ -32,14 +32,15 @@ export const hasRelease = await exec("git", ["cat-file", "-e", `${RELEASES[0]}^{
 /**
  * Builds a release from git history, once per checkout, and returns its root. It uses this checkout's
  * third-party packages, so it needs no network. Its programs are `bin/flotillad` and `bin/flotilla`.
+ * `optimized` builds it as it was published. That takes longer, and matters only for measurements.
  */
-export async function releasedBuild(release = RELEASES[0]) {
-  const root = join(BUILDS, release);
+export async function releasedBuild(release = RELEASES[0], { optimized = false } = {}) {
+  const root = join(BUILDS, optimized ? `${release}.optimized` : release);
   if (existsSync(root)) return root;
   mkdirSync(BUILDS, { recursive: true });
   const building = mkdtempSync(`${root}-`);
   try {
-    await build(release, building);
+    await build(release, building, optimized ? [] : QUICKLY);
     renameSync(building, root);
   } catch (error) {
     rmSync(building, { recursive: true, force: true });
@@ -49,7 +50,7 @@ export async function releasedBuild(release = RELEASES[0]) {
   return root;
 }
 
-async function build(release, root) {
+async function build(release, root, flags) {
   const archive = join(root, "release.tar");
   await exec("git", ["archive", "-o", archive, release], { cwd: REPOSITORY });
   await exec("tar", ["-xf", archive, "-C", root]);
@@ -70,6 +71,6 @@ async function build(release, root) {
   for (const workspace of workspaces.filter((one) =>
     existsSync(join(root, one, "tsup.config.ts")),
   )) {
-    await exec(process.execPath, [tsup, "--silent", ...QUICKLY], { cwd: join(root, workspace) });
+    await exec(process.execPath, [tsup, "--silent", ...flags], { cwd: join(root, workspace) });
   }
 }

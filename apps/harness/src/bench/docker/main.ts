@@ -1,22 +1,28 @@
 /**
  * `npm run bench:docker -w @flotilla/harness`, as root: the same work on Flotilla and on Docker with
  * Compose and Swarm. `ONLY=` matches scenarios, `SIDE=` matches sides, and `ROUNDS=` defaults to 3.
+ * `RELEASE=` adds an earlier release as a third side: its commit, or the directory of a built checkout.
  * `PROFILE=` names a directory for Flotilla's logs and CPU profiles.
  */
 import { chmodSync, copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { dockerUnavailable, TestNetwork } from "@flotilla/test-support";
 import { removeCgroups } from "../../cluster/boot.js";
-import { isWanted, median, ROUNDS } from "../table.js";
+import { REPOSITORY } from "../../cluster/executables.js";
+import { isWanted, ROUNDS } from "../table.js";
 import { installLaptopTools, moveAway } from "./laptop.js";
 import { Machine } from "./machine.js";
 import { writeLargeContext } from "./projects.js";
 import { prepareImages, startRegistry } from "./registry.js";
-import { GROUPS, ROWS, type Row, SCENARIOS, type Scenario, type Trial } from "./scenarios.js";
+import { findRelease } from "./release.js";
+import { formatReport } from "./report.js";
+import { ROWS, type Row, shown } from "./rows.js";
+import { GROUPS, SCENARIOS, type Scenario, type Trial } from "./scenarios.js";
 import { DOCKER, flotilla, type Side } from "./sides.js";
 
 const SIDE = new RegExp(process.env["SIDE"] ?? "", "i");
+const RELEASE = process.env["RELEASE"];
 
 let isInterrupted = false;
 /** Ends a trial early, so that its machines and files are removed. */
@@ -69,34 +75,33 @@ async function runTrial(
   }
 }
 
-function shown(row: Row, value: number): string {
-  if (Number.isNaN(value)) return "-";
-  if (row.endsWith("Failures")) return String(value);
-  if (row.endsWith("Memory")) return `${value.toFixed(0)} MB`;
-  return `${value.toFixed(value < 1 ? 2 : 1)} s`;
+/** A side, and the column that collects its figures. */
+interface Entrant {
+  readonly side: Side;
+  readonly title: string;
+  readonly samples: Map<Row, number[]>;
 }
 
-function printTable(sides: readonly Side[], samples: ReadonlyMap<string, number[]>): void {
-  console.log("| Work | Flotilla | Docker | Ratio |\n| --- | --- | --- | --- |");
-  for (const [row, label] of Object.entries(ROWS) as [Row, string][]) {
-    const isCount = row.endsWith("Failures");
-    const figures = sides.map(({ name }) => {
-      const values = samples.get(`${name} ${row}`) ?? [Number.NaN];
-      return isCount ? values.reduce((sum, value) => sum + value) : median(values);
-    });
-    if (figures.every(Number.isNaN)) continue;
-    const ratio = isCount ? Number.NaN : figures[0]! / figures[1]!;
-    const cells = [label, ...figures.map((value) => shown(row, value))];
-    console.log(`| ${cells.join(" | ")} | ${Number.isNaN(ratio) ? "-" : `${ratio.toFixed(2)}×`} |`);
-  }
+function entrant(side: Side, title: string = side.name): Entrant {
+  return { side, title, samples: new Map() };
+}
+
+async function earlierRelease(release: string, node: string): Promise<Entrant> {
+  const root = await findRelease(release);
+  return entrant(flotilla({ name: "Release", root, node }), basename(release));
 }
 
 async function main(directory: string): Promise<void> {
   const scenarios = SCENARIOS.filter(({ name }) => isWanted(name));
   const groups = Object.keys(GROUPS).map((name) => scenarios.filter(({ group }) => group === name));
   const node = join(directory, "node");
-  const sides = [flotilla(node, process.env["PROFILE"]), DOCKER];
-  const samples = new Map<string, number[]>();
+  const profiles = process.env["PROFILE"];
+  const results = {
+    flotilla: entrant(flotilla({ name: "Flotilla", root: REPOSITORY, node, profiles })),
+    docker: entrant(DOCKER),
+    ...(RELEASE && { release: await earlierRelease(RELEASE, node) }),
+  };
+  const entrants = Object.values(results).filter(({ side }) => SIDE.test(side.name));
   prepareImages();
   if (isWanted("laptop")) installLaptopTools();
   copyFileSync(process.execPath, node);
@@ -104,10 +109,9 @@ async function main(directory: string): Promise<void> {
   try {
     for (let round = 1; round <= ROUNDS; round++) {
       for (const group of groups.filter(({ length }) => length > 0)) {
-        for (const side of sides.filter(({ name }) => SIDE.test(name))) {
+        for (const { side, samples } of entrants) {
           const record = (row: Row, value: number): void => {
-            const key = `${side.name} ${row}`;
-            samples.set(key, [...(samples.get(key) ?? []), value]);
+            samples.set(row, [...(samples.get(row) ?? []), value]);
             console.error(`Round ${round}, ${side.name}: ${ROWS[row]}: ${shown(row, value)}`);
           };
           if (isInterrupted) return;
@@ -118,9 +122,11 @@ async function main(directory: string): Promise<void> {
           });
         }
       }
+      // A trial inherits the disk's pending work and the caches, so the sides take turns to go first.
+      entrants.push(...entrants.splice(0, 1));
     }
   } finally {
-    printTable(sides, samples);
+    console.log(formatReport(results));
   }
 }
 

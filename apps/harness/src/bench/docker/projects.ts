@@ -17,12 +17,33 @@ function write(path: string, ...lines: string[]): void {
   writeFileSync(path, `${lines.join("\n")}\n`);
 }
 
-function check(test: string): object {
-  return { test, interval: "1s", retries: 60 };
+/** Timings of a health check. They decide how long a first start on new data waits. */
+export const TIMINGS = {
+  /** Docker's defaults: the first check runs after 30 s. */
+  defaults: {},
+  everySecond: { interval: "1s", retries: 60 },
+  /** Releases before 0.4.0 ignore `start_interval`, and check about this often 2 s after a start. */
+  eager: { interval: "1s", retries: 60, start_period: "1m", start_interval: "250ms" },
+} as const;
+
+function check(test: string, timing: object = TIMINGS.everySecond): object {
+  return { test, ...timing };
+}
+
+/** Variations of the application. */
+export interface ApplicationOptions {
+  /** The web service's `update_config.monitor`. */
+  readonly monitor?: string;
+  /** One of {@link TIMINGS}, for the database. */
+  readonly timing?: object;
 }
 
 /** Writes a Flask application that answers with `text`, and its PostgreSQL and Redis. */
-export function writeApplication(directory: string, text: string, monitor?: string): void {
+export function writeApplication(
+  directory: string,
+  text: string,
+  { monitor, timing }: ApplicationOptions = {},
+): void {
   const services = {
     web: {
       build: "web",
@@ -36,7 +57,7 @@ export function writeApplication(directory: string, text: string, monitor?: stri
       image: `${REGISTRY}/postgres`,
       restart: "always",
       volumes: ["data:/var/lib/postgresql/data"],
-      healthcheck: check("pg_isready --host 127.0.0.1"),
+      healthcheck: check("pg_isready --host 127.0.0.1", timing),
     },
     cache: { image: `${REGISTRY}/redis`, restart: "always" },
   };

@@ -5,36 +5,16 @@ import { waitFor } from "@flotilla/test-support";
 import { median } from "../table.js";
 import { answersDuring } from "./laptop.js";
 import type { Machine } from "./machine.js";
-import { writeApplication, writeReplicas, writeSleepers, writeSourceFile } from "./projects.js";
+import {
+  TIMINGS,
+  writeApplication,
+  writeReplicas,
+  writeSleepers,
+  writeSourceFile,
+} from "./projects.js";
 import { REGISTRY } from "./registry.js";
+import type { Row } from "./rows.js";
 import type { Side } from "./sides.js";
-
-/** The table's rows, in order. Those of memory are in MB, failures are counts, and the others are in seconds. */
-export const ROWS = {
-  firstUp: "First `up` of three services: pull, build, healthy",
-  unchangedUp: "Unchanged `up`",
-  edit: "Edit one line, `up --build`",
-  editUnmonitored: "The same with `monitor: 0s`",
-  down: "`down`",
-  upAgain: "`up` after `down`",
-  ps: "`compose ps`",
-  exec: "`compose exec`",
-  run: "`run --rm`",
-  firstBuild: "First build, 20,000 files",
-  unchangedBuild: "The same, unchanged",
-  changedBuild: "The same, one file changed",
-  manyUp: "`up` of 100 containers",
-  manyDown: "`down` of 100 containers",
-  idleMemory: "Idle memory",
-  manyMemory: "Memory with 100 containers",
-  spread: "30 containers on three machines",
-  failover: "Failover of 10 containers",
-  laptop: "A laptop 50 ms away updates three replicas behind ingress",
-  laptopFailures: "Failed requests during those updates, all rounds",
-} as const;
-
-/** The key of a row. */
-export type Row = keyof typeof ROWS;
 
 /** One side's running machines. */
 export interface Trial {
@@ -48,7 +28,7 @@ export interface Trial {
 }
 
 /** The number of machines in each group. */
-export const GROUPS = { single: 1, cluster: 3, remote: 3 } as const;
+export const GROUPS = { single: 1, fresh: 1, cluster: 3, remote: 3 } as const;
 
 /** Steps that depend on each other. Scenarios of one group share their machines. */
 export interface Scenario {
@@ -104,7 +84,7 @@ async function application(trial: Trial): Promise<void> {
   writeApplication(cwd, "two");
   await timed("edit", [...UP, "--build"]);
   check("the response", await trial.machines[0]!.run(["bash", "-c", GET]), "two");
-  writeApplication(cwd, "three", "0s");
+  writeApplication(cwd, "three", { monitor: "0s" });
   await timed("editUnmonitored", [...UP, "--build"]);
   check("the response", await trial.machines[0]!.run(["bash", "-c", GET]), "three");
   await timed("ps", ["compose", "ps"], 3);
@@ -114,6 +94,23 @@ async function application(trial: Trial): Promise<void> {
   await timed("down", ["compose", "down"]);
   await timed("upAgain", UP);
   await cli("compose", "down");
+}
+
+/**
+ * Separates the wait for the database's first health check from the work of a first `up`. It needs a
+ * machine without images. The database is the only service with data, so only its checks wait.
+ */
+async function health(trial: Trial): Promise<void> {
+  const { cwd, cli, timed } = commandsIn("app", trial);
+  async function upOnNewData(row: Row, timing: object, ...services: string[]): Promise<void> {
+    writeApplication(cwd, "one", { timing });
+    await timed(row, [...UP, ...services]);
+    await cli("compose", "down", "--volumes");
+  }
+  await upOnNewData("eagerFirstUp", TIMINGS.eager);
+  await upOnNewData("eagerDatabase", TIMINGS.eager, "db");
+  await upOnNewData("everySecondDatabase", TIMINGS.everySecond, "db");
+  await upOnNewData("defaultDatabase", TIMINGS.defaults, "db");
 }
 
 /** Prints the application's response. Docker's tree has no curl. */
@@ -194,6 +191,7 @@ export const SCENARIOS: readonly Scenario[] = [
   { name: "application", group: "single", run: application },
   { name: "build", group: "single", run: build },
   { name: "many", group: "single", run: many },
+  { name: "health", group: "fresh", run: health },
   { name: "spread", group: "cluster", run: spread },
   { name: "failover", group: "cluster", run: failover },
   { name: "laptop", group: "remote", run: remoteUpdate },

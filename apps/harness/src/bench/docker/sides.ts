@@ -5,7 +5,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { DOCKER_ROOT, waitFor } from "@flotilla/test-support";
 import { childOf } from "../../cluster/boot.js";
 import { type Certificates, makeCertificates } from "../../cluster/certificates.js";
-import { FLOTILLA, FLOTILLAD } from "../../cluster/executables.js";
 import type { RealProcess } from "../../process/real-process.js";
 import { type Machine, SLEEPER } from "./machine.js";
 import { HOST_NAME, type OwnKeys, WEB_IMAGE } from "./projects.js";
@@ -30,15 +29,23 @@ export interface Side {
   readonly deploy: readonly (readonly string[])[];
 }
 
-/**
- * `node` is a copy of Node, so that the daemons share no memory with the benchmark. The directory
- * `profiles` gets each daemon's log and CPU profile.
- */
-export function flotilla(node: string, profiles?: string): Side {
-  const cli = [node, FLOTILLA];
+/** One build of Flotilla. */
+export interface FlotillaOptions {
+  readonly name: string;
+  /** The root of a built checkout. */
+  readonly root: string;
+  /** A copy of Node, so that the daemons share no memory with the benchmark. */
+  readonly node: string;
+  /** A directory for each daemon's log and CPU profile. */
+  readonly profiles?: string | undefined;
+}
+
+/** Returns the side that runs a build of Flotilla. */
+export function flotilla({ name, root, node, profiles }: FlotillaOptions): Side {
+  const cli = [node, join(root, "bin/flotilla")];
   const profiled = new Map<string, RealProcess>();
   return {
-    name: "Flotilla",
+    name,
     cli,
     async start(machines, onCgroup) {
       let token: string | undefined;
@@ -53,7 +60,7 @@ export function flotilla(node: string, profiles?: string): Side {
         const program = [
           node,
           ...(kept ? ["--cpu-prof", `--cpu-prof-dir=${kept}`] : []),
-          FLOTILLAD,
+          join(root, "bin/flotillad"),
         ];
         const daemon = machine.start(["env", trust, ...program, ...setUp, ...flags]);
         if (kept) profiled.set(kept, daemon);

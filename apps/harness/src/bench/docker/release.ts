@@ -1,0 +1,36 @@
+import { existsSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { pathToFileURL } from "node:url";
+import { REPOSITORY } from "../../cluster/executables.js";
+
+/** The exports of scripts/releases.mjs. */
+interface Releases {
+  readonly RELEASES: readonly string[];
+  readonly hasRelease: boolean;
+  releasedBuild(commit: string, options: { optimized: boolean }): Promise<string>;
+}
+
+/**
+ * Returns the root of an earlier release. `release` is a release's commit, which is built once, or the
+ * directory of a built checkout.
+ */
+export async function findRelease(release: string): Promise<string> {
+  const script = pathToFileURL(join(REPOSITORY, "scripts/releases.mjs")).href;
+  const { RELEASES, hasRelease, releasedBuild } = (await import(script)) as Releases;
+  if (RELEASES.includes(release)) {
+    if (!hasRelease) {
+      throw new Error(`cannot build ${release}: this clone lacks it\nhint: git fetch --unshallow`);
+    }
+    console.error(`Building ${release}, unless it is built`);
+    return await releasedBuild(release, { optimized: true });
+  }
+  // npm runs a script in its workspace, and records the user's directory in INIT_CWD.
+  const root = resolve(process.env["INIT_CWD"] ?? ".", release);
+  if (["node", "cli"].every((app) => existsSync(join(root, "apps", app, "dist/main.js")))) {
+    return root;
+  }
+  throw new Error(
+    `cannot use RELEASE=${release}: it is not a release, and ${root} is not a built checkout\n` +
+      `hint: give one of ${RELEASES.join(", ")}, or run npm run build in that directory`,
+  );
+}

@@ -1,0 +1,49 @@
+/** The tables' rows, in order. Those of memory are in MB, failures are counts, and the others are in seconds. */
+export const ROWS = {
+  firstUp: "First `up` of three services: pull, build, healthy",
+  eagerFirstUp: "First `up`, with `start_interval: 250ms` for the database",
+  eagerDatabase: "`up` of the database alone on a new volume, with `start_interval: 250ms`",
+  everySecondDatabase: "`up` of the database alone on a new volume, with `interval: 1s`",
+  defaultDatabase: "The same with Docker's default interval of 30 s",
+  unchangedUp: "Unchanged `up`",
+  edit: "Edit one line, `up --build`",
+  editUnmonitored: "The same with `monitor: 0s`",
+  down: "`down`",
+  upAgain: "`up` after `down`",
+  ps: "`compose ps`",
+  exec: "`compose exec`",
+  run: "`run --rm`",
+  firstBuild: "First build, 20,000 files",
+  unchangedBuild: "The same, unchanged",
+  changedBuild: "The same, one file changed",
+  manyUp: "`up` of 100 containers",
+  manyDown: "`down` of 100 containers",
+  idleMemory: "Idle memory",
+  manyMemory: "Memory with 100 containers",
+  spread: "30 containers on three machines",
+  failover: "Failover of 10 containers",
+  laptop: "A laptop 50 ms away updates three replicas behind ingress",
+  laptopFailures: "Failed requests during those updates, all rounds",
+} as const;
+
+/** The key of a row. */
+export type Row = keyof typeof ROWS;
+
+/**
+ * The rows in which a health check on new data waits as long as Docker's does. Releases before 0.4.0
+ * did not wait. The rows with `start_interval` have the same work without that wait.
+ */
+export const WAITING_ROWS: readonly Row[] = ["firstUp", "everySecondDatabase", "defaultDatabase"];
+
+/** Whether a row counts events. Counts are added over the rounds, and have no ratio. */
+export function isCount(row: Row): boolean {
+  return row.endsWith("Failures");
+}
+
+/** Formats a figure with its row's unit. NaN stands for a missing figure. */
+export function shown(row: Row, value: number): string {
+  if (Number.isNaN(value)) return "-";
+  if (isCount(row)) return String(value);
+  if (row.endsWith("Memory")) return `${value.toFixed(0)} MB`;
+  return `${value.toFixed(value < 1 ? 2 : 1)} s`;
+}
