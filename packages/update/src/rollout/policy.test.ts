@@ -138,6 +138,13 @@ describe("a machine that goes down during its turn", () => {
     expect(plan(turns, 9)).toMatchObject({ begin: ["c"], outcomes: { b: "lost" } });
   });
 
+  it("keeps the rollout running, although the selector no longer matches it", () => {
+    const policy = { channel: "stable", selector: { zone: "a" }, timeoutMs: 9 };
+    const machines = [machine("b", { isUp: false })];
+    const situation = { policy, phase: "running", turns: { b: { at: 0 } }, machines, now: 8 };
+    expect(planRollout(situation)).toMatchObject({ phase: "running" });
+  });
+
   it("stops the rollout if it is a canary, or the second one", () => {
     expect(plan({}, 9)).toMatchObject({ phase: "failed", begin: [] });
     const turns = { z: { at: 0, outcome: "done" }, a: { at: 0, outcome: "lost" } };
