@@ -13,6 +13,9 @@ export function systemdVersion(): number | undefined {
   }
 }
 
+/** The keys that this package knows and its reference version, systemd 252, does not. */
+export const NEWER_KEYS: ReadonlySet<string> = new Set(["RestartSteps", "RestartMaxDelaySec"]);
+
 /** The reason shown when oracle tests are skipped. */
 export const NEEDS_SYSTEMD = "needs systemd-analyze and systemd-escape (Debian package systemd)";
 

@@ -1,7 +1,13 @@
 import { describe, expect, it } from "vitest";
 import { checkUnit, parseUnitFile, SECTIONS } from "../src/index.js";
 import { type Assessment, ourAssessment, theirAssessment } from "./assessment.js";
-import { NEEDS_SYSTEMD, refusedInstallName, systemdVersion, verify } from "./systemd.js";
+import {
+  NEEDS_SYSTEMD,
+  NEWER_KEYS,
+  refusedInstallName,
+  systemdVersion,
+  verify,
+} from "./systemd.js";
 import { MORE_VALUES, VALUES } from "./values.js";
 
 const installed = systemdVersion() !== undefined;
@@ -10,7 +16,9 @@ if (!installed) console.warn(`skipped: ${NEEDS_SYSTEMD}`);
 /** Keys that this package knows only by name have type "text" and no expansion. */
 function checked(section: string): string[] {
   const entries = Object.entries(SECTIONS[section]?.keys ?? {});
-  return entries.filter(([, { type }]) => type.name !== "text").map(([key]) => key);
+  return entries
+    .filter(([key, { type }]) => type.name !== "text" && !NEWER_KEYS.has(key))
+    .map(([key]) => key);
 }
 
 /** Types whose bad values make systemd refuse the unit and read no further. */
@@ -127,7 +135,7 @@ describe.skipIf(!installed)("systemd-analyze verify", () => {
   it("knows each key that systemd knows, in its section", () => {
     const units = new Map<string, string>();
     for (const section of ["Unit", "Service"]) {
-      const keys = Object.keys(SECTIONS[section]?.keys ?? {});
+      const keys = Object.keys(SECTIONS[section]?.keys ?? {}).filter((key) => !NEWER_KEYS.has(key));
       units.set(
         `k${units.size}.service`,
         `[${section}]\n${keys.map((key) => `${key}=`).join("\n")}\n`,

@@ -65,3 +65,10 @@ export async function convert(text: string, files = {}, { cwd = "/app", ...optio
 export function web(keys: string, rest = ""): string {
   return `services:\n  web:\n    image: localhost/web\n${keys.replace(/^/gm, "    ")}\n${rest}`;
 }
+
+/** The checker's messages about keys of a unit file that it does not know, or expects elsewhere. */
+export function unknownKeys(name: string, content: string): string[] {
+  return loadUnit(name, parseUnitFile(content))
+    .diagnostics.filter(({ code }) => /^(unknown-key|unknown-section|wrong-section)$/.test(code))
+    .map(({ message }) => message);
+}

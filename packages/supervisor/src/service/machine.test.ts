@@ -144,6 +144,14 @@ describe("time", () => {
     expect(new Bench(section).send({ type: "start" }).timer).toBe(12_000);
   });
 
+  it("of RestartSec= grows with RestartSteps= and RestartMaxDelaySec=", () => {
+    const delays = "RestartSec=1\nRestartSteps=1\nRestartMaxDelaySec=8";
+    const bench = new Bench(`Restart=always\n${delays}\nExecStart=/m`);
+    expect(bench.send({ type: "start" }).exit(100, 1).timer).toBe(1_000);
+    bench.send({ type: "timer", timer: "state" }).send({ type: "stop" }).send({ type: "start" });
+    expect(bench.exit(101, 1).timer).toBe(8_000);
+  });
+
   it("is extended by EXTEND_TIMEOUT_USEC=, never shortened", () => {
     const bench = new Bench("Type=notify\nTimeoutStartSec=10\nExecStart=/m").send({
       type: "start",

@@ -1,5 +1,4 @@
 import type { ServiceSection } from "@flotilla/units";
-import { parseTimeSpan } from "@flotilla/units";
 import type { UnitSettings } from "../settings/unit-settings.js";
 
 /** How processes are killed on timeout (systemd.service(5), "TimeoutStartFailureMode="). */
@@ -45,24 +44,11 @@ export function readServiceSettings(
     timeoutAbortMs: last("TimeoutAbortSec"),
     runtimeRandomizedExtraMs: last("RuntimeRandomizedExtraSec"),
     restartKillSignal: last("RestartKillSignal"),
-    ...restartSteps(settings),
+    restartSteps: last("RestartSteps"),
+    restartMaxDelayMs: last("RestartMaxDelaySec"),
   } satisfies { [key in keyof ServiceSettings]?: unknown });
   return {
     ...service,
     ...Object.fromEntries(entries.filter(([, value]) => value !== undefined)),
   };
-}
-
-/** Parses these directly: they are from systemd 254, and not in the units package's key tables. */
-function restartSteps(
-  settings: UnitSettings,
-): Pick<ServiceSettings, "restartSteps" | "restartMaxDelayMs"> {
-  const steps = settings.written("Service", "RestartSteps").at(-1) ?? "";
-  const delay = settings.written("Service", "RestartMaxDelaySec").at(-1) ?? "";
-  if (!/^\d+$/.test(steps) || delay === "") return {};
-  try {
-    return { restartSteps: Number(steps), restartMaxDelayMs: parseTimeSpan(delay) };
-  } catch {
-    return {};
-  }
 }

@@ -19,7 +19,7 @@ export function keys(list: string): ReadonlySet<string> {
 
 const HONOURED: ReadonlySet<string> = keys(`
   Type BusName Restart RestartSec RemainAfterExit PIDFile GuessMainPID NotifyAccess NonBlocking PermissionsStartOnly
-  FileDescriptorStoreMax Sockets
+  RestartSteps RestartMaxDelaySec FileDescriptorStoreMax Sockets
   ExecCondition ExecStartPre ExecStart ExecStartPost ExecReload ExecStop ExecStopPost
   TimeoutSec TimeoutStartSec TimeoutStopSec TimeoutAbortSec RuntimeMaxSec
   RuntimeRandomizedExtraSec WatchdogSec

@@ -97,6 +97,8 @@ ExecStop Commands that stop the service. Remaining processes then receive KillSi
 ExecStopPost Commands to run after the service stops, even if it failed.
 Restart When to restart the service automatically.
 RestartSec Delay before an automatic restart.
+RestartSteps Number of restarts over which the delay grows from RestartSec= to RestartMaxDelaySec=.
+RestartMaxDelaySec Longest delay before an automatic restart, with RestartSteps=.
 RemainAfterExit Keeps the service active after all its processes exit.
 GuessMainPID Looks for the main process of a forking service without PIDFile=.
 PIDFile File to which a forking service writes its main PID.

@@ -18,8 +18,9 @@ import type { KeySpec, KeyTable } from "./value-type.js";
 const PROCESS_KEYS: KeyTable = { ...EXEC_KEYS, ...RESOURCE_KEYS, ...KILL_KEYS };
 
 /**
- * Every unit section and key of systemd 252 (`systemd --dump-configuration-items`), plus those of
- * fleet and Flotilla. The model, checks and hints are derived from this table.
+ * Every unit section and key of systemd 252 (`systemd --dump-configuration-items`), plus
+ * RestartSteps= and RestartMaxDelaySec= of systemd 254, and those of fleet and Flotilla. The
+ * model, checks and hints are derived from this table.
  */
 export const SECTIONS: Readonly<Record<string, SectionSpec>> = {
   Unit: { keys: UNIT_KEYS },

@@ -19,6 +19,9 @@ export const SERVICE_KEYS: KeyTable = {
     `ExecCondition ExecStartPre ExecStart ExecStartPost ExecReload ExecStop ExecStopPost`,
   ),
   ...keys(timeSpan, "RestartSec RuntimeMaxSec RuntimeRandomizedExtraSec WatchdogSec"),
+  // These two came with systemd 254.
+  ...keys(unsigned, "RestartSteps"),
+  ...keys(timeSpan, "RestartMaxDelaySec"),
   ...keys(timeout, "TimeoutStartSec TimeoutStopSec"),
   ...keys(optionalTimeSpan, "TimeoutAbortSec"),
   ...keys(busName, "BusName"),

@@ -1,4 +1,5 @@
 import { loadUnit, parseUnitFile, SECTIONS } from "../../src/index.js";
+import { NEWER_KEYS } from "../systemd.js";
 import { MORE_VALUES, VALUES } from "../values.js";
 import { UNPRINTED } from "./unprinted.js";
 
@@ -31,6 +32,7 @@ export function settingUnits(options: { most?: number; pairs?: number } = {}): M
       // Keys that other types share with services are tested on services.
       const isShared = section !== "Service" && key in SECTIONS["Service"]!.keys;
       if (UNPRINTED.has(key) || removed === true || (isShared && section !== "Unit")) continue;
+      if (NEWER_KEYS.has(key)) continue;
       const good: string[] = [];
       for (const value of ALL) {
         if (good.length < most && isGood(name, `${head}${key}=${value}\n`)) good.push(value);
