@@ -61,7 +61,8 @@ describe("Debian 11 with ufw as a worker", { timeout: HOUR }, () => {
       ({ ip }) => ip === GUEST_IP,
     );
     expect(capabilities).toEqual(expect.arrayContaining(["containers", "network"]));
-    expect(capabilities.join()).not.toMatch(/ingress|backup/);
+    expect(capabilities).not.toContain("ingress");
+    expect(capabilities).not.toContain("backups");
   });
 
   it("runs a Compose application with volumes, a limit and names, and leaves ufw usable", async () => {
