@@ -10,13 +10,18 @@ import type { Connection } from "./connection.js";
 import { readOutcome } from "./images.js";
 
 /** Returns the advice for a failed update. A machine never retries a release that it has rolled back. */
-export function failedUpdateHint({ machines }: Pick<UpdateStatus, "machines">): string {
+export function failedUpdateHint({
+  update,
+  machines,
+}: Pick<UpdateStatus, "update" | "machines">): string {
+  // A machine that is still restarting, or is down, does not have the state `failed`.
+  const isCause = /^\S+: rolled back: /.test(update?.reason ?? "");
   const isFinal = machines.some(
     // Earlier releases say it only in the reason.
     ({ state, reason, isRolledBack = reason?.startsWith("rolled back") }) =>
       state === "failed" && isRolledBack,
   );
-  return isFinal
+  return isCause || isFinal
     ? "run flotilla update rollback, or publish a fixed release under a new version and start that"
     : "run flotilla update rollback, or fix the cause and run flotilla update resume";
 }

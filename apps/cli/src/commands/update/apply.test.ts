@@ -5,6 +5,7 @@ import { expect, it, onTestFinished } from "vitest";
 import { contextOf } from "../../../test/context.js";
 import { releaseVersion } from "../../distribution/source.js";
 import { apply } from "./apply.js";
+import { policyOf } from "./policy-options.js";
 
 const POLICY = {
   ...{ channel: "stable", canaries: "1", atOnce: "1" },
@@ -12,14 +13,14 @@ const POLICY = {
 };
 
 /** Runs `update apply` on machines given as `[state, version]`. Without a version, one has the release. */
-async function applied(machines: string[][], { wasApplied = true } = {}) {
+async function applied(machines: string[][], { wasApplied = true, running = undefined } = {}) {
   const directory = mkdtempSync(join(tmpdir(), "flotilla-apply-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const source = { archive: [join(directory, "flotilla-1.0.0-linux-x64.tar.gz")], nodeMirror: "" };
   writeFileSync(source.archive[0], "program");
   const version = await releaseVersion(source);
   const statusOf = (phase: string) => ({
-    ...(wasApplied && { update: { version, phase, reason: "", startedAt: 1 } }),
+    ...(wasApplied && { update: { version, phase, reason: "", startedAt: 1, policy: running } }),
     machines: machines.map(([state, own = version], i) => ({
       id: `n${i + 1}`,
       name: `n${i + 1}`,
@@ -28,9 +29,13 @@ async function applied(machines: string[][], { wasApplied = true } = {}) {
     })),
     releases: wasApplied ? [{ version, architecture: "amd64" }] : [],
   });
+  const phases = running ? ["running"] : [];
   const { context, printed } = contextOf({
     machines: async () => [{ architecture: "amd64" }],
-    updates: { status: async () => statusOf("done"), start: async () => statusOf("running") },
+    updates: {
+      status: async () => statusOf(phases.shift() ?? "done"),
+      start: async () => statusOf("running"),
+    },
   });
   await apply(context, { ...POLICY, ...source, allowDowngrade: false, block: true }, {});
   return printed.join("\n").replaceAll(version, "VERSION");
@@ -53,4 +58,14 @@ n3 is not selected, and has 0.8.0.
 The other machines are up to date: they run VERSION.`,
   );
   expect(await applied([["done"], ["skipped", "0.9.0"]])).toMatch(/n2: skipped.*VERSION: done$/s);
+});
+
+it("warns that an update in progress keeps its own options", async () => {
+  const running = policyOf(POLICY);
+  expect(await applied([["waiting", "0.9.0"]], { running })).not.toContain("warning");
+  expect(
+    await applied([["waiting", "0.9.0"]], {
+      running: { ...running, windows: ["Sat 22:00-04:00"] },
+    }),
+  ).toMatch(/^warning: .* already running with other options.*flotilla update pause/s);
 });

@@ -2,6 +2,7 @@ import { createReadStream } from "node:fs";
 import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import type { UpdateStatus } from "@flotilla/client";
 import { writeRelease } from "@flotilla/update";
 import type { Context } from "../../context.js";
@@ -51,6 +52,12 @@ export async function apply(
   }
   const { update } = before;
   const isRunning = update?.phase === "running" && update.version === version && !update.isRollback;
+  if (isRunning && !isDeepStrictEqual(update.policy, policy)) {
+    context.warn(
+      `warning: the update to ${version} is already running with other options, which it keeps\n` +
+        "  hint: to change them, run flotilla update pause, and repeat this command",
+    );
+  }
   const status = isRunning
     ? before
     : await api.updates.start({ ...policy, version, allowDowngrade: options.allowDowngrade });

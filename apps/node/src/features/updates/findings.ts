@@ -11,7 +11,7 @@ export function updateFindings(view: ClusterView): Finding[] {
   };
   const name = `the ${update?.isRollback ? "rollback of" : "update to"} ${update?.version}`;
   if (update?.phase === "failed") {
-    const hint = failedUpdateHint({ machines });
+    const hint = failedUpdateHint({ update, machines });
     warn("update-failed", "cluster", `${name} has stopped: ${update.reason}`, hint);
   } else if (update?.phase === "paused") {
     warn("update-paused", "cluster", `${name} is paused`, "run flotilla update resume");
