@@ -20,7 +20,7 @@ function stoppedMachine() {
   /** Runs a command that sees none of this host's logs, services, cgroups and runtime files. */
   const isolated = (...command: string[]) => {
     const script = `mount --bind "$0" /var/log
-      for path in /run /dev/shm /sys/fs/cgroup /var/cache /etc/systemd; do
+      for path in /run /dev/shm /sys/fs/cgroup /var/cache /var/lib /etc/systemd; do
         [ ! -d $path ] || mount -t tmpfs tmpfs $path
       done
       exec "$@"`;
@@ -30,7 +30,8 @@ function stoppedMachine() {
   const flotillad = [process.execPath, join(REPOSITORY, "bin/flotillad")];
   const uninstall = (...flags: string[]) =>
     isolated(...flotillad, "uninstall", `--data-dir=${data}`, ...flags);
-  return { isolated, uninstall, left: () => [data, accessLog].filter((path) => existsSync(path)) };
+  const left = () => [data, accessLog].filter((path) => existsSync(path));
+  return { root, data, flotillad, isolated, uninstall, left };
 }
 
 describe.runIf(canCreateNetworks())("uninstall", { timeout: 120_000 }, () => {
@@ -48,5 +49,26 @@ describe.runIf(canCreateNetworks())("uninstall", { timeout: 120_000 }, () => {
     const { uninstall, left } = stoppedMachine();
     expect(await uninstall("--delete-data")).toMatchObject({ code: 0, stderr: "" });
     expect(left()).toEqual([]);
+  });
+
+  it("names the machine by its ID, because a replacement may have its name", async () => {
+    const { data, uninstall } = stoppedMachine();
+    const setup = { command: "join", options: { name: "server3" } };
+    writeFileSync(join(data, "setup.json"), JSON.stringify(setup));
+    expect((await uninstall()).stdout).toContain(`run: flotilla machine remove ${ID}\n`);
+  });
+
+  it("fails with the right command if the machine has another data directory", async () => {
+    const { root, data, flotillad, isolated, left } = stoppedMachine();
+    const units = join(root, "etc/systemd/system");
+    mkdirSync(units, { recursive: true });
+    writeFileSync(
+      join(units, "flotillad-01234567.service"),
+      `ConditionPathExists=${data}/setup.json\n`,
+    );
+    const { code, stderr } = await isolated(...flotillad, "uninstall", `--system-root=${root}`);
+    expect(stderr).toContain(`flotillad uninstall --data-dir '${data}'`);
+    expect(code).toBe(2);
+    expect(left()).toHaveLength(2);
   });
 });

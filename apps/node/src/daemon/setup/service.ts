@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { existsSync, mkdirSync, realpathSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, realpathSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { messageOf } from "@flotilla/internal";
@@ -50,6 +50,18 @@ LimitNOFILE=65536
 [Install]
 WantedBy=multi-user.target
 `;
+}
+
+/** Returns the data directories of the machines that have a service below `root`. */
+export function serviceDirectories(root: string): string[] {
+  const units = join(root, "etc/systemd/system");
+  return (existsSync(units) ? readdirSync(units) : [])
+    .filter((name) => /^flotillad.*\.service$/.test(name))
+    .flatMap((name) => {
+      const text = readIfPresent(join(units, name)) ?? "";
+      const [, setupFile] = /^ConditionPathExists=(.*\/setup\.json)$/m.exec(text) ?? [];
+      return setupFile === undefined ? [] : dirname(setupFile.replaceAll("%%", "%"));
+    });
 }
 
 /** Quotes a word as systemd.syntax(7) describes, and escapes specifiers. */

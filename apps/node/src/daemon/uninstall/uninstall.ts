@@ -14,7 +14,7 @@ import type { Environment, HostCommand, Invocation } from "../arguments.js";
 import { LocalContext } from "../setup/local-context.js";
 import { say } from "../setup/report.js";
 import { readSavedSetup } from "../setup/saved-setup.js";
-import { Service } from "../setup/service.js";
+import { Service, serviceDirectories } from "../setup/service.js";
 import { checkDeletable, deleteData, unmountPool } from "./data.js";
 import { removePrograms } from "./programs.js";
 
@@ -45,7 +45,10 @@ export async function uninstall(
     throw new NodeError("bad-option", `--data-dir: ${given} is not a machine's data directory`, {
       hint: "give the directory that flotillad init or join has used",
     });
-  } else await removeService(command, given, "", environment);
+  } else {
+    refuseOtherMachines(command, given);
+    await removeService(command, given, "", environment);
+  }
   const line = await removePrograms(installation, command.systemRoot, environment);
   if (line !== undefined) say(line);
   if (command.systemRoot === "/") await rm(SET_UP_LOCK, { force: true }).catch(() => undefined);
@@ -57,6 +60,18 @@ export async function uninstall(
     say(
       'Kept the ports that were opened in ufw; "ufw status numbered" marks them with "flotilla".',
     );
+}
+
+/** Throws if the default data directory has no machine, but this host has one elsewhere. */
+function refuseOtherMachines({ systemRoot }: UninstallCommand, given: string): void {
+  const directories = serviceDirectories(systemRoot);
+  if (directories.includes(resolve(given))) return;
+  const others = directories.filter((path) => existsSync(join(path, "machine-id")));
+  if (others.length === 0) return;
+  const commands = others.map((path) => `flotillad uninstall --data-dir ${shellWord(path)}`);
+  throw new NodeError("bad-option", `cannot uninstall: there is no machine in ${given}`, {
+    hint: `run ${commands.join(" or ")}`,
+  });
 }
 
 async function removeMachine(
@@ -98,8 +113,9 @@ async function removeMachine(
     const paths = [path, ...logs].map(shellWord).join(" ");
     say(`To delete the data later, with all volumes, run: rm -rf --one-file-system ${paths}`);
   }
+  // A machine that has replaced this one may have the same name.
   if (name !== undefined)
-    say(`If the cluster still lists it, run: flotilla machine remove ${name}`);
+    say(`If the cluster still lists this machine, run: flotilla machine remove ${id}`);
 }
 
 async function removeService(
