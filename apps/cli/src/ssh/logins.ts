@@ -13,6 +13,10 @@ export interface Login extends Pick<SshOptions, "username" | "tunnel"> {
   readonly dataDirectory?: string;
   /** False if the set-up has never found ufw in use there. */
   readonly hasUfw?: boolean;
+  /** The addresses that the machine has given up. Others may still have ufw rules for them. */
+  readonly formerIps?: readonly string[];
+  /** The login stays, so that a repeated `machine remove` can delete the machine's rules. */
+  readonly isRemoved?: boolean;
 }
 
 /** Whether a machine's server may have ufw rules of the set-up. Earlier releases have not saved that. */
@@ -44,6 +48,7 @@ export function otherGates(
   const own = logins.findLast(({ address }) => address === tunnel);
   return logins
     .filter(({ address, cluster }) => address !== tunnel && cluster && cluster === own?.cluster)
+    .filter(({ isRemoved }) => !isRemoved)
     .slice(0, 3)
     .map(({ address, username }) => ({ ...(username && { username }), ...given, tunnel: address }));
 }

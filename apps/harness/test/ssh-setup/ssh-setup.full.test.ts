@@ -186,6 +186,10 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 * PATIENCE }, () =>
       await succeeds(init(`--public-ip=${ip}`));
       expect(await json("machine", "ls")).toMatchObject([{ name: "m1", ip }]);
     }
+    const daemon = () => m1.sh("systemctl show --property=MainPID flotillad");
+    const before = await daemon();
+    await fails(init("--public-ip=10.0.2.15", "--name=other"), /cannot change --name/);
+    expect(await daemon()).toBe(before);
     expect(await json("context", "ls")).toEqual([
       expect.not.objectContaining({ tunnel: expect.any(String) }),
     ]);
@@ -369,5 +373,10 @@ describe.runIf(canRun)("set-up over SSH", { timeout: 600_000 * PATIENCE }, () =>
     await succeeds(laptop.flotilla("machine", "remove", "--force", "m2"));
     expect(await sources()).toEqual([ip1, ip1]);
     expect(await m3.sh("ufw status")).toContain("80,443/tcp");
+  });
+
+  it("keeps the context working if the machine of its tunnel is removed", async () => {
+    await succeeds(laptop.flotilla("machine", "remove", "--force", "m1"));
+    expect(await json("machine", "ls")).toMatchObject([{ name: "m3" }]);
   });
 });

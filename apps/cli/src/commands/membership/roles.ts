@@ -11,6 +11,7 @@ import { type Columns, rowsText } from "../../output/rows.js";
 import { mayHaveRules, readLogins } from "../../ssh/logins.js";
 import { poll } from "../../units/wait.js";
 import { blocking, type GivenWaitOptions, waitOptions } from "../wait-options.js";
+import { type Removal, updateContexts } from "./removed-contexts.js";
 import { forgetMachines, listUnenrolled } from "./unenrolled.js";
 
 const ID_PREFIX_MIN = 3;
@@ -162,20 +163,23 @@ async function change(
     });
     await outcomes.add({ id, name, result: goal }, `Machine ${name} is ${what}${note}\n`);
   }
-  if (goal === "removed") await undoFirewalls(context, targets, members, options);
+  if (goal === "removed") {
+    const remaining = members.filter(
+      ({ id, state }) => state !== "removed" && !targets.some((each) => each.id === id),
+    );
+    const removal = { removed: targets, remaining };
+    updateContexts(context, options.environment, removal);
+    await undoFirewalls(context, removal, options);
+  }
   if (options.block) advise(context, members, goal === "removed" ? targets : []);
 }
 
 async function undoFirewalls(
   context: Context,
-  removed: readonly MemberInfo[],
-  members: readonly MemberInfo[],
+  { removed, remaining }: Removal,
   { block, environment, ssh }: ChangeOptions,
 ): Promise<void> {
   const logins = readLogins(environment);
-  const remaining = members.filter(
-    ({ id, state }) => state !== "removed" && !removed.some((each) => each.id === id),
-  );
   if (![...removed, ...remaining].some(({ id }) => mayHaveRules(logins[id]))) return;
   if (!block) {
     // A manager needs its ports until it has left the store.

@@ -15,7 +15,7 @@ import { readLogins, saveLogin } from "../../../ssh/logins.js";
 import { closedWarning, limitWarning, ufwWarning, webServerWarning } from "./obstacles.js";
 import {
   daemonSettings,
-  type Member,
+  type ExistingCluster,
   makePlans,
   type Plan,
   type SetupOptions,
@@ -71,7 +71,7 @@ export async function init(
 ): Promise<void> {
   const run = startRun(options, command, environment);
   const { output, ssh } = run;
-  const [plan, ...rest] = await prepare(run, labels, []);
+  const [plan, ...rest] = await prepare(run, labels, undefined);
   if (plan === undefined) return;
   await install(run, plan);
 
@@ -115,7 +115,7 @@ export async function add(
   daemonSettings(options, new Set(labels).size);
   // This fails early without a cluster or the role admin.
   await api.membership.joinTokens();
-  const plans = await prepare(run, labels, await membersOf(run, api));
+  const plans = await prepare(run, labels, await clusterOf(run, api));
   if (plans.length === 0) return;
   await using outcomes = output.outcomes<SetUpMachine>();
   for (const plan of plans) {
@@ -124,32 +124,35 @@ export async function add(
   }
 }
 
-async function membersOf({ environment, ssh }: Run, api: Client): Promise<Member[]> {
+async function clusterOf({ environment, ssh }: Run, api: Client): Promise<ExistingCluster> {
   const logins = readLogins(environment);
-  return (await api.membership.members())
+  const [{ clusterId }, all] = await Promise.all([api.cluster(), api.membership.members()]);
+  const removed = all.filter(({ state }) => state === "removed");
+  const members = all
     .filter(({ state }) => state !== "removed")
     .sort((a, b) => Number(b.role === "manager") - Number(a.role === "manager"))
     .map(({ id, ip }) => {
       const login = logins[id];
       return { ip, server: login && Server.ofLogin(login, ssh, warn) };
     });
+  return { id: clusterId, members, removed: new Map(removed.map(({ id, name }) => [id, name])) };
 }
 
 /** Prints the plans, and opens the ports if that is wanted. A dry run returns no plans. */
 async function prepare(
   { options, environment, output, ssh }: Run,
   labels: readonly string[],
-  members: readonly Member[],
+  cluster: ExistingCluster | undefined,
 ): Promise<Plan[]> {
   const { dryRun, openPorts = false } = options;
   const servers = [...new Set(labels)].map((label) => new Server(label, ssh, warn));
-  const { plans, others } = await makePlans(servers, members, options);
+  const { plans, others } = await makePlans(servers, cluster, options);
   const shown = plans.map((plan, i) => ({
     server: plan.server.label,
     system: `${plan.facts.system}, ${plan.facts.architecture}`,
     steps: stepsOf(
       plan,
-      i + members.length === 0 ? "create a cluster" : "join the cluster",
+      i === 0 && cluster === undefined ? "create a cluster" : "join the cluster",
       openPorts,
     ),
   }));
@@ -170,6 +173,7 @@ async function prepare(
   // The user may run the commands of a dry run too.
   for (const { server } of firewalls) noteUfw(environment, server);
   if (dryRun) return [];
+  for (const plan of plans) noteFormerAddress(environment, plan);
   for (const { server, commands } of openPorts ? firewalls : []) {
     await server.run("open the ports", commands.join("\n"));
   }
@@ -184,6 +188,18 @@ function noteUfw(environment: Environment, { address }: Server): void {
     if (login.address !== address || login.hasUfw !== false) continue;
     saveLogin(environment, id, { ...login, hasUfw: true });
   }
+}
+
+/**
+ * Makes `machine remove` delete the rules for a machine's former address too. They must stay until
+ * then, because a server that keeps that address may still send from it.
+ */
+function noteFormerAddress(environment: Environment, { server, facts, moves }: Plan): void {
+  const { machineId, ip } = facts;
+  if (!moves || machineId === undefined || ip === undefined) return;
+  const login = readLogins(environment)[machineId] ?? server.login;
+  const formerIps = [...new Set([...(login.formerIps ?? []), ip])];
+  saveLogin(environment, machineId, { ...login, formerIps });
 }
 
 async function install(run: Run, { server, facts, source }: Plan): Promise<void> {
@@ -255,7 +271,9 @@ async function finish(
   }
   const before = readLogins(environment)[id];
   const hasUfw = plan.facts.ufw !== undefined || (before !== undefined && before.hasUfw !== false);
-  saveLogin(environment, id, { ...login, cluster, dataDirectory: plan.dataDirectory, hasUfw });
+  const { dataDirectory } = plan;
+  const former = before?.formerIps && { formerIps: before.formerIps };
+  saveLogin(environment, id, { ...login, ...former, cluster, dataDirectory, hasUfw });
   // The warning about ufw has said more.
   const isExplained = !options.openPorts && plan.commands.some((one) => !one.includes(" from "));
   if (!isExplained) for (const line of await closedWarning(plan)) warn(line);

@@ -13,19 +13,21 @@ const ruleFor = (n: number) =>
   `ufw allow from 10.0.0.${n} to any port 49153 proto tcp comment 'flotilla'\n`;
 
 /** Removes m3 of three machines. Returns the deleted rules as `SERVER SOURCE`, and the output. */
-async function removeM3({ flags = [], down = [], hasUfw = true, more = [] } = {}) {
+async function removeM3({ flags = [], down = [], hasUfw = true, more = [], formerIps = [] } = {}) {
   const environment = { XDG_CONFIG_HOME: mkdtempSync(join(tmpdir(), "flotilla-ports-")) };
   const members = [1, 2, 3].map((n) => ({
     ...{ id: `id${n}`, name: `m${n}`, ip: `10.0.0.${n}` },
     ...{ role: "worker", state: n === 3 ? "removed" : "up" },
   }));
   for (const { id, name } of members) saveLogin(environment, id, { address: name, hasUfw });
+  saveLogin(environment, "id3", { address: "m3", hasUfw, formerIps });
   const deleted: string[] = [];
   const run = vi.spyOn(Server.prototype, "run").mockImplementation(async function (_, script) {
     if (down.includes(this.label)) throw new CliError(`cannot connect to ${this.label}`);
     const sources = script.match(/(?<=^ufw delete .* from )\S+/gm) ?? [];
     deleted.push(...sources.map((source) => `${this.label} ${source}`));
-    return [1, 2, 3].flatMap((n) => (`m${n}` === this.label ? [] : ruleFor(n))).join("");
+    const rules = [1, 2, 3].flatMap((n) => (`m${n}` === this.label ? [] : ruleFor(n)));
+    return [...rules, ...(this.label === "m1" ? [ruleFor(9)] : [])].join("");
   });
   onTestFinished(() => {
     run.mockRestore();
@@ -36,7 +38,7 @@ async function removeM3({ flags = [], down = [], hasUfw = true, more = [] } = {}
     membership: { members: async () => [...members, ...more], remove: async () => {} },
   });
   const machine = new Command();
-  addRoles(machine, () => context, environment);
+  addRoles(machine, () => ({ ...context, files: {} }), environment);
   await machine.parseAsync(["remove", ...flags, "m3"], { from: "user" });
   return { deleted, logins: run.mock.calls.length, text: printed.join("\n") };
 }
@@ -44,6 +46,11 @@ async function removeM3({ flags = [], down = [], hasUfw = true, more = [] } = {}
 it("deletes all rules on the removed machine, and those for it on the others", async () => {
   const { deleted } = await removeM3();
   expect(deleted).toEqual(["m3 10.0.0.1", "m3 10.0.0.2", "m1 10.0.0.3", "m2 10.0.0.3"]);
+});
+
+it("deletes the rules for its former addresses, unless another machine has them now", async () => {
+  const { deleted } = await removeM3({ formerIps: ["10.0.0.9", "10.0.0.2"] });
+  expect(deleted.filter((rule) => rule.startsWith("m1"))).toEqual(["m1 10.0.0.3", "m1 10.0.0.9"]);
 });
 
 it("warns of machines that are down, or that it cannot log in to", async () => {

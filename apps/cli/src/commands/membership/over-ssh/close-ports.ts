@@ -4,18 +4,16 @@ import type { SshOptions } from "@flotilla/client/ssh";
 import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
 import { type Login, mayHaveRules } from "../../../ssh/logins.js";
-import { DATA_DIRECTORY } from "./plan.js";
+import type { Removal } from "../removed-contexts.js";
+import { DATA_DIRECTORY } from "./existing-machine.js";
 import { quote, Server } from "./server.js";
 import { undoCommands } from "./ufw.js";
 
 /** The most logins in progress at a time. */
 const LOGINS_MAX = 8;
 
-/** The machines of one `machine remove`, and this computer's ways to reach them. */
-export interface Removal {
-  readonly removed: readonly MemberInfo[];
-  /** The machines that stay in the cluster. */
-  readonly remaining: readonly MemberInfo[];
+/** A removal, and this computer's ways to reach its machines. */
+export interface ReachableRemoval extends Removal {
   readonly logins: Readonly<Record<string, Login>>;
   readonly ssh: SshOptions;
 }
@@ -23,13 +21,15 @@ export interface Removal {
 /** Closes the ports on each server that this computer has set up. A failure is only a warning. */
 export async function closePorts(
   { output, warn }: Pick<Context, "output" | "warn">,
-  { removed, remaining, logins, ssh }: Removal,
+  { removed, remaining, logins, ssh }: ReachableRemoval,
 ): Promise<void> {
   // A new machine may have taken a removed one's address, and needs the same rules.
+  const addressesOf = ({ id, ip }: MemberInfo): string[] => [ip, ...(logins[id]?.formerIps ?? [])];
+  const inUse = new Set(remaining.flatMap(addressesOf));
   const gone = removed.filter(({ ip }) => !remaining.some((other) => other.ip === ip));
-  if (gone.length === 0) return;
-  const peers = gone.map(({ ip }) => ip);
-  const again = `flotilla machine remove ${gone.map(({ id }) => id).join(" ")}`;
+  const peers = removed.flatMap(addressesOf).filter((ip) => !inUse.has(ip));
+  if (gone.length + peers.length === 0) return;
+  const again = `flotilla machine remove ${removed.map(({ id }) => id).join(" ")}`;
   let hasDeleted = false;
 
   async function close(machine: MemberInfo): Promise<void> {

@@ -18,10 +18,16 @@ export interface ServerFacts {
   readonly packages: readonly string[];
   /** The version of Flotilla, if it is installed. */
   readonly installed: string | undefined;
+  /** The data directory that the next four facts are from. */
+  readonly dataDirectory: string;
+  readonly machineId: string | undefined;
+  readonly clusterId: string | undefined;
   /** The CA certificate of its cluster, if it has been set up. */
   readonly ca: string | undefined;
   /** The address that it advertises, if it has been set up. */
   readonly ip: string | undefined;
+  /** The data directories of all machines that have a service there. */
+  readonly serviceDirectories: readonly string[];
   readonly network: ServerNetwork;
   readonly ufw: Ufw | undefined;
   /** The ports of ingress on which some program listens. */
@@ -40,8 +46,14 @@ if [ -d /run/systemd/system ]; then echo systemd=yes; fi
 if has flotillad; then echo "installed=$(flotillad --data-dir "$data" --version 2>/dev/null)"; fi
 if [ -e "$data/setup.json" ]; then
   echo "ca=$(base64 -w0 "$data/pki/ca.crt")"
-  echo "ip=$(sed -n 's/.*"public-ip": *"\\([^"]*\\)".*/\\1/p' "$data/setup.json")"
+  saved() { sed -n 's/.*"'"$1"'": *"\\([^"]*\\)".*/\\1/p' "$data/setup.json"; }
+  echo "ip=$(saved public-ip)"
+  echo "cluster=$(saved cluster-id)"
+  echo "machine=$(cat "$data/machine-id")"
 fi
+cat /etc/systemd/system/flotillad*.service 2>/dev/null |
+  sed -n 's/%%/%/g; s|^ConditionPathExists=\\(.*\\)/setup.json$|\\1|p' |
+  while read -r path; do [ ! -e "$path/setup.json" ] || printf 'service=%s\\n' "$path"; done
 listens() { grep -qsE "^ *[0-9]+: [0-9A-F]+:$1 [0-9A-F:]+ 0A " /proc/net/tcp /proc/net/tcp6; }
 echo "web=$(! listens 0050 || echo 80) $(! listens 01BB || echo 443)"
 ${NETWORK_SCRIPT}
@@ -71,8 +83,12 @@ export async function inspect(server: Server, dataDirectory: string): Promise<Se
     architecture: ARCHITECTURES[fact("cpu")] ?? fact("cpu"),
     packages: fact("manager") ? [...words("required"), ...words("optional")] : [],
     installed: fact("installed") || undefined,
+    dataDirectory,
+    machineId: fact("machine") || undefined,
+    clusterId: fact("cluster") || undefined,
     ca: Buffer.from(fact("ca"), "base64").toString() || undefined,
     ip: fact("ip") || undefined,
+    serviceDirectories: output.match(/(?<=^service=).*$/gm)?.map(printable) ?? [],
     network: parseNetwork(words),
     ufw: parseUfw(words),
     webPorts: words("web"),

@@ -2,16 +2,6 @@ import { Socket } from "node:net";
 import { expect, it, vi } from "vitest";
 import { closedWarning } from "./obstacles.js";
 
-const failure = vi.hoisted(() => ({ error: undefined }));
-vi.mock("node:net", async (original) => ({
-  ...(await original()),
-  connect() {
-    const socket = new Socket();
-    setImmediate(() => socket.emit("error", failure.error));
-    return socket;
-  },
-}));
-
 const errorOf = (code: string) => Object.assign(new Error(code), { code });
 
 // ssh-setup.full.test.ts has a real reject rule.
@@ -21,7 +11,11 @@ it.each([
   [["EHOSTUNREACH"], 1],
   [["ENETUNREACH", "EACCES"], 1],
 ])("takes only a refusal for an open port: %j", async (codes, count) => {
-  failure.error = codes.length > 1 ? new AggregateError(codes.map(errorOf)) : errorOf(codes[0]);
+  const error = codes.length > 1 ? new AggregateError(codes.map(errorOf)) : errorOf(codes[0]);
+  vi.spyOn(Socket.prototype, "connect").mockImplementation(function () {
+    setImmediate(() => this.emit("error", error));
+    return this;
+  });
   const plan = { server: { label: "web", directHost: "127.0.0.1" }, servesIngress: true };
   expect(await closedWarning(plan)).toHaveLength(count);
 });

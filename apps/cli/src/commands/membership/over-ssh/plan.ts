@@ -1,15 +1,19 @@
 // Decides what the set-up does on each server, before it changes any.
+import { isIP } from "node:net";
 import type { JoinRole } from "@flotilla/client";
 import { chooseSource, type Source, type SourceOptions } from "../../../distribution/source.js";
 import { CliError } from "../../../errors.js";
 import { addressNear, reachedAddress, sharedNetworks } from "./addresses.js";
+import {
+  checkMembership,
+  DATA_DIRECTORY,
+  inspectMachine,
+  type TargetCluster,
+} from "./existing-machine.js";
 import { inspect, type ServerFacts } from "./inspect.js";
 import type { Server } from "./server.js";
 import { canConnect, type Enrolment } from "./steps.js";
 import { clusterOpenings, ufwCommands, WEB } from "./ufw.js";
-
-/** The default of flotillad's `--data-dir`. */
-export const DATA_DIRECTORY = "/var/lib/flotilla";
 
 /** The options of `machine init` and `machine add`. */
 export interface SetupOptions extends SourceOptions {
@@ -25,6 +29,11 @@ export interface SetupOptions extends SourceOptions {
 export interface Member {
   readonly ip: string;
   readonly server: Server | undefined;
+}
+
+/** The cluster that `machine add` adds to. The first of its `members` is a manager. */
+export interface ExistingCluster extends TargetCluster {
+  readonly members: readonly Member[];
 }
 
 /** The ufw commands that a server needs. */
@@ -68,25 +77,40 @@ export function daemonSettings(
   const settings = [...set];
   if (name !== undefined) settings.push(`name=${name}`);
   if (publicIp !== undefined) settings.push(`public-ip=${publicIp}`);
+  const ip = settingOf(settings, "public-ip");
+  if (ip !== undefined && isIP(ip) === 0) {
+    throw new CliError(`--public-ip: "${ip}" is not an IP address`, { exitCode: 2 });
+  }
   const single = settings.find((setting) => /^(name|public-ip)=/.test(setting));
   if (count === 1 || single === undefined) return settings;
   const hint = "set the servers up one at a time";
   throw new CliError(`--${single} cannot apply to several servers`, { hint, exitCode: 2 });
 }
 
-/** Inspects the servers. `members` is empty for a new cluster, and its first entry is a manager. */
+function settingOf(settings: readonly string[], name: string): string | undefined {
+  return settings.findLast((each) => each.startsWith(`${name}=`))?.slice(name.length + 1);
+}
+
+/** Inspects the servers. Without `cluster`, the first one creates it, or has done so before. */
 export async function makePlans(
   servers: readonly Server[],
-  members: readonly Member[],
+  cluster: ExistingCluster | undefined,
   options: SetupOptions,
 ): Promise<{ readonly plans: Plan[]; readonly others: Firewall[] }> {
   const settings = daemonSettings(options, servers.length);
-  const setting = (name: string): string | undefined =>
-    settings.findLast((each) => each.startsWith(`${name}=`))?.slice(name.length + 1);
-  const dataDirectory = setting("data-dir") ?? DATA_DIRECTORY;
+  const setting = (name: string): string | undefined => settingOf(settings, name);
+  const members = cluster?.members ?? [];
+  const selection = {
+    dataDirectory: setting("data-dir"),
+    isDistinct: (setting("name") ?? setting("public-ip")) !== undefined,
+  };
   const inspected: Inspected[] = [];
-  for (const server of servers)
-    inspected.push({ server, facts: await inspect(server, dataDirectory) });
+  for (const server of servers) {
+    const facts = await inspectMachine(server, selection);
+    inspected.push({ server, facts });
+    const founder = inspected[0]!.facts;
+    checkMembership(server, facts, cluster ?? { id: founder.clusterId, removed: new Map() });
+  }
 
   const given = setting("public-ip");
   const addresses =
@@ -101,9 +125,15 @@ export async function makePlans(
     const address = addresses[i]!;
     const { ip } = address;
     const isChosen = ip !== undefined && given === undefined && facts.ip === undefined;
+    const { dataDirectory } = facts;
+    const isFound = dataDirectory !== (selection.dataDirectory ?? DATA_DIRECTORY);
+    const detected = [
+      ...(isChosen ? [`public-ip=${ip}`] : []),
+      ...(isFound ? [`data-dir=${dataDirectory}`] : []),
+    ];
     return {
       ...{ server, facts, address, dataDirectory, servesIngress },
-      flags: [...settings, ...(isChosen ? [`public-ip=${ip}`] : [])].map((each) => `--${each}`),
+      flags: [...settings, ...detected].map((each) => `--${each}`),
       moves: facts.ip !== undefined && given !== undefined && given !== facts.ip,
       source: facts.installed ? undefined : chooseSource(facts.architecture, options),
       commands: ufwCommands(facts.ufw, ip, [...needs(ip, all), ...(servesIngress ? [WEB] : [])]),
@@ -117,7 +147,7 @@ export async function makePlans(
   for (const { ip, server } of mayHaveUfw ? members : []) {
     if (server === undefined || inspected.some(({ facts }) => facts.ip === ip)) continue;
     // A member that is down stops no set-up. The port check names the others.
-    const facts = await inspect(server, dataDirectory).catch(() => undefined);
+    const facts = await inspect(server, DATA_DIRECTORY).catch(() => undefined);
     others.push({ server, commands: ufwCommands(facts?.ufw, ip, needs(ip, added)) });
   }
   return { plans, others };
@@ -166,6 +196,8 @@ export function stepsOf(plan: Plan, goal: string, opensPorts: boolean): string[]
     source ? `install ${source.description}` : `keep Flotilla ${facts.installed}`,
     ...(moves ? [`stop flotillad and its units, to give up the address ${facts.ip}`] : []),
     ...(address.ip === undefined ? [] : [`use the address ${address.ip}, ${address.reason}`]),
-    facts.ca === undefined ? goal : "keep its data, and complete its set-up",
+    facts.ca === undefined
+      ? goal
+      : `keep its data in ${facts.dataDirectory}, and complete its set-up`,
   ];
 }

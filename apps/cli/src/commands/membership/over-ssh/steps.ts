@@ -50,14 +50,23 @@ export interface Enrolment {
   readonly moves: boolean;
 }
 
-function enrolScript(command: string, { flags, dataDirectory, moves }: Enrolment): string {
-  const stop = `unit=flotillad-$(head -c 8 "$data/machine-id").service
+/** Stops the machine once its options are known to be valid, and starts it again if the script fails. */
+function stopScript(options: string): string {
+  return `flotillad --print-config ${options} >/dev/null
+unit=flotillad-$(head -c 8 "$data/machine-id").service
 [ -e "/etc/systemd/system/$unit" ] || unit=flotillad.service
-[ ! -e "/etc/systemd/system/$unit" ] || systemctl stop "$unit"`;
+if [ -e "/etc/systemd/system/$unit" ]; then
+  trap '[ $? = 0 ] || systemctl start "$unit"' EXIT
+  systemctl stop "$unit"
+fi`;
+}
+
+function enrolScript(command: string, { flags, dataDirectory, moves }: Enrolment): string {
+  const options = flags.map(quote).join(" ");
   return `${LOCK}
 data=${quote(dataDirectory)}
-${moves ? stop : ""}
-flotillad ${command} ${flags.map(quote).join(" ")} 9>&-
+${moves ? stopScript(options) : ""}
+flotillad ${command} ${options} 9>&-
 echo "machine-id=$(cat "$data/machine-id")"`;
 }
 

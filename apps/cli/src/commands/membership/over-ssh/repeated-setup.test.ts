@@ -1,0 +1,145 @@
+// `machine add` for a server that is set up already. Its scripts run in a directory, with stand-in programs.
+import { spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { Command } from "commander";
+import { expect, it, onTestFinished, vi } from "vitest";
+import { contextOf } from "../../../../test/context.js";
+import { CliError } from "../../../errors.js";
+import { readLogins } from "../../../ssh/logins.js";
+import { add, init } from "./actions.js";
+import { Server } from "./server.js";
+
+const ID = "0123456789abcdef0123456789abcdef";
+
+const FLOTILLAD = `#!/bin/sh
+case "$*" in
+  *--version*) echo 0.4.0; exit ;;
+  *--no-such*) echo "unknown option" >&2; exit 2 ;;
+  *--print-config*) exit ;;
+esac
+echo "flotillad $*" >>"$ROOT/log"
+[ ! -e "$ROOT/closed" ] || { echo "a port is closed" >&2; exit 1; }
+echo "m2 (10.0.0.2) is a worker of cluster ours."`;
+
+/** A server whose machine m2 has the address 10.0.0.2. `changes` lists the commands that affect it. */
+function serverWith({ cluster = "ours", state = "up", data = "/var/lib/flotilla" } = {}) {
+  const root = mkdtempSync(join(tmpdir(), "flotilla-repeat-"));
+  const write = (path: string, text: string) => {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), `${text}\n`, { mode: 0o755 });
+  };
+  const addMachine = (directory: string, id: string) => {
+    const options = { "cluster-id": cluster, "public-ip": "10.0.0.2" };
+    write(`${directory}/setup.json`, JSON.stringify({ options }, null, 2));
+    write(`${directory}/pki/ca.crt`, "CA");
+    write(`${directory}/machine-id`, id);
+    const service = directory.startsWith("/var") ? "flotillad" : `flotillad-${id.slice(0, 8)}`;
+    const condition = `ConditionPathExists=${root}${directory.replaceAll("%", "%%")}/setup.json`;
+    write(`/etc/systemd/system/${service}.service`, condition);
+  };
+  addMachine(data, ID);
+  write("/run/systemd/system/booted", "");
+  write("/log", "");
+  write("/bin/flotillad", FLOTILLAD);
+  write("/bin/systemctl", '#!/bin/sh\necho "systemctl $*" >>"$ROOT/log"');
+  write("/bin/ufw", "#!/bin/sh");
+  const run = vi.spyOn(Server.prototype, "run").mockImplementation(async (task, script) => {
+    if (task.startsWith("install")) return "";
+    const moved = script.replaceAll(/\/(run|etc\/systemd|var\/lib|srv)\//g, `${root}$&`);
+    const env = { ROOT: root, PATH: `${root}/bin:${process.env["PATH"]}` };
+    const result = spawnSync("sh", ["-ec", moved], { env, encoding: "utf8" });
+    if (result.status !== 0) throw new CliError(`cannot ${task}: ${result.stderr}`);
+    return result.stdout.replaceAll(root, "");
+  });
+  onTestFinished(() => {
+    run.mockRestore();
+    rmSync(root, { recursive: true });
+  });
+  const member = { id: ID, name: "m2", ip: "10.0.0.2", role: "worker", state };
+  const { context } = contextOf({
+    cluster: async () => ({ clusterId: "ours" }),
+    membership: {
+      members: async () => (cluster === "ours" ? [member] : []),
+      joinTokens: async () => [],
+      createJoinToken: async () => ({ id: "1", token: "token" }),
+      revokeJoinToken: async () => {},
+    },
+  });
+  const environment = { XDG_CONFIG_HOME: root };
+  const optionsOf = ({ set = [], ...rest }) => ({ ...rest, set: ["ingress=false", ...set] });
+  return {
+    write,
+    addMachine,
+    environment,
+    add: (options = {}) =>
+      add(["m2"], optionsOf(options), new Command(), { ...context, files: {} }, environment),
+    changes: () =>
+      readFileSync(join(root, "log"), "utf8").replaceAll(root, "").split("\n").filter(Boolean),
+  };
+}
+
+it.each([
+  ["a mistyped address", {}, { publicIp: "10.0.0.444" }, /is not an IP address/],
+  ["an option that flotillad refuses", {}, { set: ["no-such=1"] }, /unknown option/],
+  ["a machine of another cluster", { cluster: "theirs" }, {}, /belongs to another cluster/],
+  ["a removed machine", { state: "removed" }, {}, /m2 was removed/],
+])("stops nothing for a new address with %s", async (_, machine, options, message) => {
+  const server = serverWith(machine);
+  const error = await server.add({ publicIp: "10.0.0.9", ...options }).catch((error) => error);
+  expect(server.changes()).toEqual([]);
+  expect(error.message).toMatch(message);
+});
+
+it("starts flotillad again if the change of its address fails", async () => {
+  const server = serverWith();
+  server.write("/closed", "");
+  await expect(server.add({ publicIp: "10.0.0.9" })).rejects.toThrow("a port is closed");
+  expect(server.changes()).toEqual([
+    "systemctl stop flotillad.service",
+    expect.stringMatching(/^flotillad join/),
+    "systemctl start flotillad.service",
+  ]);
+});
+
+it("remembers a former address, for which other machines may have ufw rules", async () => {
+  const server = serverWith();
+  await server.add({ publicIp: "10.0.0.9" });
+  await server.add();
+  expect(readLogins(server.environment)[ID].formerIps).toEqual(["10.0.0.2"]);
+});
+
+it("creates no cluster with a server that belongs to another", async () => {
+  const { environment } = serverWith();
+  const setUp = vi.mocked(Server.prototype.run).getMockImplementation();
+  vi.mocked(Server.prototype.run).mockImplementation(async function (task, script) {
+    return this.label === "new" ? "systemd=yes\ninstalled=0.4.0\n" : setUp(task, script);
+  });
+  await expect(init(["new", "m2"], { dryRun: true }, new Command(), environment)).rejects.toThrow(
+    "cannot set up m2: it belongs to another cluster",
+  );
+});
+
+it("finds the machine's data directory if the option is not repeated", async () => {
+  const server = serverWith({ data: "/srv/100% data" });
+  await server.add({ set: ["metadata=zone=a"] });
+  expect(server.changes()).toEqual([expect.stringContaining("--data-dir=/srv/100% data")]);
+});
+
+it("asks which of several machines is meant", async () => {
+  const server = serverWith({ data: "/srv/a" });
+  server.addMachine("/srv/b", "f".repeat(32));
+  await expect(server.add()).rejects.toThrow("it has machines in /srv/a and /srv/b");
+  expect(server.changes()).toEqual([]);
+});
+
+it("creates a second machine on a server only if it gets its own name or address", async () => {
+  const server = serverWith();
+  const set = ["data-dir=/srv/bigger"];
+  await expect(server.add({ set })).rejects.toThrow(/already has a machine in .*lib\/flotilla/);
+  expect(server.changes()).toEqual([]);
+  server.write("/srv/bigger/machine-id", "f".repeat(32));
+  await server.add({ set, name: "second" });
+  expect(server.changes()).toHaveLength(1);
+});
