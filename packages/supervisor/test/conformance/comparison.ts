@@ -13,9 +13,9 @@ import { unitsFromLog, withoutReadings } from "./systemd-log.js";
 
 if (NO_SYSTEMD) console.warn(`skipped: ${NO_SYSTEMD}`);
 
-/** The concurrency of each round. Later rounds retry the mismatches one at a time. */
-const ROUNDS = [6, 1, 1, 1, 1];
-/** On a busy machine scenarios disturb each other. More mismatches than this are a real fault. */
+/** The concurrency of each round. Later rounds retry the timed scenarios that differed, one at a time. */
+const ROUNDS = [6, 1, 1];
+/** More mismatches than this are a real fault, or the machine is too busy for the comparison. */
 const RETRIED_MAX = 25;
 
 type Outcomes = ReadonlyMap<Scenario, Outcome>;
@@ -147,10 +147,10 @@ export function comparisonTests(scenarios: readonly Scenario[]): void {
   it("runs the scenarios on both systemd and the supervisor", { timeout: 1_200_000 }, async () => {
     let left = scenarios;
     for (const concurrency of ROUNDS) {
-      for (const [scenario, difference] of wrong) {
-        retried.set(scenario, [...(retried.get(scenario) ?? []), difference]);
+      for (const scenario of left.filter((one) => wrong.has(one))) {
+        retried.set(scenario, [...(retried.get(scenario) ?? []), wrong.get(scenario)!]);
+        wrong.delete(scenario);
       }
-      wrong.clear();
       const runs = [runOnSystemd, runOnSupervisor].map((run) =>
         runIsolatingReloads(run, left, concurrency),
       );
@@ -163,7 +163,7 @@ export function comparisonTests(scenarios: readonly Scenario[]): void {
         wrong.set(scenario, difference);
         console.warn(`${scenario.title}, ${concurrency} at once: ${difference}`);
       }
-      left = [...wrong.keys()];
+      left = [...wrong.keys()].filter(({ isTimed }) => isTimed);
       if (left.length === 0 || left.length > RETRIED_MAX) break;
     }
     hasRun = true;

@@ -31,7 +31,12 @@ export interface Scenario {
   readonly until: readonly [unit: string, sub: string];
   /** Why the two differ here, where they do. */
   readonly differs: string | undefined;
+  /** The order of its events depends on a short sleep or time limit, which a stalled machine can outlast. */
+  readonly isTimed: boolean;
 }
+
+/** A sleep or a setting of less than ten seconds. */
+const SHORT_TIME = /\bsleep \d(\.\d+)?\b(?!\.)|Sec=(\d+ms|\d(\.\d+)?s?)$/m;
 
 const FOLDER = join(import.meta.dirname, "scenarios");
 
@@ -89,5 +94,6 @@ function parseScenario(fileName: string, source: string): Scenario {
   });
   const sub = lines.at(-1)?.replace(/^until /, "") ?? "";
   const differs = /^differs: (.*)$/m.exec(text)?.[1];
-  return { title: fileName, name, units, reloaded, steps, until: [first, sub], differs };
+  const isTimed = SHORT_TIME.test(text);
+  return { title: fileName, name, units, reloaded, steps, until: [first, sub], differs, isTimed };
 }
