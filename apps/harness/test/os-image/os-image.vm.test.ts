@@ -102,7 +102,8 @@ describe("the OS image", { timeout: HOUR }, () => {
       );
     const start = async (release: string) => {
       const { version } = await manager.api.updates.publish(createReadStream(release));
-      await manager.api.updates.start({ version, rejoinMs: 90_000, timeoutMs: HOUR });
+      // An emulated machine needs minutes to boot and join. The OS adds two minutes for the boot.
+      await manager.api.updates.start({ version, rejoinMs: 480_000, timeoutMs: HOUR });
     };
     const booted = () =>
       vm.sh("grep -o 'slot=.' /proc/cmdline; . /etc/os-release; echo $IMAGE_VERSION");
@@ -206,7 +207,7 @@ accelerator: ${VirtualMachine.accelerator}; load average: ${loadavg()[1].toFixed
       await expectFallback(
         () => manager.api.updates.rollback(),
         "rolling back",
-        "it did not rejoin the cluster within 210 s",
+        "it did not rejoin the cluster within 600 s",
       );
     });
 
