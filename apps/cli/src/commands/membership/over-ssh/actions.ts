@@ -146,7 +146,7 @@ async function prepare(
 ): Promise<Plan[]> {
   const { dryRun, openPorts = false } = options;
   const servers = [...new Set(labels)].map((label) => new Server(label, ssh, warn));
-  const { plans, others } = await makePlans(servers, cluster, options);
+  const { plans, others } = await makePlans(servers, cluster, options, warn);
   const shown = plans.map((plan, i) => ({
     server: plan.server.label,
     system: `${plan.facts.system}, ${plan.facts.architecture}`,

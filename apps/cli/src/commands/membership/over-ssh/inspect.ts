@@ -10,6 +10,8 @@ const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: "x64", aarch64
 
 /** The state of a server before the set-up. */
 export interface ServerFacts {
+  /** Tells servers apart until they reboot, also clones and containers on one host. */
+  readonly identity: string | undefined;
   /** Such as `Debian GNU/Linux 13 (trixie)`. */
   readonly system: string;
   /** As in `process.arch`. */
@@ -38,6 +40,9 @@ function script(dataDirectory: string): string {
   return `${FIND_PACKAGES_SCRIPT}
 data=${quote(dataDirectory)}
 echo "system=$(. /etc/os-release && echo "$PRETTY_NAME")"
+if boot=$(cat /proc/sys/kernel/random/boot_id) && namespace=$(readlink /proc/self/ns/net); then
+  echo "identity=$boot $namespace"
+fi
 echo "cpu=$(uname -m)"
 echo "manager=$manager"
 echo "required=$required"
@@ -79,6 +84,7 @@ export async function inspect(server: Server, dataDirectory: string): Promise<Se
     );
   }
   return {
+    identity: fact("identity") || undefined,
     system: fact("system") || "Linux",
     architecture: ARCHITECTURES[fact("cpu")] ?? fact("cpu"),
     packages: fact("manager") ? [...words("required"), ...words("optional")] : [],

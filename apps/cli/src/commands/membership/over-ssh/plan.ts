@@ -8,6 +8,7 @@ import {
   checkMembership,
   DATA_DIRECTORY,
   inspectMachine,
+  type Selection,
   type TargetCluster,
 } from "./existing-machine.js";
 import { inspect, type ServerFacts } from "./inspect.js";
@@ -96,6 +97,7 @@ export async function makePlans(
   servers: readonly Server[],
   cluster: ExistingCluster | undefined,
   options: SetupOptions,
+  warn: (line: string) => void,
 ): Promise<{ readonly plans: Plan[]; readonly others: Firewall[] }> {
   const settings = daemonSettings(options, servers.length);
   const setting = (name: string): string | undefined => settingOf(settings, name);
@@ -104,13 +106,9 @@ export async function makePlans(
     dataDirectory: setting("data-dir"),
     isDistinct: (setting("name") ?? setting("public-ip")) !== undefined,
   };
-  const inspected: Inspected[] = [];
-  for (const server of servers) {
-    const facts = await inspectMachine(server, selection);
-    inspected.push({ server, facts });
-    const founder = inspected[0]!.facts;
-    checkMembership(server, facts, cluster ?? { id: founder.clusterId, removed: new Map() });
-  }
+  const inspected = await inspectAll(servers, selection, warn);
+  const target = cluster ?? { id: inspected[0]?.facts.clusterId, removed: new Map() };
+  for (const { server, facts } of inspected) checkMembership(server, facts, target);
 
   const given = setting("public-ip");
   const addresses =
@@ -151,6 +149,23 @@ export async function makePlans(
     others.push({ server, commands: ufwCommands(facts?.ufw, ip, needs(ip, added)) });
   }
   return { plans, others };
+}
+
+/** Leaves out a server that is named twice, because its second plan could give it another address. */
+async function inspectAll(
+  servers: readonly Server[],
+  selection: Selection,
+  warn: (line: string) => void,
+): Promise<Inspected[]> {
+  const inspected: Inspected[] = [];
+  for (const server of servers) {
+    const facts = await inspectMachine(server, selection);
+    const { identity } = facts;
+    const same = inspected.find((each) => identity && each.facts.identity === identity);
+    if (same === undefined) inspected.push({ server, facts });
+    else warn(`warning: skipping ${server.label}: it is the same server as ${same.server.label}`);
+  }
+  return inspected;
 }
 
 /** Prefers a private network that is shared with the manager, or by all servers of a new cluster. */

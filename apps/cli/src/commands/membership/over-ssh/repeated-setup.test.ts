@@ -73,8 +73,8 @@ function serverWith({ cluster = "ours", state = "up", data = "/var/lib/flotilla"
     write,
     addMachine,
     environment,
-    add: (options = {}) =>
-      add(["m2"], optionsOf(options), new Command(), { ...context, files: {} }, environment),
+    add: (options = {}, labels = ["m2"]) =>
+      add(labels, optionsOf(options), new Command(), { ...context, files: {} }, environment),
     changes: () =>
       readFileSync(join(root, "log"), "utf8").replaceAll(root, "").split("\n").filter(Boolean),
   };
@@ -141,5 +141,11 @@ it("creates a second machine on a server only if it gets its own name or address
   expect(server.changes()).toEqual([]);
   server.write("/srv/bigger/machine-id", "f".repeat(32));
   await server.add({ set, name: "second" });
+  expect(server.changes()).toHaveLength(1);
+});
+
+it("sets a server up once if it is named in two ways", async () => {
+  const server = serverWith();
+  await server.add({}, ["m2", "admin@10.0.0.2"]);
   expect(server.changes()).toHaveLength(1);
 });
