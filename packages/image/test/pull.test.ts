@@ -169,6 +169,18 @@ describe("pull", () => {
     expect((await second).value).toHaveLength(layers[0]!.size - 2_000);
   });
 
+  it("does not take a slow reader for a silent stream", async () => {
+    const { layers } = source.image("v1", [layer(3_000)]);
+    source.serve = (rest) => stream(rest, 2_000);
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
+    const chunks = readBlob(source, layers[0]!, 0, new AbortController().signal);
+    await chunks.next();
+    await vi.advanceTimersByTimeAsync(120_000);
+    expect((await chunks.next()).value).toHaveLength(layers[0]!.size - 2_000);
+    expect(source.opened).toHaveLength(1);
+  });
+
   it("starts again if the partial download is damaged", async () => {
     const { layers } = source.image("v1", [layer(3_000)]);
     writeFileSync(partialPath(layers[0]!.digest), Buffer.alloc(500));

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
+import { createRequire } from "node:module";
 import type { Readable } from "node:stream";
-import type { Dispatcher } from "undici";
+import type { Agent, Dispatcher } from "undici";
 import { ImageError } from "../errors.js";
 import { bypassesProxy, isListed } from "./hosts.js";
 
@@ -111,26 +112,36 @@ async function routeOf({ url, tls = {} }: HttpRequest, options: TransportOptions
   return { proxy, verify, ca, tls };
 }
 
+/**
+ * Loads only the part of undici that direct requests use. Its index also loads fetch, WebSocket, caches
+ * and mocks, which takes 0.15 s. These paths are not public, so package.json pins the version.
+ */
+function createAgent(options: Agent.Options): Dispatcher {
+  const require = createRequire(import.meta.url);
+  const DirectAgent: typeof Agent = require("undici/lib/dispatcher/agent.js");
+  const request: Dispatcher["request"] = require("undici/lib/api/api-request.js");
+  return Object.assign(new DirectAgent(options), { request });
+}
+
 async function createDispatcher(
   { proxy, verify, ca, tls }: Route,
   idleTimeoutMs = 60_000,
 ): Promise<Dispatcher> {
-  const { Agent, Pool, ProxyAgent } = await import("undici");
   const { trusting } = await import("./secure-context.js");
   const trust = trusting({ ca: [...ca, ...(tls.ca ?? [])], client: tls.client });
   const connect = { ...trust, rejectUnauthorized: verify, timeout: idleTimeoutMs };
   const timeouts = { headersTimeout: idleTimeoutMs, bodyTimeout: idleTimeoutMs };
-  return proxy === undefined
-    ? new Agent({ ...timeouts, connect })
-    : new ProxyAgent({
-        ...timeouts,
-        uri: proxy,
-        requestTls: connect,
-        proxyTls: /^https:/i.test(proxy) ? trusting({ ca }) : {},
-        proxyTunnel: false,
-        clientFactory: (origin, settings) =>
-          failingOnClose(new Pool(origin, { ...settings, ...timeouts })),
-      });
+  if (proxy === undefined) return createAgent({ ...timeouts, connect });
+  const { Pool, ProxyAgent } = await import("undici");
+  return new ProxyAgent({
+    ...timeouts,
+    uri: proxy,
+    requestTls: connect,
+    proxyTls: /^https:/i.test(proxy) ? trusting({ ca }) : {},
+    proxyTunnel: false,
+    clientFactory: (origin, settings) =>
+      failingOnClose(new Pool(origin, { ...settings, ...timeouts })),
+  });
 }
 
 /** Creates the default transport. It loads undici on the first request. */

@@ -21,16 +21,28 @@ export async function callRemote<T>(call: Promise<T>, signal: AbortSignal): Prom
   }
 }
 
-/** Yields the chunks of a body, and fails if the source sends nothing for too long. */
+/**
+ * Yields the chunks of a body, and fails if the source sends nothing for too long. TLS delivers
+ * thousands of chunks a second, so they all share one timer and one abort listener.
+ */
 async function* watch(stream: BlobStream, attempt: LinkedController): AsyncGenerator<Uint8Array> {
   const iterator = stream.body[Symbol.asyncIterator]();
-  const stall = (): void => attempt.abort(new Error(`no data for ${STALL_TIMEOUT_MS / 1000} s`));
-  let timer: NodeJS.Timeout | undefined;
+  const { signal } = attempt;
+  /** Set while waiting for the source. A slow reader is no stall. */
+  let failWait: ((reason: unknown) => void) | undefined;
+  const timer = setTimeout(() => {
+    if (failWait) attempt.abort(new Error(`no data for ${STALL_TIMEOUT_MS / 1000} s`));
+  }, STALL_TIMEOUT_MS);
+  signal.addEventListener("abort", () => failWait?.(signal.reason));
   try {
     for (;;) {
-      timer = setTimeout(stall, STALL_TIMEOUT_MS);
-      const { done, value } = await abortable(iterator.next(), attempt.signal);
-      clearTimeout(timer);
+      signal.throwIfAborted();
+      timer.refresh();
+      const { done, value } = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
+        failWait = reject;
+        iterator.next().then(resolve, reject);
+      });
+      failWait = undefined;
       if (done) return;
       yield value;
     }
