@@ -30,6 +30,13 @@ function numeric(block: Buffer, start: number, length: number): number {
     const bits = BigInt(`0x${block.toString("hex", start, start + length)}`);
     return Number(BigInt.asIntN(length * 8 - 1, bits));
   }
+  // The usual form, digits and then NUL, needs no string.
+  let value = 0;
+  let end = start;
+  for (; end < start + length && (block[end]! & 0xf8) === 0x30; end++) {
+    value = value * 8 + (block[end]! & 7);
+  }
+  if (end === start + length || block[end] === 0) return value;
   const digits = text(block, start, length).trim();
   return /^[0-7]*$/.test(digits) ? Number.parseInt(digits || "0", 8) : Number.NaN;
 }

@@ -22,6 +22,6 @@ it("keeps small and large files apart, and leaves no file open after reading the
   const open = readdirSync("/proc/self/fd").length;
   const read = listing.map(([, entry]) => Buffer.concat([...readContent(entry)]));
   expect(read.map((bytes, i) => bytes.equals(files[i]))).not.toContain(false);
-  for await (const chunk of encodeTar(listing, pacer)) if (chunk.length === 100_000) break;
+  for await (const chunk of encodeTar(listing, pacer)) if (chunk.length === 700_000) break;
   expect(readdirSync("/proc/self/fd")).toHaveLength(open);
 });

@@ -16,8 +16,6 @@ import {
   unreadable,
 } from "./context.js";
 
-const BATCH_BYTES = 256 * 1024;
-
 /** Yields the files of a context and of its named contexts, at their paths in an upload. */
 export function* entriesOf(
   tree: Tree,
@@ -51,24 +49,16 @@ export async function* pack(
   removed: readonly ByteString[] = [],
 ): AsyncGenerator<Uint8Array> {
   const path = toBytes(`${PACKED_DOCKERFILE}/${dockerfile.name}`);
-  // Headers and small files are joined, because each chunk costs the caller a network write.
-  let batch = encodeFile(path, Buffer.from(dockerfile.content));
+  yield Buffer.concat(encodeFile(path, Buffer.from(dockerfile.content)));
   if (removed.length > 0) {
-    batch.push(...encodeFile(PACKED_REMOVALS, Buffer.from(`${removed.join("\0")}\0`, "latin1")));
+    const list = Buffer.from(`${removed.join("\0")}\0`, "latin1");
+    yield Buffer.concat(encodeFile(PACKED_REMOVALS, list));
   }
-  let batchBytes = 0;
   try {
-    for await (const chunk of encodeTar(entries, new Pacer(undefined))) {
-      batch.push(chunk);
-      batchBytes += chunk.length;
-      if (batchBytes < BATCH_BYTES) continue;
-      yield Buffer.concat(batch);
-      [batch, batchBytes] = [[], 0];
-    }
+    yield* encodeTar(entries, new Pacer(undefined));
   } catch (error) {
     throw unreadable(error);
   }
-  if (batch.length > 0) yield Buffer.concat(batch);
 }
 
 /**

@@ -10,7 +10,7 @@ import { type ByteString, quote } from "../../system/bytes.js";
 import { TarReader } from "../../tar/reader.js";
 import { readContent } from "./content.js";
 import type { Pacer } from "./pacer.js";
-import type { Spool } from "./spool.js";
+import type { Content, Spool } from "./spool.js";
 import { Changes, type Entry, newDirectory, ROOT, resolvePath, type Tree } from "./tree.js";
 
 function invalid(message: string): ImageError {
@@ -26,8 +26,16 @@ function placeOf(tree: Tree, name: ByteString): ByteString {
   return posix.join(resolvePath(tree, posix.dirname(path)), posix.basename(path));
 }
 
-async function* contentOf(reader: TarReader): AsyncGenerator<Buffer> {
+async function* contentOf(reader: TarReader, first: Buffer): AsyncGenerator<Buffer> {
+  yield first;
   for (let chunk = await reader.read(); chunk; chunk = await reader.read()) yield chunk;
+}
+
+async function spoolContent(reader: TarReader, size: number, spool: Spool): Promise<Content> {
+  const first = (await reader.read()) ?? Buffer.alloc(0);
+  return first.length === size
+    ? spool.addWhole(first)
+    : spool.addBuffered(contentOf(reader, first));
 }
 
 /** Reads an uncompressed tar archive into a tree whose content is in the spool. */
@@ -42,7 +50,7 @@ export async function readArchive(
   try {
     for (let header = await reader.next(); header; header = await reader.next()) {
       const xattrs = header.xattrs && new Map([...header.xattrs].filter(([n]) => !isHostXattr(n)));
-      const content = header.type === "file" && (await spool.addBuffered(contentOf(reader)));
+      const content = header.type === "file" && (await spoolContent(reader, header.size, spool));
       // A spread would give each entry its own hidden class, which slows every later pass.
       let entry: Entry = Object.assign({}, header, { xattrs }, content);
       if (header.type === "hardlink") {

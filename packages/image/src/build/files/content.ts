@@ -1,12 +1,15 @@
-import { createHash } from "node:crypto";
+import { createHash, hash } from "node:crypto";
 import { closeSync, constants, openSync, readSync } from "node:fs";
 import { ImageError } from "../../errors.js";
 import { type ByteString, fsPath, quote } from "../../system/bytes.js";
-import { encodeEnd, encodeHeader, encodePadding } from "../../tar/writer.js";
+import { paddingOf } from "../../tar/header.js";
+import { encodeEnd, encodeHeader } from "../../tar/writer.js";
 import type { Pacer } from "./pacer.js";
 import type { Entry } from "./tree.js";
 
 const CHUNK_BYTES = 1024 * 1024;
+/** The size of the chunks of a tar archive. Small files share one, because each costs a write. */
+const TAR_CHUNK_BYTES = 256 * 1024;
 /** The characters of a fingerprint that are hashed in one call. */
 const BATCH_LENGTH = 16 * 1024;
 
@@ -22,12 +25,21 @@ class ContentReader implements Disposable {
 
   *read(entry: Entry): Generator<Buffer> {
     for (let done = 0; done < entry.size; ) {
-      const fd = this.#descriptorOf(entry.hostPath!);
       const chunk = Buffer.allocUnsafe(Math.min(CHUNK_BYTES, entry.size - done));
-      const length = readSync(fd, chunk, 0, chunk.length, (entry.offset ?? 0) + done);
+      this.fill(chunk, entry, done);
+      done += chunk.length;
+      yield chunk;
+    }
+  }
+
+  /** Fills a buffer with an entry's content, from byte `start` on. */
+  fill(buffer: Buffer, entry: Entry, start: number): void {
+    for (let done = 0; done < buffer.length; ) {
+      const fd = this.#descriptorOf(entry.hostPath!);
+      const position = (entry.offset ?? 0) + start + done;
+      const length = readSync(fd, buffer, done, buffer.length - done, position);
       if (length === 0) throw changed(entry);
       done += length;
-      yield chunk.subarray(0, length);
     }
   }
 
@@ -65,12 +77,12 @@ export function readSmall(entry: Entry, name: string, bytesMax: number): Buffer 
 /** Hashes the content of an entry, in hexadecimal. */
 export async function hashContent(entry: Entry, algorithm: string, pacer: Pacer): Promise<string> {
   if (algorithm === "sha256" && entry.sha256 !== undefined) return entry.sha256;
-  const hash = createHash(algorithm);
+  const digest = createHash(algorithm);
   for (const chunk of readContent(entry)) {
-    hash.update(chunk);
+    digest.update(chunk);
     await pacer.pause();
   }
-  return hash.digest("hex");
+  return digest.digest("hex");
 }
 
 /** Entries with their paths, parents first. */
@@ -116,26 +128,55 @@ export async function fingerprint(
   return { key: key.update(text).digest("hex"), listing: hashed };
 }
 
-/** Encodes entries as a tar archive. Modification times are limited to `mtimeMax`. */
+/**
+ * Encodes entries as a tar archive. Modification times are limited to `mtimeMax`. It throws if a file
+ * no longer has its recorded hash. Each chunk is a new buffer.
+ */
 export async function* encodeTar(
   listing: Iterable<Listing[number]>,
   pacer: Pacer,
   mtimeMax: number = Number.POSITIVE_INFINITY,
 ): AsyncGenerator<Buffer> {
   using reader = new ContentReader();
+  let chunk = Buffer.alloc(TAR_CHUNK_BYTES);
+  let filled = 0;
   for (const [path, entry] of listing) {
     // A spread that adds a property gives each object its own hidden class, which is slow.
     const own = { path: path.slice(1), mtime: Math.min(entry.mtime, mtimeMax) };
-    yield encodeHeader(Object.assign({}, entry, own));
-    const hash = entry.sha256 === undefined ? undefined : createHash("sha256");
-    for (const chunk of reader.read(entry)) {
-      hash?.update(chunk);
-      yield chunk;
+    const header = encodeHeader(Object.assign({}, entry, own));
+    const length = header.length + entry.size + paddingOf(entry.size);
+    if (filled > 0 && filled + length > chunk.length) {
+      yield chunk.subarray(0, filled);
+      [chunk, filled] = [Buffer.alloc(TAR_CHUNK_BYTES), 0];
       await pacer.pause();
     }
-    if (hash !== undefined && hash.digest("hex") !== entry.sha256) throw changed(entry);
-    if (entry.size % 512 !== 0) yield encodePadding(entry.size);
+    if (length > chunk.length) {
+      yield header;
+      yield* readLarge(reader, entry, pacer);
+      // The padding is the first of the next chunk's zeros.
+      filled = paddingOf(entry.size);
+      continue;
+    }
+    const start = filled + header.copy(chunk, filled);
+    const content = chunk.subarray(start, start + entry.size);
+    reader.fill(content, entry, 0);
+    if (entry.sha256 !== undefined && hash("sha256", content) !== entry.sha256)
+      throw changed(entry);
+    filled += length;
+  }
+  yield Buffer.concat([chunk.subarray(0, filled), encodeEnd()]);
+}
+
+async function* readLarge(
+  reader: ContentReader,
+  entry: Entry,
+  pacer: Pacer,
+): AsyncGenerator<Buffer> {
+  const digest = entry.sha256 === undefined ? undefined : createHash("sha256");
+  for (const chunk of reader.read(entry)) {
+    digest?.update(chunk);
+    yield chunk;
     await pacer.pause();
   }
-  yield encodeEnd();
+  if (digest !== undefined && digest.digest("hex") !== entry.sha256) throw changed(entry);
 }

@@ -1,4 +1,4 @@
-import { createHash } from "node:crypto";
+import { createHash, hash } from "node:crypto";
 import { closeSync, openSync } from "node:fs";
 import { dirname } from "node:path";
 import { ImageError } from "../../errors.js";
@@ -46,18 +46,22 @@ export class Spool {
   /** Like `add`, but the content can be read only after {@link flush}. */
   async addBuffered(chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<Content> {
     const offset = this.#size;
-    const hash = createHash("sha256");
+    const digest = createHash("sha256");
     for await (const chunk of chunks) {
-      if (this.#size + chunk.length > BYTES_MAX) {
-        throw new ImageError("too-large", "the context, archives and downloads exceed 32 GiB");
-      }
       this.#append(chunk);
-      this.#size += chunk.length;
-      hash.update(chunk);
+      digest.update(chunk);
       await this.#pacer.pause();
     }
     const size = this.#size - offset;
-    return { hostPath: toBytes(this.#path), offset, size, sha256: hash.digest("hex") };
+    return { hostPath: toBytes(this.#path), offset, size, sha256: digest.digest("hex") };
+  }
+
+  /** Like `addBuffered`, for content that is in one piece. It is several times faster for a small file. */
+  addWhole(bytes: Uint8Array): Content {
+    const offset = this.#size;
+    this.#append(bytes);
+    const sha256 = hash("sha256", bytes);
+    return { hostPath: toBytes(this.#path), offset, size: bytes.length, sha256 };
   }
 
   flush(): void {
@@ -71,6 +75,10 @@ export class Spool {
   }
 
   #append(chunk: Uint8Array): void {
+    if (this.#size + chunk.length > BYTES_MAX) {
+      throw new ImageError("too-large", "the context, archives and downloads exceed 32 GiB");
+    }
+    this.#size += chunk.length;
     if (this.#pendingBytes + chunk.length > BUFFER_BYTES) this.flush();
     if (chunk.length > BUFFER_BYTES) {
       this.#disk.write(this.#fd, chunk);
