@@ -84,7 +84,7 @@ it.skipIf(process.platform !== "linux")("pulls without root where it may not unp
   const layer = await layerWith(source, "1");
   await source.createImage({ layers: [layer], tags: ["a"] });
   pretendNotRoot();
-  vi.spyOn(snapshots, "unpackLayers").mockRejectedValue(new ImageError("io", "EPERM: fchown"));
+  vi.spyOn(snapshots, "unpackLayer").mockRejectedValue(new ImageError("io", "EPERM: fchown"));
   await expectFailure(store.pull(source.source, "a", { unpack: true }), "io");
   const statuses = [];
   await store.pull(source.source, "a", { onProgress: ({ status }) => statuses.push(status) });

@@ -11,6 +11,7 @@ import {
   rmSync,
   symlinkSync,
 } from "node:fs";
+import { messageOf } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
 import { type ByteString, fsPath, quote, toBytes } from "../system/bytes.js";
 import { errorCode } from "../system/failures.js";
@@ -18,7 +19,12 @@ import { readChunksSync, writeAllSync } from "../system/files.js";
 import type { TarHeader } from "../tar/header.js";
 import type { TarReader } from "../tar/reader.js";
 import { finishLayer, isSpecial } from "./finish.js";
-import { type LowerEntry, OPAQUE_MARKER, WHITEOUT_PREFIX } from "./merged-directory.js";
+import {
+  type LowerEntry,
+  MergedDirectory,
+  OPAQUE_MARKER,
+  WHITEOUT_PREFIX,
+} from "./merged-directory.js";
 import {
   createDirectory,
   createRoot,
@@ -43,7 +49,14 @@ export interface ApplyOptions {
   readonly directory: string;
   /** The layers below, top first. */
   readonly lowerDirectories: readonly string[];
+  /**
+   * Blocks until `lowerDirectories` exist. A layer that lists its own parent directories, as those
+   * of common builders do, needs them only after its last entry.
+   */
+  readonly waitForLower: () => void;
   readonly maxEntries: number;
+  /** Called for each entry of the archive. */
+  readonly onEntry: () => void;
   /** Called before content is written that does not come from the archive. It may throw. */
   readonly onCopy: (bytes: number) => void;
 }
@@ -52,18 +65,28 @@ type Content = () => Promise<Buffer | undefined> | Buffer | undefined;
 
 /** Unpacks a layer into a directory for overlayfs, and syncs it. */
 export async function applyLayer(tar: TarReader, options: ApplyOptions): Promise<void> {
+  function lowerRoot(): LowerEntry | undefined {
+    if (options.lowerDirectories.length > 0) options.waitForLower();
+    return MergedDirectory.root(options.lowerDirectories);
+  }
   mkdirSync(options.directory, 0o700);
-  const root = createRoot(toBytes(options.directory), options.lowerDirectories);
+  const root = createRoot(toBytes(options.directory), lowerRoot);
   const writer = new LayerWriter(root, options);
   const content = (): Promise<Buffer | undefined> => tar.read();
   for (let header = await tar.next(); header; header = await tar.next()) {
+    options.onEntry();
     try {
       await writer.add(header, content);
     } catch (error) {
       throw errorCode(error) === "ENAMETOOLONG" ? invalid(header, "has too long a name") : error;
     }
   }
-  await finishLayer(root);
+  const inherited = writer.hasRootEntry ? undefined : lowerRoot();
+  if (inherited) root.metadata = inheritedMetadata(inherited);
+  await finishLayer(root).catch((error: unknown) => {
+    if (errorCode(error) !== "ENAMETOOLONG") throw error;
+    throw new ImageError("invalid-layer", `an entry has too long a name: ${messageOf(error)}`);
+  });
 }
 
 function invalid(header: TarHeader, problem: string): ImageError {
@@ -85,8 +108,16 @@ function needsHelper({ xattrs, xattrsFrom, mtime, mtimeNanoseconds }: Metadata):
   return Boolean(xattrs || xattrsFrom || mtimeNanoseconds) || mtime < 0;
 }
 
+/** Returns true if a directory exists in the layer itself. */
+function isAttached(directory: Directory): boolean {
+  const { parent, name } = directory;
+  return parent === undefined || parent.children.get(name) === directory;
+}
+
 /** Writes entries to disk and mirrors them in a tree, against which all paths are resolved. */
 class LayerWriter {
+  /** True if the archive has described the root directory. */
+  hasRootEntry = false;
   readonly #root: Directory;
   readonly #options: ApplyOptions;
   #entries = 0;
@@ -105,6 +136,7 @@ class LayerWriter {
     if (name === undefined) {
       if (header.type !== "directory") throw invalid(header, "replaces the root directory");
       this.#root.metadata = header;
+      this.hasRootEntry = true;
       return;
     }
     if (parents.some((parent) => parent.startsWith(WHITEOUT_PREFIX))) {
@@ -178,7 +210,9 @@ class LayerWriter {
     }
     const own = found.children.get(name);
     if (own?.kind === "directory") own.opaque = true;
-    else if (!own && lookup(found, name)) this.#attach(found).children.set(name, WHITEOUT);
+    if (own !== undefined) return;
+    // `finishLayer` drops a whiteout that covers nothing, but not a directory that was made for it.
+    if (isAttached(found) || lookup(found, name)) this.#attach(found).children.set(name, WHITEOUT);
   }
 
   async #leaf(

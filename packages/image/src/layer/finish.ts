@@ -59,11 +59,11 @@ export async function finishLayer(root: Directory): Promise<void> {
 
   function finishDirectory(directory: Directory, hidden: boolean): void {
     const { path, children, lower, metadata } = directory;
-    const deleted = hidden ? (lower?.names() ?? []).filter((name) => !children.has(name)) : [];
+    const deleted = hidden ? (lower()?.names() ?? []).filter((name) => !children.has(name)) : [];
     for (const [name, child] of children) {
       if (child.kind === "directory") finishDirectory(child, hidden || child.opaque);
       // A whiteout that covers nothing would appear in listings of the mounted directory.
-      else if (child.kind === "whiteout") lower?.lookup(name) && deleted.push(name);
+      else if (child.kind === "whiteout") lower()?.lookup(name) && deleted.push(name);
       else if (child.pending) finishLeaf(`${path}/${name}`, child, child.pending);
     }
     for (const name of deleted)

@@ -1,7 +1,7 @@
 import { ImageError } from "../errors.js";
 import { type ByteString, quote } from "../system/bytes.js";
 import type { TarHeader } from "../tar/header.js";
-import { headerOf, type LowerEntry, MergedDirectory } from "./merged-directory.js";
+import { headerOf, type LowerEntry, type MergedDirectory } from "./merged-directory.js";
 
 /** The kernel's limit on symbolic links in one path. */
 const MAX_SYMLINKS = 40;
@@ -20,8 +20,11 @@ export interface Directory {
   /** Its path on the host. */
   readonly path: ByteString;
   readonly children: Map<ByteString, TreeNode>;
-  /** The directory of the same path in the layers below, even if it is hidden. */
-  readonly lower: MergedDirectory | undefined;
+  /**
+   * Returns the directory of the same path in the layers below, even if it is hidden. It may wait
+   * until those layers are unpacked, so call it only if the result depends on them.
+   */
+  readonly lower: () => MergedDirectory | undefined;
   /** True if the lower directory's content is hidden. */
   opaque: boolean;
   metadata: Metadata;
@@ -56,18 +59,25 @@ export function inheritedMetadata(entry: LowerEntry): Metadata {
   return { ...headerOf(entry), xattrsFrom: entry.path };
 }
 
-/** Creates the root of an empty layer at `path`, above the given layers (top first). */
-export function createRoot(path: ByteString, lowerDirectories: readonly string[]): Directory {
-  const lower = MergedDirectory.root(lowerDirectories);
+function lazily<T>(compute: () => T): () => T {
+  let result: { readonly value: T } | undefined;
+  return () => {
+    result ??= { value: compute() };
+    return result.value;
+  };
+}
+
+/** Creates the root of an empty layer at `path`. `lowerRoot` returns the root of the layers below. */
+export function createRoot(path: ByteString, lowerRoot: () => LowerEntry | undefined): Directory {
   return {
     kind: "directory",
     parent: undefined,
     name: "",
     path,
     children: new Map(),
-    lower: lower?.directory,
+    lower: lazily(() => lowerRoot()?.directory),
     opaque: false,
-    metadata: lower ? inheritedMetadata(lower) : DEFAULT_DIRECTORY,
+    metadata: DEFAULT_DIRECTORY,
   };
 }
 
@@ -76,7 +86,7 @@ export function createDirectory(
   parent: Directory,
   name: ByteString,
   metadata: Metadata,
-  lower: MergedDirectory | undefined = parent.lower?.lookup(name)?.directory,
+  lower: Directory["lower"] = lazily(() => parent.lower()?.lookup(name)?.directory),
 ): Directory {
   const path = `${parent.path}/${name}`;
   // A whiteout or file that the directory replaces has already deleted the lower content.
@@ -92,10 +102,10 @@ function hidesLower(directory: Directory | undefined): boolean {
 export function lookup(parent: Directory, name: ByteString): Directory | Leaf | undefined {
   const own = parent.children.get(name);
   if (own !== undefined) return own.kind === "whiteout" ? undefined : own;
-  const lower = hidesLower(parent) ? undefined : parent.lower?.lookup(name);
+  const lower = hidesLower(parent) ? undefined : parent.lower()?.lookup(name);
   if (lower === undefined) return undefined;
   const metadata = inheritedMetadata(lower);
-  if (lower.directory) return createDirectory(parent, name, metadata, lower.directory);
+  if (lower.directory) return createDirectory(parent, name, metadata, () => lower.directory);
   return { kind: "leaf", symlinkTarget: metadata.linkTarget, lower };
 }
 

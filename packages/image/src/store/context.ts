@@ -27,7 +27,9 @@ export interface StoreContext {
   /** Deduplicates downloads and unpacking. */
   readonly shared: SharedWork;
   /** Bounds the worker threads of each kind. */
-  readonly slots: Readonly<Record<"download" | "unpack" | "pack" | "inspect", Semaphore>>;
+  readonly slots: Readonly<
+    Record<"download" | "unpack" | "unpackEarly" | "pack" | "inspect", Semaphore>
+  >;
 }
 
 /** One call to the store. */

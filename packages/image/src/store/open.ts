@@ -61,6 +61,7 @@ async function createContext(directory: string, options: ImageStoreOptions): Pro
     slots: {
       download: new Semaphore(6),
       unpack: new Semaphore(2),
+      unpackEarly: new Semaphore(3),
       pack: new Semaphore(4),
       inspect: new Semaphore(2),
     },

@@ -8,6 +8,7 @@ import type { Digest } from "../oci/types.js";
 import { ignoreMissing, toImageError } from "../system/failures.js";
 import { publish } from "../system/files.js";
 import type { Progress } from "../transfer/progress.js";
+import type { JobOptions } from "../worker/pool.js";
 import { type Operation, withTemporary } from "./context.js";
 
 /** Names a snapshot by 128 bits of its chain ID, so that 127 names fit in the mount options. */
@@ -35,31 +36,58 @@ export function checkLayers({ limits }: Operation, layers: readonly Layer[]): vo
 }
 
 /**
- * Unpacks layers in order and returns their directories, top first. The result of a layer depends
- * on those below it (links, parent directories), so snapshots are keyed by chain ID.
- *
- * `downloads[i]` resolves when the blob of layer `i` is stored.
+ * A layer at its place in an image. Its unpacked form depends on the layers below it (links, parent
+ * directories), so snapshots are keyed by chain ID.
  */
+export interface StackedLayer {
+  readonly layer: Layer;
+  readonly chainId: Digest;
+  /** Where its snapshot is or will be. */
+  readonly directory: string;
+  /** The same for the layers below, top first. */
+  readonly lowerDirectories: readonly string[];
+}
+
+function snapshotPath({ layout }: Operation, chainId: Digest): string {
+  return join(layout.snapshots, snapshotName(chainId));
+}
+
+/** Returns the place of each layer, base first. */
+export function stackOf(op: Operation, layers: readonly Layer[]): StackedLayer[] {
+  let below: readonly string[] = [];
+  return chainOf(layers).map((chainId, index) => {
+    const [directory, lowerDirectories] = [snapshotPath(op, chainId), below];
+    below = [directory, ...below];
+    return { layer: layers[index]!, chainId, directory, lowerDirectories };
+  });
+}
+
+/** Unpacks stored layers in order and returns their directories, top first. */
 export async function unpackLayers(
   op: Operation,
   layers: readonly Layer[],
   progress: Progress,
-  downloads: readonly Promise<unknown>[] = [],
 ): Promise<string[]> {
-  const directories: string[] = [];
-  for (const [index, chainId] of chainOf(layers).entries()) {
-    const layer = layers[index]!;
-    await downloads[index];
-    await op.lease.add(chainId);
-    await op.lease.add(layer.digest);
-    const onProgress = progress.step(layer, "unpacking");
-    const directory = await ensureSnapshot(op, chainId, onProgress, (to, report) =>
-      op.slots.unpack.run(() => createSnapshot(op, layer, to, directories, report), op.signal),
-    );
-    progress.finish(layer);
-    directories.unshift(directory);
-  }
-  return directories.length > 0 ? directories : [op.layout.emptyRoot];
+  const stack = stackOf(op, layers);
+  for (const stacked of stack) await unpackLayer(op, stacked, progress);
+  return stack.length > 0
+    ? stack.map(({ directory }) => directory).reverse()
+    : [op.layout.emptyRoot];
+}
+
+/** Unpacks a stored layer, unless its snapshot exists. Those of the layers below must exist. */
+export async function unpackLayer(
+  op: Operation,
+  stacked: StackedLayer,
+  progress: Progress,
+): Promise<void> {
+  const { layer, chainId } = stacked;
+  await op.lease.add(chainId);
+  await op.lease.add(layer.digest);
+  await ensureSnapshot(op, chainId, progress.step(layer, "unpacking"), (_, report) =>
+    op.slots.unpack.run(() => createSnapshot(op, stacked, report), op.signal),
+  );
+  progress.finish(layer);
 }
 
 /** Returns the directory of a leased snapshot. Calls `create` with it, unless it exists. */
@@ -69,32 +97,42 @@ export async function ensureSnapshot(
   onProgress: ByteListener,
   create: (directory: string, report: ByteListener) => Promise<void>,
 ): Promise<string> {
-  const directory = join(op.layout.snapshots, snapshotName(chainId));
+  const directory = snapshotPath(op, chainId);
   await op.shared.run(`snapshot ${chainId}`, { signal: op.signal, onProgress }, async (report) => {
     if (!(await stat(directory).catch(ignoreMissing))) await create(directory, report);
   });
   return directory;
 }
 
+/** Unpacks a layer into a new directory, checks its diff ID and syncs it. */
+export function unpackInto(
+  op: Operation,
+  { layer, lowerDirectories }: StackedLayer,
+  directory: string,
+  options: Pick<JobOptions, "ready" | "onProgress">,
+): Promise<void> {
+  const { disk, limits, content, signal } = op;
+  const { digest, size, diffId } = layer;
+  const blob = { path: content.path(digest), partialPath: content.partialPath(digest), size };
+  const args = { disk, limits, blob, diffId, directory, lowerDirectories };
+  return op.workers.run("unpack", args, { ...options, signal });
+}
+
 async function createSnapshot(
   op: Operation,
-  layer: Layer,
-  destination: string,
-  lowerDirectories: readonly string[],
+  stacked: StackedLayer,
   onProgress: ByteListener,
 ): Promise<void> {
-  const { disk, limits, signal } = op;
+  const { layer } = stacked;
   try {
     if (!(await op.content.has(layer))) throw new ImageError("not-found", "its blob is missing");
     onProgress(0);
     await withTemporary(op, async (directory) => {
-      const blobPath = op.content.path(layer.digest);
-      const args = { disk, limits, blobPath, diffId: layer.diffId, directory, lowerDirectories };
-      await op.workers.run("unpack", args, { signal, onProgress });
-      await publish(directory, destination);
+      await unpackInto(op, stacked, directory, { onProgress });
+      await publish(directory, stacked.directory);
     });
   } catch (error) {
-    signal.throwIfAborted();
+    op.signal.throwIfAborted();
     throw toImageError(error, `cannot unpack layer ${layer.digest}`);
   }
 }

@@ -4,11 +4,12 @@ import type { ByteListener } from "../concurrency/shared-work.js";
 import { runAll } from "../concurrency/signals.js";
 import { commitImage, type Operation } from "../store/context.js";
 import { contentOf, discard } from "../store/garbage.js";
-import { checkLayers, unpackLayers } from "../store/snapshots.js";
+import { checkLayers } from "../store/snapshots.js";
 import { toImageError } from "../system/failures.js";
 import { hasHelper } from "../system/syscalls.js";
 import { Progress } from "./progress.js";
 import type { Resolution } from "./resolve.js";
+import { type Arrival, unpackOnArrival } from "./unpack-on-arrival.js";
 
 /** After these failures a retry cannot use what was fetched, or the space is needed more. */
 const DISCARDING_CODES = new Set(["no-space", "invalid-layer", "too-large", "unsupported"]);
@@ -18,6 +19,25 @@ export interface ImportOptions extends Pick<PullOptions, "unpack" | "onProgress"
   readonly tags: readonly string[];
   /** Puts a layer's blob into the store, unless it is there. It is called for all layers at once. */
   fetchLayer(op: Operation, layer: Layer, onProgress: ByteListener): Promise<void>;
+}
+
+function startFetch(
+  op: Operation,
+  layer: Layer,
+  progress: Progress,
+  options: ImportOptions,
+): Arrival {
+  const report = progress.step(layer, "downloading");
+  let markStarted!: () => void;
+  const started = new Promise<void>((resolve) => {
+    markStarted = resolve;
+  });
+  const stored = options.fetchLayer(op, layer, (bytes) => {
+    markStarted();
+    report(bytes);
+  });
+  stored.then(markStarted, markStarted);
+  return { started, stored };
 }
 
 /** Stores a resolved image. The image and its tags appear only when everything else is on disk. */
@@ -38,12 +58,10 @@ export async function importImage(
     for (const layer of layers) progress.announce(layer);
     await runAll(op.signal, (signal) => {
       const group = { ...op, signal };
-      const downloads = layers.map(async (layer) => {
-        await options.fetchLayer(group, layer, progress.step(layer, "downloading"));
-        if (!unpack) progress.finish(layer);
-      });
-      if (!unpack) return downloads;
-      const unpacking = unpackLayers(group, layers, progress, downloads).catch(async (error) => {
+      const arrivals = layers.map((layer) => startFetch(group, layer, progress, options));
+      const downloads = arrivals.map(({ stored }) => stored);
+      if (!unpack) return downloads.map((one, i) => one.then(() => progress.finish(layers[i]!)));
+      const unpacking = unpackOnArrival(group, layers, arrivals, progress).catch(async (error) => {
         if (!isOptional || toImageError(error).code !== "io") throw error;
         await Promise.all(downloads);
         for (const layer of layers) progress.finish(layer);

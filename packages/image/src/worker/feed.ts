@@ -1,5 +1,13 @@
 import { CHUNK_BYTES } from "../system/files.js";
-import { ABORTED, END_OF_INPUT, INPUT_FAILED, LENGTHS, PRODUCED, SLOTS } from "./protocol.js";
+import {
+  ABORTED,
+  END_OF_INPUT,
+  INPUT_FAILED,
+  LENGTHS,
+  PRODUCED,
+  READY,
+  SLOTS,
+} from "./protocol.js";
 
 /** The caller's end of the shared memory of one job. See `protocol.ts`. */
 export class Feed {
@@ -43,10 +51,17 @@ export class Feed {
     this.#onFreeSlot?.();
   }
 
+  /** Ends the job's `waitUntilReady`. */
+  markReady(): void {
+    Atomics.store(this.control, READY, 1);
+    Atomics.notify(this.control, READY);
+  }
+
   /** Stops copying and tells the job to stop. */
   stop(): void {
     this.#stopped = true;
     Atomics.store(this.control, ABORTED, 1);
+    this.markReady();
     // Changing the counter wakes a worker that is waiting, or is about to wait, for input.
     Atomics.add(this.control, PRODUCED, 1);
     Atomics.notify(this.control, PRODUCED);

@@ -14,6 +14,7 @@ import {
   type JobRequest,
   LENGTHS,
   PRODUCED,
+  READY,
   SLOTS,
 } from "./protocol.js";
 
@@ -39,7 +40,15 @@ function createContext(
       send({ type: "consumed" });
     }
   }
-  return { input: input(), throwIfAborted, progress: (bytes) => send({ type: "progress", bytes }) };
+  function waitUntilReady(timeoutMs?: number): boolean {
+    while (Atomics.load(control, READY) === 0) {
+      if (Atomics.wait(control, READY, 0, timeoutMs) === "timed-out") return false;
+    }
+    throwIfAborted();
+    return true;
+  }
+  const progress = (bytes: number): void => send({ type: "progress", bytes });
+  return { input: input(), throwIfAborted, waitUntilReady, progress };
 }
 
 parentPort!.on("message", async (request: JobRequest) => {

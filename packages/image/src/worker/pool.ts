@@ -14,6 +14,8 @@ const IDLE_TIMEOUT_MS = 5_000;
 export interface JobOptions {
   readonly signal?: AbortSignal | undefined;
   readonly input?: AsyncIterable<Uint8Array> | undefined;
+  /** Resolves when the files that the job reads are complete. A rejection stops the job. */
+  readonly ready?: Promise<unknown> | undefined;
   readonly onProgress?: ((bytes: number) => void) | undefined;
 }
 
@@ -45,13 +47,15 @@ export class WorkerPool {
   async run<Name extends JobName>(
     name: Name,
     args: Parameters<Jobs[Name]>[0],
-    { signal, input, onProgress }: JobOptions = {},
+    { signal, input, ready, onProgress }: JobOptions = {},
   ): Promise<Awaited<ReturnType<Jobs[Name]>>> {
     signal?.throwIfAborted();
     const thread = this.#acquire();
     const feed = new Feed(thread.ring);
     const stop = (): void => feed.stop();
     signal?.addEventListener("abort", stop);
+    if (ready === undefined) feed.markReady();
+    else ready.then(() => feed.markReady(), stop);
     const outcome = await new Promise<Outcome>((resolve) => {
       thread.listener = (message) => {
         if (message.type === "consumed") feed.consumed();

@@ -9,8 +9,10 @@ export const SLOTS = 4;
 export const ABORTED = 0;
 /** Index in the control array: the number of slots filled so far. */
 export const PRODUCED = 1;
+/** Index in the control array: 1 once the files that the job reads are complete, or it should stop. */
+export const READY = 2;
 /** Index in the control array: the length of the first slot. The other lengths follow. */
-export const LENGTHS = 2;
+export const LENGTHS = 3;
 /** The slot length that ends the input. */
 export const END_OF_INPUT = -1;
 /** The slot length that fails the input after all earlier slots are read. */
@@ -44,5 +46,10 @@ export interface JobContext {
   readonly input: Iterable<Buffer>;
   /** Throws if the caller has aborted the job. Jobs call it regularly and clean up after themselves. */
   throwIfAborted(): void;
+  /**
+   * Blocks the thread until the files that the job reads are complete (`JobOptions.ready`). Returns
+   * false if the timeout comes first. Throws if the caller aborts the job.
+   */
+  waitUntilReady(timeoutMs?: number): boolean;
   progress(bytes: number): void;
 }

@@ -1,5 +1,6 @@
 import { lstatSync, readdirSync, readFileSync, rmdirSync, unlinkSync } from "node:fs";
 import { ImageError } from "../../errors.js";
+import { MergedDirectory } from "../../layer/merged-directory.js";
 import { createRoot, resolve } from "../../layer/tree.js";
 import { type ByteString, fsPath, toBytes } from "../../system/bytes.js";
 
@@ -28,7 +29,8 @@ export function readRootFile(args: {
   readonly lowerDirectories: readonly string[];
   readonly path: string;
 }): Uint8Array | undefined {
-  const found = resolve(createRoot("", args.lowerDirectories), toBytes(args.path).split("/"));
+  const root = createRoot("", () => MergedDirectory.root(args.lowerDirectories));
+  const found = resolve(root, toBytes(args.path).split("/"));
   const file = found?.kind === "leaf" ? found.lower : undefined;
   if (!file?.stats.isFile()) return undefined;
   if (file.stats.size > MAX_READ_BYTES) {

@@ -1,5 +1,4 @@
 import { createHash } from "node:crypto";
-import { closeSync, openSync } from "node:fs";
 import type { ImageLimits } from "../../api/options.js";
 import { ImageError } from "../../errors.js";
 import { applyLayer } from "../../layer/apply.js";
@@ -7,11 +6,14 @@ import { decompress } from "../../layer/compression.js";
 import { splitDigest } from "../../oci/digest.js";
 import type { Digest } from "../../oci/types.js";
 import { toBytes } from "../../system/bytes.js";
-import { readChunksSync } from "../../system/files.js";
 import { runSyscalls } from "../../system/syscalls.js";
 import { TarReader } from "../../tar/reader.js";
 import type { JobContext } from "../protocol.js";
 import { type Disk, DiskGuard, FLUSH_INTERVAL_BYTES } from "./disk-guard.js";
+import { type BlobFile, readBlobFile } from "./read-blob-file.js";
+
+/** What an entry counts towards the next flush. However small, it dirties a block and an inode. */
+const ENTRY_BYTES = 8 * 1024;
 
 /** The place where a layer is unpacked. */
 export interface Snapshot {
@@ -28,7 +30,7 @@ interface UnpackTarArguments extends Snapshot {
 
 /** Arguments of {@link unpack}. */
 export interface UnpackArguments extends UnpackTarArguments {
-  readonly blobPath: string;
+  readonly blob: BlobFile;
   readonly diffId: Digest;
 }
 
@@ -41,11 +43,11 @@ export function layerTooLarge({ maxLayerBytes }: ImageLimits): ImageError {
 export async function unpack(args: UnpackArguments, context: JobContext): Promise<void> {
   const { algorithm } = splitDigest(args.diffId);
   const hash = createHash(algorithm);
-  const fd = openSync(args.blobPath, "r");
+  const chunks = readBlobFile(args.blob, context);
 
   function* compressed(): Generator<Buffer> {
     let position = 0;
-    for (const chunk of readChunksSync(fd)) {
+    for (const chunk of chunks) {
       position += chunk.length;
       context.progress(position);
       yield chunk;
@@ -66,7 +68,7 @@ export async function unpack(args: UnpackArguments, context: JobContext): Promis
     }
   }
 
-  await unpackTar(verified(), args, context).finally(() => closeSync(fd));
+  await unpackTar(verified(), args, context).finally(() => chunks.return(undefined));
 }
 
 /** Unpacks an uncompressed layer and syncs the result. */
@@ -77,12 +79,13 @@ export async function unpackTar(
 ): Promise<void> {
   const guard = new DiskGuard(args.disk);
   let total = 0;
-  let flushedAt = 0;
+  let unflushed = 0;
   let flush: Promise<unknown> = Promise.resolve();
 
   function count(bytes: number): void {
     context.throwIfAborted();
     total += bytes;
+    unflushed += bytes;
     if (total > args.limits.maxLayerBytes) throw layerTooLarge(args.limits);
     guard.count(bytes);
   }
@@ -91,9 +94,9 @@ export async function unpackTar(
     for await (const chunk of chunks) {
       count(chunk.length);
       yield chunk;
-      if (total - flushedAt < FLUSH_INTERVAL_BYTES) continue;
+      if (unflushed < FLUSH_INTERVAL_BYTES) continue;
       // The disk writes one part while the next is unpacked.
-      flushedAt = total;
+      unflushed = 0;
       await flush;
       flush = runSyscalls([["syncfs", toBytes(args.disk.directory)]]);
       flush.catch(() => {});
@@ -103,7 +106,15 @@ export async function unpackTar(
 
   const tar = new TarReader(counted());
   try {
-    await applyLayer(tar, { ...args, maxEntries: args.limits.maxLayerEntries, onCopy: count });
+    await applyLayer(tar, {
+      ...args,
+      waitForLower: () => context.waitUntilReady(),
+      maxEntries: args.limits.maxLayerEntries,
+      onEntry() {
+        unflushed += ENTRY_BYTES;
+      },
+      onCopy: count,
+    });
   } finally {
     await tar.close();
     await flush.catch(() => {});
