@@ -3,6 +3,8 @@ import { setDefaultAutoSelectFamilyAttemptTimeout } from "node:net";
 import { setFlagsFromString } from "node:v8";
 
 // Start-up would grow V8's young generation by 16 MB, which an idle daemon never gives back.
+// The limit is not permanent, and --optimize-for-size, --no-opt and --no-sparkplug are not set: each
+// saves at most a few more MB, and slows the store's writes by between 6% and 160%.
 const START_UP_MS = 3_000;
 setFlagsFromString("--semi-space-growth-factor=1");
 // Most of a daemon's code runs too rarely to repay optimization. Optimizing later saves CPU time
