@@ -98,6 +98,14 @@ describe.skipIf(!canRunNetworkCluster || !hasBtrfs)("snapshots", () => {
     expect(await cluster.ok("volume", "ls")).toMatch(/^app_first\s+n2\s+ready\s.*\d[KM]\b/m);
   });
 
+  it("are in a pool that is tuned for syncs, and keeps checksums and barriers", async () => {
+    const options = (await sh(`findmnt -no OPTIONS ${pool()}`)).split(",");
+    expect(options).toContain("ssd");
+    expect(options.filter((one) => /^no(datacow|datasum|barrier)$/.test(one))).toEqual([]);
+    const superblock = await sh(`btrfs inspect-internal dump-super ${pool()}.img`);
+    expect(/^nodesize\s+(\d+)/m.exec(superblock)[1]).toBe(await sh("getconf PAGESIZE"));
+  });
+
   it("capture a service's volumes at one instant", async () => {
     for (let i = 0; i < 5; i++) {
       await isWritten();

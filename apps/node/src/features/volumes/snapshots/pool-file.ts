@@ -7,6 +7,11 @@ import { runProgram } from "../run-program.js";
 import { growthOf } from "./pool-size.js";
 
 const BTRFS_MAGIC = 0x9123683e;
+/**
+ * Without `ssd`, btrfs delays concurrent syncs on a disk that claims to rotate, as most virtual disks
+ * do. `nodatacow` would be faster still, but it turns the checksums of data off.
+ */
+const MOUNT_OPTIONS = "loop,noatime,nodiscard,ssd";
 
 /** Tells whether a path is on btrfs. */
 export async function isBtrfs(path: string): Promise<boolean> {
@@ -20,8 +25,17 @@ export async function freeBytes(path: string): Promise<number> {
 }
 
 /**
+ * Returns the smallest size of a tree node that every kernel can mount: that of a memory page, which is
+ * the block size of /proc. Each sync writes several whole nodes, so small ones halve its bytes.
+ */
+async function nodeBytes(): Promise<number> {
+  return (await statfs("/proc")).bsize;
+}
+
+/**
  * A btrfs file system in the file `DIRECTORY.img`, mounted at the directory. The file is always fully
- * allocated: a failed write to a sparse one would make the whole file system read-only.
+ * allocated: a failed write to a sparse one would make the whole file system read-only. It is not filled
+ * with zeros, because that would speed up only the first write to each block, and btrfs reuses its blocks.
  */
 export class PoolFile {
   readonly #directory: string;
@@ -49,7 +63,8 @@ export class PoolFile {
     try {
       await writeFile(unfinished, "", { mode: 0o600 });
       await this.#run("fallocate", "--length", `${size}`, unfinished);
-      await this.#run("mkfs.btrfs", "--quiet", "--nodiscard", "--metadata", "single", unfinished);
+      const layout = ["--metadata", "single", "--nodesize", `${await nodeBytes()}`];
+      await this.#run("mkfs.btrfs", "--quiet", "--nodiscard", ...layout, unfinished);
       await syncPath(unfinished);
       await rename(unfinished, this.#file);
     } finally {
@@ -62,8 +77,7 @@ export class PoolFile {
   async mount(): Promise<void> {
     await mkdir(this.#directory, { recursive: true });
     if (!(await this.#isMounted())) {
-      const options = "loop,noatime,nodiscard";
-      await this.#run("mount", "-t", "btrfs", "-o", options, this.#file, this.#directory);
+      await this.#run("mount", "-t", "btrfs", "-o", MOUNT_OPTIONS, this.#file, this.#directory);
     }
     // Direct I/O avoids a second page cache. Not every file system has it.
     await this.#run("losetup", "--direct-io=on", await this.#device()).catch(() => undefined);
