@@ -72,7 +72,7 @@ it.runIf(canRunStandby)(
       attach loop; rmdir loop/lost+found
       if [ -n "${native ?? ""}" ]; then mount --bind "${native}" btrfs; else
         fallocate -l 4G btrfs.img
-        mkfs.btrfs -q --nodiscard --metadata single --nodesize $(getconf PAGESIZE) btrfs.img
+        mkfs.btrfs -q --nodiscard --metadata single btrfs.img
         attach btrfs
       fi
       chown postgres ${names.join(" ")}`);

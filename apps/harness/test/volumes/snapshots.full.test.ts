@@ -102,8 +102,6 @@ describe.skipIf(!canRunNetworkCluster || !hasBtrfs)("snapshots", () => {
     const options = (await sh(`findmnt -no OPTIONS ${pool()}`)).split(",");
     expect(options).toContain("ssd");
     expect(options.filter((one) => /^no(datacow|datasum|barrier)$/.test(one))).toEqual([]);
-    const superblock = await sh(`btrfs inspect-internal dump-super ${pool()}.img`);
-    expect(/^nodesize\s+(\d+)/m.exec(superblock)[1]).toBe(await sh("getconf PAGESIZE"));
   });
 
   it("capture a service's volumes at one instant", async () => {

@@ -25,14 +25,6 @@ export async function freeBytes(path: string): Promise<number> {
 }
 
 /**
- * Returns the smallest size of a tree node that every kernel can mount: that of a memory page, which is
- * the block size of /proc. Each sync writes several whole nodes, so small ones halve its bytes.
- */
-async function nodeBytes(): Promise<number> {
-  return (await statfs("/proc")).bsize;
-}
-
-/**
  * A btrfs file system in the file `DIRECTORY.img`, mounted at the directory. The file is always fully
  * allocated: a failed write to a sparse one would make the whole file system read-only. It is not filled
  * with zeros, because that would speed up only the first write to each block, and btrfs reuses its blocks.
@@ -63,8 +55,9 @@ export class PoolFile {
     try {
       await writeFile(unfinished, "", { mode: 0o600 });
       await this.#run("fallocate", "--length", `${size}`, unfinished);
-      const layout = ["--metadata", "single", "--nodesize", `${await nodeBytes()}`];
-      await this.#run("mkfs.btrfs", "--quiet", "--nodiscard", ...layout, unfinished);
+      // Smaller tree nodes would halve the bytes of a sync, but could not hold the longest symbolic
+      // links and extended attributes of existing volumes and backups.
+      await this.#run("mkfs.btrfs", "--quiet", "--nodiscard", "--metadata", "single", unfinished);
       await syncPath(unfinished);
       await rename(unfinished, this.#file);
     } finally {
