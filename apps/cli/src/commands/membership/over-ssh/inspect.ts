@@ -20,7 +20,7 @@ export interface ServerFacts {
   readonly packages: readonly string[];
   /** The version of Flotilla, if it is installed. */
   readonly installed: string | undefined;
-  /** The data directory that the next four facts are from. */
+  /** The data directory that has the machine of the following facts. */
   readonly dataDirectory: string;
   readonly machineId: string | undefined;
   readonly clusterId: string | undefined;
@@ -28,6 +28,8 @@ export interface ServerFacts {
   readonly ca: string | undefined;
   /** The address that it advertises, if it has been set up. */
   readonly ip: string | undefined;
+  /** Its saved options that turn ingress off or give it other ports, as `OPTION=VALUE`. */
+  readonly ingressSettings: readonly string[];
   /** The data directories of all machines that have a service there. */
   readonly serviceDirectories: readonly string[];
   readonly network: ServerNetwork;
@@ -54,6 +56,7 @@ if [ -e "$data/setup.json" ]; then
   saved() { sed -n 's/.*"'"$1"'": *"\\([^"]*\\)".*/\\1/p' "$data/setup.json"; }
   echo "ip=$(saved public-ip)"
   echo "cluster=$(saved cluster-id)"
+  echo "ingress=$(sed -nE 's/.*"(ingress(-https?)?)": *"([^"]*)".*/\\1=\\3/p' "$data/setup.json" | tr '\\n' ' ')"
   echo "machine=$(cat "$data/machine-id")"
 fi
 cat /etc/systemd/system/flotillad*.service 2>/dev/null |
@@ -94,6 +97,7 @@ export async function inspect(server: Server, dataDirectory: string): Promise<Se
     clusterId: fact("cluster") || undefined,
     ca: Buffer.from(fact("ca"), "base64").toString() || undefined,
     ip: fact("ip") || undefined,
+    ingressSettings: words("ingress"),
     serviceDirectories: output.match(/(?<=^service=).*$/gm)?.map(printable) ?? [],
     network: parseNetwork(words),
     ufw: parseUfw(words),

@@ -118,12 +118,12 @@ export async function makePlans(
   const all = [...members, ...addresses].flatMap(({ ip }) => ip ?? []);
   const needs = (own: string | undefined, peers: readonly string[]) =>
     [...new Set(peers)].filter((ip) => ip !== own).flatMap(clusterOpenings);
-  const servesIngress = !settings.some((each) => /^ingress(=false|-https?=)/.test(each));
   const plans = inspected.map(({ server, facts }, i): Plan => {
     const address = addresses[i]!;
     const { ip } = address;
     const isChosen = ip !== undefined && given === undefined && facts.ip === undefined;
     const { dataDirectory } = facts;
+    const servesIngress = usesWebPorts([...facts.ingressSettings, ...settings]);
     const isFound = dataDirectory !== (selection.dataDirectory ?? DATA_DIRECTORY);
     const detected = [
       ...(isChosen ? [`public-ip=${ip}`] : []),
@@ -149,6 +149,12 @@ export async function makePlans(
     others.push({ server, commands: ufwCommands(facts?.ufw, ip, needs(ip, added)) });
   }
   return { plans, others };
+}
+
+/** Whether a machine with these options serves ingress on ports 80 and 443. */
+function usesWebPorts(settings: readonly string[]): boolean {
+  const hasOwnPorts = settings.some((each) => /^ingress-https?=/.test(each));
+  return settingOf(settings, "ingress") !== "false" && !hasOwnPorts;
 }
 
 /** Leaves out a server that is named twice, because its second plan could give it another address. */

@@ -31,7 +31,7 @@ function serverWith({ cluster = "ours", state = "up", data = "/var/lib/flotilla"
     writeFileSync(join(root, path), `${text}\n`, { mode: 0o755 });
   };
   const addMachine = (directory: string, id: string) => {
-    const options = { "cluster-id": cluster, "public-ip": "10.0.0.2" };
+    const options = { "cluster-id": cluster, "public-ip": "10.0.0.2", ingress: "false" };
     write(`${directory}/setup.json`, JSON.stringify({ options }, null, 2));
     write(`${directory}/pki/ca.crt`, "CA");
     write(`${directory}/machine-id`, id);
@@ -58,7 +58,7 @@ function serverWith({ cluster = "ours", state = "up", data = "/var/lib/flotilla"
     rmSync(root, { recursive: true });
   });
   const member = { id: ID, name: "m2", ip: "10.0.0.2", role: "worker", state };
-  const { context } = contextOf({
+  const { context, printed } = contextOf({
     cluster: async () => ({ clusterId: "ours" }),
     membership: {
       members: async () => (cluster === "ours" ? [member] : []),
@@ -68,13 +68,13 @@ function serverWith({ cluster = "ours", state = "up", data = "/var/lib/flotilla"
     },
   });
   const environment = { XDG_CONFIG_HOME: root };
-  const optionsOf = ({ set = [], ...rest }) => ({ ...rest, set: ["ingress=false", ...set] });
   return {
     write,
     addMachine,
     environment,
+    printed,
     add: (options = {}, labels = ["m2"]) =>
-      add(labels, optionsOf(options), new Command(), { ...context, files: {} }, environment),
+      add(labels, options, new Command(), { ...context, files: {} }, environment),
     changes: () =>
       readFileSync(join(root, "log"), "utf8").replaceAll(root, "").split("\n").filter(Boolean),
   };
@@ -140,7 +140,7 @@ it("creates a second machine on a server only if it gets its own name or address
   await expect(server.add({ set })).rejects.toThrow(/already has a machine in .*lib\/flotilla/);
   expect(server.changes()).toEqual([]);
   server.write("/srv/bigger/machine-id", "f".repeat(32));
-  await server.add({ set, name: "second" });
+  await server.add({ set: [...set, "ingress=false"], name: "second" });
   expect(server.changes()).toHaveLength(1);
 });
 
@@ -148,4 +148,14 @@ it("sets a server up once if it is named in two ways", async () => {
   const server = serverWith();
   await server.add({}, ["m2", "admin@10.0.0.2"]);
   expect(server.changes()).toHaveLength(1);
+});
+
+it("opens no web port for a machine whose saved options turn ingress off", async () => {
+  const server = serverWith();
+  server.write("/bin/ufw", '#!/bin/sh\necho "Default: deny (incoming)"');
+  server.write("/bin/iptables", "#!/bin/sh");
+  await server.add({ openPorts: true, dryRun: true });
+  expect(server.printed.join()).not.toContain("80,443");
+  await server.add({ openPorts: true, dryRun: true, set: ["ingress=true"] });
+  expect(server.printed.join()).toContain("80,443");
 });
