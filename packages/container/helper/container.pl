@@ -24,6 +24,8 @@ my $owns_network;
 
 # The first process of a container that is created and not started yet.
 my $created_pid;
+# The CPU affinity that this process had before it created that container.
+my $affinity;
 
 # Name => [number of arguments, function].
 my %step = (
@@ -388,6 +390,9 @@ sub open_input {
 # Runs `crun create` or `runc create`. If that fails, the reason is in its log.
 sub create_container {
   my ($pid_file, @command) = @_;
+  # runc turns the cpuset controller on. Before Linux 6.2, that resets this process's affinity too.
+  my $mask = pack 'x1024';
+  $affinity = $mask if syscall($call{sched_getaffinity}, 0, length $mask, $mask) > 0;
   my $pid = fork // die "fork: $!\n";
   if ($pid == 0) {
     $ENV{LISTEN_PID} = $$ if exists $ENV{LISTEN_PID};
@@ -400,9 +405,7 @@ sub create_container {
 }
 
 sub pass_affinity {
-  my $mask = pack 'x1024';
-  syscall($call{sched_getaffinity}, 0, length $mask, $mask) > 0
-    && call('sched_setaffinity', $created_pid, length $mask, $mask) == 0
+  defined $affinity && call('sched_setaffinity', $created_pid, length $affinity, $affinity) == 0
     or die "cannot set the CPU affinity: $!\n";
 }
 
