@@ -72,9 +72,30 @@ export class ExitController implements Controller {
     const { keys, view } = this.#options;
     const record = this.#updated(name);
     if (record === undefined || unreadableOfUnit(view, name)) return;
+    const records = [[name, record] as const, ...this.#currentContainers(name)];
     await commit(this.#options, leadership, {
-      compare: [unchanged(keys.desired(name), view.desired.get(name)?.modRevision ?? 0)],
-      success: [putOp(keys.desired(name), encodeRecord("desired", record))],
+      compare: records.map(([unit]) =>
+        unchanged(keys.desired(unit), view.desired.get(unit)?.modRevision ?? 0),
+      ),
+      success: records.map(([unit, value]) =>
+        putOp(keys.desired(unit), encodeRecord("desired", value)),
+      ),
+    });
+  }
+
+  /**
+   * Returns the desired records of a pod's containers that are not older than the pod's. They are written
+   * again with it: an older one would take the write for a request, and run an exited container again.
+   */
+  #currentContainers(pod: string): (readonly [string, Records["desired"]])[] {
+    const { view, models } = this.#options;
+    const file = view.units.get(pod)?.value;
+    const revision = view.desired.get(pod)?.modRevision ?? 0;
+    const containers = (file && models.get(pod, file).model?.pod?.containers) ?? [];
+    return containers.flatMap(({ model: { name } }) => {
+      const own = view.desired.get(name.name);
+      const isCurrent = own !== undefined && own.modRevision >= revision;
+      return isCurrent && !unreadableOfUnit(view, name.name) ? [[name.name, own.value]] : [];
     });
   }
 }
