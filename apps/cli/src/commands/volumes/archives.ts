@@ -47,9 +47,12 @@ export async function restore(
   const hint = `run: tar -C DIRECTORY -c . | flotilla volume restore ${name} -`;
   const file = path === "-" ? undefined : await openArchive(path, hint);
   const source = file?.handle.createReadStream({ highWaterMark: CHUNK_BYTES }) ?? process.stdin;
+  let damage: Error | undefined;
   try {
     using progress = new TransferProgress(process.stderr, { quiet });
-    const archive = decompressed(progress.count("sending", source, file?.size));
+    const archive = decompressed(progress.count("sending", source, file?.size), (error) => {
+      damage = error;
+    });
     const before = replace ? await api.volumes.list() : [];
     const result = await api.volumes.restore(name, archive, {
       replace,
@@ -60,12 +63,22 @@ export async function restore(
       ({ machineName }) =>
         `Restored volume ${name} on ${machineName}\n${unlinkedText(before, [name])}`,
     );
+  } catch (error) {
+    // The client reports any upload that fails as a lost connection.
+    if (damage === undefined) throw error;
+    throw new CliError(`cannot restore volume ${name}: the archive is damaged: ${damage.message}`, {
+      hint: "nothing was changed; use a complete archive",
+    });
   } finally {
     source.destroy();
   }
 }
 
-async function* decompressed(source: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+/** `onDamage` gets the error if the input is gzip data that is truncated or corrupt. */
+async function* decompressed(
+  source: AsyncIterable<Uint8Array>,
+  onDamage: (error: Error) => void,
+): AsyncGenerator<Uint8Array> {
   const chunks = source[Symbol.asyncIterator]();
   let head = Buffer.alloc(0);
   while (head.length < GZIP_MAGIC.length) {
@@ -78,6 +91,11 @@ async function* decompressed(source: AsyncIterable<Uint8Array>): AsyncGenerator<
     yield* { [Symbol.asyncIterator]: () => chunks };
   }
   if (!head.subarray(0, GZIP_MAGIC.length).equals(GZIP_MAGIC)) return yield* whole();
-  // A failure of the pipeline reaches the reader through its last stream.
-  yield* pipeline(Readable.from(whole()), createGunzip(), () => undefined);
+  try {
+    // A failure of the pipeline reaches the reader through its last stream.
+    yield* pipeline(Readable.from(whole()), createGunzip(), () => undefined);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code?.startsWith("Z_")) onDamage(error as Error);
+    throw error;
+  }
 }
