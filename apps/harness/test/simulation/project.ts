@@ -39,8 +39,12 @@ export interface Service {
   readonly fault?: Fault;
   /** How long a server takes to start, or a job to run. */
   readonly seconds?: number;
+  /** A deployment then ends while the server is still starting. */
+  readonly hasNoHealthCheck?: boolean;
   readonly replicas?: number;
   readonly data?: DataKind;
+  /** Its named volume has `backup: false`. */
+  readonly isExcluded?: boolean;
   readonly isLarge?: boolean;
   /** It files its rows under its host name. */
   readonly byHost?: boolean;
@@ -127,7 +131,7 @@ function definitionOf(project: string, name: string, services: Record<string, Se
       dependencies.map(([other, condition]) => [other, { condition: `service_${condition}` }]),
     ),
     healthcheck:
-      role === "server"
+      role === "server" && !service.hasNoHealthCheck
         ? {
             test: "test -e /ready",
             interval: "10s",
@@ -176,6 +180,8 @@ export function filesOf(name: string, project: Project): Record<string, string> 
       standby: { "x-flotilla": { standby: { "max-loss": `${MAX_LOSS_SECONDS}s` } } },
       unkept: { "x-flotilla": { checkpoint: false } },
     }[data];
+    if (service.isExcluded && volumes[key])
+      volumes[key]["x-flotilla"] = { ...volumes[key]["x-flotilla"], backup: false };
     if (reads) volumes.other = { name: reads, external: true };
     if (data === "bind") files[`${key}/README`] = "data\n";
     if (service.hasEnvFile) files[`${key}.env`] = `SETTING=${service.setting}\n`;

@@ -150,6 +150,26 @@ export const SITUATIONS: Record<string, Scenario> = {
     [configureBackups, run("backup run"), run("backup restore --project shop")],
     { isLocal: true },
   ),
+  "a database is new on a cluster that makes daily backups": situation(
+    { web: server(), db: server({ data: "plain", seconds: 20, isRemoved: true }) },
+    [
+      configureBackups,
+      { type: "skip", hours: 25, suspends: false },
+      edit("db", { isRemoved: null, hasNoHealthCheck: true }),
+      run("compose up"),
+      wait(15),
+    ],
+  ),
+  "a project with an excluded volume is backed up while down, and restored": situation(
+    { db: server({ data: "plain" }), web: server({ data: "plain", isExcluded: true }) },
+    [
+      configureBackups,
+      run("compose down"),
+      run("backup run"),
+      run("compose up"),
+      run("backup restore --project shop"),
+    ],
+  ),
   "a backup begins during a migration": situation(
     {
       db: server({ data: "plain" }),

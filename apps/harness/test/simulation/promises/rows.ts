@@ -163,6 +163,8 @@ export function watchRows(world: World): void {
 
   world.on("begin", (command: Command) => {
     for (const dataset of datasets.values()) {
+      const { isExcluded } = world.files[dataset.project]?.services[dataset.name] ?? {};
+      if (isExcluded && command.verb === "backup restore" && command.has("--project")) continue;
       if (replacesData(command, dataset.project)) dataset.permits.push(command);
     }
   });

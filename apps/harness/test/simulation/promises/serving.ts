@@ -6,8 +6,10 @@ import type { World } from "../world.js";
 import { countServing } from "./reboots.js";
 
 const RETURN_MS = 90_000;
+const DAY_MS = 86_400_000;
 /** The exit status of a job whose server went away. */
 const LOST_SERVER = 2;
+const TERMINATED = 143;
 const STOPS = /^compose (down|stop|kill|rm|create)$|^(stop|destroy)$/;
 
 /** Tells whether a command asks for a service to stop, or says that it stays stopped. */
@@ -86,6 +88,26 @@ export function watchServing(world: World): void {
     else if (command.wasInterrupted)
       world.report(`5/${command.verb} hangs without the service${state}`, detail);
     else world.report(`5/a failed ${command.verb} stopped a service${state}`, detail);
+  });
+
+  // Backups are due at midnight. One that comes earlier may stop a database during its first set-up.
+  const firstDays = new Map<string, number>();
+  const today = () => Math.floor(clock.wall / DAY_MS);
+  applications.on("start", ({ project, service }: Container) => {
+    if (!firstDays.has(`${project} ${service}`)) firstDays.set(`${project} ${service}`, today());
+  });
+  applications.on("exit", ({ task, project, service, role }: Container) => {
+    const { data, shares } = world.files[project]?.services[service] ?? {};
+    const isNew = firstDays.get(`${project} ${service}`) === today() && data && !shares;
+    if (role !== "server" || !isNew || task.exitCode !== TERMINATED) return;
+    if (world.running.length > 0 || world.commands.some(({ verb }) => verb === "backup run"))
+      return;
+    const { claims = [] } = task.host.node?.view.records.backupOperation.get("write")?.value ?? {};
+    const isStopped = claims.some(
+      ({ type, resources }) =>
+        type === "backup-stop" && resources.includes(`unit:${task.sandbox.id}`),
+    );
+    if (isStopped) world.report("4/a backup stopped a service before its time", task.sandbox.id);
   });
 
   /** A deployment fails through no fault of its own if another operation takes away what it needs. */

@@ -4,7 +4,7 @@ import { PRUNE } from "./controller/back-up.js";
 import { VERIFY } from "./controller/verify.js";
 import { CLUSTER, type Known, listItems } from "./items.js";
 import { ELSEWHERE_HINT, isOnMachine } from "./location.js";
-import { isOverdue, type Result } from "./schedule.js";
+import { isOverdue, type Result, scheduledSince } from "./schedule.js";
 import { HELD_BACK, isPaused, RESUME_HINT, settingsOf } from "./settings.js";
 
 const RETRY_HINT = "fix the cause, then run flotilla backup run";
@@ -55,6 +55,7 @@ export function backupFindings(known: Known, now: number): Finding[] {
   }
   for (const { key, name, machineName, schedule = settings.schedule } of items) {
     const result = resultOf(key);
+    const since = scheduledSince(view, settings, key);
     const place = {
       severity: "error",
       where: name,
@@ -65,7 +66,7 @@ export function backupFindings(known: Known, now: number): Finding[] {
       if (result.error === state?.error) continue;
       const what = `its backup failed: ${result.error}; ${age(result)}`;
       findings.push({ ...place, code: "backup-partial", what, hint: RETRY_HINT });
-    } else if (result && !isLate && isOverdue(schedule, settings.since, result, now)) {
+    } else if (result && !isLate && isOverdue(schedule, since, result, now)) {
       const what = `its backup is overdue; ${age(result)}`;
       findings.push({ ...place, code: "backup-overdue", what, hint: "run flotilla backup status" });
     }

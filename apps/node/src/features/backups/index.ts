@@ -10,6 +10,7 @@ import { volumesFeature } from "../volumes/index.js";
 import { backupClaims } from "./claims.js";
 import type { BackupNeeds } from "./context.js";
 import { Operations } from "./controller/operations.js";
+import { itemsVersion, recordItems } from "./controller/record-items.js";
 import { backupAdvice } from "./controller/restore-advice.js";
 import { startWhatIsDue } from "./controller/scheduler.js";
 import { credentialsId } from "./credentials.js";
@@ -75,8 +76,13 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
       };
       backupRoutes(router, director);
       if (engine === undefined) return;
+      let recorded: number | undefined;
       const pass = async (): Promise<void> => {
-        if (view.connected && engine.leading) await startWhatIsDue(director, Date.now());
+        if (!view.connected || !engine.leading) return;
+        const version = itemsVersion(view);
+        if (version !== recorded) await recordItems(director, Date.now());
+        recorded = version;
+        await startWhatIsDue(director, Date.now());
       };
       loop = new PassLoop({ pass, intervalMs: SCHEDULE_MS, log });
     },

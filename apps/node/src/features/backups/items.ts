@@ -76,12 +76,29 @@ export function listItems(known: Known): Item[] {
     const place = { type: "volume", name, ...(owner && { owner }) } as const;
     items.push({
       ...describe(known, place, machine, users),
-      key: volumeKey(name),
       id,
       ...(path && { path }),
     });
   }
-  return [...items, ...pathItems(known, [...all.values()])];
+  const mounted = pathItems(known, [...all.values()]);
+  return [...items, ...mounted, ...unmountedPaths(known, mounted)];
+}
+
+/** Lists the paths whose units were removed, as by `compose down`, from a project that still exists. */
+function unmountedPaths(known: Known, mounted: readonly Item[]): Item[] {
+  const { units, records } = known.view;
+  return [...records.backupItem].flatMap(([key, { value }]) => {
+    if (value.path === undefined || value.path.units.some((unit) => units.has(unit))) return [];
+    const { name, machine, project } = value.path;
+    if (!records.project.has(project) || records.member.get(machine)?.value.removed) return [];
+    const isCovered = mounted.some(
+      (one) =>
+        one.key === key ||
+        (one.machine === machine && one.method !== "none" && isWithin(name, one.name)),
+    );
+    if (isCovered) return [];
+    return { ...describe(known, { type: "path", name }, machine, []), project };
+  });
 }
 
 /** Lists the paths of the units that have no machine, as they would be on the given one. */
@@ -109,11 +126,7 @@ function pathItems(known: Known, models: readonly UnitModel[], assumed?: string)
     for (const name of [...paths.keys()].sort()) {
       if (saved.some((outer) => isWithin(name, outer))) continue;
       const users = [...paths].flatMap(([path, some]) => (isWithin(path, name) ? some : []));
-      const key = pathKey(machine, name);
-      const item = {
-        ...describe(known, { type: "path", name }, machine, [...new Set(users)]),
-        key,
-      };
+      const item = describe(known, { type: "path", name }, machine, [...new Set(users)]);
       const reason = machine === "" ? "every machine has its own" : whyNotData(name);
       items.push(reason === undefined ? item : { ...item, method: "none", reason });
       if (reason === undefined && item.method !== "none") saved.push(name);
@@ -126,12 +139,7 @@ function machineOf({ name }: UnitModel, view: ClusterView): string | undefined {
   return machineOfData(view, name.name);
 }
 
-function describe(
-  known: Known,
-  place: Place,
-  machine: string,
-  users: readonly UnitModel[],
-): Omit<Item, "key"> {
+function describe(known: Known, place: Place, machine: string, users: readonly UnitModel[]): Item {
   const policies = users.flatMap((model) =>
     (model.flotilla.volumePolicies ?? [])
       .filter(({ volume }) => volume === place.name)
@@ -144,7 +152,9 @@ function describe(
   const project = projectOf(known, place, users);
   const source = known.projects.ownership.copy(project ?? "")?.from;
   const usual = policies.some(({ snapshots }) => snapshots) ? "snapshot" : "stop";
-  const method = source === undefined ? (chosen?.backup ?? usual) : "none";
+  const key = place.type === "volume" ? volumeKey(place.name) : pathKey(machine, place.name);
+  const wasExcluded = users.length === 0 && known.view.records.backupItem.get(key)?.value.excluded;
+  const method = source === undefined && !wasExcluded ? (chosen?.backup ?? usual) : "none";
   const reason =
     source === undefined ? "its unit excludes it" : `it is a copy of project ${source}`;
   const schedule = policies.find(({ backupSchedule }) => backupSchedule)?.backupSchedule;
@@ -152,6 +162,7 @@ function describe(
   const namesOf = (some: readonly UnitModel[]): string[] => some.map(({ name }) => name.name);
   return {
     ...place,
+    key,
     machine,
     machineName: machine && nameOfMachine(known.view, machine),
     method,

@@ -71,6 +71,22 @@ const result = fields({
   incomplete: v.exactOptional(v.array(v.string())),
 });
 
+const item = fields({
+  /** When the data first existed, in milliseconds since the epoch. No earlier backup was missed. */
+  since: v.number(),
+  /** Its last units excluded it from backups. */
+  excluded: v.exactOptional(v.boolean()),
+  /** Present for a project's path, of which nothing else knows once its units are removed. */
+  path: v.exactOptional(
+    fields({
+      name: v.string(),
+      machine: v.string(),
+      project: v.string(),
+      units: v.array(v.string()),
+    }),
+  ),
+});
+
 /** Record kinds for backups. The encrypted credentials are under the private prefix. */
 export const BACKUP_KINDS = {
   /** One record. Each backup rewrites it: see `isPaused`. */
@@ -87,6 +103,8 @@ export const BACKUP_KINDS = {
     writer: "manager",
     followers: "all",
   },
+  /** By an item's key. They are also kept while backups are off. */
+  backupItem: { folder: "backup-items", schema: item, writer: "manager", followers: "managers" },
   /** By an item's key, and `verify` and `prune`. */
   backupResult: {
     folder: "backup-results",

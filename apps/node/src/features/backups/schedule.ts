@@ -1,6 +1,8 @@
 import { nextDate, parseCalendar } from "@flotilla/units";
+import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
 import type { Snapshot } from "./restic/snapshots.js";
+import type { Settings } from "./settings.js";
 
 /** The outcome of the last attempts at an item, or at a verification. */
 export type Result = Records["backupResult"];
@@ -20,6 +22,14 @@ export function resultOf({ id, time, method = "" }: Snapshot): Result {
   return { attemptedAt: time, failures: 0, last: { at: time, snapshot: id, method } };
 }
 
+/**
+ * Returns the time from which an item's schedule counts. New data has missed no backup, and one that began
+ * at once could stop a database during its first set-up, which its image would not repeat.
+ */
+export function scheduledSince(view: ClusterView, { since }: Settings, key: string): number {
+  return Math.max(since, view.records.backupItem.get(key)?.value.since ?? 0);
+}
+
 /** Returns when the next attempt is due. A time that was missed is due until it is made up for. */
 export function dueAt(
   schedule: string,
@@ -28,7 +38,7 @@ export function dueAt(
 ): number | undefined {
   const scheduled = nextAfter(schedule, Math.max(since, result?.attemptedAt ?? 0));
   const pauseMs = RETRY_MS[(result?.failures ?? 0) - 1];
-  if (result === undefined || pauseMs === undefined) return scheduled;
+  if (result === undefined || pauseMs === undefined || result.attemptedAt < since) return scheduled;
   return Math.min(result.attemptedAt + pauseMs, scheduled ?? Number.POSITIVE_INFINITY);
 }
 

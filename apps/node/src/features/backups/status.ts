@@ -4,7 +4,7 @@ import { isTrial } from "../../state/trial.js";
 import { VERIFY } from "./controller/verify.js";
 import { CLUSTER, type Known, listItems } from "./items.js";
 import { isOnMachine } from "./location.js";
-import { dueAt } from "./schedule.js";
+import { dueAt, scheduledSince } from "./schedule.js";
 import { isPaused, settingsOf } from "./settings.js";
 
 /** Describes the backups from the cluster's records alone. */
@@ -15,7 +15,9 @@ export function backupStatus(known: Known): BackupStatus {
   function progress(key: string, isWanted: boolean, own?: string): Partial<BackupItemStatus> {
     const result = view.records.backupResult.get(key)?.value;
     const isScheduled = settings !== undefined && isWanted && !paused;
-    const next = isScheduled ? dueAt(own ?? settings.schedule, settings.since, result) : undefined;
+    const next = isScheduled
+      ? dueAt(own ?? settings.schedule, scheduledSince(view, settings, key), result)
+      : undefined;
     return {
       ...(result?.last && { lastBackupAt: result.last.at }),
       ...(result?.last?.bytes !== undefined && { bytes: result.last.bytes }),

@@ -22,6 +22,7 @@ import { expired } from "../retention.js";
 import { requireActive, type Settings } from "../settings.js";
 import { type Director, incompleteSnapshots } from "./director.js";
 import type { Operation } from "./operations.js";
+import { recordItems } from "./record-items.js";
 import { saveCluster } from "./save-cluster.js";
 import { saveItems } from "./save-items.js";
 
@@ -58,9 +59,11 @@ export async function backUp(
       type: "status",
       text: `backup ${tags.backup} to ${settings.repository}`,
     });
+    await recordItems(director, startedAt);
     await using restic = await openRestic(director, settings.credentials, "owner", signal);
     const earlier = await listSnapshots(restic, signal);
-    const outcomes = await saveAll(director, restic, { tags, items, earlier }, operation);
+    const all = await saveAll(director, restic, { tags, items, earlier }, operation);
+    const outcomes = await withoutDeleted(director, items, all, operation);
     const present = await listSnapshots(restic, signal);
     const errors = await recordAll(outcomes, present, operation);
     if (errors.size < outcomes.length) await prune(director, restic, settings, present, operation);
@@ -88,6 +91,24 @@ async function saveAll(
   const all = await Promise.all([state, saveItems(director, { tags, items, parents }, operation)]);
   operation.signal.throwIfAborted();
   return all.flat();
+}
+
+/** Forgets the paths that no unit mounts and that the user has deleted. They are no failure. */
+async function withoutDeleted<Outcome extends ItemOutcome>(
+  { keys }: Director,
+  items: readonly Item[],
+  outcomes: readonly Outcome[],
+  { commit, report }: Operation,
+): Promise<Outcome[]> {
+  const deleted = items.filter(({ key }) =>
+    outcomes.some((one) => one.key === key && one.isDeleted),
+  );
+  for (const { key, name, machineName } of deleted) {
+    await commit([deleteOp(keys.of("backupItem", key))]);
+    const text = `${name} no longer exists on ${machineName} and no unit mounts it, so backups now leave it out`;
+    await report({ type: "warning", text });
+  }
+  return outcomes.filter((one) => !deleted.some(({ key }) => key === one.key));
 }
 
 /** Only a snapshot that this manager finds in the repository counts. Returns the errors by key. */

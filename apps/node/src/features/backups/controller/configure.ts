@@ -26,6 +26,7 @@ import { resultOf } from "../schedule.js";
 import { isPaused, RESUME_HINT, requireSettings, type Settings, settingsOf } from "../settings.js";
 import type { Director } from "./director.js";
 import type { Operation } from "./operations.js";
+import { recordItems } from "./record-items.js";
 import { restorable } from "./restore.js";
 
 const Keys = v.array(v.object({ id: v.string(), current: v.boolean() }));
@@ -87,6 +88,7 @@ export async function configure(
         putOp(keys.of("backupSettings", SETTINGS), encodeRecord("backupSettings", settings)),
         ...(isSame ? [] : [deleteAll(keys.of("backupResult", ""))]),
       ]);
+      await recordItems(director, Date.now()).catch(() => undefined);
       if (!isSame) await recordEarlier(director, operation).catch(() => undefined);
     } finally {
       await deleteUnusedCredentials(director, operation).catch(() => undefined);

@@ -74,6 +74,29 @@ describe("the restore of a project", () => {
     });
   });
 
+  it("leaves alone the data that is excluded or has no backup, and says so", async () => {
+    const cluster = await twoProjects();
+    const snapshots = (await backUp(cluster)).filter(({ volume }) => volume !== "shop_data");
+    const mounts = "Volume=shop_data:/a\nVolume=custom:/b\nVolume=/srv/a:/c";
+    await cluster.unit("shop-web", mounts, "VolumePolicy=custom backup=none");
+    expect(plan(cluster, snapshots, { project: "shop" })).toMatchObject({
+      places: ["/srv/a m2"],
+      warnings: [
+        expect.stringContaining("custom is excluded from backups"),
+        expect.stringContaining("shop_data has no backup"),
+      ],
+    });
+    expect(plan(cluster, snapshots, { volume: "custom" }).places).toEqual(["custom m2"]);
+  });
+
+  it("brings a deleted volume back on the machine of the project's other data", async () => {
+    const cluster = await twoProjects();
+    const snapshots = await backUp(cluster);
+    await cluster.remove("volume", "custom");
+    await cluster.remove("volumeCopy", "custom@0123456789abcdef/m2");
+    expect(plan(cluster, snapshots, { volume: "custom" }).places).toEqual(["custom m2"]);
+  });
+
   it("brings a deleted volume back, unless its name has gone to another project", async () => {
     const cluster = await twoProjects();
     const snapshots = await backUp(cluster);

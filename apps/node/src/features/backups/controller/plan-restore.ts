@@ -57,7 +57,11 @@ export function planRestore<S extends Source>(
   if (chosen !== undefined && request.project === undefined && places.some(isLost)) {
     places = places.filter(isLost);
   }
-  const fallback = chosen ?? places.find(({ home }) => isUp(home))?.home ?? machineId;
+  // A deleted volume returns to its project's other data, with which it may have to be mounted.
+  const source = request.as === undefined ? places[0]?.snapshot.project : undefined;
+  const neighbours = items.filter(({ project }) => source !== undefined && project === source);
+  const homes = [...places.map(({ home }) => home), ...neighbours.map(({ machine }) => machine)];
+  const fallback = chosen ?? homes.find(isUp) ?? machineId;
   const stepOf = (place: Place<S>): Step<S> => {
     const { snapshot, type, name, item, home } = place;
     if (type === "volume") refuseLosingStandby(view, name);
@@ -137,6 +141,13 @@ function select<S extends Source>(
         refusals.push(conflict(message, "to restore it anyway, name it in place of --project"));
         continue;
       }
+      // Its last backup is from before the exclusion, and may be years old.
+      if (as === undefined && present?.method === "none") {
+        const message = `${original} is excluded from backups`;
+        const hint = "to restore its last backup anyway, name it in place of --project";
+        refusals.push(conflict(message, hint));
+        continue;
+      }
     }
     const type = snapshot.volume === undefined ? "path" : "volume";
     const suffix = project === undefined ? "" : suffixIn(project, original);
@@ -163,6 +174,12 @@ function select<S extends Source>(
   if (places.length > 0) {
     for (const { message, hint } of refusals) {
       warnings.push(`not restored: ${message}${hint === undefined ? "" : `; ${hint}`}`);
+    }
+    const own = items.filter((one) => project !== undefined && one.project === project);
+    for (const { name, method } of as === undefined ? own : []) {
+      if (method === "none" || snapshots.some(({ volume, path }) => (volume ?? path) === name))
+        continue;
+      warnings.push(`not restored: ${name} has no backup, and keeps its present data`);
     }
     return places;
   }

@@ -1,6 +1,6 @@
 import { messageOf } from "@flotilla/internal";
 import { CLUSTER, listItems } from "../items.js";
-import { dueAt } from "../schedule.js";
+import { dueAt, scheduledSince } from "../schedule.js";
 import { isPaused, settingsOf } from "../settings.js";
 import { backUp } from "./back-up.js";
 import type { Director } from "./director.js";
@@ -14,10 +14,13 @@ export async function startWhatIsDue(director: Director, now: number): Promise<v
   if (settings === undefined || isPaused(view) || view.records.backupOperation.has("write")) return;
   const isDue = (key: string, schedule: string): boolean => {
     const result = view.records.backupResult.get(key)?.value;
-    return (dueAt(schedule, settings.since, result) ?? Number.POSITIVE_INFINITY) <= now;
+    const since = scheduledSince(view, settings, key);
+    return (dueAt(schedule, since, result) ?? Number.POSITIVE_INFINITY) <= now;
   };
+  // An item without a record has only just appeared.
   const items = listItems(director).filter(
-    ({ key, method, schedule = settings.schedule }) => method !== "none" && isDue(key, schedule),
+    ({ key, method, schedule = settings.schedule }) =>
+      method !== "none" && view.records.backupItem.has(key) && isDue(key, schedule),
   );
   const silent = async (): Promise<void> => undefined;
   const warn = (error: unknown): void =>

@@ -1,4 +1,4 @@
-import { readdir, realpath } from "node:fs/promises";
+import { lstat, readdir, realpath } from "node:fs/promises";
 import { relative, resolve } from "node:path";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/unit-status.js";
@@ -46,8 +46,8 @@ export interface Drafts {
 /** The type of the event which tells the manager that the stopped writers serve again. */
 export const RESUMED = "resumed";
 
-/** The outcome for one item. */
-export type ItemOutcome = { readonly key: string } & (
+/** The outcome for one item. `isDeleted` marks the error of a missing path that no unit mounts. */
+export type ItemOutcome = { readonly key: string; readonly isDeleted?: boolean } & (
   | (Saved & { readonly isRemote?: boolean })
   | { readonly error: string }
 );
@@ -75,6 +75,10 @@ export class Saver {
 
   /** One item's failure does not keep the others from being saved. */
   async run(): Promise<ItemOutcome[]> {
+    for (const { key, type, name, users } of this.#task.items) {
+      if (type === "path" && users.length === 0 && (await isMissing(name)))
+        this.#outcomes.set(key, { key, error: "it does not exist", isDeleted: true });
+    }
     for (const group of groupsOf(this.#task.items)) {
       await this.#attempt(group, () => this.#saveGroup(group));
     }
@@ -326,6 +330,13 @@ export class Saver {
       }
     });
   }
+}
+
+function isMissing(path: string): Promise<boolean> {
+  return lstat(path).then(
+    () => false,
+    ({ code }: NodeJS.ErrnoException) => code === "ENOENT",
+  );
 }
 
 function writerOf(items: readonly Item[]): UnitFilter {

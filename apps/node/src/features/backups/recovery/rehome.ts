@@ -102,6 +102,7 @@ export async function editRecords(store: KeyValue, restored: Restored): Promise<
   for (const digest of images) await records.put("imageCopy", `${digest}/${machine.id}`, {});
   const awaited = await editVolumes(records, restored);
   const notes = await editUnits(records, restored, awaited);
+  await editUnmountedPaths(records, restored);
   for (const [id, member] of await records.list("member")) {
     if (member.removed || restored.keepsMachines || awaited.has(id)) continue;
     await records.put("member", id, { ...member, removed: true });
@@ -188,6 +189,30 @@ async function editUnits(
     }
   }
   return notes;
+}
+
+/** Gives the restored paths of a project that is down to the new machine, so that `up` starts on them. */
+async function editUnmountedPaths(
+  records: RecordEditor,
+  { machine, copies }: Restored,
+): Promise<void> {
+  const paths = [...(await records.list("backupItem"))].flatMap(([key, record]) =>
+    record.path ? { key, record, path: record.path } : [],
+  );
+  const [units, sticky] = [await records.list("unit"), await records.list("sticky")];
+  const lacking = new Set(paths.flatMap(({ key, path }) => (copies.has(key) ? [] : path.units)));
+  const { id, name: machineName, directoryId } = machine;
+  for (const { key, record, path } of paths.filter((one) => copies.has(one.key))) {
+    await records.delete("backupItem", key);
+    await records.put("backupItem", pathKey(id, path.name), {
+      ...record,
+      path: { ...path, machine: id },
+    });
+    for (const unit of path.units) {
+      if (units.has(unit) || !sticky.has(unit) || lacking.has(unit)) continue;
+      await records.put("sticky", unit, { machine: id, machineName, directoryId });
+    }
+  }
 }
 
 /** Returns the machines that a unit names, unless the new one is among them. */
