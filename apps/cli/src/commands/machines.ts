@@ -237,13 +237,13 @@ async function oneByOne(
   for (const machine of machines) await outcomes.add(...(await outcomeOf(machine)));
 }
 
-/** Returns the units that must leave a machine: all except global and finished ones. */
+/** Returns the units that must leave a machine: all except global, completed and exited ones. */
 async function unitsOn({ api }: Context, machine: string): Promise<string[]> {
   const [units, states] = [await api.units(), await api.states()];
   // A unit that was rescheduled may still be stopping here.
   const here = new Set(states.filter((state) => state.machine === machine).map(({ name }) => name));
   return units
-    .filter(({ global, finished }) => !global && finished !== true)
+    .filter(({ global, finished, exited }) => !global && !finished && !exited)
     .filter(({ name, target }) => target === machine || here.has(name))
     .map(({ name }) => name);
 }

@@ -57,6 +57,14 @@ export function hasExited(view: ClusterView, unit: string): boolean {
   return exited !== undefined && exited === launchOf(view, unit);
 }
 
+/**
+ * Whether a job has completed or a container has exited successfully. The scheduler leaves such a
+ * unit where it is, so no operation may wait for it to leave its machine.
+ */
+export function hasSucceeded(view: ClusterView, unit: string): boolean {
+  return isFinished(view, unit) || hasExited(view, unit);
+}
+
 /** Whether the current launch of a container of `compose` or `run` has failed permanently. */
 export function hasFailed(view: ClusterView, unit: string): boolean {
   const { launch, exit } = view.desired.get(unit)?.value.lastRun ?? {};

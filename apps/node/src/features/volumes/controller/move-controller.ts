@@ -1,7 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import { isFinished } from "../../../state/launch.js";
+import { hasSucceeded } from "../../../state/launch.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import { downMachines } from "../../../state/roster.js";
@@ -79,7 +79,7 @@ export class MoveController implements Controller {
     return [...view.schedule.keys(), ...view.states.keys()].every((unit) => {
       const model = modelOf(unit, view, models);
       const uses = model !== undefined && volumesOf(model).some((name) => names.has(name));
-      return !(uses || units.includes(unit)) || isFinished(view, unit);
+      return !(uses || units.includes(unit)) || hasSucceeded(view, unit);
     });
   }
 }
