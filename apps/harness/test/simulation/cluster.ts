@@ -156,6 +156,8 @@ export class Cluster {
 
   #launch(machine: Machine, task: Task) {
     if (task.spec.container !== undefined) return this.#options.launch(task);
+    // A pod's own process is idle until a signal ends it.
+    if (task.spec.pod !== undefined) return undefined;
     if (!task.spec.path.endsWith("/caddy")) throw this.#kernel.unsupported(task.spec.path);
     machine.caddy = new Caddy(task, this.#options.onRoutesChange);
     return undefined;

@@ -34,6 +34,17 @@ export function isLeftOver(content: string, view: ClusterView): boolean {
   return view.units.get(pod.unit)?.value.hash !== pod.hash;
 }
 
+/** Tells whether a pod's containers have all been stopped, as by `compose stop`. The pod stays launched. */
+export function hasStoppedContainers(model: UnitModel | undefined, view: ClusterView): boolean {
+  if (model?.pod === undefined) return false;
+  const podRevision = view.desired.get(model.name.name)?.modRevision ?? 0;
+  return model.pod.containers.every((container) => {
+    const own = view.desired.get(container.model.name.name);
+    // An older record is about to take the pod's state.
+    return own !== undefined && own.modRevision >= podRevision && own.value.state !== "launched";
+  });
+}
+
 /** Throws NodeError if a unit is a container of a pod, which only that pod's file can change. */
 export function refusePodContainer(name: string, view: ClusterView): void {
   const pod = podOf(view.units.get(name)?.value.content)?.unit;

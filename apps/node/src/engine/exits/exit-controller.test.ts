@@ -1,3 +1,4 @@
+import { withPodContainers } from "@flotilla/units";
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
@@ -66,4 +67,27 @@ it("keeps the end of a one-off on a machine of an earlier release", async () => 
   const { report } = await withContainer("Label=flotilla.one-off=yes");
   expect(await report({ active: "active", sub: "exited" })).toMatchObject({ exit: { code: 0 } });
   expect(await report({ active: "active", sub: "running" })).toEqual({ launch });
+});
+
+it("records a pod's run so that its containers take it for no request to start", async () => {
+  const state = await startImageState("m1");
+  const { store, keys, view, put } = state;
+  const pod = "shop-app-pod@1.service";
+  const content = withPodContainers("[Pod]\n[X-Compose]\nProject=shop\nService=app\n", [
+    { file: "shop-app@.container", content: "[Container]\nImage=app\nPod=shop-app@.pod\n" },
+  ]);
+  await put("unit", pod, { content, hash: "hash" });
+  await put("desired", pod, { state: "launched", run: "run" });
+  await put("desired", UNIT, { state: "loaded" });
+  await put("schedule", pod, { machine: "m1", reason: "" });
+  const { revision: leadership } = await store.put(keys.engine, "m1");
+  const controller = new ExitController({ ...state, log: pino({ level: "silent" }) });
+  const running = { load: "loaded", active: "active", sub: "running", mainPid: 7, restarts: 0 };
+  const report = { ...running, hash: "hash", launched: true, changedAt: 0, run: { launch } };
+  await put("state", `${pod}/m1`, report);
+  await controller.run(leadership);
+  await view.refresh();
+  const [whole, own] = [view.desired.get(pod), view.desired.get(UNIT)];
+  expect(whole.value.lastRun).toEqual({ launch });
+  expect(own).toMatchObject({ value: { state: "loaded" }, modRevision: whole.modRevision });
 });

@@ -2,6 +2,7 @@ import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { fileOn } from "../../state/file-on.js";
 import { hasExited, isClusterTimer, isFinished, launchOf } from "../../state/launch.js";
+import { hasStoppedContainers } from "../../state/pods.js";
 import type { RolloutRecord, StateRecord, UnitRecord } from "../../state/records.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { mustRecover, type UnitLook } from "./next-step.js";
@@ -110,10 +111,11 @@ export class Observer {
 
   /** `place` is the machine of a global unit; another's is where it is scheduled. */
   #look(unit: string, file: UnitRecord, place: string, rollout: RolloutRecord): UnitLook {
-    const { view } = this.#options;
+    const { view, models } = this.#options;
     const { hash } = file;
     const { strategy } = rollout;
-    if (view.desired.get(unit)?.value.state !== "launched") {
+    const isLaunched = view.desired.get(unit)?.value.state === "launched";
+    if (!isLaunched || hasStoppedContainers(models.get(unit, file).model, view)) {
       // Its deadline starts again when it is started.
       this.#observations.delete(unit);
       return { hash, condition: "idle", serving: false };

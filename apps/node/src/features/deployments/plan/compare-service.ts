@@ -64,10 +64,12 @@ function compareUnits(
   const remove = units.filter((one) => one !== own && !kept.includes(one)).map(({ name }) => name);
   const hasDownContainer = ({ name }: ProjectUnit): boolean =>
     state.units.some((one) => one.pod === name && !inactive.includes(one.service) && isDown(one));
-  // A rollback leaves stopped containers stopped.
   const isDue = (one: ProjectUnit): boolean =>
     isDown(one) || hasDownContainer(one) || (!!wanted.rerun && hasStatus(one, "completed"));
-  const down = isRestored ? [] : kept.filter(isDue);
+  // A rollback leaves stopped containers stopped. It starts those that a failed `up` did not reach.
+  const wasSkipped = ({ name, desired }: ProjectUnit): boolean =>
+    desired === "inactive" && wanted.desired?.[name] === "launched";
+  const down = kept.filter(isRestored ? wasSkipped : isDue);
   const start = down.map(({ name }) => name);
   const plan = { service, changed: [], instances, add, start, remove, replace: [] };
   if (own === undefined && kept.length === 0) {
@@ -100,7 +102,7 @@ function compareUnits(
       (!isRestored && RECREATE_MARK.test(content)) ||
       keysOf(content).length > 0;
     // A replica that is briefly down still has a version that is worth returning to.
-    const works = kept.some((one) => hasStatus(one, "running", "healthy", "completed", "starting"));
+    const works = kept.some((one) => isWorking(one, state));
     const replace = kept.filter(needsFile).map(({ name }) => name);
     // A rollout would take the exit of a command that is meant to end for a failure.
     const hasEnded =
@@ -108,13 +110,21 @@ function compareUnits(
       incoming === undefined &&
       kept.length > 0 &&
       kept.every((one) => hasStatus(one, "exited", "failed"));
-    const isRolled = isRestored ? !hasEnded : works && own !== undefined;
+    // Nor would it start a container that only its timer has started so far.
+    const wasScheduled = units.some(({ role }) => role === "timer");
+    const isRolled = isRestored ? !hasEnded && !wasScheduled : works && own !== undefined;
     const action = isRolled ? "update" : "replace";
     return { ...plan, changed, replace, action };
   }
   if (restart && kept.length > start.length) return { ...plan, action: "restart" };
   if (add.length + remove.length > 0) return { ...plan, action: "scale" };
   return { ...plan, action: start.length > 0 ? "start" : "none" };
+}
+
+/** A pod's own process keeps running while its containers are stopped. */
+function isWorking(unit: ProjectUnit, state: ProjectState): boolean {
+  if (!hasStatus(unit, "running", "healthy", "completed", "starting")) return false;
+  return unit.role !== "pod" || state.units.some((one) => one.pod === unit.name && !isDown(one));
 }
 
 function changedKeys(wanted: Wanted, stored: string, state: ProjectState): string[] {
