@@ -20,6 +20,7 @@ import { isTimer } from "./names.js";
 import type { Target } from "./plan/plan-up.js";
 import { DEFAULT_UPDATE } from "./plan/project-state.js";
 import type { RestoredService } from "./plan/wanted.js";
+import { hasSkippedUnits, stoppedServices, withCurrentStates } from "./rollback-states.js";
 
 /** The parts of the daemon that {@link rollbackTarget} uses. */
 export interface RollbackOptions
@@ -56,10 +57,15 @@ export async function rollbackTarget(
       hint: "flotilla compose history lists the revisions that are kept",
     });
   }
-  const { groups, revision: restores } = revision;
+  const restores = revision.revision;
+  // A checkpoint knows which containers ran with its data.
+  const groups = withData ? revision.groups : withCurrentStates(revision.groups, deployed, options);
   const changed = changedServices(deployed, groups);
   const images = tagsIn(groups.map(({ content }) => content));
-  if (changed.length === 0 && !withData) return { services: [], restores, images };
+  const warnings = withData ? [] : stoppedWarnings(project, groups, deployed, options);
+  if (changed.length === 0 && !withData && !hasSkippedUnits(groups, deployed)) {
+    return { services: [], restores, images, warnings };
+  }
   const touched = groups.filter(({ service }) => withData || changed.includes(service));
   const problems = new Set(
     touched.flatMap((group) =>
@@ -84,7 +90,21 @@ export async function rollbackTarget(
       ...restored(group, groups, deployed, options),
       restartsAfter: restartsAfter(project, group, deployed, options),
     }));
-  return { services, remove: deployed.map(({ service }) => service), restores, images };
+  return { services, remove: deployed.map(({ service }) => service), restores, images, warnings };
+}
+
+function stoppedWarnings(
+  project: string,
+  groups: readonly UnitGroup[],
+  deployed: readonly UnitGroup[],
+  options: RollbackOptions,
+): string[] {
+  const stopped = stoppedServices(deployed, options).filter((service) =>
+    groups.some((one) => one.service === service),
+  );
+  if (stopped.length === 0) return [];
+  const advice = `to start the project, run flotilla compose -p ${project} start`;
+  return [`warning: the rollback leaves ${stopped.join(", ")} stopped; ${advice}`];
 }
 
 function choose(

@@ -23,6 +23,7 @@ import { isJob, type Member, type RestoredService, readWanted, type Wanted } fro
 export interface Target extends Omit<UpRequest, "action"> {
   readonly services: readonly RestoredService[];
   readonly restores?: number;
+  readonly warnings?: readonly string[];
 }
 
 /** The tasks that end when a service is launched and when it is ready, by its template or unit. */
@@ -73,7 +74,8 @@ export function planUp(target: Target, state: ProjectState): Program {
   const templates = removed.filter(({ role }) => role === "template");
   builder.runs.push(...templates.map(({ name, content }) => ({ name, content, instances: 0 })));
   if (builder.services.some(({ action }) => action !== "none")) builder.cleanUp();
-  return builder.build({ settled, restores });
+  const program = builder.build({ settled, restores });
+  return { ...program, plan: { ...program.plan, warnings: target.warnings ?? [] } };
 }
 
 /** Reads the wanted services. Each comes after those that it waits for. */
@@ -254,6 +256,6 @@ function addTasks(builder: ProgramBuilder, change: ServiceChange, context: TaskC
 
 /** A rollback waits only for the containers that it starts, because a rollout judges the others. */
 function willRun(name: string, { wanted, plan }: ServiceChange): boolean {
-  const isNew = plan.add.includes(name) || plan.action === "replace";
+  const isNew = [...plan.add, ...plan.start].includes(name) || plan.action === "replace";
   return desiredOf(wanted, name) === "launched" && (wanted.desired === undefined || isNew);
 }
