@@ -14,7 +14,9 @@ import {
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
 import { NodeError } from "../errors.js";
 import { limited } from "../limited.js";
+import { fileOn } from "../state/file-on.js";
 import { notLaunched } from "../state/registry.js";
+import { describeConditions, holdingConditions } from "../state/start-conditions.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { clusterTimerStatus, refuseClusterTimer } from "./cluster-timer.js";
 import { earlierMachines, lastLines } from "./earlier-journal.js";
@@ -144,11 +146,23 @@ async function localRestart(call: CallOf<PeerRoute>, options: MachineRoutesOptio
     throw notLaunched(name);
   }
   if ((await options.supervisor.status(name)) === undefined) throw notHereYet(name);
+  refuseWaiting(name, options);
   const restarting = options.restart(name);
   // The outcome appears in the unit's state.
   restarting.catch(() => undefined);
   const result = isAwaited(call) ? await restarting : "triggered";
   sendJson(call.response, 200, { machine: options.machineId, result } satisfies RestartResult);
+}
+
+/** The supervisor knows no WaitFor=, so it would start a container whose migration has failed. */
+function refuseWaiting(name: string, { view, models, machineId }: MachineRoutesOptions): void {
+  const file = fileOn(view, name, machineId);
+  const unmet = holdingConditions(file && models.get(name, file).model, machineId, view);
+  if (unmet.length === 0) return;
+  const message = `cannot restart ${name}: it waits for ${describeConditions(unmet)}`;
+  throw new NodeError("not-launched", message, {
+    hint: "it starts by itself once its conditions are met",
+  });
 }
 
 async function localJournal(call: Call, options: MachineRoutesOptions): Promise<void> {

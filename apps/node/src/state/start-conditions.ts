@@ -16,6 +16,17 @@ export function unmetConditions(
   return (flotilla.waitFor ?? []).filter((condition) => !isMet(condition, view, sinceRevision));
 }
 
+/** Returns the conditions for which a machine is holding back the start of a launched unit. */
+export function holdingConditions(
+  model: UnitModel | undefined,
+  machine: string,
+  view: ClusterView,
+): readonly StartCondition[] {
+  if (model === undefined) return [];
+  const isStarted = view.states.get(model.name.name)?.get(machine)?.value.launched;
+  return isStarted ? [] : unmetConditions(model, view);
+}
+
 /** Returns the start conditions of a unit and of its pod's containers. */
 export function conditionsOf(model: UnitModel | undefined): StartCondition[] {
   return (model ? withContainers(model) : []).flatMap(({ flotilla }) => flotilla.waitFor ?? []);

@@ -10,6 +10,7 @@ import { instancesOf } from "../../state/instances.js";
 import { isFinished, launchOf } from "../../state/launch.js";
 import { encodeRecord } from "../../state/records.js";
 import { putOp, unchanged, unknownUnit } from "../../state/registry.js";
+import { holdingConditions } from "../../state/start-conditions.js";
 import type { FeatureContext } from "../feature.js";
 import { RESTARTS_CAPABILITY, type RestartPart, type RestartRecord } from "./records.js";
 
@@ -79,9 +80,13 @@ function partsOf(
   const parts = all.flatMap((unit): RestartPart[] => {
     const file = view.units.get(unit)?.value;
     const runs = launchOf(view, unit) !== undefined && !isFinished(view, unit);
-    const machines = [...(view.states.get(unit)?.keys() ?? [])].sort();
-    if (file === undefined || !runs || !wanted.has(unit) || machines.length === 0) return [];
-    if (!models.get(unit, file).model?.fleet.global) return [{ unit, restarted: false }];
+    if (file === undefined || !runs || !wanted.has(unit)) return [];
+    const { model } = models.get(unit, file);
+    const machines = [...(view.states.get(unit)?.keys() ?? [])]
+      .filter((machine) => holdingConditions(model, machine, view).length === 0)
+      .sort();
+    if (machines.length === 0) return [];
+    if (!model?.fleet.global) return [{ unit, restarted: false }];
     return machines.map((machine) => ({ unit, machine, restarted: false }));
   });
   if (parts.length > 0) return parts;

@@ -118,8 +118,11 @@ function stopSteps(
 function startSteps(builder: ProgramBuilder, service: Service, state: ProjectState): Step[] {
   const { containers, timer, isNamed } = service;
   if (timer === undefined) {
+    // One that an earlier command has left waiting is awaited again, or this one would succeed without it.
     const isDue = (one: ProjectUnit): boolean =>
-      isDown(one) || hasStatus(one, "stopping") || (isNamed && hasStatus(one, "completed"));
+      isDown(one) ||
+      hasStatus(one, "stopping", "pending", "unplaced") ||
+      (isNamed && hasStatus(one, "completed"));
     return launchSteps(builder, containers.filter(isDue), state);
   }
   if (timer.desired === "launched") return [];
@@ -127,7 +130,7 @@ function startSteps(builder: ProgramBuilder, service: Service, state: ProjectSta
   return [{ type: "put", units: [timer.name], desired: "launched" }];
 }
 
-/** As in Docker, stopped containers are started too. */
+/** As in Docker, stopped containers are started too. They and the pending ones wait for their conditions. */
 function restartSteps(
   builder: ProgramBuilder,
   { containers, timer, isNamed }: Service,
@@ -137,7 +140,9 @@ function restartSteps(
   if (timer !== undefined && !isNamed) return [];
   // A global unit that runs anywhere is restarted on all of its machines.
   const live = containers.filter((one) =>
-    one.containers.some(({ status }) => !/^(stopped|exited|completed|failed)$/.test(status)),
+    one.containers.some(
+      ({ status }) => !/^(stopped|exited|completed|failed|pending)$/.test(status),
+    ),
   );
   const stopped = containers.filter((one) => !live.includes(one));
   const steps = launchSteps(builder, stopped, state);
