@@ -10,3 +10,9 @@ it.each([
   const status = { update: { phase: "failed", reason }, machines: [{ name: "m1", state }] };
   expect(failedUpdateHint(status).includes("update resume")).toBe(canResume);
 });
+
+it("takes the field of a machine that is down, whatever the reason says", () => {
+  const machines = [{ name: "m1", state: "down", isRolledBack: true }];
+  const update = { phase: "failed", reason: "m1 has not returned" };
+  expect(failedUpdateHint({ update, machines })).not.toContain("update resume");
+});

@@ -14,14 +14,13 @@ export function failedUpdateHint({
   update,
   machines,
 }: Pick<UpdateStatus, "update" | "machines">): string {
-  // A machine that is still restarting, or is down, does not have the state `failed`.
-  const isCause = /^\S+: rolled back: /.test(update?.reason ?? "");
-  const isFinal = machines.some(
-    // Earlier releases say it only in the reason.
-    ({ state, reason, isRolledBack = reason?.startsWith("rolled back") }) =>
-      state === "failed" && isRolledBack,
-  );
-  return isCause || isFinal
+  const verdicts = machines.flatMap(({ isRolledBack }) => isRolledBack ?? []);
+  // Earlier releases say it only in their reasons.
+  const isInText = (): boolean =>
+    /^\S+: rolled back: /.test(update?.reason ?? "") ||
+    machines.some(({ state, reason }) => state === "failed" && reason?.startsWith("rolled back"));
+  const isFinal = verdicts.length > 0 ? verdicts.includes(true) : isInText();
+  return isFinal
     ? "run flotilla update rollback, or publish a fixed release under a new version and start that"
     : "run flotilla update rollback, or fix the cause and run flotilla update resume";
 }

@@ -65,7 +65,7 @@ export interface MachineUpdate {
     | "skipped"
     | "down";
   readonly reason?: string;
-  /** For the state `failed`: whether the machine has rolled the release back, and so will not retry it. */
+  /** If the update has failed on the machine: whether it has rolled the release back, and so will not retry it. */
   readonly isRolledBack?: boolean;
 }
 

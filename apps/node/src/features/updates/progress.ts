@@ -176,14 +176,28 @@ function versionOf({ report, record }: KnownMachine): string {
   return running?.version ?? record?.version ?? "";
 }
 
+/** An update can stop while the machine that has rolled its release back is still restarting, or is down. */
+function rollbackOf(
+  machine: KnownMachine,
+  update: Update | undefined,
+  view: ClusterView,
+): Pick<MachineUpdate, "isRolledBack"> {
+  if (update?.phase !== "failed" || update.turns[machine.id] === undefined) return {};
+  const { progress, target } = progressOf(machine, update, view);
+  if (progress !== "failed" || target === undefined) return {};
+  return { isRolledBack: machine.report?.failed[target.id] !== undefined };
+}
+
 function stateOf(
   machine: KnownMachine,
   update: Update | undefined,
   view: ClusterView,
 ): Pick<MachineUpdate, "state" | "reason" | "isRolledBack"> {
   const { record, report } = machine;
-  if (record === undefined) return { state: "down" };
-  if (report !== undefined && report.step !== "idle") return { state: report.step };
+  if (record === undefined) return { state: "down", ...rollbackOf(machine, update, view) };
+  if (report !== undefined && report.step !== "idle") {
+    return { state: report.step, ...rollbackOf(machine, update, view) };
+  }
   if (update === undefined || !isSelected(update.policy, record.metadata)) return { state: "idle" };
   const { progress, reason, target } = progressOf(machine, update, view);
   const state = progress === "pending" ? "waiting" : progress === "excluded" ? "skipped" : progress;
