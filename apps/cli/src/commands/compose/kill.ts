@@ -8,10 +8,11 @@ import type { Invocation } from "./invocation.js";
 import { ifAbsent } from "./ownership.js";
 import { untilStopped } from "./stop-containers.js";
 import {
+  type FindUnconfirmed,
   requireReached,
   requireStopped,
+  stopLine,
   trackContainers,
-  withCheckedStops,
   withoutReport,
 } from "./unreachable.js";
 
@@ -32,7 +33,7 @@ export async function kill(
   const stops = signal === "SIGKILL";
   const tracked = stops ? containers : withoutReport(containers);
   const findUnconfirmed = await trackContainers(context.api, tracked);
-  await send(withCheckedStops(context, findUnconfirmed), targets, names, signal);
+  await send(context, targets, names, signal, findUnconfirmed);
   if (stops) requireStopped(await findUnconfirmed());
   else requireReached(`send ${signal} to`, await findUnconfirmed());
 }
@@ -42,15 +43,19 @@ async function send(
   targets: Targets,
   names: readonly string[],
   signal: string,
+  findUnconfirmed: FindUnconfirmed,
 ): Promise<void> {
   const request = { signal, ...(names.length > 0 && { services: names }) };
   const killed = await context.api.deployments.kill(targets.project, request).catch(ifAbsent);
-  if (killed === undefined) return (await olderManagers()).kill(context, targets, names, signal);
+  if (killed === undefined) {
+    return (await olderManagers()).kill(context, targets, names, signal, findUnconfirmed);
+  }
   if (!killed.some(({ isSignalled }) => isSignalled)) context.warn("no container to kill");
   const stopped = new Set(killed.flatMap(({ unit, isStopped }) => (isStopped ? unit : [])));
   if (stopped.size > 0) await untilStopped(context.api, stopped);
-  const lines = killed.map(
-    ({ name, isStopped }) => `  ${printable(name)}: ${isStopped ? "stopped" : `sent ${signal}`}\n`,
-  );
-  for (const line of new Set(lines)) await context.output.say(line);
+  const lines = new Set<string>();
+  for (const one of killed) {
+    lines.add(one.isStopped ? await stopLine(one, findUnconfirmed) : `${one.name}: sent ${signal}`);
+  }
+  for (const line of lines) await context.output.say(`  ${printable(line)}\n`);
 }

@@ -3,6 +3,7 @@ import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { type Container, hasProcess, machineOf } from "./containers.js";
+import { type FindUnconfirmed, stopLine } from "./unreachable.js";
 import { ClusterPoller } from "./up/cluster-poller.js";
 
 /** How long a stop may take beyond `--timeout`. */
@@ -25,6 +26,7 @@ export async function stopContainers(
   context: Context,
   given: readonly Container[],
   timeoutMs: number | undefined,
+  findUnconfirmed?: FindUnconfirmed,
 ): Promise<void> {
   const { api, output } = context;
   const containers = given.filter(({ status }) => status !== "stopped" && status !== "completed");
@@ -33,8 +35,8 @@ export async function stopContainers(
   const names = new Set(containers.map(({ unit }) => unit.name));
   for (const name of names) await api.put(name, { desired: "loaded" }).catch(ignoreExited);
   await untilStopped(api, names, timeoutMs);
-  for (const name of new Set(containers.map((one) => one.name))) {
-    await output.say(`  ${printable(name)}: stopped\n`);
+  for (const [name, unit] of new Map(containers.map((one) => [one.name, one.unit.name]))) {
+    await output.say(`  ${printable(await stopLine({ name, unit }, findUnconfirmed))}\n`);
   }
 }
 

@@ -1,14 +1,10 @@
 import type { LifecycleRequest } from "@flotilla/client";
 import { numberOption } from "../../number-option.js";
 import { containersOf, oneOffsOf, readTargets } from "./containers.js";
-import { deploy, deploymentsOn, olderManagers } from "./deployment/submit.js";
+import { follow } from "./deployment/follow.js";
+import { deploymentsOn, olderManagers, submitInTurn } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
-import {
-  requireStopped,
-  trackContainers,
-  type Unconfirmed,
-  withCheckedStops,
-} from "./unreachable.js";
+import { requireStopped, trackContainers, type Unconfirmed } from "./unreachable.js";
 
 /** Parses `--timeout` to milliseconds. */
 export function timeoutOption(text: string | undefined): number | undefined {
@@ -36,18 +32,19 @@ export async function requestStop(
   names: readonly string[],
   { timeout }: StopOptions,
 ): Promise<Unconfirmed[]> {
-  const { api } = invocation.context;
+  const { context } = invocation;
+  const { api } = context;
   const timeoutMs = timeoutOption(timeout);
   const targets = await readTargets(invocation, names);
   const { project, services, snapshot } = targets;
   const oneOffs = oneOffsOf(targets, names);
   const containers = [...containersOf(services, snapshot), ...oneOffs];
   const findUnconfirmed = await trackContainers(api, containers);
-  const context = withCheckedStops(invocation.context, findUnconfirmed);
   if ((await deploymentsOn(api, project)) === undefined) {
-    await (await olderManagers()).stopServices(context, targets, names, timeoutMs);
+    await (await olderManagers()).stopServices(context, targets, names, timeoutMs, findUnconfirmed);
   } else if (services.length + oneOffs.length > 0) {
-    await deploy(context, project, { action: "stop", ...selection(names, timeoutMs) });
+    const request = { action: "stop", ...selection(names, timeoutMs) } as const;
+    await follow(context, { ...(await submitInTurn(context, project, request)), findUnconfirmed });
   }
   return findUnconfirmed();
 }

@@ -80,15 +80,14 @@ export function withoutReport(containers: readonly Container[]): Container[] {
   return containers.filter(({ state, unit }) => state === undefined || unit.global);
 }
 
-/** Returns a context that corrects the progress line `NAME: stopped` of an unconfirmed container. */
-export function withCheckedStops(context: Context, find: FindUnconfirmed): Context {
-  async function write(text: string): Promise<void> {
-    const name = /^ {2}(\S+): stopped\n$/.exec(text)?.[1];
-    const unconfirmed = name === undefined ? [] : await find();
-    const isFalse = unconfirmed.some(({ container }) => printable(container.name) === name);
-    await context.output.write(isFalse ? `  ${name}: stop requested\n` : text);
-  }
-  return { ...context, output: context.output.writingBy(write) };
+/** Returns the progress line for a unit whose stop has been carried out as far as the cluster knows. */
+export async function stopLine(
+  { name, unit }: { readonly name: string; readonly unit: string },
+  findUnconfirmed: FindUnconfirmed | undefined,
+): Promise<string> {
+  const unconfirmed = (await findUnconfirmed?.()) ?? [];
+  const mayRun = unconfirmed.some(({ container }) => container.unit.name === unit);
+  return `${name}: ${mayRun ? "stop requested" : "stopped"}`;
 }
 
 /** Throws if any container may not have stopped. */

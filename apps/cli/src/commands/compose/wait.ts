@@ -29,12 +29,13 @@ export async function wait(
       // A unit that is about to start also looks like one that has exited, but has no code.
       if (!hasEnded || (code === undefined && status === "exited")) isWaiting = true;
       else {
-        // A stopped container without a code has not run, unless its machine is unreachable.
-        const isUnknown = unit.desired === "loaded" && state === undefined;
-        codes.set(key, code ?? (status === "stopped" && !isUnknown ? 0 : 1));
-        await output.say(
-          `container "${printable(unit.name)}" exited with status code ${codes.get(key)}\n`,
-        );
+        // A machine forgets the code of a stopped container when it reboots, so it may have failed.
+        codes.set(key, code ?? 1);
+        const result =
+          code === undefined
+            ? "is not running, and has no known exit code"
+            : `exited with status code ${code}`;
+        await output.say(`container "${printable(unit.name)}" ${result}\n`);
       }
     }
     if (!isWaiting) break;

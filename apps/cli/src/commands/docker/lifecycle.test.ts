@@ -4,6 +4,7 @@ import { contextOf } from "../../../test/context.js";
 import { wait } from "../compose/wait.js";
 import { restart, rm, stop } from "./lifecycle.js";
 import { logs } from "./logs.js";
+import { runDescription } from "./names.js";
 
 const replica = (service: string, more = {}) => ({
   name: `shop-${service}@1.service`,
@@ -71,6 +72,18 @@ it("stores a stop that no machine confirms, and fails without printing the name"
   expect(printed).toEqual([]);
 });
 
+it("keeps a container with --rm while its stop is not confirmed", async () => {
+  const description = runDescription("web", true);
+  const unit = replica("web", { description, compose: undefined, target: "m2" });
+  const { invocation, api } = cluster([unit], [], {
+    downMachines: async () => [{ id: "m2", name: "server2" }],
+    explain: async () => ({}),
+    destroy: vi.fn(async () => Promise.reject(new Error("it was destroyed"))),
+  });
+  await expect(stop(invocation, ["web"], {})).rejects.toThrow("cannot confirm the stop of web");
+  expect(api.destroy).not.toHaveBeenCalled();
+});
+
 it("does not stop a container whose machine cannot restart it", async () => {
   const { invocation, stopped } = withMachineDown();
   await expect(restart(invocation, ["shop-web-1"], {})).rejects.toThrow(
@@ -95,6 +108,14 @@ it("prints an empty log for a container without a machine, unless it has had one
 it("does not take a stopped container without a machine for one that has succeeded", async () => {
   const { invocation } = cluster([replica("web", { desired: "loaded" })], []);
   await expect(wait(invocation, ["web"], {})).rejects.toMatchObject({ exitCode: 1 });
+});
+
+it("does not take a stopped container for one that has succeeded after a reboot", async () => {
+  const unit = replica("web", { desired: "loaded" });
+  const state = { ...running(unit), launched: false, active: "inactive", sub: "dead", mainPid: 0 };
+  const { invocation, printed } = cluster([unit], [state], { status: async () => [] });
+  await expect(wait(invocation, ["web"], {})).rejects.toMatchObject({ exitCode: 1 });
+  expect(printed.join()).toContain("no known exit code");
 });
 
 it("knows that a container has succeeded while its machine is down", async () => {

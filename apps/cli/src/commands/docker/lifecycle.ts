@@ -87,9 +87,13 @@ export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }
   change(context, names, async (containers) => {
     const findUnconfirmed = await trackContainers(context.api, containers);
     await stopContainers(muted(context), containers, timeoutOption(timeout));
-    const temporary = containers.filter(({ isTemporary }) => isTemporary);
+    const unconfirmed = await findUnconfirmed();
+    // One that may still run keeps its name and its volumes, so that the stop can be repeated.
+    const temporary = containers.filter(
+      (one) => one.isTemporary && !unconfirmed.some(({ container }) => container === one),
+    );
     await removeOneOffs(context, temporary, true);
-    requireStopped(await findUnconfirmed());
+    requireStopped(unconfirmed);
   });
 
 /** `flotilla docker restart`. */

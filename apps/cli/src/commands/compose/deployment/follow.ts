@@ -2,6 +2,7 @@ import type { DeploymentFailure, DeploymentInfo, DeploymentPlan } from "@flotill
 import type { Context } from "../../../context.js";
 import { CliError, errorText } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
+import { type FindUnconfirmed, stopLine } from "../unreachable.js";
 import { lastLines } from "../up/last-lines.js";
 import { ProgressLines } from "./progress-lines.js";
 
@@ -11,6 +12,8 @@ export interface Followed {
   readonly plan?: DeploymentPlan;
   /** The deployment leaves containers stopped. */
   readonly onlyCreates?: boolean;
+  /** Finds the containers whose stop no machine has confirmed. */
+  readonly findUnconfirmed?: FindUnconfirmed;
 }
 
 /** The exit code of timeout(1). */
@@ -49,7 +52,8 @@ export async function follow(context: Context, followed: Followed): Promise<Depl
   const progress = new ProgressLines(followed);
   let last = followed.deployment;
   for await (last of api.deployments.follow(project, id)) {
-    for (const { text, journalOf } of progress.next(last)) {
+    for (const { text: planned, journalOf, stopped } of progress.next(last)) {
+      const text = stopped ? await stopLine(stopped, followed.findUnconfirmed) : planned;
       const more = journalOf ? await lastLines(api, journalOf, { replaced: false }) : [];
       await output.say(
         [printable(text), ...more.map((one) => `  ${one}`)].map((one) => `  ${one}\n`).join(""),

@@ -6,6 +6,8 @@ export interface ProgressLine {
   readonly text: string;
   /** The unit whose last lines explain it. */
   readonly journalOf?: string;
+  /** The container that it reports as stopped. */
+  readonly stopped?: { readonly name: string; readonly unit: string };
 }
 
 /** Many programs exit until their database is up, so a few restarts are not worth a warning. */
@@ -120,9 +122,12 @@ export class ProgressLines {
     const schedule = action === "stop" ? "schedule stopped" : "scheduled";
     const results = (this.#showsStatus ? [] : (plan?.containers ?? []))
       .filter((one) => one.service === service && one.action !== "restart")
-      .map((one) => `${one.name}: ${RESULTS[one.action]}`);
-    const lines = [...(timer && !onlyCreates ? [`${service}: ${schedule}`] : []), ...results];
-    return lines.flatMap((text) => this.#once(text));
+      .flatMap((one) =>
+        this.#once(`${one.name}: ${RESULTS[one.action]}`).map((line) =>
+          one.action === "stop" ? { ...line, stopped: one } : line,
+        ),
+      );
+    return [...(timer && !onlyCreates ? this.#once(`${service}: ${schedule}`) : []), ...results];
   }
 
   #once(text: string): ProgressLine[] {

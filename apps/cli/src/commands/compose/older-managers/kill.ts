@@ -2,6 +2,7 @@ import type { Context } from "../../../context.js";
 import { printable } from "../../../output/printable.js";
 import { containersOf, hasProcess, machineOf, oneOffsOf, type Targets } from "../containers.js";
 import { ignoreExited, stopContainers } from "../stop-containers.js";
+import type { FindUnconfirmed } from "../unreachable.js";
 
 /** Sends a signal to the containers of services, and stops those that get SIGKILL. */
 export async function kill(
@@ -9,6 +10,7 @@ export async function kill(
   targets: Targets,
   names: readonly string[],
   signal: string,
+  findUnconfirmed?: FindUnconfirmed,
 ): Promise<void> {
   const containers = [
     ...containersOf(targets.services, targets.snapshot),
@@ -22,5 +24,5 @@ export async function kill(
     if (signal !== "SIGKILL")
       await context.output.say(`  ${printable(container.name)}: sent ${signal}\n`);
   }
-  if (signal === "SIGKILL") await stopContainers(context, containers, undefined);
+  if (signal === "SIGKILL") await stopContainers(context, containers, undefined, findUnconfirmed);
 }

@@ -2,6 +2,7 @@ import type { Context } from "../../../context.js";
 import { containersOf, oneOffsOf, type Targets } from "../containers.js";
 import { readDependencies } from "../dependencies.js";
 import { stopContainers } from "../stop-containers.js";
+import type { FindUnconfirmed } from "../unreachable.js";
 import { inStopOrder } from "./stop-order.js";
 import { setTimers } from "./timers.js";
 
@@ -11,10 +12,16 @@ export async function stopServices(
   targets: Targets,
   names: readonly string[],
   timeoutMs: number | undefined,
+  findUnconfirmed?: FindUnconfirmed,
 ): Promise<void> {
   await setTimers(context, targets.services, "loaded");
-  await stopContainers(context, oneOffsOf(targets, names), timeoutMs);
+  await stopContainers(context, oneOffsOf(targets, names), timeoutMs, findUnconfirmed);
   for (const batch of inStopOrder(await readDependencies(context.api, targets.services))) {
-    await stopContainers(context, containersOf(batch, targets.snapshot), timeoutMs);
+    await stopContainers(
+      context,
+      containersOf(batch, targets.snapshot),
+      timeoutMs,
+      findUnconfirmed,
+    );
   }
 }
