@@ -45,8 +45,9 @@ export async function writeIngress(context: ServiceContext): Promise<void> {
 
 function wordsOf(context: ServiceContext, entry: unknown, at: KeyPath): string[] {
   const given = mapping(context, entry, KEYS, at);
-  const { host, path = "", port, allow } = given;
-  if (host === undefined) {
+  const { host, port, allow } = given;
+  const path = given["path"] ?? "";
+  if (host === undefined || host === null) {
     context.unit.refuse(at, "the host is missing", "add host: shop.example.com");
   }
   const headers = mapping(context, given["headers"], undefined, [...at, "headers"]);

@@ -195,6 +195,7 @@ it.each([
     "x-flotilla: { ingress: { host: a.test, port: 1, forward-auth: { service: web, port: 2, uri: /x, copy-headers: [A, B], sign-in: /in } } }",
     ["Ingress=a.test 1 forward-auth=shop-web@.service:2/x auth-headers=A,B sign-in=/in"],
   ],
+  ["x-flotilla: { ingress: { host: a.test, path: , port: 1 } }", ["Ingress=a.test 1"]],
   ["x-flotilla: { store: true }", ["Store=shop"]],
   ["network_mode: host\nextra_hosts: ['a:10.0.0.1']", ["Network=host", "AddHost=a:10.0.0.1"]],
   [
@@ -259,6 +260,7 @@ describe("keys that are not converted", () => {
     ["x-flotilla:\n  ingress: { host: a.test, port: 1, allow: [] }", /:5: .*Invalid value/],
     ["x-flotilla:\n  ingress: { host: a.test, port: 1, forward-auth: }", /:5: .*is missing/],
     ["x-flotilla:\n  ingress: { host: a.test, port: 1, basic_auth: a }", /:5: .*unknown key/],
+    ["x-flotilla:\n  ingress: { host: , port: 1 }", /:5: .*the host is missing/],
     ["x-flotilla:\n  ingress: https://a.test 80", /:5: .*is a URL/],
     ["deploy: { placement: { constraints: [node.role == manager] } }", /:4: .*node\.role/],
     ["deploy: { replicas: 100000000 }", /:4: .*the limit is 1000 replicas/],
