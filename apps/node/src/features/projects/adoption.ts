@@ -1,5 +1,6 @@
 import type { ProjectResourceKind } from "@flotilla/client";
 import { isConfined } from "../../state/confined.js";
+import { withContainers } from "../../state/pods.js";
 import type { FeatureContext } from "../feature.js";
 import type { Ownership } from "./ownership.js";
 import { isProjectName } from "./records.js";
@@ -38,7 +39,10 @@ export function usageByResource({ view, models, ownership }: AdoptionSource): Ma
     // A limited caller's text cannot speak for a project.
     const isTrusted = !isConfined(value.content);
     const user = isTrusted ? (compose?.project ?? owner) : owner;
+    const parts = new Set((model ? withContainers(model) : []).map((one) => one.name.name));
     for (const resource of model ? resourcesOf(model) : [{ kind: "unit", name } as const]) {
+      // Naming a service for forward-auth must not keep it from the project that deploys it.
+      if (model && resource.kind === "unit" && !parts.has(resource.name)) continue;
       const id = resourceId(resource);
       const usage = all.get(id) ?? { ...resource, users: new Set(), trusted: new Set() };
       all.set(id, usage);

@@ -88,7 +88,9 @@ export class Ownership {
     if (this.project(project) === undefined) return `project ${project} does not exist`;
     if (kind === "host") {
       const isFree =
-        owner === undefined ? !this.exists(kind, name) : this.#isCopyOf(owner, project);
+        owner === undefined
+          ? !this.exists(kind, name) && !this.#isBelowOthersWildcard(project, name)
+          : this.#isCopyOf(owner, project);
       if (!this.mayUse(project, kind, name)) return `it is not granted to project ${project}`;
       return isFree ? undefined : "it is in use outside the project";
     }
@@ -121,6 +123,16 @@ export class Ownership {
     throw new NodeError("not-allowed", `cannot use ${kind} ${name}: ${reason}`, {
       hint: "choose another name, or ask an admin for a grant (flotilla project grant)",
     });
+  }
+
+  /** Tells whether others serve a host name through a wildcard, and the project's grant is wider. */
+  #isBelowOthersWildcard(project: string, host: string): boolean {
+    const wildcard = host.replace(/^[^.]+/, "*").toLowerCase();
+    const granted = this.project(project)?.grants.hosts ?? [];
+    if (granted.includes(ownedName("host", host)) || granted.includes(wildcard)) return false;
+    const owner = this.ownerOf("host", wildcard);
+    if (owner === undefined) return this.exists("host", wildcard);
+    return owner !== project && !this.#isCopyOf(owner, project);
   }
 
   /** A copy gives a host name up to its source. */

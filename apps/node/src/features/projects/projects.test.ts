@@ -189,3 +189,25 @@ it("names an author only for the changes of an announced deployment", async () =
   const authors = (await revisions.list("shop")).map(({ cause, author }) => author ?? cause);
   expect(authors).toEqual(["found", "interrupted", "found"]);
 });
+
+it("adopts a service that another project has named for forward-auth", async () => {
+  const { submit, minutes, ownership } = await setUp();
+  const route = "Ingress=a.test 80 forward-auth=shop-sso-auth@.service:1/check";
+  await submit("shop", "web", `[X-Flotilla]\n${route}`);
+  await minutes(1);
+  await submit("shop-sso", "auth");
+  await minutes(1);
+  expect(ownership.ownerOf("unit", "shop-sso-auth@1.service")).toBe("shop-sso");
+});
+
+it("lets no wider grant take a host name from another project's wildcard", async () => {
+  const { submit, minutes, ownership, writer } = await setUp();
+  await submit("tools", "web", "[X-Flotilla]\nIngress=*.int.a.test 80\nIngress=*.a.test 80");
+  await minutes(1);
+  await writer.create(["shop"]);
+  const whyNot = (host) => ownership.whyNotClaim("shop", "host", host);
+  await writer.changeGrants("shop", { grant: { hosts: ["*.a.test", "wiki.int.a.test"] } });
+  expect(whyNot("db.int.a.test")).toBe("it is in use outside the project");
+  // The admin has granted exactly these.
+  expect([whyNot("wiki.int.a.test"), whyNot("shop.a.test")]).toEqual([undefined, undefined]);
+});
