@@ -2,6 +2,7 @@ import { splitPins, withPins } from "@flotilla/client";
 import type { IngressOptions, IngressRule } from "@flotilla/units";
 import {
   buildRoutes,
+  byMatchingOrder,
   claimsIn,
   exposes,
   type Hold,
@@ -67,7 +68,8 @@ export function routesIn(files: readonly UnitFile[]): readonly Route[] {
 }
 
 /**
- * Returns a project's last routes for the addresses that have none `today`, as after `rm` or `down`.
+ * Returns a project's last routes for the addresses that have none `today`, as after `rm` or `down`,
+ * and its protected ones that have become redirects. They take precedence over those redirects.
  * `revisions` are ordered oldest first. `holds` are the project's, and add their protections.
  */
 export function formerRoutes(
@@ -76,12 +78,26 @@ export function formerRoutes(
   holds: readonly Hold[],
 ): readonly Route[] {
   const former: Route[] = [];
+  let known = today;
   for (const files of [...revisions].reverse()) {
-    const known = [...today, ...former];
-    former.push(...routesIn(files).filter(({ rule }) => routeFor(known, rule) === undefined));
+    const found = routesIn(files).filter(({ rule }) => {
+      const newer = routeFor(known, rule);
+      return newer === undefined || isOpenRedirect(newer);
+    });
+    former.push(...found.filter((route) => !isOpenRedirect(route)));
+    known = [...found, ...known].sort(byMatchingOrder);
   }
   const claims = former.flatMap((route) => route.claims);
-  return buildRoutes(claims, holds).routes.filter(({ rule }) => !routeFor(today, rule));
+  return buildRoutes(claims, holds).routes.filter(({ rule, project }) => {
+    const present = routeFor(today, rule);
+    if (present === undefined) return true;
+    return isOpenRedirect(present) && present.project === project && isProtected(rule);
+  });
+}
+
+/** Such a route reaches no backend, so it says nothing about who may. */
+function isOpenRedirect({ rule }: Route): boolean {
+  return rule.redirect !== undefined && !isProtected(rule);
 }
 
 /** Returns the rules that {@link keepProtection} has written. */

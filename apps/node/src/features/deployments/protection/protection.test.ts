@@ -253,6 +253,13 @@ describe("a plan", () => {
     expect(await warningsWith("PublishPort=127.0.0.1:8080:80\nPublishPort=22:22")).toEqual([]);
   });
 
+  it("warns if a protected service uses the machine's network", async () => {
+    const world = await start();
+    const content = admin.content.replace(/^Network=.*/m, "Network=host");
+    const { warnings } = await world.plan({ action: "up", services: [web, { ...admin, content }] });
+    expect(warnings).toEqual([expect.stringContaining("bypasses the protection of a.test/admin")]);
+  });
+
   it("does not count a path that another project's failed deployment keeps closed", async () => {
     const world = await start();
     await world.deployIn("blog", [web]);
@@ -323,6 +330,23 @@ describe("a rollback", () => {
     const { answers } = await world.watch("a.test", { action: "rollback", revision: 1 });
     expect(answers).toEqual(["no route", "shop-web@.service basic-auth"]);
   });
+
+  it.each(["a.test", "a.test/admin"])(
+    "keeps the password that %s had before it became a redirect",
+    async (address) => {
+      const world = await start();
+      const rest = address === "a.test" ? [] : ["a.test 80"];
+      const moved = [`${address} redirect=https://b.test`, "b.test 80 basic-auth=users"];
+      await world.up([web]);
+      await world.up([serving("web", [...rest, `${address} 80 basic-auth=users`])]);
+      expect((await world.up([serving("web", [...rest, ...moved])])).warnings).toEqual([]);
+      expect((await world.plan({ action: "up", services: [web] })).routes).toMatchObject([
+        { loses: ["basic-auth"] },
+      ]);
+      await world.deploy({ action: "rollback", revision: 1 });
+      expect(world.answer(address)).toBe("shop-web@.service basic-auth");
+    },
+  );
 
   it("is refused after down if the protection's service is gone", async () => {
     const world = await start();

@@ -25,7 +25,7 @@ import type { Program } from "../program.js";
 export interface PresentRoutes {
   readonly claims: readonly Claim[];
   readonly routes: readonly Route[];
-  /** The project's last routes for the addresses that have none now. */
+  /** The project's last routes for the addresses that have none now, or only a redirect. */
   readonly former: readonly Route[];
   /** The holds that the deployment does not decide about. Some may be its project's. */
   readonly holds: readonly Hold[];
@@ -88,7 +88,7 @@ export function reviewRoutes(
     ...newProtectedRules(project, deployed, after),
   ]);
   const earlier = distinct(holds.filter((one) => one.project === project).map(({ rule }) => rule));
-  const known = [...present.routes, ...present.former].sort(byMatchingOrder);
+  const known = [...present.former, ...present.routes].sort(byMatchingOrder);
   return { changes: riskyChanges(compareRoutes(project, known, after)), held: { rules, earlier } };
 }
 
@@ -105,17 +105,20 @@ export function changeText({ loses, changesProject, ...place }: RouteChange): st
   return `${routeName(place)} ${effects.join(" and ")}`;
 }
 
-/** Warns of each protected route whose port the same file also publishes. */
+/** Warns of each protected route whose port the same file also opens on the machine. */
 export function publishedPortWarnings(unit: string, content: string): string[] {
   const guarded = claimsIn(unit, content).filter(({ rule }) => isProtected(rule));
   const model = guarded.length > 0 ? parseUnit(unit, content).model : undefined;
-  const published = (model && attachmentOf(model)?.publishedPorts) ?? [];
+  const { network, publishedPorts: published = [] } = (model && attachmentOf(model)) ?? {};
   return guarded.flatMap(({ rule, compose }) => {
     const isOpen = published.some(
       ({ ip = "", container: { first, last }, protocol }) =>
         protocol === "tcp" && first <= rule.port && rule.port <= last && !/^(127\.|::1$)/.test(ip),
     );
     const service = `service ${compose?.service ?? unit}`;
+    if (network === "host" && rule.redirect === undefined) {
+      return `warning: ${service} uses the machine's network, where port ${rule.port} bypasses the protection of ${routeName(rule)}; remove network_mode, or close the port in a firewall`;
+    }
     return isOpen
       ? `warning: ${service} publishes port ${rule.port}, which bypasses the protection of ${routeName(rule)}; use expose instead of ports`
       : [];

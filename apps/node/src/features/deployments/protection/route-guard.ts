@@ -55,7 +55,7 @@ export class RouteGuard {
     const groups = (await revisions.known(project)).map((one) => one.groups);
     const present = this.#routes.table().routes.filter((route) => route.project === project);
     const former = await this.#former(project, present);
-    const services = keepProtection(target.services, [...present, ...former].sort(byMatchingOrder));
+    const services = keepProtection(target.services, [...former, ...present].sort(byMatchingOrder));
     const refuse = (cause: string): never => {
       throw cannotKeep(project, target.restores, [cause]);
     };
