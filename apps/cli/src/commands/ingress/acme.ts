@@ -64,7 +64,16 @@ export function addAcme(ingress: Command, context: ContextOf): void {
 }
 
 async function acme({ api, output }: Context, flags: AcmeFlags): Promise<void> {
-  let { acme: settings } = await api.ingress.info();
+  const info = await api.ingress.info();
+  // A limited caller gets no settings, which would read as "ACME is off".
+  const caller = info.settings ? undefined : await api.membership.whoami().catch(() => undefined);
+  if (caller?.project) {
+    const cause = `${caller.name} is limited to project ${caller.project}`;
+    throw new CliError(`cannot read the ACME settings: ${cause}`, {
+      hint: "use a credential without a project",
+    });
+  }
+  let settings = info.acme;
   if (flags.off || FLAGS.some((name) => flags[name] !== undefined)) {
     await api.ingress.setAcme(flags.off ? {} : await changed(settings, flags));
     settings = (await api.ingress.info()).acme;

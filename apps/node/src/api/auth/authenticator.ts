@@ -64,10 +64,11 @@ export class Authenticator {
     }
     const caller = this.#userOf(request);
     if (USER_ROLES.indexOf(caller.role) >= USER_ROLES.indexOf(needed)) return caller;
+    const limit = caller.project && needed !== "admin" ? ` --project ${caller.project}` : "";
     throw new NodeError("not-allowed", `${caller.name} has the role ${caller.role}`, {
       hint:
         `this request requires the role ${needed}; create a token with flotilla token create ` +
-        `--role ${needed}`,
+        `--role ${needed}${limit}`,
     });
   }
 

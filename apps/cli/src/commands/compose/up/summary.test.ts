@@ -65,3 +65,15 @@ it("does not call a project up if a container that only had to start has failed"
   await printSummary(context, { project: "shop", services: [] }, [], { containers });
   expect(printed).toEqual(["Project shop was started, but migrate-1 failed."]);
 });
+
+it("warns of a route that refuses all requests, or that another project has won", async () => {
+  const route = { host: "shop.localhost", path: "/", owners: [WEB.unit] };
+  const print = (more) => summary([{ machine: "m1" }], true, [], [{ ...route, ...more }]);
+  expect(await print({})).not.toContain("warning");
+  expect(await print({ closed: "secret users is invalid" })).toContain(
+    "warning: shop.localhost/ refuses all requests: secret users is invalid",
+  );
+  expect(await print({ owners: ["blog-web@.service"] })).toContain(
+    "warning: shop.localhost/ is served by blog-web@.service, not by this project",
+  );
+});
