@@ -94,6 +94,7 @@ async function turn(
   const { block, ...wait } = waitOptions(options);
   const backwards = verb === "rollback";
   const rollout = await context.api.turnRollout(name, backwards ? "revert" : "promote");
+  for (const warning of rollout.warnings ?? []) context.warn(warning);
   if (block) await follow(context, rollout, { backwards, ...wait });
   else await context.output.show(rollout, () => `Triggered ${verb} of ${name}\n`);
 }
@@ -115,6 +116,7 @@ async function deployRevision(
     });
   }
   const rollout = await context.api.putRollout(name, { content });
+  for (const warning of rollout.warnings ?? []) context.warn(warning);
   if (block) await follow(context, rollout, { backwards: false, ...wait });
   else await context.output.show(rollout, () => `Triggered rollback of ${name}\n`);
 }

@@ -43,16 +43,20 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     const { name } = unitName(parameters);
     sendJson(response, 200, rolloutInfo(name, find(name, options), options));
   };
+  const infoWith = (name: string, warnings: readonly string[]): RolloutInfo => {
+    const rollout = rolloutInfo(name, find(name, options), options);
+    return warnings.length === 0 ? rollout : { ...rollout, warnings };
+  };
   const turn = (
     verb: "promote" | "revert",
     change: (known: RolloutRecord, name: string) => Partial<RolloutRecord>,
   ): void => {
     router.on(`POST /flotilla/v1/rollouts/:name/${verb}`, async (call) => {
       const { name } = unitName(call.parameters);
-      if (verb === "revert") await refuseUntrusted(name, options);
+      const warnings = verb === "revert" ? await checkRollback(name, options) : [];
       const known = find(name, options);
       await options.registry.putRollout(name, { ...known, ...change(known, name) });
-      answer(call);
+      sendJson(call.response, 200, infoWith(name, warnings));
     });
   };
   router.on("GET /flotilla/v1/rollouts/:name", answer);
@@ -65,9 +69,7 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
   });
   router.on("PUT /flotilla/v1/rollouts/:name", async (call) => {
     const warnings = await begin(call, options);
-    const { name } = unitName(call.parameters);
-    const rollout = rolloutInfo(name, find(name, options), options);
-    sendJson(call.response, 200, warnings.length === 0 ? rollout : { ...rollout, warnings });
+    sendJson(call.response, 200, infoWith(unitName(call.parameters).name, warnings));
   });
   turn("promote", ({ phase, strategy }) => {
     if (phase !== "paused") {
@@ -82,17 +84,23 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
   turn("revert", (known, name) => newRollback(name, known, options.view));
 }
 
-/** A rollback to an untrusted image or a revoked resource must not stop the running version. */
-async function refuseUntrusted(name: string, options: RolloutRoutesOptions): Promise<void> {
+/**
+ * Returns the warnings about the files that a rollback restores. Throws for an untrusted image or a
+ * revoked resource, which must not stop the running version.
+ */
+async function checkRollback(name: string, options: RolloutRoutesOptions): Promise<string[]> {
+  const warnings = new Set<string>();
+  const warn = (line: string): void => void warnings.add(line);
   const { view, resolvers = [] } = options;
   const { before, contents } = newRollback(name, find(name, options), view);
   for (const hash of new Set(Object.values(before))) {
     const content = contents[hash] ?? "";
-    await resolveUnit(resolvers, name, content).catch((error: Error) => {
+    await resolveUnit(resolvers, name, content, warn).catch((error: Error) => {
       if (NodeError.is(error) && error.code === "not-allowed") throw error;
       if (error.cause instanceof JobError && error.cause.code === "untrusted") throw error;
     });
   }
+  return [...warnings];
 }
 
 function find(name: string, { view }: RolloutRoutesOptions): RolloutRecord {

@@ -9,6 +9,7 @@ import { freePorts, waitFor } from "@flotilla/test-support";
 import { readIngressRule } from "@flotilla/units";
 import { claimsOf } from "../../src/features/ingress/claims.js";
 import { readHtpasswd } from "../../src/features/ingress/htpasswd.js";
+import { loggerNames } from "../../src/features/ingress/logs/serving-projects.js";
 import {
   authFolder,
   BackendFiles,
@@ -57,8 +58,16 @@ export async function startCaddy(program: string) {
   }
   const usual = await backend();
 
-  /** Each line is `Ingress=` without the port, or its words. Only the secret `users` exists. */
-  async function serve(lines, { settings = {}, backends = [usual], auth = [] } = {}) {
+  let routes = [];
+
+  /**
+   * Each line is `Ingress=` without the port, or its words. `projects` has the project of each line.
+   * Only the secret `users` exists.
+   */
+  async function serve(
+    lines,
+    { settings = {}, backends = [usual], auth = [], projects = [] } = {},
+  ) {
     const rules = lines.map((line) => {
       const [address, ...options] = typeof line === "string" ? line.split(" ") : line;
       const rule = readIngressRule([address, "1", "tls=off", ...options]);
@@ -66,10 +75,15 @@ export async function startCaddy(program: string) {
       return rule;
     });
     const login = { id: "secret:users/1", accounts: readHtpasswd(Buffer.from(HTPASSWD)) };
+    const claims = rules.flatMap((rule, index) =>
+      claimsOf("a.service", [rule], { compose: { project: projects[index] } }),
+    );
+    ({ routes } = buildRoutes(claims));
     const config = caddyConfig({
       ...{ paths, traits, settings, logFile: join(home, "access.log"), certificates: new Map() },
       ...{ http: `127.0.0.1:${port}`, https: `127.0.0.1:${securePort}` },
-      rules: buildRoutes(claimsOf("a.service", rules)).routes.map(({ rule }) => rule),
+      rules: routes.map(({ rule }) => rule),
+      loggers: loggerNames(routes),
       logins: new Map(
         rules.filter((rule) => rule.basicAuth === "users").map((rule) => [routeName(rule), login]),
       ),
@@ -104,6 +118,7 @@ export async function startCaddy(program: string) {
     ...{ home, port, traits, backend, serve, get, adminSocket: paths.adminSocket },
     status: async (address: string, options = {}) => (await get(address, options)).status,
     journal: () => journal,
+    table: () => ({ routes }),
     async [Symbol.asyncDispose]() {
       for (const server of servers) server.close();
       child.kill("SIGKILL");

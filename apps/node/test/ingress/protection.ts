@@ -1,4 +1,6 @@
+import { waitFor } from "@flotilla/test-support";
 import { expect, it } from "vitest";
+import { readPart } from "../../src/features/ingress/logs/routes.js";
 import { authService, basic, type startCaddy } from "./caddy.js";
 
 const AUTH = "forward-auth=sso.service:1/check auth-headers=remote-user,Remote-Groups";
@@ -71,6 +73,40 @@ export function protectionTests(started: () => Awaited<ReturnType<typeof startCa
     for (const rest of ["", "?a=b", "/", "/x?y"]) {
       expect((await get(`a.test/old${rest}`)).headers.location).toBe(`https://b.test/new${rest}`);
     }
+  });
+
+  it("lets no path change the host name of a redirect", async () => {
+    const { serve, get } = started();
+    await serve(["a.test/old strip=yes redirect=https://b.test"]);
+    const { headers } = await get("a.test/old%2F@c.test");
+    expect(new URL(headers.location).host).toBe("b.test");
+  });
+
+  it("lets no client remove a header of the authentication service", async () => {
+    const { serve, get, backend } = started();
+    await serve([`a.test ${AUTH}`], { auth: [await backend(authService())] });
+    const headers = { cookie: "session=ann", connection: "close, Remote-User,remote-user" };
+    expect((await get("a.test", { headers })).seen.headers["remote-user"]).toBe("ann");
+  });
+
+  it("shows a project no request that another one served before it", async () => {
+    const { serve, get, home, table } = started();
+    const paths = async (routes?: string[]) => {
+      const options = { routes: { table }, directory: () => home, machineId: "m" };
+      const { requests } = await readPart(options, { lines: 100, host: "*.log.test", routes });
+      return requests.map(({ path }) => path).sort();
+    };
+    await serve(["*.log.test", "a.log.test", "b.log.test/api"], {
+      projects: ["preview", "shop", "shop"],
+    });
+    for (const address of ["a.log.test:80/order", "b.log.test/api/key", "c.log.test/own"]) {
+      await get(address);
+    }
+    await waitFor("the log", async () => (await paths()).length === 3);
+    expect(await paths(["a.log.test", "b.log.test/api"])).toEqual(["/api/key", "/order"]);
+    await serve(["*.log.test"], { projects: ["preview"] });
+    expect(await paths(["*.log.test"])).toEqual(["/own"]);
+    expect(await paths()).toHaveLength(3);
   });
 
   it("asks the authentication service, and passes on only its headers", async () => {

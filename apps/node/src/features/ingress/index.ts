@@ -21,6 +21,7 @@ import { guardUnit } from "./controller/guard-unit.js";
 import { keyStamps } from "./controller/key-stamps.js";
 import { loginController } from "./controller/login-controller.js";
 import { ProxyUnitController } from "./controller/proxy-unit-controller.js";
+import { revocationController } from "./controller/revocation-controller.js";
 import { ingressFindings } from "./findings.js";
 import { INGRESS_FOLLOWERS, PROXY_TOPIC } from "./followers.js";
 import { RequestMetrics } from "./logs/metrics.js";
@@ -69,7 +70,7 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Featu
   const {
     secrets,
     network,
-    projects: { ownership },
+    projects: { ownership, confinement },
   } = needs;
   const { config, view, models } = context;
   const log = context.log.child({ part: "ingress" });
@@ -97,6 +98,11 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Featu
   const mayUse = (unit: string, secret: string): boolean =>
     !isConfined(view.units.get(unit)?.value.content ?? "") ||
     ownership.mayUse(projectOf(unit) ?? "", "secret", secret);
+  const hasLost = (unit: string, host: string): boolean =>
+    confinement
+      .revokedIn(unit, view.units.get(unit)?.value.content ?? "")
+      .some(({ kind, name }) => kind === "host" && name === host);
+  const read = (id: string): Promise<Uint8Array> => delivery.fetch(id, closing.signal);
 
   const mayServe = config.ingress && process.getuid?.() === 0;
   const program = mayServe ? findProgram("caddy", process.env["PATH"] ?? "") : undefined;
@@ -120,7 +126,7 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Featu
     capabilities: [OPTIONS_CAPABILITY, HOLDS_CAPABILITY, ...(proxy ? [INGRESS_CAPABILITY] : [])],
     metrics: metrics && (() => metrics.render()),
     hooks: proxy ? [proxy.hook] : [],
-    resolver: ingressResolver(view, routes),
+    resolver: ingressResolver(view, routes, read),
     checks: {
       cluster: () => [...ingressFindings(view, routes, Date.now()), ...addressFindings(view)],
     },
@@ -137,13 +143,13 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Featu
         addresses = new MachineAddresses({ ...parts, lease, proxyProblem: () => proxy.problem });
       }
       if (engine === undefined) return;
-      const read = (id: string): Promise<Uint8Array> => delivery.fetch(id, closing.signal);
       const certificates = new CertificateStore({ ...parts, sealer: secrets.sealer, read });
       const issuer = new Issuer({ ...parts, certificates, read, lego });
       const controller = new CertificateController({ ...parts, certificates, issuer });
       closing.signal.addEventListener("abort", () => controller.close());
       engine.addController("ingress guard", guardUnit(parts));
       engine.addController("ingress logins", loginController({ ...parts, read, mayUse }));
+      engine.addController("ingress revocations", revocationController({ ...parts, hasLost }));
       engine.addController("ingress proxy", new ProxyUnitController(parts));
       engine.addController("ingress certificates", controller);
       engine.addController("ingress key stamps", keyStamps(context));

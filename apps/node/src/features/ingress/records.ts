@@ -6,7 +6,7 @@ import { proxyFollowers } from "./followers.js";
 /** The name of the record with the settings of all proxies. */
 export const PROXY_SETTINGS = "all";
 
-/** The error of a login whose project has lost the right to use its secret. */
+/** The error of a route whose project has lost the right to use its secret or host name. */
 export const NOT_GRANTED = "is not granted to the project";
 
 /** A private key. It is stored encrypted, as the value of a secret is. */
@@ -49,6 +49,7 @@ const schemas = {
     /** The reason why the route is closed, such as "does not exist". */
     error: v.exactOptional(v.string()),
   }),
+  revocation: fields({ host: v.string() }),
   hold: fields({
     /** The ID of the deployment whose success ends it. */
     deployment: v.string(),
@@ -135,6 +136,13 @@ export const INGRESS_KINDS = {
   ingressLogin: {
     folder: "ingress-logins",
     schema: schemas.login,
+    writer: "manager",
+    followers: proxyFollowers,
+  },
+  /** By route ID, for each route that would go on answering although its host name is revoked. */
+  ingressRevocation: {
+    folder: "ingress-revocations",
+    schema: schemas.revocation,
     writer: "manager",
     followers: proxyFollowers,
   },

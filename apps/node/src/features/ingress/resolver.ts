@@ -1,23 +1,35 @@
 import { INGRESS_UNIT, type Pins } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import type { IngressRule, UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest, UnitResolver } from "../../state/unit-resolver.js";
 import { currentVersion, referenceOf } from "../secrets/index.js";
-import { claimsOf, serviceNamed } from "./claims.js";
+import { currentValueId } from "./certificates/wanted.js";
+import { type Claim, claimsOf, serviceNamed } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
+import { readHtpasswd } from "./htpasswd.js";
 import { idleClaims, withoutSuperseded } from "./idle-templates.js";
 import { olderMachines, requireCurrentManagers, UPGRADE_HINT } from "./older-machines.js";
-import { isProtected, isReadableByOlder } from "./protection.js";
-import { buildRoutes, routeName } from "./route-table.js";
+import { isProtected, isReadableByOlder, lostProtection } from "./protection.js";
+import { buildRoutes, exposes, routeFor, routeName } from "./route-table.js";
 
 /** Keeps a unit with route options away from machines that cannot read it. */
 const OPTIONS_PIN = "ingress:options";
 
+/** Decrypts a stored value. */
+type ReadValue = (id: string) => Promise<Uint8Array>;
+
 /** Refuses a unit whose `Ingress=` lines cannot work or contradict another unit's. */
-export function ingressResolver(view: ClusterView, routes: ClusterRoutes): UnitResolver {
+export function ingressResolver(
+  view: ClusterView,
+  routes: ClusterRoutes,
+  read?: ReadValue,
+): UnitResolver {
   return async (request) => {
+    // A deployment's plan compares the routes of all its files.
+    if (request.alongside === undefined) warnOfLostProtection(routes, request);
     const { name, model, copyOf, alongside = new Map<string, undefined>() } = request;
     const rules = model.flotilla.ingress;
     if (rules === undefined) return {};
@@ -54,6 +66,12 @@ export function ingressResolver(view: ClusterView, routes: ClusterRoutes): UnitR
         hint: `create it first: flotilla secret set ${secret} FILE`,
       });
     }
+    if (read !== undefined) {
+      const inUse = new Set(routes.table().routes.map(({ rule }) => rule.basicAuth));
+      for (const upload of uploadsOf(rules).filter((one) => !inUse.has(one))) {
+        await checkUsers(view, read, subject, upload);
+      }
+    }
     const found = conflict();
     if (found === undefined) return optionPins(view, routes, { ...request, name: subject }, rules);
     if (request.project && found.other && found.other.compose?.project !== request.project) {
@@ -65,6 +83,50 @@ export function ingressResolver(view: ClusterView, routes: ClusterRoutes): UnitR
     const message = `${subject}: ${compose ? "" : "Ingress= "}${found.message}`;
     throw new NodeError("bad-unit", message, { hint: found.hint });
   };
+}
+
+/** Warns of each of a unit's paths that its next file leaves with less protection. */
+function warnOfLostProtection(routes: ClusterRoutes, { name, model, warn }: ResolveRequest): void {
+  if (warn === undefined) return;
+  const isOwn = ({ unit, owner }: Claim): boolean => unit === name || owner === name;
+  const guarded = routes
+    .table()
+    .routes.filter(({ rule, claims }) => isProtected(rule) && claims.some(isOwn));
+  if (guarded.length === 0) return;
+  const others = routes.claims().filter((claim) => !isOwn(claim));
+  const own = claimsOf(name, model.flotilla.ingress ?? []);
+  const after = buildRoutes([...others, ...own], routes.holds()).routes;
+  for (const { rule } of guarded) {
+    const route = routeFor(after, rule);
+    if (route === undefined || !exposes(rule, route)) continue;
+    const lost = lostProtection(rule, route.rule).join(", ");
+    warn(`warning: ${routeName(rule)} loses its protection (${lost})`);
+  }
+}
+
+/** Returns the secrets of `basic-auth` that Compose has uploaded. */
+function uploadsOf(rules: readonly IngressRule[]): string[] {
+  return rules.flatMap(({ basicAuth = "" }) => (basicAuth.startsWith("compose.") ? basicAuth : []));
+}
+
+/** An invalid upload would close its route, and a rollback would keep it as the present protection. */
+async function checkUsers(
+  view: ClusterView,
+  read: ReadValue,
+  subject: string,
+  secret: string,
+): Promise<void> {
+  const id = currentValueId(view, secret);
+  // The leader reports a value that cannot be read.
+  const value = id === undefined ? undefined : await read(id).catch(() => undefined);
+  try {
+    if (value !== undefined) readHtpasswd(value);
+  } catch (error) {
+    const message = `${subject}: the users of basic-auth are invalid: ${messageOf(error)}`;
+    throw new NodeError("bad-unit", message, {
+      hint: "put the lines that htpasswd -nB USER prints in the secret's file",
+    });
+  }
 }
 
 function optionPins(
@@ -89,9 +151,7 @@ function optionPins(
     if (older) warn?.(`${older} runs an older release, and does not serve the routes of ${name}`);
   }
   // Compose removes its uploads unless they are pinned. Other secrets change without a restart.
-  const uploads = rules.flatMap(({ basicAuth = "" }) =>
-    basicAuth.startsWith("compose.") ? referenceOf("secret", basicAuth) : [],
-  );
+  const uploads = uploadsOf(rules).map((secret) => referenceOf("secret", secret));
   const versions = uploads.map((reference) => [reference, currentVersion(view, reference)]);
   return { [OPTIONS_PIN]: "required", ...Object.fromEntries(versions) };
 }

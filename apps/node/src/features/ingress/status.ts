@@ -8,6 +8,7 @@ import type { ClusterRoutes } from "./cluster-routes.js";
 import { protectionOf } from "./protection.js";
 import { routeId } from "./proxy/backend-files.js";
 import { NOT_GRANTED, PROXY_SETTINGS } from "./records.js";
+import { isRevoked } from "./revoked-routes.js";
 import { type Route, routeName, rulesByHost } from "./route-table.js";
 
 /** Describes the cluster's ingress. `now` is in milliseconds since the epoch. */
@@ -58,6 +59,10 @@ export function whyClosed(
   { rule, closed, project }: Route,
 ): { readonly what: string; readonly hint: string } | undefined {
   if (closed !== undefined) return { what: closed.message, hint: closed.hint };
+  if (isRevoked(view, rule)) {
+    const hint = "deploy it without that host name, or ask an admin to grant it";
+    return { what: `host ${rule.host} ${NOT_GRANTED}`, hint };
+  }
   const { basicAuth: secret, forwardAuth } = rule;
   const login = view.records.ingressLogin.get(routeId(routeName(rule)))?.value;
   if (login?.error !== undefined && login.secret === secret) {

@@ -13,6 +13,7 @@ import { hostCovers, OPTIONS_CAPABILITY } from "../protection.js";
 import { routeName } from "../route-table.js";
 import { type Position, readLog } from "./log-files.js";
 import { readRequest, routeFinder, sinceOwned } from "./requests.js";
+import { isOfFormerProject, loggerNames } from "./serving-projects.js";
 
 /** The parts of the daemon that the routes of the access log use. */
 export interface LogRoutesOptions {
@@ -114,18 +115,22 @@ export async function collect(
   };
 }
 
-async function readPart(
+/** Reads the selected requests of this machine's log. */
+export async function readPart(
   { routes, directory, machineId }: LogRoutesOptions,
   { lines, host, routes: visible, from }: v.InferOutput<typeof Selection>,
 ): Promise<Part> {
   const find = routeFinder(routes.table().routes);
   const allowed = new Set(visible);
+  const loggers = loggerNames(routes.table().routes);
   const isSelected = (line: string): boolean => {
     const request = readRequest(line, machineId);
     if (request === undefined) return false;
     if (host !== undefined && !hostCovers(host, request.host)) return false;
-    const route = visible && find(request);
-    return visible === undefined || (route !== undefined && allowed.has(routeName(route.rule)));
+    if (visible === undefined) return true;
+    const route = find(request);
+    const isAllowed = route !== undefined && allowed.has(routeName(route.rule));
+    return isAllowed && !isOfFormerProject(line, request.host, loggers);
   };
   let kept: string[] = [];
   const take = (more: string[]): void => {

@@ -27,6 +27,8 @@ export interface CaddyInput {
   readonly settings: IngressSettings;
   /** The path of the access log. */
   readonly logFile: string;
+  /** The names of the access log's loggers, by host. */
+  readonly loggers: ReadonlyMap<string, string>;
   readonly traits: CaddyTraits;
 }
 
@@ -79,7 +81,7 @@ export function caddyConfig(input: CaddyInput): CaddyConfig {
     protocols: ["h1", "h2"],
     read_header_timeout: "30s",
     max_header_bytes: HEADER_BYTES_MAX,
-    ...(logFile !== undefined && { logs: {} }),
+    ...(logFile !== undefined && { logs: { logger_names: Object.fromEntries(input.loggers) } }),
     ...context.client.server,
   };
   const http = {

@@ -10,7 +10,7 @@ it("keeps the keys of an adopted Caddy while no manager answers", async () => {
   ]);
   const cache = new KeyCache(() => Promise.reject(new Error("unreachable")));
   const input = { paths: proxyPaths("m"), https: ":443", rules: [], settings: {}, traits: {} };
-  cache.adopt(caddyConfig({ ...input, certificates }));
+  cache.adopt(caddyConfig({ ...input, certificates, loggers: new Map() }));
   const result = await cache.resolve([
     ["a.test", { chain: "chain a", key: { id: "a" } }],
     ["b.test", { chain: "renewed", key: { id: "b" } }],

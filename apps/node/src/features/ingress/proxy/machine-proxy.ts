@@ -14,8 +14,10 @@ import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { ACCESS_LOG } from "../logs/log-files.js";
+import { loggerNames } from "../logs/serving-projects.js";
 import { covers, isProtected } from "../protection.js";
 import { PROXY_SETTINGS } from "../records.js";
+import { isRevoked, servedRule } from "../revoked-routes.js";
 import { routeName, rulesByHost } from "../route-table.js";
 import { authFolder, BackendFiles, makeReadable, routeFolder } from "./backend-files.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
@@ -23,6 +25,7 @@ import { bootstrapConfig, caddyConfig } from "./caddy-config.js";
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
 import { KeyCache } from "./key-cache.js";
 import { LoginCache, loginIdOf } from "./logins.js";
+import { type Publisher, publishedPortProblem } from "./published-ports.js";
 
 /** The parts of the daemon that {@link MachineProxy} uses. */
 export interface MachineProxyOptions {
@@ -39,13 +42,15 @@ export interface MachineProxyOptions {
   /** Decrypts a private key or a secret, or gets it from a manager. */
   readonly fetchKey: (id: string, signal: AbortSignal) => Promise<Uint8Array>;
   /** Notices a dead machine before its lease expires. Absent if container networks are off. */
-  readonly network: Reachability | undefined;
+  readonly network: ProxyNetwork | undefined;
   readonly log: Logger;
 }
 
-/** The machines that do not answer this one. */
-export interface Reachability {
+/** The state of this machine's container network. */
+export interface ProxyNetwork {
+  /** The machines that do not answer this one. */
   readonly unreachable: ReadonlySet<string>;
+  local(): readonly Publisher[];
   onChange(listener: () => void): () => void;
 }
 
@@ -169,6 +174,7 @@ export class MachineProxy {
       const login = loginIdOf(view, rule);
       const lacksUsers = login === undefined || loaded?.includes(login) === false;
       const isClosed =
+        isRevoked(view, rule) ||
         (rule.basicAuth !== undefined && lacksUsers) ||
         missing.some((other) => covers(rule, other.rule));
       folders.set(routeFolder(rule), isClosed ? [] : usable(routes.backends(route)));
@@ -224,7 +230,7 @@ export class MachineProxy {
       // A new host is added together with its certificate, which saves a reload. A protected one
       // cannot wait, because a wildcard would get its requests meanwhile.
       rules: all
-        .map(({ rule }) => rule)
+        .map(({ rule }) => servedRule(view, rule))
         .filter((rule) => rule.tls === "off" || pairs.has(rule.host) || isProtected(rule)),
       certificates: pairs,
       thumbprint,
@@ -233,6 +239,7 @@ export class MachineProxy {
       ),
       settings,
       logFile: join(this.logDirectory, ACCESS_LOG),
+      loggers: loggerNames(all),
       traits: session,
     });
     const json = JSON.stringify(config);
@@ -263,7 +270,7 @@ export class MachineProxy {
   }
 
   async #publish(pid: number, lease: bigint | undefined): Promise<void> {
-    const { store, keys, view, machineId, http, https } = this.#options;
+    const { store, keys, view, network, machineId, http, https } = this.#options;
     const known = view.records.ingressProxy.get(machineId)?.value;
     if (lease === undefined || !view.connected) return;
     const key = keys.of("ingressProxy", machineId);
@@ -272,7 +279,8 @@ export class MachineProxy {
       return;
     }
     const thumbprint = this.#session?.thumbprint;
-    const problem = this.#problem;
+    const problem =
+      this.#problem ?? publishedPortProblem(this.#session?.listening ?? [], network?.local() ?? []);
     const record = encodeRecord("ingressProxy", {
       http,
       https,

@@ -45,11 +45,21 @@ export function routeHandlers(rule: IngressRule, context: RouteContext): object[
     ...(rule.compress ? [{ handle: [encode()] }] : []),
     ...(redirect && strip.length > 0 ? redirectOfPrefix(path, redirect) : []),
   ];
-  const after = redirect ? [{ handle: [redirectTo(`${redirect}{http.request.uri}`)] }] : [];
+  const after = redirect ? redirectWithPath(redirect, strip.length > 0) : [];
   const isSpecial = !redirect && (rule.protocol ?? rule.affinity ?? rule.forwardAuth);
   const own = isSpecial ? forward(context, rule) : after;
   if (before.length + own.length === 0) return select;
   return [{ handler: "subroute", routes: [...before, { handle: select }, ...own] }];
+}
+
+/** After `/old` is stripped from `/old%2F@x`, the rest would continue the URL's host name. */
+function redirectWithPath(location: string, isStripped: boolean): object[] {
+  const uri = "{http.request.uri}";
+  const withSlash = {
+    match: [{ expression: `!${uri}.matches('^/')` }],
+    handle: [redirectTo(`${location}/${uri}`)],
+  };
+  return [...(isStripped ? [withSlash] : []), { handle: [redirectTo(`${location}${uri}`)] }];
 }
 
 /** Caddy turns the empty path that is left after stripping into a slash. */
@@ -123,9 +133,16 @@ function askService(auth: IngressForwardAuth, context: RouteContext): object[] {
   return [
     ...lookUp(context, authFolder(auth), "auth"),
     { match: [{ not: [found("auth")] }], handle: [down] },
+    ...(headers.length > 0 ? [keepAcrossProxy(headers)] : []),
     BUFFER_BODY,
     { handle: [ask] },
   ];
+}
+
+/** A proxy drops the headers that `Connection` names. No header that is copied has `!` in its name. */
+function keepAcrossProxy(names: readonly string[]): object {
+  const replace = { Connection: [{ search_regexp: `(?i)${names.join("|")}`, replace: "!" }] };
+  return { handle: [{ handler: "headers", request: { replace } }] };
 }
 
 function responseHeaders({ headers = [] }: IngressRule): object[] {

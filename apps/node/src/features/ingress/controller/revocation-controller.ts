@@ -1,0 +1,46 @@
+import { type CommitContext, commit } from "../../../engine/commit.js";
+import type { Controller } from "../../../engine/engine.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { encodeRecord } from "../../../state/records.js";
+import { deleteOp, putOp } from "../../../state/registry.js";
+import type { ClusterRoutes } from "../cluster-routes.js";
+import { answersWithoutBackend, revocationKey } from "../revoked-routes.js";
+
+interface RevocationControllerOptions extends CommitContext {
+  readonly view: ClusterView;
+  readonly routes: ClusterRoutes;
+  /** Tells whether a unit's project has lost its grant for a host name. */
+  readonly hasLost: (unit: string, host: string) => boolean;
+}
+
+/** Keeps a transaction below etcd's limit. The write starts the next pass. */
+const WRITES_MAX = 64;
+
+/**
+ * Records the routes that a revoked host name must close. Stopping the route's containers does not end
+ * a redirect, or the requests to an authentication service. Workers see no grants.
+ */
+export function revocationController(options: RevocationControllerOptions): Controller {
+  const { keys, view, routes, hasLost } = options;
+  return {
+    async run(leadership) {
+      const revoked = routes
+        .table()
+        .routes.filter(({ rule, claims }) => answersWithoutBackend(rule) && claims.length > 0)
+        .filter(({ rule, claims }) => claims.every(({ unit }) => hasLost(unit, rule.host)));
+      const wanted = new Map(revoked.map(({ rule }) => [revocationKey(rule), rule.host]));
+      const known = view.records.ingressRevocation;
+      const keyOf = (name: string): string => keys.of("ingressRevocation", name);
+      const success = [
+        ...[...known.keys()].flatMap((name) => (wanted.has(name) ? [] : deleteOp(keyOf(name)))),
+        ...[...wanted].flatMap(([name, host]) =>
+          known.has(name) ? [] : putOp(keyOf(name), encodeRecord("ingressRevocation", { host })),
+        ),
+      ];
+      if (success.length > 0) {
+        await commit(options, leadership, { success: success.slice(0, WRITES_MAX) });
+      }
+      return undefined;
+    },
+  };
+}
