@@ -83,7 +83,7 @@ function proxyFor(url: URL, options: ProxyOptions = {}): string | undefined {
   return proxy;
 }
 
-/** If a proxy closes the connection during CONNECT, undici reconnects forever. Another code stops it. */
+/** Reports a proxy that closes the connection during CONNECT as a reset, which the caller retries. */
 function failingOnClose(pool: Dispatcher): Dispatcher {
   const connect = pool.connect.bind(pool);
   return Object.assign(pool, {

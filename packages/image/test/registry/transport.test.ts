@@ -6,11 +6,12 @@ import { createServer as createTlsServer } from "node:https";
 import { type AddressInfo, connect, type Server, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { text } from "node:stream/consumers";
+import { buffer, text } from "node:stream/consumers";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { bypassesProxy } from "../../src/registry/hosts.js";
 import {
   createRegistryClient,
+  createTransport,
   dockerCertificates,
   parseCertificates,
   type RegistryClientOptions,
@@ -208,4 +209,45 @@ test.each([
   await expect(
     new Backoff(`pull ${name}`, noWait).run(() => Promise.reject(refused)),
   ).rejects.toMatchObject({ hint: expect.stringContaining(hint) });
+});
+
+describe("a server without keep-alive that closes while the reader is behind", () => {
+  /** The transport stops reading the connection when it has buffered this many bytes. */
+  const BUFFERED_BYTES = 1 << 20;
+
+  async function pausedDownload(length: number) {
+    const crashes: Error[] = [];
+    const record = (error: Error) => crashes.push(error);
+    process.on("uncaughtExceptionMonitor", record);
+    const server = createServer((_, response) => {
+      response.writeHead(200, { connection: "close", "content-length": length });
+      response.write(Buffer.alloc(BUFFERED_BYTES));
+    });
+    const transport = createTransport();
+    onTestFinished(() => {
+      process.off("uncaughtExceptionMonitor", record);
+      return transport.close();
+    });
+    const connected = once(server, "connection");
+    const url = new URL(`http://127.0.0.1:${await listen(server)}`);
+    const { body } = await transport.request({ url, method: "GET", headers: {} });
+    await expect.poll(() => body.readableLength, { timeout: 30_000 }).toBe(BUFFERED_BYTES);
+    const [socket] = await connected;
+    return { body, socket, crashes };
+  }
+
+  test("delivers a complete body, and does not crash the process", async () => {
+    const { body, socket, crashes } = await pausedDownload(BUFFERED_BYTES);
+    await once(socket.end(), "close");
+    expect(crashes).toEqual([]);
+    expect(await buffer(body)).toHaveLength(BUFFERED_BYTES);
+  });
+
+  test("fails an incomplete body, and does not crash the process", async () => {
+    const { body, socket, crashes } = await pausedDownload(2 * BUFFERED_BYTES);
+    socket.resetAndDestroy();
+    await expect.poll(() => crashes[0] ?? body.errored, { timeout: 30_000 }).toBeTruthy();
+    expect(crashes).toEqual([]);
+    await expect(buffer(body)).rejects.toThrow();
+  });
 });
