@@ -1,5 +1,5 @@
-import { createReadStream, type Stats } from "node:fs";
-import { lstat, readdir, readlink, realpath } from "node:fs/promises";
+import type { Stats } from "node:fs";
+import { lstat, open, readdir, readlink, realpath } from "node:fs/promises";
 import { ImageError } from "../errors.js";
 import { type ByteString, fsPath, quote, toBytes } from "../system/bytes.js";
 import { permissionsOf } from "../system/windows.js";
@@ -31,6 +31,7 @@ const CREATED = { mode: 0o755, uid: 0, gid: 0 };
 
 /** Some programs take a time of 0 for a missing file. */
 const FIXED_MTIME = 946_684_800;
+const READ_BYTES = 64 * 1024;
 
 /**
  * Packs a local file or directory as a tar stream, in byte order of names. Symbolic links inside a
@@ -73,9 +74,8 @@ export async function* packPath(
       const linkTarget = await readlink(fsPath(from), "latin1");
       yield encodeHeader({ ...header, type: "symlink", linkTarget });
     } else if (stats.isFile()) {
-      const size = skipped.has(from) ? 0 : stats.size;
-      yield encodeHeader({ ...header, type: "file", size });
-      if (size > 0) yield* contentOf(from, size);
+      if (stats.size > 0 && !skipped.has(from)) yield* packFile(from, { ...header, type: "file" });
+      else yield encodeHeader({ ...header, type: "file" });
     } else if (stats.isDirectory()) {
       yield encodeHeader({ ...header, type: "directory" });
       const names = skipped.has(from) ? [] : await readdir(fsPath(from), "latin1");
@@ -101,14 +101,23 @@ function attributesOf(
   return { mode, uid, gid, mtime };
 }
 
-async function* contentOf(path: ByteString, size: number): AsyncGenerator<Uint8Array> {
-  let done = 0;
-  for await (const chunk of createReadStream(fsPath(path), { end: size - 1 })) {
-    done += chunk.length;
-    yield chunk;
+/** Takes the size from the open file, because a file that is saved meanwhile may have another. */
+async function* packFile(path: ByteString, header: TarHeader): AsyncGenerator<Uint8Array> {
+  const file = await open(fsPath(path), "r");
+  try {
+    const { size } = await file.stat();
+    yield encodeHeader({ ...header, size });
+    for (let done = 0; done < size; ) {
+      const buffer = Buffer.allocUnsafe(Math.min(READ_BYTES, size - done));
+      const { bytesRead } = await file.read(buffer, 0, buffer.length, done);
+      if (bytesRead === 0) {
+        throw new ImageError("invalid-context", `${quote(path)} changed while it was being read`);
+      }
+      done += bytesRead;
+      yield buffer.subarray(0, bytesRead);
+    }
+    yield encodePadding(size);
+  } finally {
+    await file.close();
   }
-  if (done !== size) {
-    throw new ImageError("invalid-context", `${quote(path)} changed while it was being read`);
-  }
-  yield encodePadding(size);
 }

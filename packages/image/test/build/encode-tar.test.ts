@@ -1,12 +1,14 @@
 import { randomBytes } from "node:crypto";
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { encodeTar, fingerprint } from "../../src/build/files/content.js";
 import { hostTree } from "../../src/build/files/host-tree.js";
 import { Pacer } from "../../src/build/files/pacer.js";
 import { walk } from "../../src/build/files/tree.js";
-import { collect, file, tar } from "../support/images.js";
+import { packPath } from "../../src/tar/pack-path.js";
+import { TarReader } from "../../src/tar/reader.js";
+import { collect, file, stream, tar } from "../support/images.js";
 import { expectFailure, filesOf, NO_FILES, useScratch } from "../support/stores.js";
 
 const scratch = useScratch();
@@ -42,4 +44,62 @@ it.each([
   const layer = store.createLayer(encodeTar(listing, pacer));
   await expectFailure(layer, "invalid-context", /01" changed while it was being read/);
   expect(filesOf(store)).toEqual(NO_FILES);
+});
+
+/** Returns the content of an archive's first entry. */
+async function firstContent(archive: Buffer) {
+  const reader = new TarReader(stream(archive, archive.length));
+  await reader.next();
+  return await reader.read();
+}
+
+describe.each([
+  ["a small file grows", 100, 150],
+  ["a small file shrinks", 100, 50],
+  ["a small file becomes large", 100, 300_000],
+  ["a large file grows", 300_000, 400_000],
+  ["a large file shrinks", 400_000, 300_000],
+])("if %s after it was listed", (_, before, after) => {
+  const [older, newer] = [randomBytes(before), randomBytes(after)];
+
+  function listed() {
+    const directory = scratch.path();
+    const path = join(directory, "file");
+    mkdirSync(directory);
+    writeFileSync(path, older);
+    return { path, listing: [...walk(hostTree(directory), "/")] };
+  }
+
+  it("an upload has its whole new content", async () => {
+    const { path, listing } = listed();
+    writeFileSync(path, newer);
+    const content = await firstContent(await collect(encodeTar(listing, pacer)));
+    expect(content?.equals(newer)).toBe(true);
+  });
+
+  it("COPY has its whole new content", async () => {
+    const { path, listing } = listed();
+    writeFileSync(path, newer);
+    const hashed = await fingerprint(listing, pacer);
+    const content = await firstContent(await collect(encodeTar(hashed.listing, pacer)));
+    expect(content?.equals(newer)).toBe(true);
+  });
+
+  it("packPath sends the content that its header describes", async () => {
+    const { path } = listed();
+    const chunks = packPath(path, { name: "file" });
+    const { value: header } = await chunks.next();
+    writeFileSync(`${path}.new`, newer);
+    renameSync(`${path}.new`, path);
+    const content = await firstContent(Buffer.concat([header, await collect(chunks)]));
+    expect(content?.equals(older)).toBe(true);
+  });
+});
+
+it("refuses a listed file that has become a directory", async () => {
+  const { directory } = await contextOf([100]);
+  const listing = [...walk(hostTree(directory), "/")];
+  rmSync(join(directory, "00"));
+  mkdirSync(join(directory, "00"));
+  await expectFailure(collect(encodeTar(listing, pacer)), "invalid-context", /00" changed while/);
 });

@@ -1,5 +1,5 @@
 import { createHash, hash } from "node:crypto";
-import { closeSync, constants, openSync, readSync } from "node:fs";
+import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
 import { ImageError } from "../../errors.js";
 import { type ByteString, fsPath, quote } from "../../system/bytes.js";
 import { paddingOf } from "../../tar/header.js";
@@ -22,6 +22,19 @@ function changed({ hostPath }: Entry): ImageError {
 /** Reads entries in turn. It keeps the last file open, because the entries of a spool share one. */
 class ContentReader implements Disposable {
   #open: { readonly path: ByteString; readonly fd: number } | undefined;
+
+  /**
+   * Opens a context's file that is yet to be hashed, and returns its entry with the size it has now.
+   * It may have been saved since it was listed, and the old size would cut off the new content.
+   */
+  refresh(entry: Entry): Entry {
+    if (entry.hostIdentity === undefined || entry.sha256 !== undefined || entry.size === 0) {
+      return entry;
+    }
+    const stats = fstatSync(this.#descriptorOf(entry.hostPath!));
+    if (!stats.isFile()) throw changed(entry);
+    return stats.size === entry.size ? entry : { ...entry, size: stats.size };
+  }
 
   *read(entry: Entry): Generator<Buffer> {
     for (let done = 0; done < entry.size; ) {
@@ -77,8 +90,16 @@ export function readSmall(entry: Entry, name: string, bytesMax: number): Buffer 
 /** Hashes the content of an entry, in hexadecimal. */
 export async function hashContent(entry: Entry, algorithm: string, pacer: Pacer): Promise<string> {
   if (algorithm === "sha256" && entry.sha256 !== undefined) return entry.sha256;
+  return hashChunks(readContent(entry), algorithm, pacer);
+}
+
+async function hashChunks(
+  chunks: Iterable<Buffer>,
+  algorithm: string,
+  pacer: Pacer,
+): Promise<string> {
   const digest = createHash(algorithm);
-  for (const chunk of readContent(entry)) {
+  for (const chunk of chunks) {
     digest.update(chunk);
     await pacer.pause();
   }
@@ -108,14 +129,18 @@ export async function fingerprint(
   listing: Listing,
   pacer: Pacer,
 ): Promise<{ key: string; listing: Listing }> {
+  using reader = new ContentReader();
   const key = createHash("sha256");
   const hashed: Listing[number][] = [];
   let text = "";
   for (const item of listing) {
-    const [path, entry] = item;
+    const [path, listed] = item;
+    const entry = reader.refresh(listed);
     const { type, mode, uid, gid, linkTarget = "", major = 0, minor = 0, xattrs = [] } = entry;
     const sha256 =
-      type === "file" ? (entry.sha256 ?? (await hashContent(entry, "sha256", pacer))) : undefined;
+      type === "file"
+        ? (entry.sha256 ?? (await hashChunks(reader.read(entry), "sha256", pacer)))
+        : undefined;
     const attributes = [...xattrs].sort();
     const fields = [path, type, mode, uid, gid, linkTarget, major, minor, attributes, sha256];
     text += JSON.stringify(fields);
@@ -140,7 +165,8 @@ export async function* encodeTar(
   using reader = new ContentReader();
   let chunk = Buffer.alloc(TAR_CHUNK_BYTES);
   let filled = 0;
-  for (const [path, entry] of listing) {
+  for (const [path, listed] of listing) {
+    const entry = reader.refresh(listed);
     // A spread that adds a property gives each object its own hidden class, which is slow.
     const own = { path: path.slice(1), mtime: Math.min(entry.mtime, mtimeMax) };
     const header = encodeHeader(Object.assign({}, entry, own));
