@@ -50,6 +50,8 @@ export interface Service {
   readonly byHost?: boolean;
   /** A service whose volume it writes to as well. */
   readonly shares?: string;
+  /** A service whose network it joins, so that they form a pod. */
+  readonly joins?: string;
   /** A volume of another project, which it mounts read-only. */
   readonly reads?: string;
   /** A server that it needs at every moment of its run. */
@@ -140,6 +142,7 @@ function definitionOf(project: string, name: string, services: Record<string, Se
             start_interval: "1s",
           }
         : undefined,
+    network_mode: services[service.joins] && `service:${service.joins}`,
     scale: service.replicas,
     restart: service.restart,
     profiles: service.profile && [service.profile],

@@ -5,8 +5,9 @@ export type Step =
   /**
    * Runs `flotilla` in a project's directory. With `nextAfter`, the next step begins after so many seconds,
    * while the command may still run. A word such as `@checkpoint:0` is looked up first: see `references.ts`.
+   * In a situation, `succeeds` is the result that the test expects.
    */
-  | { type: "command"; directory: string; line: string; nextAfter?: number }
+  | { type: "command"; directory: string; line: string; nextAfter?: number; succeeds?: boolean }
   /** Runs a command that the last one has printed. */
   | { type: "hint"; choice: number }
   | { type: "edit"; directory: string; service: string; change: Partial<Service> }

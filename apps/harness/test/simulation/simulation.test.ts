@@ -31,6 +31,11 @@ describe("a simulated cluster", () => {
     // A product that refuses everything breaks no promise, so the situation must also have arisen.
     expect(commands[0].succeeded, commands[0].output).toBe(true);
     expect(skipped).toEqual([]);
+    const steps = SITUATIONS[name].steps.filter(({ type }) => /^(command|hint)$/.test(type));
+    for (const [index, { succeeds }] of steps.entries()) {
+      if (succeeds === undefined) continue;
+      expect(commands[index].succeeded, commands[index].output).toBe(succeeds);
+    }
   });
 
   it.each(SEEDS)("keeps its promises with seed %i", (seed) => {

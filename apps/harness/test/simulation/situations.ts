@@ -11,6 +11,8 @@ const run = (line: string, nextAfter?: number): Step => ({
   line,
   nextAfter,
 });
+const succeed = (line: string): Step => ({ ...run(line), succeeds: true });
+const fail = (line: string): Step => ({ ...run(line), succeeds: false });
 const edit = (service: string, change): Step => ({ type: "edit", directory, service, change });
 const source = (release): Step => ({ type: "edit-source", directory, release });
 const wait = (seconds: number): Step => ({ type: "wait", seconds });
@@ -206,6 +208,56 @@ export const SITUATIONS: Record<string, Scenario> = {
       run("compose rollback"),
     ],
   ),
+  "a rollback follows down and a failed migration": situation(
+    { migrate: job(), web: server(afterMigration) },
+    [
+      run("compose down"),
+      edit("migrate", { setting: 2, fault: "crash" }),
+      fail("compose up"),
+      succeed("compose rollback"),
+    ],
+  ),
+  "a service is started and restarted although its migration fails": situation(
+    { db: server(), migrate: job({ isRemoved: true }), web: server({ isRemoved: true }) },
+    [
+      edit("migrate", { isRemoved: null, fault: "crash" }),
+      edit("web", { isRemoved: null, ...afterMigration }),
+      fail("compose up"),
+      fail("compose start"),
+      fail("compose start"),
+      fail("compose restart web"),
+      fail("restart shop-web@1.service"),
+    ],
+  ),
+  "a pod is stopped before an update and before a rollback": situation(
+    { web: server(), agent: server({ joins: "web" }) },
+    [
+      run("compose stop"),
+      edit("web", { setting: 2 }),
+      succeed("compose up"),
+      run("compose stop"),
+      succeed("compose rollback"),
+      succeed("compose start"),
+    ],
+  ),
+  "a container that has exited shares a volume that is restored and moved": situation(
+    { db: server({ data: "plain" }), once: job({ shares: "db" }) },
+    [
+      wait(3),
+      configureBackups,
+      run("backup run"),
+      succeed("backup restore --project shop"),
+      succeed("volume move shop_db m3"),
+      succeed("machine drain m2"),
+    ],
+    { machines: 3 },
+  ),
+  "two containers are given one name at once": situation({ web: server() }, [
+    run("docker run -d --name twin -e ROLE=server busybox app", 0),
+    run("docker run -d --name twin -e ROLE=server busybox app"),
+    wait(3),
+    succeed("docker rm -f twin"),
+  ]),
   "a protected service is scaled to zero": situation(
     {
       web: server({ routes: [site] }),

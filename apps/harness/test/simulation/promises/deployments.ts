@@ -4,6 +4,7 @@ import type { Command } from "../command.js";
 import { isBuilt, type Service, servicesOf } from "../project.js";
 import { isCopy } from "../scenario.js";
 import type { World } from "../world.js";
+import { watchStarts } from "./starts.js";
 
 const GRACE_MS = 20_000;
 
@@ -165,6 +166,7 @@ export function watchDeployments(world: World): void {
   });
 
   world.on("end", noteImages);
+  watchStarts(world);
 
   world.checks.push(async (commands) => {
     for (const project of new Set(commands.flatMap((one) => one.project ?? []))) {
