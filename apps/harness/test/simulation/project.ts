@@ -28,6 +28,8 @@ export interface Route {
   readonly host: string;
   readonly path?: string;
   readonly hasPassword?: boolean;
+  /** A URL. The route then has no backend. */
+  readonly redirect?: string;
 }
 
 export interface Service {
@@ -147,12 +149,13 @@ function definitionOf(project: string, name: string, services: Record<string, Se
     restart: service.restart,
     profiles: service.profile && [service.profile],
     "x-flotilla": compact({
-      ingress: routes.map(({ host, path, hasPassword }) =>
+      ingress: routes.map(({ host, path, hasPassword, redirect }) =>
         compact({
           host,
           path,
           port: 8080,
           tls: "off",
+          redirect,
           "basic-auth": hasPassword ? "users" : undefined,
         }),
       ),

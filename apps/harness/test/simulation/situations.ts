@@ -269,6 +269,21 @@ export const SITUATIONS: Record<string, Scenario> = {
     { web: server({ routes: [{ ...site, hasPassword: true }] }) },
     [run("compose rm -f -s"), edit("web", { routes: [site] }), run("compose up")],
   ),
+  "a protected site becomes a redirect, and is rolled back": situation(
+    { web: server({ routes: [site] }) },
+    [
+      edit("web", { routes: [{ ...site, hasPassword: true }] }),
+      run("compose up"),
+      edit("web", { routes: [{ ...site, redirect: "http://new.example.com" }] }),
+      run("compose up"),
+      run("compose rollback 1"),
+    ],
+  ),
+  "a unit's rollback removes a password": situation({ web: server({ routes: [site] }) }, [
+    edit("web", { routes: [{ ...site, hasPassword: true }] }),
+    run("compose up"),
+    run("rollback shop-web@.service"),
+  ]),
   "the update that adds a password fails": situation({ web: server({ routes: [site] }) }, [
     edit("web", { setting: 2, fault: "crash", routes: [{ ...site, hasPassword: true }] }),
     run("compose up"),

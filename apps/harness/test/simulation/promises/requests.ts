@@ -108,9 +108,7 @@ export function watchRequests(world: World): void {
 
   world.on("stepped", () => {
     for (const { route, at, by } of openings) {
-      const own = world.commands.filter(
-        (one) => one.project === route.project && !one.onlyReads && one.beganAt <= at,
-      );
+      const own = world.commands.filter((one) => one.concerns(route.project) && one.beganAt <= at);
       const since = own.filter(
         (one) => !one.succeeded || (one.endedAt ?? at) >= route.protectedAt - 1_000,
       );
