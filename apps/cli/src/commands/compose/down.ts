@@ -74,11 +74,7 @@ export async function down(
     ...(checkpoints.length > 0 && { checkpoints }),
     ...(hasKeys && { store: project }),
   };
-  const images = [
-    ...new Set(services.flatMap((one) => one.units.flatMap(({ image }) => image ?? []))),
-  ].filter(
-    (image) => rmi === "all" || (rmi === "local" && image.startsWith(`localhost/${project}-`)),
-  );
+  const images = rmi ? await imagesToRemove(context, project, services, rmi) : [];
   if (dryRun) {
     for (const warning of plan?.warnings ?? []) context.warn(printable(warning));
     const lines = [
@@ -116,6 +112,26 @@ export async function down(
     const subject = summaryOf(project, names, mayRun);
     return `${subject}.${deletesData ? "" : " Volumes are kept."}\n${keptText(kept)}`;
   });
+}
+
+/** A copy shares the names of its other images with its source, which may be down and need them. */
+async function imagesToRemove(
+  { api, warn }: Context,
+  project: string,
+  services: readonly DeployedService[],
+  rmi: NonNullable<DownOptions["rmi"]>,
+): Promise<string[]> {
+  const all = [
+    ...new Set(services.flatMap(({ units }) => units.flatMap((one) => one.image ?? []))),
+  ];
+  const generated = all.filter((image) => image.startsWith(`localhost/${project}-`));
+  if (rmi === "local") return generated;
+  const from = (await api.projects.get(project).catch(ifAbsent))?.copy?.from;
+  if (from === undefined) return all;
+  for (const image of all.filter((one) => !generated.includes(one))) {
+    warn(printable(`warning: ${image} is kept: project ${from} may need it`));
+  }
+  return generated;
 }
 
 function summaryOf(project: string, names: readonly string[], mayRun: readonly string[]): string {

@@ -173,3 +173,46 @@ it.for([
   const services = [{ ...added, content: added.content.replace("/base", "/other") }];
   expect((await world.plan({ action: "up", services })).checkpoint?.revision).toBe(revision);
 });
+
+describe("the volumes of a copy", () => {
+  const planCopy = (world, lines: string) => {
+    const services = [inCopy(service("web", { lines }))];
+    return world.deployer.plan("try", { action: "up", services, copy: { from: "shop" } }, ADMIN);
+  };
+
+  it("include one whose name is made from the project's", async () => {
+    const world = await startWorld();
+    await world.addVolume("data-of-shop", "m1");
+    const lines = "Volume=data-of-shop:/data";
+    await world.up([service("web", { lines })]);
+    const { copy } = await planCopy(world, `${lines}\nVolume=other:/other`);
+    expect(copy.files["try-web@.service"]).toContain(
+      `Volume=${copy.volumes["data-of-shop"]}:/data`,
+    );
+    expect(copy.changes).toEqual([["create", "volume try.other", "shop has no such volume"]]);
+  });
+
+  it("are named if they exist before their data is copied", async () => {
+    const world = await startWorld();
+    const lines = "Volume=shop_uploads:/uploads";
+    await world.up([service("web", { lines })]);
+    world.hooks.around = () => Promise.reject(new Error("no room"));
+    const request = { action: "up", services: [inCopy(service("web", { lines }))] };
+    const body = { request: { ...request, copy: { from: "shop" } } };
+    await world.deployer.submit("try", randomUUID(), body, ADMIN);
+    while (world.deployments.list("try").at(-1).record.phase === "running") await world.tick();
+    await world.addVolume("try_uploads", "m1", {}, "try");
+    expect((await planCopy(world, lines)).checkpoint.omitted).toEqual([
+      { name: "shop_uploads", reason: expect.stringContaining("try_uploads exists already") },
+    ]);
+  });
+
+  it("include a directory that the source only reads in place", async () => {
+    const world = await startWorld();
+    await world.addVolume("shop.bind.media", "m1", { path: "/srv/shop/media" });
+    const lines = "Volume=shop.bind.media:/media:ro";
+    await world.up([service("web", { lines })]);
+    const { checkpoint } = await planCopy(world, lines);
+    expect(namesIn(checkpoint.data)).toContain("shop.bind.media");
+  });
+});

@@ -71,6 +71,27 @@ describe("a copy", () => {
     expect(world.file()).toMatch(/internal=true\n.*V=1/s);
   });
 
+  it("loses its egress in all services or in none", async () => {
+    const world = await startWithShop();
+    const both = (copy) => {
+      const request = world.up(copy);
+      return { ...request, services: [...request.services, inCopy(service("worker"))] };
+    };
+    await world.deploy(both({ allowEgress: true }));
+    await expect(world.deploy(world.up({}))).rejects.toThrow("worker would keep it");
+    const kept = both({}).services.map((one) => ({ ...one, recreate: "never" }));
+    await expect(world.deploy({ ...both({}), services: kept })).rejects.toThrow(
+      "web, worker would",
+    );
+    expect(world.ownership.copy("try").allowEgress).toBe(true);
+    await world.deploy(both({}));
+    expect(world.files()["try-worker@1.service"]).toContain("internal=true");
+    // The version before it had egress.
+    expect(world.view.rollouts.get("try-web@.service").value.strategy.revert).toBe(false);
+    await world.deploy(world.up({}, 2));
+    expect(world.file()).toContain("V=2");
+  });
+
   it("isolates the files that clients write without a deployment", async () => {
     const world = await startWithShop();
     const { resolvers } = world;

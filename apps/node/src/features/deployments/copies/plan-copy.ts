@@ -4,6 +4,7 @@ import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
 import { withContainers } from "../../../state/pods.js";
 import { nameOfMachine } from "../../../state/roster.js";
+import { volumesOf } from "../../../state/ties.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { hostsOverlap } from "../../ingress/index.js";
 import {
@@ -17,6 +18,7 @@ import { ownedVolumes } from "../owned-volumes.js";
 import type { PlanRequest } from "../plan/index.js";
 import type { Target } from "../plan/plan-up.js";
 import type { Program } from "../program.js";
+import { withoutEgress } from "./egress.js";
 import { type CopyRules, isolate } from "./isolate.js";
 import { addressesOf, COPIES_CAPABILITY, type CopySource, nameInCopy, rulesOf } from "./rules.js";
 
@@ -66,13 +68,21 @@ export async function planCopy(
     files[file.unit] = content;
     return { ...file, content };
   };
-  const services = request.services.map((one) => ({
+  const rewritten = request.services.map((one) => ({
     ...isolated(one),
     ...(one.timer && { timer: isolated(one.timer) }),
   }));
+  // A client may plan without services, to learn which volumes the copy gets.
+  const blocksEgress = !allowEgress && request.action === "up" && rewritten.length > 0;
+  const services = blocksEgress
+    ? withoutEgress(project, { ...request, services: rewritten }, options)
+    : rewritten;
   const fill = state === "filling" ? await fillOf(project, record, options) : undefined;
   const { volumes = {} } = fill ?? {};
   if (known === undefined) refuseUsed(project, Object.values(volumes), options);
+  for (const name of fill ? unfilledVolumes(services, volumes, rules) : []) {
+    changes.set(`volume ${name}`, ["create", `volume ${name}`, `${from} has no such volume`]);
+  }
   return {
     request: { ...request, services, defines: definedBy(request.defines, volumes, rules) },
     record: state === "filling" ? record : { ...record, state: "ready" },
@@ -296,6 +306,20 @@ async function fillOf(
     ),
     units: Object.fromEntries(units),
   };
+}
+
+/** Returns the copy's named volumes that no volume of the source fills, as after a change of name. */
+function unfilledVolumes(
+  services: Target["services"],
+  filled: Readonly<Record<string, string>>,
+  rules: CopyRules,
+): string[] {
+  return services
+    .flatMap(({ unit, content }) => parseUnit(unit, content).model ?? [])
+    .flatMap(withContainers)
+    .flatMap(volumesOf)
+    .filter((name) => rules.volumeFor(name) === name && !SHARED_UPLOAD.test(name))
+    .filter((name) => !Object.values(filled).includes(name));
 }
 
 function definedBy(

@@ -51,6 +51,10 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
   });
   const isOwn = (kind: "volume" | "network", name: string): boolean =>
     inNamespace(project, kind, name) && (ownership.ownerOf(kind, name) ?? project) === project;
+  const ownVolume = (name: string): string => nameInCopy({ project, from }, "volume", name);
+  const isCopied = (name: string): boolean =>
+    ownership.ownerOf("volume", name) === from ||
+    ownership.ownerOf("volume", ownVolume(name)) === project;
   // Such a volume is a directory of a machine, which may be the source's.
   const linked = listVolumes(source).flatMap(({ name, path }) => (path === undefined ? [] : name));
   return {
@@ -59,11 +63,12 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
     withheld: addressesOf(deployed, copy.withheld),
     volumeFor(name) {
       if (isOwn("volume", name)) return linked.includes(name) ? undefined : name;
-      const own = nameInCopy({ project, from }, "volume", name);
-      const isCopied =
-        ownership.ownerOf("volume", name) === from || ownership.ownerOf("volume", own) === project;
       const isNew = !ownership.exists("volume", name);
-      return (isCopied || isNew) && isOwn("volume", own) ? own : undefined;
+      // The file may derive the name from COMPOSE_PROJECT_NAME.
+      const candidates = isNew ? [name, name.replaceAll(project, from)] : [name];
+      const copied = candidates.find(isCopied);
+      const own = ownVolume(copied ?? name);
+      return (copied !== undefined || isNew) && isOwn("volume", own) ? own : undefined;
     },
     networkFor(name) {
       const isGranted = ownership.project(project)?.grants.networks.includes(name);

@@ -38,7 +38,7 @@ export function withFill(program: Program, fill: Fill, options: PlanOptions): Pr
   const checkpoint =
     revision === undefined ? undefined : findCheckpoint(project, revision, options);
   const { exclude = [] } = options.ownership.project(project)?.checkpointPolicy ?? {};
-  const live = selectData(project, { exclude, last, freezes: true }, options);
+  const live = selectData(project, { exclude, last, freezes: true, withReadOnly: true }, options);
   const existing = new Set(
     listVolumes(options).flatMap(({ name, state, machine }) =>
       machine && state !== "deleting" ? name : [],
@@ -74,9 +74,15 @@ export function withFill(program: Program, fill: Fill, options: PlanOptions): Pr
   );
   const sources = [...new Set(targets.map(({ source }) => source))];
   const absent = checkpoint ? "the checkpoint does not have it" : "it has no data";
+  // A one-off container creates its volumes, even if an earlier attempt has failed to fill them.
+  const inTheWay = Object.entries(volumes)
+    .filter(([, to]) => existing.has(to))
+    .map(([name, to]) => ({ name, reason: `${to} exists already; down -v deletes it` }));
   const omitted = Object.entries(volumes)
     .filter(([, to]) => !existing.has(to) && !targets.some((one) => one.name === to))
     .map(([name]) => live.omitted.find((one) => one.name === name) ?? { name, reason: absent })
+    .map(({ name, reason }) => ({ name, reason: `${reason}, so it starts empty` }))
+    .concat(inTheWay)
     .concat(live.omitted.filter(({ reason }) => reason === IS_UPLOAD));
   const data = describeParts(sources, checkpoint ? [] : options.reader.units(project), options);
   if (targets.length === 0)

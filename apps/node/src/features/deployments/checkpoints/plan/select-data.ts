@@ -50,6 +50,8 @@ export interface SelectionRules {
   readonly last?: StoredRevision | undefined;
   /** Writers are frozen even while data is copied, so that they keep their connections. */
   readonly freezes?: boolean;
+  /** Includes the directories that containers only read in place. A copy has no other access to them. */
+  readonly withReadOnly?: boolean;
 }
 
 /** The reason for data that its user has excluded. */
@@ -62,7 +64,7 @@ export function selectData(
   options: PlanOptions,
 ): Selection {
   const { view, ownership, reader } = options;
-  const { exclude = [], incoming = [], last, freezes = false } = rules;
+  const { exclude = [], incoming = [], last, freezes = false, withReadOnly = false } = rules;
   const units = reader.units(project).filter(({ role }) => role !== "template");
   const lasting = units.filter(({ role }) => role !== "one-off" && role !== "extra");
   const absent = (all: readonly Container[]): Container[] =>
@@ -108,7 +110,7 @@ export function selectData(
     } else if (ownership.ownerOf("volume", name) === project) {
       // A restore would undo the user's own changes to such a path.
       const isReadOnly = path !== undefined && !models.some((model) => isWriter(model, [part]));
-      add(part, isReadOnly && "no container writes to it");
+      add(part, isReadOnly && !withReadOnly && "no container writes to it");
     } else if (mounted.has(name)) {
       add(part, "it is external");
     }
