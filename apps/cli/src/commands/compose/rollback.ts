@@ -104,7 +104,10 @@ async function rollbackData(
       hint: "answer y, or add --yes",
     });
   }
-  const submitted = await submitInTurn(context, project, request, yes ? undefined : plan.digest);
+  // If it has to wait for another deployment, the previous revision is no longer the printed one.
+  const submitted = await (yes
+    ? submitInTurn(context, project, { ...request, revision: plan.restores ?? 0 })
+    : submitInTurn(context, project, request, plan.digest));
   const { checkpointOf } = submitted.deployment;
   const { omitted = [] } = submitted.plan.restoresData ?? {};
   const result = {
