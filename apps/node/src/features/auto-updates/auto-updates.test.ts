@@ -1,4 +1,5 @@
 import { isActiveDeployment } from "@flotilla/client";
+import { withPodContainers } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
 import { startCheckpointWorld } from "../../../test/support/checkpoint-world.js";
 import { IMAGE, service } from "../../../test/support/deployment-world.js";
@@ -30,13 +31,15 @@ async function startWatching(services, more = {}) {
   await world.pushImage(TAG, IMAGE);
   await world.up(services, more);
   world.write("one");
-  const registry = { digest: IMAGE, checks: 0, error: undefined, contents: {} };
+  const meanwhile = async () => {};
+  const registry = { digest: IMAGE, checks: 0, error: undefined, contents: {}, meanwhile };
   const tags = imageTags({
     view: world.view,
     writer: world.images,
     imagesOf: () => undefined,
     async askRegistry() {
       registry.checks++;
+      await registry.meanwhile();
       if (registry.error) throw registry.error;
       return { digest: registry.digest };
     },
@@ -217,6 +220,78 @@ describe("automatic updates", () => {
     expect([world.digests(), world.events]).toEqual([new Set([IMAGE]), []]);
   });
 
+  it("update the running users of a tag although another is stopped", async () => {
+    const world = await startWatching([app("web", "hourly"), app("worker", "hourly")]);
+    await world.deploy({ action: "stop", services: ["worker"] });
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect(world.files()["shop-web@1.service"]).toContain(SECOND);
+    expect([world.findings(), world.events.join()]).toEqual([
+      [],
+      expect.not.stringContaining("worker"),
+    ]);
+  });
+
+  it("do not undo an up that ends while the registry is asked", async () => {
+    const world = await startWatching([app("web", "hourly")]);
+    world.registry.digest = SECOND;
+    world.registry.meanwhile = () => world.up([app("web", "hourly", { version: 2 })]);
+    await world.nextHour();
+    expect(world.files()["shop-web@1.service"]).toContain("V=2");
+    world.registry.meanwhile = async () => {};
+    await world.nextHour();
+    expect(world.files()["shop-web@1.service"]).toContain("V=2");
+    expect([world.digests(), world.findings()]).toEqual([new Set([SECOND]), []]);
+  });
+
+  it("stop nothing while a dependency is down, and keep the image for later", async () => {
+    const lines = "HealthCmd=true\nVolume=shop_uploads:/uploads";
+    const web = app("web", "hourly", { lines, needs: { cache: "healthy" } });
+    const world = await startWatching([service("cache"), web]);
+    await world.deploy({ action: "stop", services: ["cache"] });
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect([world.events, world.findings()]).toMatchObject([[], [{ code: "auto-update-blocked" }]]);
+    await world.deploy({ action: "start" });
+    await world.nextHour();
+    expect([world.digests(), world.findings()]).toEqual([new Set([SECOND]), []]);
+  });
+
+  it("leave the other images of a pod alone, although a newer one was pulled", async () => {
+    const SIDE = "registry.example/side:1";
+    const side = service("side");
+    const containers = Object.entries({
+      web: app("web", "hourly").content,
+      side: side.content.replace("localhost/base", `${SIDE}\nPull=missing`),
+    }).map(([name, content]) => ({
+      file: `shop-${name}@.container`,
+      content: content.replace("Network=shop_default", "Pod=shop-web@.pod"),
+    }));
+    const head = "[Pod]\nNetwork=shop_default\n[X-Compose]\nProject=shop\nService=web\n";
+    const pod = { ...service("web-pod"), content: withPodContainers(head, containers) };
+    const world = await startWatching([]);
+    await world.pushImage(SIDE, digestOf("5"));
+    await world.up([pod]);
+    await world.nextHour();
+    await world.pushImage(SIDE, digestOf("6"));
+    expect(world.nextDigest(SIDE)).toBe(digestOf("6"));
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    const pins = pinnedImages(world.files()["shop-web-pod@1.service"]);
+    expect(Object.fromEntries(pins)).toEqual({ [TAG]: SECOND, [SIDE]: digestOf("5") });
+  });
+
+  it("suggest a command that updates all users of the tag, and no dependency", async () => {
+    const web = app("web", "notify hourly", { needs: { db: "healthy" } });
+    const world = await startWatching([service("db"), web, app("worker"), app("idle")]);
+    await world.deploy({ action: "stop", services: ["idle"] });
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect(world.findings()[0].hint).toMatch(
+      / up --pull always --checkpoint --no-deps web worker$/,
+    );
+  });
+
   it.each([
     [app("web", "daily", { lines: "" }), "no health check"],
     [app("web", "daily", { lines: "HealthCmd=none" }), "no health check"],
@@ -275,6 +350,32 @@ describe("a failed automatic update", () => {
     expect((await failAfterMigration(world)).code).toBe("auto-update-blocked");
     expect(world.view.desired.get("shop-web@1.service").value.state).toBe("launched");
     expect(world.digests()).toEqual(new Set([IMAGE]));
+  });
+
+  it("reports a service that its cancellation leaves stopped, which a rollback starts", async () => {
+    const web = app("web", "hourly", { lines: DATA, needs: { migrate: "completed" } });
+    const world = await startWatching([web, app("migrate", undefined, { job: true })]);
+    const desired = () => world.view.desired.get("shop-web@1.service").value.state;
+    world.registry.digest = SECOND;
+    await world.nextHour(async () => {
+      const { id, record } = world.deployments.list("shop").at(-1);
+      if (record.phase !== "running" || record.tasks[0].state !== "done") return;
+      expect(world.findings()).toEqual([]);
+      await world.deployer.cancel("shop", id);
+    });
+    expect([desired(), world.findings()]).toMatchObject([
+      "loaded",
+      [{ severity: "error", hint: expect.stringContaining("rollback 1") }],
+    ]);
+    await world.deploy({ action: "rollback", revision: 1 });
+    expect([desired(), world.digests(), world.findings()]).toEqual([
+      "launched",
+      new Set([IMAGE]),
+      [],
+    ]);
+    await world.deploy({ action: "stop", services: ["web"] });
+    await world.deploy({ action: "rollback", revision: 1 });
+    expect([desired(), world.findings()]).toEqual(["loaded", []]);
   });
 
   it.for([

@@ -1,5 +1,6 @@
-import type { DeploymentInfo, Finding } from "@flotilla/client";
+import { type DeploymentInfo, type Finding, isActiveDeployment } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { updateStopOf } from "../deployments/index.js";
 import { revisionBefore, type Verdict } from "./decisions.js";
 import type { Attempt, ImageRecord } from "./records.js";
 import type { Watch } from "./watches.js";
@@ -22,6 +23,10 @@ const short = (digest: string): string => digest.replace(/^\w+:/, "").slice(0, 1
 
 /** Reports new images, and the updates that have failed or cannot begin. */
 export function autoUpdateFindings(view: ClusterView): Finding[] {
+  return [...noticeFindings(view), ...stoppedFindings(view)];
+}
+
+function noticeFindings(view: ClusterView): Finding[] {
   return [...view.records.autoUpdate].flatMap(([project, { value }]) =>
     Object.entries(value.images).flatMap(([reference, { notice }]): Finding | [] => {
       if (notice === undefined) return [];
@@ -33,15 +38,35 @@ export function autoUpdateFindings(view: ClusterView): Finding[] {
   );
 }
 
+/** Finds the units that an update has stopped, and that no deployment is about to start. */
+function stoppedFindings(view: ClusterView): Finding[] {
+  const isChanging = (project: string): boolean =>
+    view.records.autoUpdate.get(project)?.value.attempt !== undefined ||
+    [...view.records.deployment].some(
+      ([name, { value }]) => name.startsWith(`${project}/`) && isActiveDeployment(value),
+    );
+  return [...view.desired.keys()].flatMap((unit): Finding | [] => {
+    const stop = updateStopOf(view, unit);
+    if (stop === undefined || isChanging(stop.project)) return [];
+    return {
+      ...{ severity: "error", code: "auto-update-failed", where: `project ${stop.project}` },
+      key: unit,
+      what: `${unit} is stopped, because an automatic update did not finish`,
+      hint: waysBack(stop.project, stop.revision, true).join("; "),
+    };
+  });
+}
+
 /** Describes a new digest of a tag that is only watched. */
 export function availableNotice(
   project: string,
-  { reference, pinned, groups }: Watch,
+  { reference, pinned, users }: Watch,
   digest: string,
 ): Notice {
-  const services = groups.map(({ service }) => service).join(" ");
+  const services = users.map(({ service }) => service).join(" ");
   const what = `${reference} has a new image, ${short(digest)}; the project runs ${short(pinned)}`;
-  const hint = `flotilla compose -p ${project} up --pull always --checkpoint ${services}`;
+  // Without --no-deps, it would pull and update their databases too.
+  const hint = `flotilla compose -p ${project} up --pull always --checkpoint --no-deps ${services}`;
   return { code: "image-update-available", digest, pinned, what, hint };
 }
 
@@ -57,14 +82,19 @@ export function failedNotice(
   facts: UpdateFacts,
   verdict: Extract<Verdict, { cause: string }>,
 ): Notice {
-  const { project, reference, digest, pinned, update, undo } = facts;
+  const { project, reference, digest, pinned, attempt, update, undo } = facts;
   const failed = update?.services.find(({ failure }) => failure)?.service;
   const logs = `flotilla compose -p ${project} logs${failed ? ` ${failed}` : ""} shows why it failed`;
   const hasData = undo?.checkpointOf !== undefined;
   const replaced = hasData ? `; the data that it left is checkpoint ${undo.checkpointOf}` : "";
+  const ways = waysBack(
+    project,
+    revisionBefore(attempt, update),
+    update?.checkpointOf !== undefined,
+  );
   const [result, hint] =
     verdict.type === "kept"
-      ? [verdict.why, [logs, ...waysBack(facts)].join("; ")]
+      ? [verdict.why, [logs, ...ways].join("; ")]
       : [
           `the previous version${hasData ? " and its data were" : " was"} restored`,
           `nothing needs doing; ${logs}${replaced}`,
@@ -80,17 +110,10 @@ export function failedNotice(
 }
 
 /** Returns the commands among which a person must choose. */
-function waysBack({ project, update, attempt }: UpdateFacts): string[] {
+function waysBack(project: string, revision: number, hasCheckpoint: boolean): string[] {
   const compose = `flotilla compose -p ${project}`;
-  const revision = revisionBefore(attempt, update);
   const ways = [`${compose} rollback ${revision} restores the code and keeps the present data`];
-  // A service that was stopped for the checkpoint stays so if the job before it has failed.
-  const skipped = update?.services.filter(({ state }) => state === "skipped") ?? [];
-  if (attempt.recourse?.type === "data" && skipped.length > 0) {
-    const names = skipped.map(({ service }) => service).join(" ");
-    ways.push(`after that, ${compose} start ${names} starts what the update has stopped`);
-  }
-  if (update?.checkpointOf !== undefined) {
+  if (hasCheckpoint) {
     const effect = "restores the data too, and discards what was written since";
     ways.push(`${compose} rollback --data ${revision} ${effect}`);
   }

@@ -9,7 +9,7 @@ import { encodeRecord } from "../../state/records.js";
 import { deleteOp, putOp } from "../../state/registry.js";
 import type { Deployer, ProjectData } from "../deployments/index.js";
 import type { FeatureContext } from "../feature.js";
-import type { ImageTags } from "../images/index.js";
+import { type ImageTags, pinnedImages } from "../images/index.js";
 import {
   deployedGroups,
   type Ownership,
@@ -18,9 +18,16 @@ import {
 } from "../projects/index.js";
 import { isDue, judge, revisionBefore, type Verdict } from "./decisions.js";
 import { availableNotice, blockedNotice, failedNotice } from "./findings.js";
+import { obstacleOf } from "./obstacles.js";
 import type { Attempt, AutoUpdateRecord, ImageRecord } from "./records.js";
 import { type Recourse, recourseOf, weaker } from "./recourse.js";
-import { rolledBackDigests, servicesToUpdate, type Watch, watchesOf } from "./watches.js";
+import {
+  rolledBackDigests,
+  runningGroups,
+  servicesToUpdate,
+  type Watch,
+  watchesOf,
+} from "./watches.js";
 
 /** The parts of the daemon that {@link Updater} uses. */
 export interface UpdaterOptions
@@ -35,6 +42,13 @@ export interface UpdaterOptions
   /** Milliseconds since the epoch. */
   readonly now: () => number;
   readonly signal: AbortSignal;
+}
+
+/** A project's services at one moment. */
+interface Deployed {
+  readonly groups: readonly UnitGroup[];
+  /** The last deployment at that moment. An update is refused after a later one, which it would undo. */
+  readonly after: string;
 }
 
 const TRIED_MAX = 40;
@@ -74,15 +88,12 @@ export class Updater {
     const record = { ...stored, project: createdAt, images };
     const due = watches.find((one) => isDue(one.schedules, images[one.reference]!, now()));
     if (due === undefined) return this.#write(watches.length > 0 ? record : undefined);
-    return this.#check(record, due, groups);
+    const after = deploymentsOf(this.#project).at(-1)?.id ?? "";
+    return this.#check(record, due, { groups, after });
   }
 
-  async #check(
-    record: AutoUpdateRecord,
-    watch: Watch,
-    groups: readonly UnitGroup[],
-  ): Promise<void> {
-    const { tags, revisions, signal, now } = this.#options;
+  async #check(record: AutoUpdateRecord, watch: Watch, deployed: Deployed): Promise<void> {
+    const { view, tags, revisions, signal, now } = this.#options;
     const { reference, pinned } = watch;
     const { failedAt: _, notice, ...stored } = record.images[reference]!;
     const rejected = rolledBackDigests(await revisions.known(this.#project), reference);
@@ -110,14 +121,12 @@ export class Updater {
       return save({ ...checked, ...lasting });
     if (watch.notify)
       return save({ ...checked, notice: availableNotice(this.#project, watch, digest) });
-    const units = watch.groups.flatMap((group) => Object.entries(group.units));
-    if (!units.some(([, desired]) => desired === "launched"))
-      return save({ ...checked, ...lasting });
-    // Otherwise the new version would be blamed for it, and the data rolled back.
-    const [unhealthy] = units.find(([unit]) => !this.#isHealthy(unit)) ?? [];
-    if (unhealthy === undefined)
-      return this.#update(withImage(record, reference, checked), watch, digest, groups);
-    const blocked = blockedNotice(watch, `${unhealthy} is not healthy`);
+    const watchers = runningGroups(watch.groups);
+    if (watchers.length === 0) return save({ ...checked, ...lasting });
+    const obstacle = obstacleOf(watchers, watch.users, view);
+    if (obstacle === undefined)
+      return this.#update(withImage(record, reference, checked), watch, digest, deployed);
+    const blocked = blockedNotice(watch, obstacle);
     return save({ ...known, failedAt: now(), notice: blocked, ...lasting });
   }
 
@@ -143,12 +152,11 @@ export class Updater {
     record: AutoUpdateRecord,
     watch: Watch,
     digest: string,
-    groups: readonly UnitGroup[],
+    { groups, after }: Deployed,
   ): Promise<void> {
     const { view, ownership, tags, deployer, deploymentsOf, dataOf, signal } = this.#options;
     const { reference, pinned: previous, isConfined } = watch;
     const project = this.#project;
-    const after = deploymentsOf(project).at(-1)?.id ?? "";
     const { revision = 0, services: settings = {} } = ownership.project(project) ?? {};
     const services = servicesToUpdate(groups, reference, settings, (unit) => {
       const { atOnce, surge = false } = view.rollouts.get(unit)?.value.strategy ?? {};
@@ -180,6 +188,10 @@ export class Updater {
         checkpoint: true,
         isUnattended: true,
         images: { [reference]: digest },
+        // A pod is replaced whole, and its other containers have not asked for an update.
+        keptImages: Object.fromEntries(
+          watch.users.flatMap(({ content }) => [...pinnedImages(content)]),
+        ),
         stopFirst: recourse.type === "data" ? recourse.stopFirst : [],
       } as const;
       await deployer.submit(project, attempt.id, { request, after }, caller);
@@ -249,16 +261,6 @@ export class Updater {
 
   #recourse({ recourse, updated = [], at = 0 }: Attempt): Recourse {
     return weaker(recourse, recourseOf(updated, this.#options.dataOf(this.#project), at));
-  }
-
-  #isHealthy(unit: string): boolean {
-    const states = [...(this.#options.view.states.get(unit)?.values() ?? [])];
-    return (
-      states.length > 0 &&
-      states.every(
-        ({ value }) => value.active === "active" && (value.health ?? "healthy") === "healthy",
-      )
-    );
   }
 
   #caller({ isConfined }: Pick<Watch, "isConfined">): Caller {

@@ -16,6 +16,8 @@ export interface Watch {
   readonly pinned: string;
   /** The templates and global units of those services. */
   readonly groups: readonly UnitGroup[];
+  /** All services that use the tag. The stopped ones count only if none runs. */
+  readonly users: readonly UnitGroup[];
   readonly schedules: readonly string[];
   /** One of them wants only a finding, so none is updated. */
   readonly notify: boolean;
@@ -41,14 +43,19 @@ export const autoUpdateResolver: UnitResolver = async ({ name, model, content })
 /** Returns the tags that a project's services ask to have checked. */
 export function watchesOf(groups: readonly UnitGroup[]): Watch[] {
   const watches = new Map<string, Watch>();
-  for (const group of groups.filter(({ content }) => content.includes("AutoUpdate="))) {
+  const running = runningGroups(groups);
+  // A stopped service keeps its digest through updates, so that of a running one overrides it.
+  const ordered = [...groups.filter((group) => !running.includes(group)), ...running];
+  for (const group of ordered.filter(({ content }) => content.includes("AutoUpdate="))) {
     for (const { model, content, reference } of containersOf(group)) {
       const setting = settingOf(content);
       const pinned = splitPins(group.content).pins[`image:${reference}`];
       if (!setting || "message" in setting || whyNot(model, setting) || !pinned) continue;
       const known = watches.get(reference);
+      const users = usersOf(running, reference);
       watches.set(reference, {
         ...{ reference, pinned, groups: [...(known?.groups ?? []), group] },
+        users: users.length > 0 ? users : usersOf(groups, reference),
         schedules: [...(known?.schedules ?? []), setting.calendar],
         notify: setting.notify || known?.notify === true,
         isConfined: usersOf(groups, reference).some(({ content }) => isConfined(content)),
@@ -89,14 +96,10 @@ export function servicesToUpdate(
   settings: ServiceSettings,
   lastPace: (unit: string) => Pick<ServiceUpdate, "atOnce" | "surge"> | undefined,
 ): UpdateServices {
-  const timerOf = ({ service }: UnitGroup): UnitGroup | undefined =>
-    groups.find((one) => one.service === service && one.name.endsWith(".timer"));
-  const running = groups
-    .filter(({ name }) => !name.endsWith(".timer"))
-    .filter((group) => Object.values((timerOf(group) ?? group).units).includes("launched"));
+  const running = runningGroups(groups);
   const wanted = (group: UnitGroup): WantedService => {
     const { name, content, units } = group;
-    const timer = timerOf(group);
+    const timer = timerOf(group, groups);
     const { update = guessedUpdate(group, lastPace(name)), ...rest } = settings[name] ?? {};
     return {
       ...rest,
@@ -123,6 +126,17 @@ export function servicesToUpdate(
     updated: users.map(wanted),
     dependants: dependants.map((group) => ({ ...wanted(group), recreate: "never" })),
   };
+}
+
+/** Returns the services that are not stopped. */
+export function runningGroups(groups: readonly UnitGroup[]): UnitGroup[] {
+  return groups
+    .filter(({ name }) => !name.endsWith(".timer"))
+    .filter((group) => Object.values((timerOf(group, groups) ?? group).units).includes("launched"));
+}
+
+function timerOf({ service }: UnitGroup, groups: readonly UnitGroup[]): UnitGroup | undefined {
+  return groups.find((one) => one.service === service && one.name.endsWith(".timer"));
 }
 
 /** An earlier release has stored no settings, until the project's next `up`. */

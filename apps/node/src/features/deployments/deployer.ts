@@ -218,7 +218,10 @@ export class Deployer {
     const copy = await planCopy(project, asked, caller, this.#options);
     const { request } = copy;
     const scope = await tagScope(project, copy.record, this.#options);
-    const images = { ...staged, ...(given.action === "up" && given.images) };
+    const images = {
+      ...staged,
+      ...(given.action === "up" && { ...given.keptImages, ...given.images }),
+    };
     const state: ProjectState = {
       project,
       units: reader.units(project, { isLimited: caller.project !== undefined }),

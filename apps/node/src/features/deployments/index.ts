@@ -35,6 +35,7 @@ import { workingGroups } from "./working-groups.js";
 export { templateOf } from "./names.js";
 export type { ProjectUnit } from "./project-reader.js";
 export type { ServiceSettings } from "./service-settings.js";
+export { updateStopOf } from "./update-stop.js";
 export type { Deployer, ProjectData };
 
 /** The services that deployments offer to other features. */

@@ -3,6 +3,7 @@ import type { Desired, RolloutRecord } from "../../state/records.js";
 import type { CaptureJob } from "../data/index.js";
 import type { TagDigests } from "../images/index.js";
 import type { TaskRecord } from "./records.js";
+import type { UpdateStop } from "./update-stop.js";
 
 /** A step that changes records, in the same transaction that records its completion. */
 export type WriteStep =
@@ -20,6 +21,8 @@ export type WriteStep =
       readonly hasRun?: boolean;
       /** Containers of the pod that are recorded as having exited successfully, so that they stay stopped. */
       readonly exited?: readonly string[];
+      /** Records that the units are stopped for an update, and not because a user has asked. */
+      readonly updateStop?: UpdateStop;
     }
   /** A template takes all of its instances with it. */
   | { readonly type: "destroy"; readonly units: readonly string[] }

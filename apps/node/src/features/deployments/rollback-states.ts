@@ -3,6 +3,7 @@ import type { Desired } from "../../state/records.js";
 import type { FeatureContext } from "../feature.js";
 import type { UnitGroup } from "../projects/index.js";
 import { isTimer } from "./names.js";
+import { updateStopOf } from "./update-stop.js";
 
 type Source = Pick<FeatureContext, "view" | "models">;
 
@@ -21,7 +22,7 @@ export function withCurrentStates(
     const stateOf = (name: string, stored: Desired): Desired => {
       // It had not been started in that revision either.
       if (stored === "inactive" && current[name] === "inactive") return stored;
-      if (current[name] === "launched") return "launched";
+      if (current[name] === "launched" || updateStopOf(source.view, name)) return "launched";
       return current[name] === "loaded" || stopped.includes(group.service) ? "loaded" : "launched";
     };
     const units = Object.entries(group.units).map(([name, stored]) => [
@@ -38,6 +39,7 @@ export function stoppedServices(
   { view, models }: Source,
 ): string[] {
   const isStopped = ([name, state]: [string, Desired]): boolean => {
+    if (updateStopOf(view, name)) return false;
     const file = view.units.get(name)?.value;
     return state === "loaded" || hasStoppedContainers(file && models.get(name, file).model, view);
   };
@@ -57,6 +59,13 @@ export function hasSkippedUnits(
       ([name, state]) => state === "inactive" && units[name] === "launched",
     ),
   );
+}
+
+/** Returns the units that an automatic update has stopped. No user has asked for that. */
+export function stoppedForUpdate(groups: readonly UnitGroup[], { view }: Source): string[] {
+  return groups
+    .flatMap(({ units }) => Object.keys(units))
+    .filter((name) => updateStopOf(view, name));
 }
 
 /** The container of a scheduled job is started and stopped by each run, so only its timer counts. */

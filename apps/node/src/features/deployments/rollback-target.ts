@@ -20,7 +20,12 @@ import { isTimer } from "./names.js";
 import type { Target } from "./plan/plan-up.js";
 import { DEFAULT_UPDATE } from "./plan/project-state.js";
 import type { RestoredService } from "./plan/wanted.js";
-import { hasSkippedUnits, stoppedServices, withCurrentStates } from "./rollback-states.js";
+import {
+  hasSkippedUnits,
+  stoppedForUpdate,
+  stoppedServices,
+  withCurrentStates,
+} from "./rollback-states.js";
 
 /** The parts of the daemon that {@link rollbackTarget} uses. */
 export interface RollbackOptions
@@ -63,7 +68,9 @@ export async function rollbackTarget(
   const changed = changedServices(deployed, groups);
   const images = tagsIn(groups.map(({ content }) => content));
   const warnings = withData ? [] : stoppedWarnings(project, groups, deployed, options);
-  if (changed.length === 0 && !withData && !hasSkippedUnits(groups, deployed)) {
+  const startsUnits =
+    hasSkippedUnits(groups, deployed) || stoppedForUpdate(groups, options).length > 0;
+  if (changed.length === 0 && !withData && !startsUnits) {
     return { services: [], restores, images, warnings };
   }
   const touched = groups.filter(({ service }) => withData || changed.includes(service));
@@ -152,6 +159,7 @@ function restored(
     content: repinned(group.content, options),
     instances: Object.keys(units),
     desired: { ...units, ...timer?.units },
+    resumed: stoppedForUpdate([group], options),
     update: updateOf(group, options),
     ...(timer && { timer: { unit: timer.name, content: timer.content } }),
   };

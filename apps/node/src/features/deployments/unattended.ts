@@ -11,6 +11,8 @@ export interface UnattendedUp extends UpRequest {
   readonly isUnattended?: boolean;
   /** The digests to deploy. They become the project's own. */
   readonly images?: TagDigests;
+  /** The digests that its other images keep, even if the project has built or pulled newer ones. */
+  readonly keptImages?: TagDigests;
   /**
    * The templates and global units that stop before the checkpoint, and start again only with their
    * new files. Restoring the checkpoint then discards no write of their old containers.

@@ -43,6 +43,10 @@ const schemas = {
     exited: v.exactOptional(v.string()),
     /** The leader's copy of the latest `run` in the unit's state. It outlives the machine. */
     lastRun: v.exactOptional(RunSchema),
+    /** An automatic update of this project and revision has stopped this run: see `updateStopOf`. */
+    updateStop: v.exactOptional(
+      fields({ run: v.string(), project: v.string(), revision: v.number() }),
+    ),
   }),
   schedule: fields({ machine: v.string(), reason: v.string() }),
   machine: fields({

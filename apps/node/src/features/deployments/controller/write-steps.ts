@@ -59,7 +59,7 @@ export function putOps(
   step: Omit<StepOf<"put">, "type" | "units">,
   { keys, view, files, id }: Pick<StepRun, "keys" | "view" | "files" | "id">,
 ): RequestOp[] {
-  const { desired: state, file, again, completedAt, hasRun, exited = [] } = step;
+  const { desired: state, file, again, completedAt, hasRun, exited = [], updateStop } = step;
   refuseUnreadable(unreadableOfUnit(view, unit));
   const known = view.units.get(unit)?.value;
   const content = file === undefined ? known?.content : files[file];
@@ -90,6 +90,7 @@ export function putOps(
     state,
     ...(isNewRun && { run: id }),
     ...(isNewRun && hasRun && { lastRun: { launch: `${unitHash(content)}/${id}` } }),
+    ...(updateStop && { updateStop: { ...updateStop, run: wanted?.run ?? "" } }),
   };
   ops.push(putOp(keys.desired(unit), encodeRecord("desired", record)));
   return [...ops, ...exitedOps(unit, content, exited, { keys, view, id })];

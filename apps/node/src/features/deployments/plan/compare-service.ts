@@ -66,9 +66,10 @@ function compareUnits(
     state.units.some((one) => one.pod === name && !inactive.includes(one.service) && isDown(one));
   const isDue = (one: ProjectUnit): boolean =>
     isDown(one) || hasDownContainer(one) || (!!wanted.rerun && hasStatus(one, "completed"));
-  // A rollback leaves stopped containers stopped. It starts those that a failed `up` did not reach.
+  // A rollback leaves stopped containers stopped. It starts those that a failed update did not reach.
   const wasSkipped = ({ name, desired }: ProjectUnit): boolean =>
-    desired === "inactive" && wanted.desired?.[name] === "launched";
+    (desired === "inactive" || wanted.resumed?.includes(name) === true) &&
+    wanted.desired?.[name] === "launched";
   const down = kept.filter(isRestored ? wasSkipped : isDue);
   const start = down.map(({ name }) => name);
   const plan = { service, changed: [], instances, add, start, remove, replace: [] };

@@ -10,6 +10,8 @@ import { DEFAULT_UPDATE, type ProjectState } from "./project-state.js";
 export interface RestoredService extends WantedService {
   /** The desired state of its instances and its timer. */
   readonly desired?: Readonly<Record<string, Desired>>;
+  /** The instances that an automatic update has stopped. */
+  readonly resumed?: readonly string[];
 }
 
 /** A service that has containers: an ordinary one, or one in a pod. */

@@ -8,6 +8,7 @@ import type { DataJob, Program, Step } from "../../program.js";
 import type { ProjectUnit } from "../../project-reader.js";
 import { rollbackTarget } from "../../rollback-target.js";
 import { afterStopping, stoppedFirst, type UnattendedUp } from "../../unattended.js";
+import type { UpdateStop } from "../../update-stop.js";
 import { removalOfNew, withDataFirst, withDrops, withFacts } from "./extend-program.js";
 import { restoredUnits, unitResults } from "./restored-units.js";
 import {
@@ -116,15 +117,16 @@ function deploymentOf(
 
 /** Nothing stops before the machines have confirmed that the checkpoint fits. */
 function checkpointSteps(
-  job: DataJob,
+  job: DataJob & UpdateStop,
   stopped: readonly ProjectUnit[],
 ): { data: Step[]; undo: Step[] } {
   if (stopped.length === 0) return { data: [{ type: "data", job }], undo: [] };
   const whole = stopped.filter(({ pod }) => pod === undefined).map(({ name }) => name);
+  const updateStop = { project: job.project, revision: job.revision };
   return {
     data: [
       { type: "data", job, isTrial: true },
-      { type: "put", units: whole, desired: "loaded" },
+      { type: "put", units: whole, desired: "loaded", updateStop },
       { type: "await", until: "stopped", units: stopped.map(({ name }) => name) },
       { type: "data", job },
     ],
