@@ -7,6 +7,7 @@ import { watchReboots } from "./promises/reboots.js";
 import { watchRequests } from "./promises/requests.js";
 import { watchRows } from "./promises/rows.js";
 import { watchServing } from "./promises/serving.js";
+import { watchUpgrades } from "./promises/upgrades.js";
 import type { Scenario } from "./scenario.js";
 import { World } from "./world.js";
 
@@ -16,6 +17,7 @@ const WATCHERS = [
   watchDeployments,
   watchServing,
   watchCheckpoints,
+  watchUpgrades,
   watchReboots,
   watchHints,
 ];
