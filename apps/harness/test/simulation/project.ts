@@ -11,6 +11,7 @@ export type Fault = "crash" | "hang" | "exit-137";
 export type DataKind =
   | "plain"
   | "named"
+  | "derived"
   | "snapshots"
   | "standby"
   | "anonymous"
@@ -36,6 +37,8 @@ export interface Service {
   readonly role: "server" | "job";
   /** `named` is built under a name of its own. `pulled` has a moving tag. The default never changes. */
   readonly image?: "built" | "named" | "pulled";
+  /** A service whose moving tag it uses instead. */
+  readonly imageOf?: string;
   /** Changes with each edit that should replace the containers. */
   readonly setting: number;
   readonly fault?: Fault;
@@ -86,7 +89,9 @@ export function servicesOf({ services }: Project): [string, Service][] {
 export function volumeOf(project: string, service: string, kind: DataKind | undefined) {
   if (kind === undefined || kind === "anonymous") return undefined;
   if (kind === "bind") return `${project}.bind.${service}`;
-  return kind === "named" ? `${project}-${service}-data` : `${project}_${service}`;
+  return kind === "named" || kind === "derived"
+    ? `${project}-${service}-data`
+    : `${project}_${service}`;
 }
 
 export function dockerfileOf({ version, fault, buildSeconds }: Release): string {
@@ -112,7 +117,7 @@ function definitionOf(project: string, name: string, services: Record<string, Se
       built: undefined,
       named: `${project}-${name}-image`,
       pulled: tagOf(name),
-      none: "busybox",
+      none: service.imageOf ? tagOf(service.imageOf) : "busybox",
     }[image ?? "none"],
     build: isBuilt(service) ? { context: "./app", labels: { service: name } } : undefined,
     environment: compact({
@@ -182,6 +187,7 @@ export function filesOf(name: string, project: Project): Record<string, string> 
     volumes[key] = {
       plain: {},
       named: { name: volumeOf(name, key, data) },
+      derived: { name: volumeOf("$COMPOSE_PROJECT_NAME", key, data) },
       snapshots: { "x-flotilla": { snapshots: true } },
       standby: { "x-flotilla": { standby: { "max-loss": `${MAX_LOSS_SECONDS}s` } } },
       unkept: { "x-flotilla": { checkpoint: false } },

@@ -42,6 +42,23 @@ export const SITUATIONS: Record<string, Scenario> = {
     { db: server({ data: "plain" }), web: server({ image: "pulled", autoUpdate: true }) },
     [{ type: "publish", service: "web", release: { version: 2, fault: "crash" } }, wait(65)],
   ),
+  "an automatic update is rolled back during its migration": situation(
+    {
+      migrate: job({ imageOf: "web", shares: "web", seconds: 15 }),
+      web: server({ image: "pulled", autoUpdate: true, data: "plain", ...afterMigration }),
+    },
+    [
+      { type: "publish", service: "web", release: { version: 2 } },
+      wait(18),
+      run("compose rollback"),
+    ],
+  ),
+  "a rollback with data is repeated while it runs": situation({ db: server({ data: "plain" }) }, [
+    edit("db", { setting: 2 }),
+    run("compose up --checkpoint"),
+    run("compose rollback --data --yes", 0.2),
+    run("compose rollback --data --yes"),
+  ]),
   "a rollback with data on a disk that is nearly full": situation(
     { web: server({ data: "plain", isLarge: true }) },
     [
@@ -302,6 +319,25 @@ export const SITUATIONS: Record<string, Scenario> = {
     [
       edit("web", { routes: [wildcard, { host: "api.shop.example.com" }] }),
       run("compose -p shop-try up --from shop"),
+    ],
+  ),
+  "a copy's volume is named after its project": situation({ db: server({ data: "derived" }) }, [
+    run("compose -p shop-try up --from shop"),
+  ]),
+  "a copy loses its egress in an up of one service": situation(
+    { web: server(), worker: server() },
+    [
+      run("compose -p shop-try up --from shop --allow-egress"),
+      run("compose -p shop-try up --from shop web"),
+      run("compose -p shop-try up --from shop"),
+    ],
+  ),
+  "a copy removes its images while production is down": situation(
+    { web: server({ image: "named" }) },
+    [
+      run("compose -p shop-try up --from shop"),
+      run("compose down"),
+      run("compose -p shop-try down -v --rmi all"),
     ],
   ),
   "a copy gets an anonymous volume": situation(
