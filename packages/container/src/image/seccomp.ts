@@ -34,11 +34,14 @@ const GUARDED: Readonly<Record<string, string>> = {
   CAP_SYSLOG: "syslog",
 };
 
-/** An allow list always has these. crun or runc makes them between loading the filter and execve. */
-const STARTUP_CALLS = `capget capset chdir close close_range epoll_ctl epoll_pwait execve exit exit_group
-  faccessat2 fchown fcntl fstat fstatfs futex getcwd getdents64 getpid getppid madvise mmap nanosleep
-  newfstatat openat prctl read rt_sigaction rt_sigprocmask rt_sigreturn sched_yield setgid setgroups
-  setresgid setresuid setuid tgkill write`;
+/**
+ * An allow list always has these. crun or runc makes them between loading the filter and execve.
+ * Reading the time is a system call if the machine's clock source is one that the vDSO cannot read.
+ */
+const STARTUP_CALLS = `capget capset chdir clock_gettime close close_range epoll_ctl epoll_pwait execve exit
+  exit_group faccessat2 fchown fcntl fstat fstatfs futex getcwd getdents64 getpid getppid madvise mmap
+  nanosleep newfstatat openat prctl read rt_sigaction rt_sigprocmask rt_sigreturn sched_yield setgid
+  setgroups setresgid setresuid setuid tgkill write`;
 
 /** The parts of a bundle's configuration that install the filter. */
 export interface SeccompConfig {
