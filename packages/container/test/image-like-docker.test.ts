@@ -42,10 +42,11 @@ describe.each(IMAGE_RUNTIMES)("a container on %s", (oci) => {
     const network = await preparedNetwork();
     // The second container finds the mapping in place, as one of a pod does.
     expect(await text(PING, { network, rawSockets: true })).toBe("answered\n");
-    const sysctls = { "net.core.somaxconn": "777" };
+    // Linux 6.1 hides `net.core.*` in a network that a user namespace owns.
+    const sysctls = { "net.ipv4.ip_default_ttl": "77" };
     const { pid, exited } = await start({ network, rawSockets: true, sysctls });
     expect(statSync(`/proc/${pid}`).uid).toBeGreaterThan(0);
-    expect(await enter(`${PING}; cat /proc/sys/net/core/somaxconn`)).toBe("answered\n777\n");
+    expect(await enter(`${PING}; cat /proc/sys/net/ipv4/ip_default_ttl`)).toBe("answered\n77\n");
     expect(await enter("ip address add 10.0.0.9/32 dev lo")).toContain("not permitted");
     await sandbox.signal(pid, "SIGKILL");
     await exited;

@@ -141,12 +141,12 @@ describe.each(IMAGE_RUNTIMES)("an image container on %s", (oci) => {
     const linked = await layerOf("mkdir etc; ln -s /run/systemd/resolv.conf etc/resolv.conf");
     const { text } = await observeImage({ oci }, { layers: [await busyboxLayer(), linked] });
     const script =
-      "cat /etc/resolv.conf /proc/sys/net/core/somaxconn; grep -v :: /etc/hosts; grep CapEff /proc/1/status";
+      "cat /etc/resolv.conf /proc/sys/net/ipv4/ip_default_ttl; grep -v :: /etc/hosts; grep CapEff /proc/1/status";
     expect(
       await text(script, {
         dns: { servers: ["127.0.0.9"], search: ["a.test", "b.test"] },
         hosts: [{ name: "db", address: "127.0.0.8" }],
-        sysctls: { "net.core.somaxconn": "77" },
+        sysctls: { "net.ipv4.ip_default_ttl": "77" },
         capabilities: { drop: ["ALL"], add: ["CAP_KILL"] },
       }),
     ).toBe(
