@@ -126,6 +126,8 @@ export class JobQueue {
   }
 
   #failDependents(job: Job, result: JobResult): void {
+    // A stop that succeeds fails nothing, and the graph would be rebuilt after each unit that was unloaded.
+    if (job.type === "stop" && result === "done") return;
     const { graph, unit: find, log } = this.#options;
     const { unit } = job;
     for (const name of dependentsLost(job, result, find(unit)?.active, graph())) {

@@ -20,12 +20,14 @@ export async function keepLastFiles(
     ["secret", "config"].some((kind) => one.startsWith(`${kind}:compose.${project}.`)),
   );
   const deletesData = volumes !== undefined && services === undefined;
-  const keepsData =
-    !deletesData && selectData(project, { last: last[0] }, options).parts.length > 0;
+  // The selection comes last, because it parses the file of every replica.
+  const isNeeded =
+    references.length > 0 &&
+    !deletesData &&
+    selectData(project, { last: last[0] }, options).parts.length > 0;
   const key = lastFilesKey(keys, project);
-  const write =
-    keepsData && references.length > 0
-      ? putOp(key, encodeRecord("retained", { units: [], always: true, references }))
-      : deleteOp(key);
+  const write = isNeeded
+    ? putOp(key, encodeRecord("retained", { units: [], always: true, references }))
+    : deleteOp(key);
   await writer.commit([{ compare: [], success: [write] }]);
 }
