@@ -17,7 +17,7 @@ import type { PlanRequest, PlanResult } from "./api/plan.js";
 import type { Reports } from "./api/reports.js";
 import type { PutRollingRestart, RollingRestartInfo } from "./api/restarts.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
-import type { JournalQuery, RestartQuery, Route, Routes } from "./api/routes.js";
+import type { JournalQuery, RestartQuery, RolloutQuery, Route, Routes } from "./api/routes.js";
 import type { NewToken, PostToken, TokenInfo } from "./api/tokens.js";
 import type {
   Explanation,
@@ -311,19 +311,23 @@ export class Client {
   }
 
   /** Starts a rolling update. */
-  putRollout(name: string, body: PutRollout, options?: CallOptions): Promise<RolloutInfo> {
+  putRollout(
+    name: string,
+    body: PutRollout,
+    { keepProtection, ...options }: CallOptions & RolloutQuery = {},
+  ): Promise<RolloutInfo> {
     const route = "PUT /flotilla/v1/rollouts/:name";
-    return this.#call(route, { ...options, parameters: { name }, body });
+    return this.#call(route, { ...options, parameters: { name }, query: { keepProtection }, body });
   }
 
   /** Promotes a rolling update that is paused after its canaries, or rolls it back. */
   turnRollout(
     name: string,
     how: "promote" | "revert",
-    options?: CallOptions,
+    { keepProtection, ...options }: CallOptions & RolloutQuery = {},
   ): Promise<RolloutInfo> {
     const route = `POST /flotilla/v1/rollouts/:name/${how}` as const;
-    return this.#call(route, { ...options, parameters: { name } });
+    return this.#call(route, { ...options, parameters: { name }, query: { keepProtection } });
   }
 
   /** Returns the latest rolling restart of a template or unit. */

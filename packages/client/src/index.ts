@@ -38,6 +38,7 @@ export {
   API_PREFIX,
   type JournalQuery,
   type RestartQuery,
+  type RolloutQuery,
   type Route,
   type Routes,
 } from "./api/routes.js";

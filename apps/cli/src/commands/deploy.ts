@@ -29,6 +29,7 @@ interface DeployOptions extends GivenWaitOptions {
 
 interface RollbackOptions extends GivenWaitOptions {
   readonly to?: string;
+  readonly revertProtection?: boolean;
 }
 
 /** Adds `deploy`, `promote` and `rollback`, the commands for rolling updates. */
@@ -68,6 +69,7 @@ export function addRollouts(program: Command, context: (command: Command) => Con
   blocking(program.command("rollback <unit>"))
     .description("restore the previous version on all instances")
     .option("--to <revision>", "deploy this revision from flotilla history instead")
+    .option("--revert-protection", "roll back even if a route loses a protection")
     .addOption(formatOption())
     .action((unit: string, options: RollbackOptions, command: Command) =>
       options.to === undefined
@@ -88,12 +90,16 @@ async function turn(
   context: Context,
   unit: string,
   verb: "promote" | "rollback",
-  options: GivenWaitOptions,
+  options: RollbackOptions,
 ): Promise<void> {
   const { name } = unitArgument(unit).name;
   const { block, ...wait } = waitOptions(options);
   const backwards = verb === "rollback";
-  const rollout = await context.api.turnRollout(name, backwards ? "revert" : "promote");
+  const rollout = await context.api.turnRollout(
+    name,
+    backwards ? "revert" : "promote",
+    options.revertProtection ? { keepProtection: false } : {},
+  );
   for (const warning of rollout.warnings ?? []) context.warn(warning);
   if (block) await follow(context, rollout, { backwards, ...wait });
   else await context.output.show(rollout, () => `Triggered ${verb} of ${name}\n`);
@@ -103,7 +109,7 @@ async function deployRevision(
   context: Context,
   unit: string,
   wanted: number,
-  options: GivenWaitOptions,
+  options: RollbackOptions,
 ): Promise<void> {
   const { name } = unitArgument(unit).name;
   const { block, ...wait } = waitOptions(options);
@@ -115,7 +121,11 @@ async function deployRevision(
       hint: `its revisions are ${revisions.map(({ revision }) => revision).join(", ")}`,
     });
   }
-  const rollout = await context.api.putRollout(name, { content });
+  const rollout = await context.api.putRollout(
+    name,
+    { content },
+    { keepProtection: !options.revertProtection },
+  );
   for (const warning of rollout.warnings ?? []) context.warn(warning);
   if (block) await follow(context, rollout, { backwards: false, ...wait });
   else await context.output.show(rollout, () => `Triggered rollback of ${name}\n`);

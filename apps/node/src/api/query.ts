@@ -1,8 +1,8 @@
 import { NodeError } from "../errors.js";
 
-/** Returns a boolean of the query, which is false by default. */
-export function flagOption(query: URLSearchParams, name: string): boolean {
-  const value = query.get(name) ?? "false";
+/** Returns a boolean of the query. */
+export function flagOption(query: URLSearchParams, name: string, byDefault = false): boolean {
+  const value = query.get(name) ?? String(byDefault);
   if (value === "true" || value === "false") return value === "true";
   throw new NodeError("bad-request", `${name} must be true or false`);
 }

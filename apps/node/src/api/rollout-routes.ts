@@ -14,6 +14,7 @@ import { surgeOf } from "../state/surge.js";
 import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
+import { flagOption } from "./query.js";
 import { type Call, type CallOf, type Router, readJson } from "./router.js";
 import { checkUnit, unitName } from "./unit-routes.js";
 
@@ -53,7 +54,7 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
   ): void => {
     router.on(`POST /flotilla/v1/rollouts/:name/${verb}`, async (call) => {
       const { name } = unitName(call.parameters);
-      const warnings = verb === "revert" ? await checkRollback(name, options) : [];
+      const warnings = verb === "revert" ? await checkRollback(call, options) : [];
       const known = find(name, options);
       await options.registry.putRollout(name, { ...known, ...change(known, name) });
       sendJson(call.response, 200, infoWith(name, warnings));
@@ -85,10 +86,12 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
 }
 
 /**
- * Returns the warnings about the files that a rollback restores. Throws for an untrusted image or a
- * revoked resource, which must not stop the running version.
+ * Returns the warnings about the files that a rollback restores. Throws for a lost protection, and
+ * for an untrusted image or a revoked resource, which must not stop the running version.
  */
-async function checkRollback(name: string, options: RolloutRoutesOptions): Promise<string[]> {
+async function checkRollback(call: Call, options: RolloutRoutesOptions): Promise<string[]> {
+  const { name } = unitName(call.parameters);
+  const keepsProtection = flagOption(call.query, "keepProtection", true);
   const warnings = new Set<string>();
   const warn = (line: string): void => void warnings.add(line);
   const { view, resolvers = [] } = options;
@@ -99,8 +102,22 @@ async function checkRollback(name: string, options: RolloutRoutesOptions): Promi
       if (NodeError.is(error) && error.code === "not-allowed") throw error;
       if (error.cause instanceof JobError && error.cause.code === "untrusted") throw error;
     });
+    if (keepsProtection) refuseLostProtection(name, content, resolvers);
   }
   return [...warnings];
+}
+
+function refuseLostProtection(
+  name: string,
+  content: string,
+  resolvers: readonly UnitResolver[],
+): void {
+  const lost = resolvers.flatMap((resolver) => resolver.lostProtection?.(name, content) ?? []);
+  if (lost.length === 0) return;
+  throw new NodeError("unit-differs", `cannot roll back ${name} with its present protection`, {
+    diagnostics: lost,
+    hint: `nothing was changed; flotilla rollback with --revert-protection restores the earlier protection too`,
+  });
 }
 
 function find(name: string, { view }: RolloutRoutesOptions): RolloutRecord {
@@ -122,6 +139,7 @@ async function begin(call: Call, options: RolloutRoutesOptions): Promise<string[
   const warn = (line: string): void => void warnings.add(line);
   const { project } = call.caller;
   const content = await resolveUnit(resolvers, name.name, source, warn, { project });
+  if (flagOption(call.query, "keepProtection")) refuseLostProtection(name.name, content, resolvers);
   await registry.putRollout(name.name, newRollout(name, content, strategy, view));
   return [...warnings];
 }

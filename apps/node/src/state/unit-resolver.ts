@@ -40,7 +40,9 @@ export interface UnitResolver {
   readonly admit?: UnitAdmission;
   /** Changes a file before it is checked. A deployment has done so already, to plan with the result. */
   readonly rewrite?: (name: string, content: string, submitter: Submitter) => string;
-  /** The same one has it. See {@link revokedIn}. */
+  /** Describes each protection that would end if the unit had this file. */
+  readonly lostProtection?: (name: string, content: string) => string[];
+  /** The one with `admit` has it. See {@link revokedIn}. */
   readonly revokedIn?: (name: string, content: string) => Pick<RevokedUse, "kind" | "name">[];
 }
 

@@ -59,6 +59,15 @@ export interface JournalQuery {
   readonly machine?: string;
 }
 
+/** Options for a rolling update or its rollback. */
+export interface RolloutQuery {
+  /**
+   * Refuse a file that leaves a protected route with less protection. The default is `true` for a
+   * rollback, and `false` for an update.
+   */
+  readonly keepProtection?: boolean;
+}
+
 /** Options for a restart. */
 export interface RestartQuery {
   /** If `false`, respond as soon as the restart has begun. */
@@ -130,11 +139,20 @@ export interface Routes
   /** Lists the latest version of a template or unit and up to ten earlier ones, oldest first. */
   "GET /flotilla/v1/rollouts/:name/history": { role: "read"; gives: RolloutRevision[] };
   /** Starts a rolling update; 409 if one is in progress. */
-  "PUT /flotilla/v1/rollouts/:name": { role: "deploy"; takes: PutRollout; gives: RolloutInfo };
+  "PUT /flotilla/v1/rollouts/:name": {
+    role: "deploy";
+    query: RolloutQuery;
+    takes: PutRollout;
+    gives: RolloutInfo;
+  };
   /** Resumes a rolling update that is paused after its canaries. */
   "POST /flotilla/v1/rollouts/:name/promote": { role: "deploy"; gives: RolloutInfo };
   /** Restores the previous different version on all instances; 409 if there is none. */
-  "POST /flotilla/v1/rollouts/:name/revert": { role: "deploy"; gives: RolloutInfo };
+  "POST /flotilla/v1/rollouts/:name/revert": {
+    role: "deploy";
+    query: RolloutQuery;
+    gives: RolloutInfo;
+  };
   /** Returns the latest rolling restart of a template or unit. */
   "GET /flotilla/v1/restarts/:name": { role: "read"; gives: RollingRestartInfo };
   /** Starts a rolling restart. The cluster carries it out, whether or not the caller waits. */

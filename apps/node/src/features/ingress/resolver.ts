@@ -3,11 +3,12 @@ import { messageOf } from "@flotilla/internal";
 import type { IngressRule, UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { withContainers } from "../../state/pods.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest, UnitResolver } from "../../state/unit-resolver.js";
 import { currentVersion, referenceOf } from "../secrets/index.js";
 import { currentValueId } from "./certificates/wanted.js";
-import { type Claim, claimsOf, serviceNamed } from "./claims.js";
+import { type Claim, claimsIn, claimsOf, serviceNamed } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { readHtpasswd } from "./htpasswd.js";
 import { idleClaims, withoutSuperseded } from "./idle-templates.js";
@@ -27,9 +28,9 @@ export function ingressResolver(
   routes: ClusterRoutes,
   read?: ReadValue,
 ): UnitResolver {
-  return async (request) => {
+  const resolve: UnitResolver = async (request) => {
     // A deployment's plan compares the routes of all its files.
-    if (request.alongside === undefined) warnOfLostProtection(routes, request);
+    if (request.alongside === undefined) warnOfOpenedPaths(routes, request);
     const { name, model, copyOf, alongside = new Map<string, undefined>() } = request;
     const rules = model.flotilla.ingress;
     if (rules === undefined) return {};
@@ -83,25 +84,35 @@ export function ingressResolver(
     const message = `${subject}: ${compose ? "" : "Ingress= "}${found.message}`;
     throw new NodeError("bad-unit", message, { hint: found.hint });
   };
+  return Object.assign(resolve, {
+    lostProtection(name: string, content: string): string[] {
+      const { model } = parseUnit(name, content);
+      const names = model ? withContainers(model).map((one) => one.name.name) : [name];
+      return openedPaths(routes, names, claimsIn(name, content));
+    },
+  });
 }
 
-/** Warns of each of a unit's paths that its next file leaves with less protection. */
-function warnOfLostProtection(routes: ClusterRoutes, { name, model, warn }: ResolveRequest): void {
-  if (warn === undefined) return;
-  const isOwn = ({ unit, owner }: Claim): boolean => unit === name || owner === name;
+/** Describes each of a unit's paths that its next claims leave with less protection. */
+function openedPaths(routes: ClusterRoutes, names: readonly string[], next: Claim[]): string[] {
+  const isOwn = ({ unit, owner }: Claim): boolean => names.includes(unit) || names.includes(owner);
   const guarded = routes
     .table()
     .routes.filter(({ rule, claims }) => isProtected(rule) && claims.some(isOwn));
-  if (guarded.length === 0) return;
+  if (guarded.length === 0) return [];
   const others = routes.claims().filter((claim) => !isOwn(claim));
-  const own = claimsOf(name, model.flotilla.ingress ?? []);
-  const after = buildRoutes([...others, ...own], routes.holds()).routes;
-  for (const { rule } of guarded) {
+  const after = buildRoutes([...others, ...next], routes.holds()).routes;
+  return guarded.flatMap(({ rule }) => {
     const route = routeFor(after, rule);
-    if (route === undefined || !exposes(rule, route)) continue;
-    const lost = lostProtection(rule, route.rule).join(", ");
-    warn(`warning: ${routeName(rule)} loses its protection (${lost})`);
-  }
+    if (route === undefined || !exposes(rule, route)) return [];
+    return `${routeName(rule)} loses its protection (${lostProtection(rule, route.rule).join(", ")})`;
+  });
+}
+
+function warnOfOpenedPaths(routes: ClusterRoutes, { name, model, warn }: ResolveRequest): void {
+  if (warn === undefined) return;
+  const next = claimsOf(name, model.flotilla.ingress ?? []);
+  for (const line of openedPaths(routes, [name], next)) warn(`warning: ${line}`);
 }
 
 /** Returns the secrets of `basic-auth` that Compose has uploaded. */
