@@ -279,7 +279,9 @@ export class Deployer {
     const { project, id } = stored;
     const { request, caller } = candidate;
     const before = existingResources(this.#options.view);
+    const checkedAt = this.#options.view.revision;
     const { program: admitted, warnings } = await admit(candidate, this.#options);
+    await this.#routes.reserve(stored, candidate, checkedAt);
     const existing = new Set([...before, ...existingResources(this.#options.view)]);
     const images = tagsToSet(candidate, admitted, this.#options.view, stagedDigests(stored.record));
     const committing = withTagsInCommit(admitted, images);

@@ -1,6 +1,7 @@
 import type { DeploymentFailure, DeploymentRequest, ServicePlan } from "@flotilla/client";
 import * as v from "valibot";
 import { fields } from "../../state/kinds/kind.js";
+import type { Claim } from "../ingress/index.js";
 
 const FailureSchema: v.GenericSchema<DeploymentFailure> = fields({
   code: v.string(),
@@ -36,6 +37,12 @@ const ClaimsSchema = fields({
   granted: v.exactOptional(v.boolean()),
 });
 
+const RouteSchema = fields({
+  unit: v.string(),
+  owner: v.string(),
+  rule: fields({ host: v.string(), path: v.string() }),
+}) as unknown as v.GenericSchema<Claim>;
+
 const DeploymentSchema = fields({
   action: v.string() as v.GenericSchema<DeploymentRequest["action"]>,
   author: v.string(),
@@ -52,6 +59,8 @@ const DeploymentSchema = fields({
   checkpointOf: v.exactOptional(v.number()),
   /** Absent until it is submitted, and in the records of earlier releases. */
   claims: v.exactOptional(ClaimsSchema),
+  /** The routes that it adds or changes. See protection/reserve-routes.ts. */
+  routes: v.exactOptional(v.array(RouteSchema)),
   /** The images that it has built or pulled and not yet used, by tag. See staged-images.ts. */
   staged: v.exactOptional(
     v.record(v.string(), fields({ digest: v.string(), revision: v.number() })),

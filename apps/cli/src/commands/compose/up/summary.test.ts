@@ -66,14 +66,11 @@ it("does not call a project up if a container that only had to start has failed"
   expect(printed).toEqual(["Project shop was started, but migrate-1 failed."]);
 });
 
-it("warns of a route that refuses all requests, or that another project has won", async () => {
+it("warns of a route that refuses all requests", async () => {
   const route = { host: "shop.localhost", path: "/", owners: [WEB.unit] };
   const print = (more) => summary([{ machine: "m1" }], true, [], [{ ...route, ...more }]);
   expect(await print({})).not.toContain("warning");
   expect(await print({ closed: "secret users is invalid" })).toContain(
     "warning: shop.localhost/ refuses all requests: secret users is invalid",
-  );
-  expect(await print({ owners: ["blog-web@.service"] })).toContain(
-    "warning: shop.localhost/ is served by blog-web@.service, not by this project",
   );
 });

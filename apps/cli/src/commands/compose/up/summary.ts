@@ -64,7 +64,9 @@ export async function printSummary(
     ingress = judgeIngress(endpoints, services, known.isLimited);
   }
   // These are no errors: a certificate may need DNS records that are not set yet.
-  const unserved = routeProblems(endpoints.ingress, plan.project, services);
+  const unserved = ownRoutes(endpoints.ingress, services).flatMap(({ host, path, closed }) =>
+    closed ? `${host}${path} refuses all requests: ${closed}` : [],
+  );
   for (const problem of new Set([...ingress.problems, ...unserved])) {
     warn(`warning: ${printable(problem)}; see flotilla ingress ls`);
   }
@@ -108,26 +110,6 @@ function ownRoutes(
 ): IngressInfo["routes"] {
   const { routes = [] } = ingress ?? {};
   return routes.filter(({ owners }) => services.some(({ unit }) => owners.includes(unit)));
-}
-
-/** Describes the declared routes that do not reach their services. */
-function routeProblems(
-  ingress: IngressInfo | undefined,
-  project: string,
-  services: readonly ConvertedService[],
-): string[] {
-  const urls = services.flatMap(({ unit, content }) => ingressUrls(unit, content));
-  const declared = new Set(urls.map((url) => url.replace(/^https?:\/\//, "")));
-  const own = ownRoutes(ingress, services);
-  return (ingress?.routes ?? []).flatMap((route) => {
-    const { host, path, owners, closed } = route;
-    if (own.includes(route)) return closed ? `${host}${path} refuses all requests: ${closed}` : [];
-    // Two deployments that begin at the same moment can both be accepted.
-    const isLost = owners.length > 0 && !owners.some((unit) => unit.startsWith(`${project}-`));
-    return isLost && declared.has(host + path)
-      ? `${host}${path} is served by ${owners.join(", ")}, not by this project`
-      : [];
-  });
 }
 
 function judgeIngress(

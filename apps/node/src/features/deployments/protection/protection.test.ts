@@ -306,6 +306,42 @@ describe("a plan", () => {
   });
 });
 
+describe("a route that a deployment is about to add", () => {
+  const submit = (world, project: string, services) => {
+    const request = { action: "up", services: inProject(project, services) };
+    return world.deployer.submit(project, randomUUID(), { request, hold: true }, ADMIN);
+  };
+
+  it("goes to only one of two projects that ask at once", async () => {
+    const world = await start();
+    const results = await Promise.allSettled(
+      ["shop", "blog"].map((one) => submit(world, one, [web])),
+    );
+    expect(results.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
+    expect(world.routes.table().conflicts).toEqual([]);
+  });
+
+  it("is taken before its service is updated, and until the deployment ends", async () => {
+    const world = await start();
+    await world.up([service("web")]);
+    const { stored } = await submit(world, "shop", [web]);
+    await expect(submit(world, "blog", [web])).rejects.toThrow(
+      "cannot deploy project blog: a.test conflicts with a route that another project is deploying",
+    );
+    await world.deployer.cancel("shop", stored.id);
+    await world.deployIn("blog", [web]);
+    expect(world.answer("a.test")).toBe("blog-web@.service");
+  });
+
+  it("leaves the other paths of its host name free", async () => {
+    const world = await start();
+    await world.up([service("web")]);
+    await submit(world, "shop", [web]);
+    await world.deployIn("blog", [serving("web", ["a.test/blog 80"])]);
+    expect(world.answer("a.test/blog")).toBe("blog-web@.service");
+  });
+});
+
 describe("a rollback", () => {
   it.each([
     ["a.test", [serving("web", ["a.test 80 basic-auth=users"], { version: 2 })]],

@@ -6,7 +6,9 @@ import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import {
   byMatchingOrder,
+  type Claim,
   ClusterRoutes,
+  claimsIn,
   exposes,
   type Hold,
   protectionOf,
@@ -16,11 +18,12 @@ import {
 } from "../../ingress/index.js";
 import type { Projects } from "../../projects/index.js";
 import type { Candidate } from "../admission.js";
-import type { DeploymentLog } from "../deployment-log.js";
+import type { DeploymentLog, StoredDeployment } from "../deployment-log.js";
 import type { PlanRequest } from "../plan/index.js";
 import type { Target } from "../plan/plan-up.js";
 import type { UnattendedUp } from "../unattended.js";
 import { formerRoutes, keepProtection, keptRoutes, routesIn } from "./keep-protection.js";
+import { reserveRoutes } from "./reserve-routes.js";
 import { changeText, publishedPortWarnings, reviewRoutes } from "./review-routes.js";
 
 /** The parts of the daemon that {@link RouteGuard} uses. */
@@ -140,6 +143,18 @@ export class RouteGuard {
       ...(holds.length < all.length && { settled: false }),
     };
     return { ...planned, program: { ...program, plan }, held };
+  }
+
+  /** Reserves the routes that a deployment adds or changes. See {@link reserveRoutes}. */
+  reserve(stored: StoredDeployment, { program, copy }: Planned, checkedAt: number): Promise<void> {
+    const textOf = ({ owner, rule }: Claim): string => `${owner} ${JSON.stringify(rule)}`;
+    const served = new Set(this.#routes.table().routes.flatMap(({ claims }) => claims.map(textOf)));
+    const copyOf = copy?.record?.from;
+    const added = Object.entries(program.files)
+      .flatMap(([name, content]) => claimsIn(name, content))
+      .filter((claim) => !served.has(textOf(claim)))
+      .map((claim) => ({ ...claim, copyOf }));
+    return reserveRoutes(stored, added, checkedAt, this.#options);
   }
 
   /** Stores the routes that a deployment holds, in place of the project's earlier ones. */
