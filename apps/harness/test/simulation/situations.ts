@@ -275,6 +275,13 @@ export const SITUATIONS: Record<string, Scenario> = {
     wait(3),
     succeed("docker rm -f twin"),
   ]),
+  "two attached containers are given one name at once": situation({ web: server() }, [
+    run("docker run --name twin -e TASK=1 -e TASK_SECONDS=2 busybox app", 0),
+    run("docker run --name twin -e TASK=2 -e TASK_SECONDS=2 busybox app"),
+    wait(5),
+    succeed("docker rm twin"),
+    succeed("docker run --rm --name twin -e TASK=3 -e TASK_SECONDS=1 busybox app"),
+  ]),
   "a protected service is scaled to zero": situation(
     {
       web: server({ routes: [site] }),
@@ -299,7 +306,9 @@ export const SITUATIONS: Record<string, Scenario> = {
   "a unit's rollback removes a password": situation({ web: server({ routes: [site] }) }, [
     edit("web", { routes: [{ ...site, hasPassword: true }] }),
     run("compose up"),
-    run("rollback shop-web@.service"),
+    fail("rollback shop-web@.service"),
+    fail("rollback shop-web@.service --to 1"),
+    succeed("rollback shop-web@.service --revert-protection"),
   ]),
   "the update that adds a password fails": situation({ web: server({ routes: [site] }) }, [
     edit("web", { setting: 2, fault: "crash", routes: [{ ...site, hasPassword: true }] }),

@@ -12,11 +12,12 @@ import { credentialsFor, toCliError } from "../images/shared.js";
 import { variablesOf } from "./exec.js";
 import { findImage } from "./images.js";
 import { launch, removeOneOffs } from "./lifecycle.js";
-import { checkName, containersIn, type DockerContainer, getContainer, isExpired } from "./names.js";
+import { checkName, containersIn, getContainer, isExpired } from "./names.js";
 import { networkObject } from "./networks.js";
 import { mountsOf, planRunMounts } from "./run-mounts.js";
 import { type RunOptions, runUnit } from "./run-unit.js";
 import { muted, ownProject, type Verb } from "./shared.js";
+import { refuseTaken, winName } from "./unique-name.js";
 import { volumesFrom } from "./volumes-from.js";
 
 /** How long a machine may take to load a new container. */
@@ -44,12 +45,16 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
     const stem = `${project ? `${project}-` : ""}run-${randomBytes(6).toString("hex")}`;
     const spec = { stem, image, command, options, isAttached, variables, networks, plan };
     const content = await withComposeErrors(() => runUnit(context, spec));
-    if (!isAttached) return await createDetached(context, `${stem}.service`, content, starts);
-    // Another command may have taken the name during a pull or a copy.
-    if (options.name) refuseTaken(options.name, containersIn(await readSnapshot(context.api)));
+    const beforeStart = options.name ? (unit: string) => winName(context.api, unit) : undefined;
+    if (!isAttached) {
+      const unit = `${stem}.service`;
+      await context.api.put(unit, { content, desired: "loaded" });
+      await beforeStart?.(unit);
+      return await awaitDetached(context, unit, starts);
+    }
     const credentials = await credentialsFor([image], environment, context);
     const body = { image, credentials, content, name: stem, remove: options.rm === true };
-    await runOneOff(context, body, { ...options, copies: plan.copies });
+    await runOneOff(context, body, { ...options, copies: plan.copies, beforeStart });
   } catch (error) {
     const failure = withRunExitCode(toCliError(error));
     if (!(failure instanceof CliError)) throw failure;
@@ -78,16 +83,6 @@ async function checkNames(context: Context, options: RunOptions): Promise<void> 
   refuseTaken(name, all);
 }
 
-function refuseTaken(name: string | undefined, all: readonly DockerContainer[]): void {
-  const other = all.find((one) => one.name === name && !isExpired(one));
-  if (other) throw nameInUse(other);
-}
-
-function nameInUse({ name, id }: DockerContainer): CliError {
-  const message = `the container name "/${name}" is already in use by container "${id}"`;
-  return new CliError(message, { hint: "remove that container, or choose another name" });
-}
-
 /** Pulls the image as `--pull` says. Returns a name that a unit can use, which an ID is not. */
 async function provideImage(
   invocation: Invocation,
@@ -102,29 +97,11 @@ async function provideImage(
   return known && isId ? (known.tags[0] ?? `localhost/untagged@${known.digest}`) : name;
 }
 
-async function createDetached(
-  context: Context,
-  unit: string,
-  content: string,
-  starts: boolean,
-): Promise<void> {
+async function awaitDetached(context: Context, unit: string, starts: boolean): Promise<void> {
   const { api, output } = context;
-  await api.put(unit, { content, desired: "loaded" });
   using poller = new ClusterPoller(api);
   for (const deadline = performance.now() + LOAD_MS; ; ) {
-    const all = containersIn(await poller.next());
-    const container = all.find((one) => one.unit.name === unit);
-    const rival = all.find(
-      (one) => one !== container && one.name === container?.name && !isExpired(one),
-    );
-    if (rival !== undefined) {
-      // Two commands have passed the check of the name at once. If neither has started, the order of
-      // their units decides which one gives way.
-      const mayGiveWay = rival.unit.name > unit && rival.unit.desired === "loaded";
-      if (mayGiveWay && performance.now() < deadline) continue;
-      await api.destroy(unit);
-      throw nameInUse(rival);
-    }
+    const container = containersIn(await poller.next()).find((one) => one.unit.name === unit);
     if (container?.state !== undefined) {
       await output.write(`${container.id}\n`);
       return starts ? launch(context, [container]) : undefined;

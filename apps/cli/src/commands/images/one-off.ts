@@ -22,6 +22,8 @@ export interface Attachment {
   readonly tty?: boolean | undefined;
   readonly quiet?: boolean | undefined;
   readonly copies: readonly CopiedPath[];
+  /** Runs once the unit exists. If it throws, the container does not start. */
+  readonly beforeStart?: ((unit: string) => Promise<void>) | undefined;
 }
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -32,14 +34,16 @@ const POLL_MS = 100;
 export async function runOneOff(
   { api, warn }: Context,
   given: PostRun,
-  { interactive = false, tty = false, quiet = false, copies }: Attachment,
+  { interactive = false, tty = false, quiet = false, copies, beforeStart }: Attachment,
 ): Promise<void> {
-  const held = copies.length > 0;
+  const hasCopies = copies.length > 0;
+  const held = hasCopies || beforeStart !== undefined;
   const body: PostRun = {
     ...given,
     ...(interactive && { interactive }),
     ...terminalOption(tty, interactive),
-    ...(held && { held, remove: false }),
+    ...(held && { held }),
+    ...(hasCopies && { remove: false }),
   };
   using progress = new TransferProgress(process.stderr, { quiet });
   using own = interactive ? new OwnInput({ hasTerminal: tty, forwardsSignals: false }) : undefined;
@@ -51,10 +55,11 @@ export async function runOneOff(
 
   async function onAttached(): Promise<void> {
     progress[Symbol.dispose]();
-    if (held) {
+    await beforeStart?.(unit);
+    if (hasCopies) {
       copyBack = await (await import("./copied-paths.js")).copyPathsIn(api, unit, copies);
-      await api.put(unit, { desired: "launched" }, { signal });
     }
+    if (held) await api.put(unit, { desired: "launched" }, { signal });
     if (own === undefined) return;
     api.containers.input(unit, own.input, { signal: finished.signal }).catch((error: unknown) => {
       // A short command may be over before its input is connected.
