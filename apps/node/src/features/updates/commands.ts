@@ -15,7 +15,13 @@ import {
   type UpdateContext,
 } from "./context.js";
 import { refuseLostCapabilities } from "./lost-capabilities.js";
-import { type KnownMachine, knownMachines, type MachineProgress, progressOf } from "./progress.js";
+import {
+  isBusy,
+  type KnownMachine,
+  knownMachines,
+  type MachineProgress,
+  progressOf,
+} from "./progress.js";
 
 const ATTEMPTS_MAX = 10;
 const EARLIER_MAX = 8;
@@ -102,22 +108,26 @@ function completed(latest: Update | undefined, version: string): NonNullable<Upd
 }
 
 /**
- * Returns the finished turns of an earlier update to the same version. A rollback restores only the
- * machines that have a turn, so repeating `start` must not forget them.
+ * Returns a turn for each machine that an earlier update to the same version has changed. A rollback
+ * restores only the machines that have a turn, so repeating `start` must not forget them. The earlier
+ * outcome does not matter, because a machine may finish after its time limit.
  */
 function keptTurns(
   earlier: Update | undefined,
   { version, policy }: Update,
   machines: readonly (KnownMachine & MachineProgress)[],
 ): Update["turns"] {
-  if (earlier?.version !== version || earlier.restore !== undefined) return {};
-  if (earlier.policy.channel !== policy.channel) return {};
-  const kept = machines.flatMap(({ id, record, progress }) => {
+  if (earlier?.version !== version || earlier.policy.channel !== policy.channel) return {};
+  const kept = machines.flatMap((machine): [string, Update["turns"][string]][] => {
+    const { id, record, progress, target } = machine;
     const turn = earlier.turns[id];
+    // The turns of a rollback lead away from this version.
+    const from = earlier.restore ? earlier.restore[id] : turn?.from;
     const takesPart = record === undefined || isSelected(policy, record.metadata);
-    return turn?.outcome === "done" && progress === "done" && takesPart
-      ? [[id, turn] as const]
-      : [];
+    const mayHaveRelease = progress === "done" || isBusy(machine);
+    if (from === undefined || target === undefined || !takesPart || !mayHaveRelease) return [];
+    const outcome = progress === "done" ? "done" : "lost";
+    return [[id, { at: turn?.at ?? earlier.startedAt, outcome, release: target.id, from }]];
   });
   return Object.fromEntries(kept);
 }
