@@ -15,6 +15,7 @@ import { type Network, networkFeature } from "../network/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { imagesWithoutRegistry } from "./archives.js";
+import { AttachedRuns } from "./attached-runs.js";
 import { BUILD_OPTIONS, CONTEXT_CACHE } from "./builds/choose-builder.js";
 import { buildSettingsRoutes, readBuildSettings } from "./builds/settings.js";
 import { Catalog } from "./catalog.js";
@@ -31,7 +32,7 @@ import { ImageService } from "./image-service.js";
 import type { ServiceSettings } from "./jobs.js";
 import { LocalImages } from "./local-images.js";
 import { Logins } from "./logins.js";
-import { machineHandlers } from "./machine-jobs.js";
+import { type MachineHandlers, machineHandlers } from "./machine-jobs.js";
 import { onlyCopies } from "./only-copies.js";
 import { imageClaims } from "./pins.js";
 import { type ImagesOf, ProjectImages } from "./project-images.js";
@@ -75,6 +76,8 @@ export interface Images extends Feature {
   readonly expectedUnits: (() => readonly string[])[];
   /** The deployments that builds and pulls work for. */
   readonly reservations: Reservations[];
+  /** Returns the one-off containers that would stop if this daemon exited. */
+  readonly attachedUnits: () => string[];
   /** Returns the options of a client for a reference's registry, with the cluster's login and CA. */
   clientOptionsFor(reference: string): Promise<RegistryClientOptions>;
   /** Returns the digest that a reference names for a caller in a project, if the cluster has the image. */
@@ -194,12 +197,14 @@ async function openImages(
     askRegistry,
   });
   const disk = new DiskMonitor(resolve(context.directory.path), service);
+  const attached = new AttachedRuns();
   const closing = new AbortController();
   const { signal } = closing;
 
   return {
     expectedUnits,
     reservations,
+    attachedUnits: () => attached.units(),
     async clientOptionsFor(reference) {
       const { accessOptions, connectionOptions } = await import("./registry-access.js");
       const access = accessOptions(await logins.for(reference));
@@ -259,7 +264,8 @@ async function openImages(
         machineId,
         directory: commands,
       });
-      const { attach } = attachments;
+      const attach: MachineHandlers["attach"] = (request, job) =>
+        attached.during(request.unit, () => attachments.attach(request, job));
       const parts = { ...base, ...trust, writer, logins, local, containers, sweep, attach, signal };
       const peer = { ...parts, handlers: machineHandlers({ ...parts, network, names }) };
       const runOn = machineRunner(peer);
@@ -272,7 +278,7 @@ async function openImages(
       containerRoutes(router, { ...parts, cluster });
       controlRoutes(router, { ...base, supervisor, attachments, inEngine });
       trustRoutes(router, parts);
-      runRoute(router, { ...parts, cluster, runOn, resolvers, imagesOf });
+      runRoute(router, { ...parts, cluster, runOn, resolvers, imagesOf, attached });
       const expected = (): string[] => expectedUnits.flatMap((list) => list());
       const collector = new Collector({ ...parts, disk, presence, expected });
       startUpkeep({ ...parts, replicator: new Replicator({ ...parts, expected }), collector });

@@ -64,9 +64,8 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
         const statuses = () => units.supervisor.list();
         const report = view.records.updateReport.get(given.machineId)?.value;
         const predecessor = predecessorOf(report, presence.replaced);
-        tasks.push(
-          new UpdateAgent({ ...context, slots, releases, predecessor, isJoined, statuses }),
-        );
+        const machine = { isJoined, statuses, attachedUnits: images.attachedUnits };
+        tasks.push(new UpdateAgent({ ...context, ...machine, slots, releases, predecessor }));
       }
       engine?.addController("updates", new UpdateController(context, () => member.describe()));
       const channels = new ChannelController({

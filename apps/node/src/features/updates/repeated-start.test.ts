@@ -21,7 +21,9 @@ function viewOf(update, report): ClusterView {
       roster: table({}),
       storedFormat: table({}),
       release: table({ new: { ...PLATFORM, ...NEW, readsFormat: 1 } }),
-      updateReport: table({ a: { ...PLATFORM, current: NEW, step: "idle", failed: {}, ...report } }),
+      updateReport: table({
+        a: { ...PLATFORM, current: NEW, step: "idle", failed: {}, ...report },
+      }),
       update: table({ [LATEST]: update }),
     },
   } as unknown as ClusterView;

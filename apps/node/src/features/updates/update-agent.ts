@@ -31,6 +31,7 @@ const RECOVERY_MS = 60_000;
 /** The same after a reboot, when all units have to start again. */
 const REBOOT_RECOVERY_MS = 180_000;
 const TRIAL_POLL_MS = 100;
+const ATTACHED_POLL_MS = 250;
 
 type Turn = Update["turns"][string];
 type Progress = Pick<Report, "step" | "error" | "trial">;
@@ -45,6 +46,8 @@ export interface UpdateAgentOptions extends UpdateContext {
   readonly isJoined: () => boolean;
   readonly models: LocalUnits["models"];
   readonly statuses: () => LocalUnits["statuses"];
+  /** The one-off containers that would stop if this daemon exited. */
+  readonly attachedUnits: () => readonly string[];
 }
 
 /** Installs a release when it is this machine's turn, and judges the release that is on trial. */
@@ -97,6 +100,7 @@ export class UpdateAgent implements AsyncDisposable {
     if (isSettled || error?.at === turn.at) return;
     try {
       await this.#install(update, turn, status);
+      await this.#untilDetached(update, turn);
     } catch (cause) {
       if (this.#closing.signal.aborted) return;
       this.#options.log.error({ reason: messageOf(cause) }, "cannot update this machine");
@@ -131,6 +135,24 @@ export class UpdateAgent implements AsyncDisposable {
     });
   }
 
+  /**
+   * Waits for the attached one-off containers, such as a migration. It gives up after half of the
+   * turn's time, so that the machine reports the cause before the leader ends the turn.
+   */
+  async #untilDetached({ policy }: Update, turn: Turn): Promise<void> {
+    const { attachedUnits, view, machineId } = this.#options;
+    const { signal } = this.#closing;
+    const deadline = performance.now() + policy.timeoutMs / 2;
+    while (attachedUnits().length > 0 && isOpen(latestUpdate(view)?.turns[machineId], turn)) {
+      if (performance.now() > deadline) {
+        const units = attachedUnits().join(", ");
+        throw new Error(`a restart would stop these attached one-off containers: ${units}`);
+      }
+      await sleep(ATTACHED_POLL_MS, signal);
+      signal.throwIfAborted();
+    }
+  }
+
   async #switch({ policy }: Update, turn: Turn): Promise<void> {
     const { slots, view, machineId, log } = this.#options;
     const limitMs = policy.healthyMs + (slots.kind === "os" ? REBOOT_RECOVERY_MS : RECOVERY_MS);
@@ -138,8 +160,7 @@ export class UpdateAgent implements AsyncDisposable {
     // The write succeeds only while the turn is valid. From then on, the leader sees a busy machine.
     for (let isAnnounced = false; !isAnnounced; ) {
       const latest = view.records.update.get(LATEST);
-      const current = latest?.value.turns[machineId];
-      if (current?.at !== turn.at || current.outcome !== undefined) return this.#loop.wake();
+      if (!isOpen(latest?.value.turns[machineId], turn)) return this.#loop.wake();
       isAnnounced = await this.#report({ step: "restarting", trial }, latest?.modRevision);
     }
     try {
@@ -234,6 +255,11 @@ export class UpdateAgent implements AsyncDisposable {
     const { view, models, machineId, statuses } = this.#options;
     return { view, models, machineId, statuses: statuses() };
   }
+}
+
+/** Whether the machine's latest turn is still `turn`, and has not ended. */
+function isOpen(latest: Turn | undefined, turn: Turn): boolean {
+  return latest?.at === turn.at && latest.outcome === undefined;
 }
 
 /** Returns the version of the release that this process belongs to. */

@@ -14,6 +14,7 @@ import { projectOfFile } from "../../../state/project-of-file.js";
 import type { Registry } from "../../../state/registry.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../../../state/unit-resolver.js";
+import type { AttachedRuns } from "../attached-runs.js";
 import type { Catalog } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
 import type { ClusterImages } from "../cluster-images.js";
@@ -37,6 +38,7 @@ export interface RunRouteOptions {
   readonly cluster: ClusterImages;
   readonly resolvers: readonly UnitResolver[];
   readonly runOn: RunOnMachine;
+  readonly attached: AttachedRuns;
   readonly imagesOf: ImagesOf;
   readonly verifier: Pick<Verifier, "hasKeys">;
   readonly log: Logger;
@@ -90,9 +92,11 @@ async function run(
   let hasStarted = false;
   try {
     await job.onProgress?.({ type: "created", unit });
-    const machine = await untilLoaded(unit, job.signal, options);
-    hasStarted = true;
-    return await follow(unit, machine, body, job, options);
+    return await options.attached.during(unit, async () => {
+      const machine = await untilLoaded(unit, job.signal, options);
+      hasStarted = true;
+      return await follow(unit, machine, body, job, options);
+    });
   } finally {
     const keeps = hasStarted && !body.remove;
     await (keeps ? registry.setDesired(unit, "loaded") : registry.destroy(unit)).catch((error) => {
