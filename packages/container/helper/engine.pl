@@ -8,6 +8,7 @@
 #
 # Arguments: SOCKET BUNDLE CONTAINER EXEC INPUT CGROUP-ROOT...
 # EXEC is the ID of an exec instance, or empty to start the container. INPUT is none, stream or terminal.
+# With the variable DISCARD_UNHANDLED, a PID 1 without a handler for a signal is not killed in its place.
 # Files written to BUNDLE: pid (the proxy's), guard (its PID), started (the container's description),
 # error (why it did not start) and oom.
 use strict;
@@ -213,7 +214,7 @@ sub read_guard {
   fail($1) if $line =~ /^error (.*)/;
   my ($number) = $line =~ /^pid (\d+)/ or return;
   open_process($number) if $number;
-  $box = { main => { $number => 1 } };
+  $box = { main => { $number => !$ENV{DISCARD_UNHANDLED} } };
   if ($input eq 'terminal') { $SIG{WINCH} = \&resize; resize() }
   forward($_) for splice @early_signals;
 }

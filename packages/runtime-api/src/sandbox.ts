@@ -99,8 +99,8 @@ export interface Sandbox {
   /** Reports whether an OOM kill occurred since the last `exec` into an empty sandbox. */
   oomKilled(): Promise<boolean>;
   exec(spec: ProcessSpec): Promise<RunningProcess>;
-  /** Sends a signal to one process of the sandbox. */
-  signal(pid: number, signal: string): Promise<void>;
+  /** Sends a signal to one process of the sandbox. `unhandled` defaults to `kill`. */
+  signal(pid: number, signal: string, unhandled?: UnhandledSignal): Promise<void>;
   /** Kills a process that `exec` started, its descendants and the rest of its session. */
   killTree?(pid: number): Promise<void>;
   /** Sends a signal to every process of the sandbox, including detached ones. */
@@ -120,3 +120,14 @@ export interface Sandbox {
   /** Kills the remaining processes and removes the cgroup, socket and bundle. */
   delete(): Promise<void>;
 }
+
+/**
+ * The effect of a fatal signal on a container's PID 1 that has no handler for it. The kernel
+ * discards such a signal (pid_namespaces(7)).
+ *
+ * - `kill`: the process is killed, as it would be outside a container.
+ * - `kill-if-alone`: the same, unless it runs other programs, as a shell script does. Those would die
+ *   with it, without a signal of their own.
+ * - `discard`: nothing happens, as in Docker.
+ */
+export type UnhandledSignal = "kill" | "kill-if-alone" | "discard";

@@ -1,13 +1,16 @@
 import type { ExecCommand } from "@flotilla/units";
-import type { ProcessExit } from "./runtime.js";
+import type { ProcessExit, UnhandledSignal } from "./runtime.js";
 import type { ExecOptions, JobOptions, JobResult, Supervisor } from "./types.js";
 
 /** Direct access to a service's processes and to its container's files. */
 export interface ServiceControl {
   /** Returns the host PIDs of its processes. */
   pids(): Promise<readonly number[]>;
-  /** Sends a signal such as `SIGHUP` to its main process. Resolves to false if it has none. */
-  signal(signal: string): Promise<boolean>;
+  /**
+   * Sends a signal such as `SIGHUP` to its main process. Resolves to false if it has none. By
+   * default, a container's PID 1 without a handler ignores it.
+   */
+  signal(signal: string, unhandled?: UnhandledSignal): Promise<boolean>;
   /** Replaces TimeoutStopSec= until the current run ends. */
   setStopTimeout(ms: number): void;
   /**

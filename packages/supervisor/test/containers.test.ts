@@ -4,6 +4,7 @@ import {
   copyFile,
   mkdir,
   mkdtemp,
+  open as openFile,
   readdir,
   readFile,
   rm,
@@ -13,6 +14,7 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { setTimeout as delay } from "node:timers/promises";
 import {
   checkContainerSupport,
   createRuntime,
@@ -248,6 +250,40 @@ HealthCmd=touch /data/probed; test -e /data/ready`);
     timeout.abort();
     expect(await exit).toMatchObject({ signal: "SIGKILL" });
     await expect.poll(pids, WAIT_OPTIONS).toEqual(["1"]);
+  });
+
+  describe("whose PID 1 has no handler", () => {
+    const COMPOSE = "[X-Compose]\nFormat=3";
+
+    it("survives a signal that is meant to reload it", async () => {
+      const { supervisor, start } = await open({ Cmd: ["sleep", "600"] });
+      await start(COMPOSE);
+      await supervisor.control(A)!.signal("SIGHUP");
+      expect(await supervisor.exec(A, shell("sleep 0.2"), { signal })).toMatchObject({ code: 0 });
+      await supervisor.stop(A);
+      const messages = (await collect(supervisor.journal(A))).map(({ message }) => message);
+      expect(messages.join("\n")).toContain("status=15/TERM");
+    });
+
+    it.each([
+      ["a script", ["/bin/sh", "-c", `${BUSYBOX} head -n1 /pipe; true`], ""],
+      ["a program with a long grace period", [BUSYBOX, "head", "-n1", "/pipe"], "StopTimeout=60"],
+    ])("finishes its work during a stop if it is %s", async (_, command, line) => {
+      const prelude = ["sh", "-c", 'mkfifo /pipe; exec "$@"', "sh"];
+      const { supervisor, start, output } = await open({ Cmd: [...prelude, ...command] });
+      await start(`${line}\n${COMPOSE}`);
+      const root = `/proc/${(await supervisor.status(A))!.mainPid}`;
+      const commandLine = () => readFile(`${root}/cmdline`, "utf8");
+      await expect.poll(commandLine, WAIT_OPTIONS).toBe(`${command.join("\0")}\0`);
+      const pipe = await openFile(`${root}/root/pipe`, "r+");
+      const stopped = supervisor.stop(A);
+      // Gives a wrong kill the time to arrive.
+      await Promise.race([stopped, delay(300)]);
+      await pipe.write("finished\n");
+      await stopped;
+      await pipe.close();
+      expect(await output()).toContain("finished");
+    });
   });
 
   it("keeps its stop signal and health check after adoption, without its hook", async () => {

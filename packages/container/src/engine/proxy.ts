@@ -25,13 +25,18 @@ export function proxySettings(
   return processSettings({
     path: perl,
     argv: [perl, program, socket, bundle.path, container, exec, inputOf(spec), ...roots],
-    environment: {},
+    // The proxy cannot tell a stop from a reload, so a Compose service gets Docker's behaviour for both.
+    environment: hasDockerDefaults(spec) ? { DISCARD_UNHANDLED: "1" } : {},
     ...(stdin && { stdin }),
     ...(stdout && { stdout }),
     ...(stderr && { stderr }),
     ...(terminal && { terminal }),
     ...(tag !== undefined && { tag }),
   });
+}
+
+function hasDockerDefaults({ container }: ProcessSpec): boolean {
+  return typeof container === "object" && container.dockerDefaults !== undefined;
 }
 
 /** Reads a file that `helper/engine.pl` writes. The bundle is on tmpfs, so this does not block. */

@@ -14,12 +14,13 @@ import type {
   Sandbox,
   SentDescriptor,
   SpawnFailure,
+  UnhandledSignal,
 } from "../runtime.js";
 import { killTree } from "./kill-tree.js";
 import { NotifyGate } from "./notify-gate.js";
 import { OUTPUT_WINDOW_BYTES, OutputGate } from "./output-gate.js";
 import { pacer } from "./pacer.js";
-import { exitOf, sendSignal, signalNumber } from "./signals.js";
+import { exitOf, runsPrograms, sendSignal, signalNumber } from "./signals.js";
 
 /** A process specification, prepared for the helper to execute. */
 export interface Launch {
@@ -232,12 +233,20 @@ export class HelperSandbox implements Sandbox {
     }
   }
 
-  async signal(pid: number, signal: string): Promise<void> {
+  async signal(pid: number, signal: string, unhandled: UnhandledSignal = "kill"): Promise<void> {
     const number = signalNumber(signal);
     const helper = await this.#attached();
-    if (this.#signalsDirectly(helper, number) && (await this.pids()).includes(pid)) {
-      sendSignal(pid, number);
-    } else await helper.request("signal", this.id, [String(pid), String(number)]);
+    // The helper kills a PID 1 that has no handler, so it must not deliver a signal that spares one.
+    const isDirect =
+      this.#signalsDirectly(helper, number) || (await this.#spares(pid, number, unhandled));
+    if (isDirect && (await this.pids()).includes(pid)) sendSignal(pid, number);
+    else await helper.request("signal", this.id, [String(pid), String(number)]);
+  }
+
+  async #spares(pid: number, number: number, unhandled: UnhandledSignal): Promise<boolean> {
+    if (!this.#parts.launcher.runsImage) return false;
+    if (unhandled === "kill" || number === signalNumber("SIGKILL")) return false;
+    return unhandled === "discard" || runsPrograms(pid, await this.pids());
   }
 
   killTree(pid: number): Promise<void> {

@@ -1,3 +1,4 @@
+import { readFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { ContainerError } from "../errors.js";
 import type { ProcessExit } from "../runtime.js";
@@ -38,4 +39,22 @@ export function sendSignal(pid: number, number: number): void {
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "ESRCH") throw error;
   }
+}
+
+/**
+ * Tells whether a process has a child among `members`, or handles SIGCHLD, as a shell does also
+ * between two commands.
+ */
+export async function runsPrograms(pid: number, members: readonly number[]): Promise<boolean> {
+  // It may have exited.
+  const field = async (of: number, name: string): Promise<string | undefined> => {
+    const status = await readFile(`/proc/${of}/status`, "utf8").catch(() => "");
+    return new RegExp(`^${name}:\\s+(\\w+)$`, "m").exec(status)?.[1];
+  };
+  const caught = BigInt(`0x${(await field(pid, "SigCgt")) ?? 0}`);
+  if ((caught >> BigInt(constants.signals.SIGCHLD - 1)) & 1n) return true;
+  for (const member of members) {
+    if (Number(await field(member, "PPid")) === pid) return true;
+  }
+  return false;
 }

@@ -8,11 +8,14 @@ import {
   type ResourceControl,
   type TmpfsMount,
 } from "@flotilla/units";
-import type { ContainerMount, ContainerSpec, PodSpec } from "../runtime.js";
+import type { ContainerMount, ContainerSpec, PodSpec, UnhandledSignal } from "../runtime.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 
 /** The first format of Compose units that also gets Docker's restrictions. */
 const EXACT_FORMAT = 3;
+
+/** The default of `stop_grace_period`. */
+const DOCKER_GRACE_MS = 10_000;
 
 /** As in Docker, any node can be created, and VPN clients can open the TUN device that they create. */
 const DOCKER_DEVICES = [
@@ -89,6 +92,16 @@ export function withDockerDevices(
     [source, ...entriesBelow(source)].map((device) => ({ device, rights: readOnly ? "r" : "rw" })),
   );
   return { ...control, devicePolicy: "closed", deviceAllow: [...DOCKER_DEVICES, ...listed] };
+}
+
+/**
+ * Decides whether a stop waits for a PID 1 that does not handle the stop signal. Docker always
+ * waits, which lets a script finish its dump or its database's first start. Only a lone program such
+ * as `sleep` is not waited for, unless the user has asked for more time.
+ */
+export function unhandledStopSignal(settings: UnitSettings, graceMs: number): UnhandledSignal {
+  if (!isCompose(settings)) return "kill";
+  return graceMs > DOCKER_GRACE_MS ? "discard" : "kill-if-alone";
 }
 
 function needsHostUsers(container: ContainerSection, settings: UnitSettings): boolean {

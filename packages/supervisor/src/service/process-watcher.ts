@@ -1,6 +1,6 @@
 import type { ServiceSection } from "@flotilla/units";
 import type { Clock } from "../clock.js";
-import type { ProcessExit, RunningProcess, Sandbox } from "../runtime.js";
+import type { ProcessExit, RunningProcess, Sandbox, UnhandledSignal } from "../runtime.js";
 import { guessMain, readPidFile } from "./main-process.js";
 import type { ServiceEvent } from "./protocol.js";
 
@@ -66,12 +66,18 @@ export class ProcessWatcher {
   }
 
   /** Signals `pids`, or all processes if undefined. Ignores those that have exited. */
-  async kill(pids: readonly number[] | undefined, signals: readonly string[]): Promise<void> {
+  async kill(
+    pids: readonly number[] | undefined,
+    signals: readonly string[],
+    unhandled?: UnhandledSignal,
+  ): Promise<void> {
     const { sandbox } = this.#options;
     await this.#executed();
-    // Send them concurrently; the runtime preserves the order.
+    // Send them concurrently. The runtime preserves the order, unless `unhandled` makes it look first.
     const sent = signals.flatMap((signal) =>
-      pids ? pids.map((pid) => sandbox.signal(pid, signal)) : [sandbox.signalAll(signal)],
+      pids
+        ? pids.map((pid) => sandbox.signal(pid, signal, unhandled))
+        : [sandbox.signalAll(signal)],
     );
     const listing = sandbox.pids().catch(() => undefined);
     await Promise.allSettled(sent);

@@ -5,6 +5,7 @@ import { isForeignState } from "../adoption/foreign-state.js";
 import { STATE_VERSION } from "../adoption/handover-state.js";
 import { type BusName, systemBusAddress, watchBusName } from "../bus/bus-name.js";
 import { momentOf } from "../clock.js";
+import { unhandledStopSignal } from "../container/docker-defaults.js";
 import { withIdleContainer } from "../container/idle-container.js";
 import { type ImageSettings, withContainer } from "../container/image-settings.js";
 import { POD_COMMAND } from "../container/pod-process.js";
@@ -61,10 +62,10 @@ export class ServiceUnit implements ManagedUnit {
 
   readonly control: ServiceControl = {
     pids: async () => (await this.#activation?.processes?.pids()) ?? [],
-    signal: async (signal) => {
+    signal: async (signal, unhandled = "discard") => {
       const { mainPid } = this.#snapshot;
       if (!this.#activation || mainPid === 0) return false;
-      await this.#activation.processes?.kill([mainPid], [signal]);
+      await this.#activation.processes?.kill([mainPid], [signal], unhandled);
       return true;
     },
     setStopTimeout: (ms) => {
@@ -342,9 +343,12 @@ export class ServiceUnit implements ManagedUnit {
       case "prepare":
         this.#prepare();
         break;
-      case "kill":
-        await this.#activation?.processes?.kill(action.pids, action.signals);
+      case "kill": {
+        const graceMs = this.#stopTimeoutMs ?? this.#service.timeoutStopMs;
+        const unhandled = unhandledStopSignal(this.#definition.settings, graceMs);
+        await this.#activation?.processes?.kill(action.pids, action.signals, unhandled);
         break;
+      }
       case "timer":
         this.#timers.set(action.timer, this.#overriddenMs(action.timer) ?? action.ms);
         break;

@@ -94,7 +94,8 @@ export class Attachments {
   }
 
   #sender(unit: string): (signal: string) => void {
-    return (signal) => void this.#options.supervisor.control?.(unit)?.signal(signal);
+    // An interrupted run must end, also if its program has no handler.
+    return (signal) => void this.#options.supervisor.control?.(unit)?.signal(signal, "kill");
   }
 }
 
