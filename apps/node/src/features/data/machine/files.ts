@@ -1,10 +1,11 @@
-import { lstat, readlink, realpath } from "node:fs/promises";
+import { lstat, readlink, realpath, rename } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { ifMissing, runProgram } from "../../volumes/index.js";
+import { runOnPaths, systemPath } from "./file-names.js";
 
 /** Copies a file, or the contents and attributes of a directory, with reflinks if possible. */
 export async function copyFiles(from: string, to: string, signal: AbortSignal): Promise<void> {
-  await runProgram(["cp", "--archive", "--reflink=auto", "-T", "--", from, to], signal);
+  await runOnPaths(["cp", "--archive", "--reflink=auto", "-T", "--"], [from, to], signal);
 }
 
 /** Gives a tree's files a second name, which takes no space. Nothing may write to them afterwards. */
@@ -14,7 +15,12 @@ export async function linkFiles(from: string, to: string, signal: AbortSignal): 
 
 /** Deletes a file or a tree, if it exists. */
 export async function erase(path: string, signal: AbortSignal): Promise<void> {
-  await runProgram(["rm", "-rf", "--one-file-system", "--", path], signal);
+  await runOnPaths(["rm", "-rf", "--one-file-system", "--"], [path], signal);
+}
+
+/** Renames a file or a tree within one mount. */
+export function move(from: string, to: string): Promise<void> {
+  return rename(systemPath(from), systemPath(to));
 }
 
 /** Syncs the file system that has a path. */
@@ -25,7 +31,7 @@ export async function syncAll(path: string, signal: AbortSignal): Promise<void> 
 /** Returns what is at a path, without following a link. */
 export async function typeOf(path: string): Promise<"directory" | "file" | "missing"> {
   try {
-    return (await lstat(path)).isDirectory() ? "directory" : "file";
+    return (await lstat(systemPath(path))).isDirectory() ? "directory" : "file";
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     if (code === "ENOENT" || code === "ENOTDIR") return "missing";

@@ -3,6 +3,8 @@ import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { namesIn } from "./file-names.js";
+import { copyFiles } from "./files.js";
 import { InPlace } from "./in-place.js";
 
 const STAGED = "data/.flotilla-rollback-id";
@@ -85,4 +87,30 @@ it("creates a missing path, and spares a repository inside one", { timeout: 60_0
   expect(sh("cd data/sub; cat repository/pack file .before-restore-id/added")).toBe(
     "pack\nold\nnew\n",
   );
+});
+
+/** A Latin-1 name, as on an old file server, of a directory on both sides, and of a file on each. */
+const LATIN_1 = `e=$(printf '\\351'); mkdir "data/caf$e" "kept/caf$e"
+  echo new | tee "data/caf$e/$e" "data/new$e"; echo old | tee "kept/caf$e/$e" "kept/old$e" kept/é😀`;
+
+it.for(["keep", "delete"])(
+  "replaces files whose names are not UTF-8, and can %s the earlier ones",
+  { timeout: 60_000 },
+  async (earlier) => {
+    const { sh, at, kept } = setUp();
+    sh(`${LATIN_1}; cp -a data before`);
+    const place = at("data", { earlier });
+    await place.stage(kept());
+    await place.install();
+    sh("diff -r --no-dereference kept data");
+    if (earlier === "keep") sh("diff -r --no-dereference before data.before-restore-id");
+  },
+);
+
+it("copies a file whose name is not UTF-8, as for another mount", async () => {
+  const { root, sh } = setUp();
+  sh(LATIN_1);
+  const name = (await namesIn(join(root, "kept"))).find((one) => one.startsWith("old"));
+  await copyFiles(join(root, "kept", name), join(root, "outside", name), AbortSignal.any([]));
+  expect(sh(`cat "outside/old$(printf '\\351')"`)).toBe("old\n");
 });

@@ -1,9 +1,10 @@
 import { chmod, chown, mkdir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { NodeError } from "../../../errors.js";
-import { diskUsage, entriesOf, FILE_ENTRY, freeBytes, runProgram } from "../../volumes/index.js";
+import { diskUsage, FILE_ENTRY, freeBytes, runProgram } from "../../volumes/index.js";
 import { isWithin } from "../places.js";
-import { copyFiles, erase, syncAll, typeOf } from "./files.js";
+import { namesIn, runOnPaths } from "./file-names.js";
+import { copyFiles, erase, move, syncAll, typeOf } from "./files.js";
 import { EARLIER, STAGED, UNFINISHED } from "./marks.js";
 import { mountsWithin } from "./mounts.js";
 
@@ -178,7 +179,7 @@ export class InPlace {
     const { earlier, spared = [] } = this.#options;
     const own: string[] = [];
     const found = new Map<string, string[]>();
-    for (const name of await entriesOf(directory)) {
+    for (const name of await namesIn(directory)) {
       const path = join(directory, name);
       const isOurs = name === STAGED + this.#id || name === UNFINISHED;
       const isKept = earlier === "keep" && name.startsWith(EARLIER);
@@ -201,7 +202,7 @@ export class InPlace {
       if (earlier === "delete") {
         for (let start = 0; start < names.length; start += ERASED_MAX) {
           const paths = names.slice(start, start + ERASED_MAX).map((name) => join(directory, name));
-          await runProgram(["rm", "-rf", "--one-file-system", "--", ...paths], this.#signal);
+          await runOnPaths(["rm", "-rf", "--one-file-system", "--"], paths, this.#signal);
         }
         continue;
       }
@@ -209,7 +210,7 @@ export class InPlace {
       const kept = isBeside ? this.#beside(EARLIER) : join(directory, EARLIER + this.#id);
       await mkdir(kept, { recursive: true, mode: 0o700 });
       if (isBeside) await copyOwnerAndMode(path, kept);
-      for (const name of names) await rename(join(directory, name), join(kept, name));
+      for (const name of names) await move(join(directory, name), join(kept, name));
     }
   }
 
@@ -231,7 +232,7 @@ export class InPlace {
     const signal = this.#signal;
     const trash = `${STAGED}${this.#id}.copied`;
     await erase(join(from, trash), signal);
-    for (const name of await entriesOf(from)) {
+    for (const name of await namesIn(from)) {
       const [source, target] = [join(from, name), join(to, name)];
       const isFixed = fixed.some((one) => isWithin(one, target));
       const hasOwn = name === LOST_AND_FOUND && (await typeOf(target)) !== "missing";
@@ -246,7 +247,7 @@ export class InPlace {
         await copyFiles(source, target, signal);
         await syncAll(to, signal);
         // A source that was half deleted would replace the whole copy after a crash.
-        await rename(source, join(from, trash));
+        await move(source, join(from, trash));
         await erase(join(from, trash), signal);
       }
     }
@@ -298,7 +299,7 @@ export class InPlace {
 
 async function renameIfSameMount(from: string, to: string): Promise<boolean> {
   try {
-    await rename(from, to);
+    await move(from, to);
     return true;
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code === "EXDEV") return false;
