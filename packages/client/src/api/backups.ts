@@ -52,7 +52,7 @@ export interface BackupItemStatus {
   /** Empty for the cluster's state. */
   readonly machineName: string;
   readonly method: BackupMethod;
-  /** Why the method is `none`. */
+  /** Why the method is `none`, or why the last backup left it out without a failure. */
   readonly reason?: string;
   /** The units that write to it. The method `stop` stops them. */
   readonly units: string[];

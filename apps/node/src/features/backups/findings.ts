@@ -66,7 +66,7 @@ export function backupFindings(known: Known, now: number): Finding[] {
       if (result.error === state?.error) continue;
       const what = `its backup failed: ${result.error}; ${age(result)}`;
       findings.push({ ...place, code: "backup-partial", what, hint: RETRY_HINT });
-    } else if (result && !isLate && isOverdue(schedule, since, result, now)) {
+    } else if (result && !result.missing && !isLate && isOverdue(schedule, since, result, now)) {
       const what = `its backup is overdue; ${age(result)}`;
       findings.push({ ...place, code: "backup-overdue", what, hint: "run flotilla backup status" });
     }

@@ -12,7 +12,7 @@ import {
   writablePaths,
   writesTo,
 } from "../data/index.js";
-import { allModels, copyKey } from "../volumes/index.js";
+import { allModels, copyKey, listVolumes } from "../volumes/index.js";
 import type { BackupContext } from "./context.js";
 
 /** The key of the cluster's own state among the items. */
@@ -82,6 +82,17 @@ export function listItems(known: Known): Item[] {
   }
   const mounted = pathItems(known, [...all.values()]);
   return [...items, ...mounted, ...unmountedPaths(known, mounted)];
+}
+
+/**
+ * Returns a test for the keys of volumes that were deleted, which only a command does. Other data that
+ * {@link listItems} no longer has may still exist, or may be lost, so its backups must not expire.
+ */
+export function deletedVolumes(known: Known): (key: string) => boolean {
+  if (known.view.unreadable.size > 0) return () => false;
+  const kept = listVolumes(known).filter(({ state }) => state !== "deleting");
+  const keys = new Set(kept.map(({ name }) => volumeKey(name)));
+  return (key) => key.startsWith(volumeKey("")) && !keys.has(key);
 }
 
 /** Lists the paths whose units were removed, as by `compose down`, from a project that still exists. */

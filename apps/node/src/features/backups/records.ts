@@ -56,6 +56,8 @@ const result = fields({
   /** Consecutive failed attempts. */
   failures: v.number(),
   error: v.exactOptional(v.string()),
+  /** The last attempt found no files at a path that no unit mounts. That is no failure. */
+  missing: v.exactOptional(v.boolean()),
   /** The last success. `at` is when its operation began. */
   last: v.exactOptional(
     fields({

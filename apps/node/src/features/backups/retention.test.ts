@@ -18,7 +18,7 @@ function kept(all, facts = {}) {
   const defaults = {
     lineage: "own",
     keep: DEFAULT_KEEP,
-    exists: () => true,
+    isDeleted: () => false,
     isIncomplete: () => false,
   };
   const gone = expired(sorted, { ...defaults, ...facts });
@@ -75,9 +75,21 @@ it("keeps the images and the data of each kept state", () => {
 
 it("keeps a deleted volume for as long as a state from its time", () => {
   const all = [snapshot("volume:old", 1), ...days(4).map((day) => snapshot("cluster", day))];
-  const exists = () => false;
-  expect(ids(kept(all, { exists, keep: { daily: 3 } }))).toContain("volume:old@1");
-  expect(ids(kept(all, { exists, keep: { daily: 2 } }))).not.toContain("volume:old@1");
+  const isDeleted = () => true;
+  expect(ids(kept(all, { isDeleted, keep: { daily: 3 } }))).toContain("volume:old@1");
+  expect(ids(kept(all, { isDeleted, keep: { daily: 2 } }))).not.toContain("volume:old@1");
+});
+
+it.each([
+  ["the path", "%2Fsrv", "%2F"],
+  ["a directory in it", "%2F %2Fsrv%2Fmedia%2Fdisk", "%2F"],
+])("keeps the last backup of a disk that was mounted at %s", (_, before, after) => {
+  const all = days(400).flatMap((day) => [
+    snapshot("cluster", day),
+    snapshot("path:m:media", day, { mounts: day < 3 ? before : after }),
+  ]);
+  const paths = kept(all, { keep: { last: 1 } }).filter(({ item }) => item !== "cluster");
+  expect(ids(paths)).toEqual(["path:m:media@2", "path:m:media@399"]);
 });
 
 it("restores the original's data, and not that of a trial that was restored from it", () => {

@@ -22,15 +22,16 @@ const PERIODS: Readonly<Record<keyof BackupRetention, (time: number) => number |
 export interface RetentionFacts {
   readonly lineage: string;
   readonly keep: BackupRetention;
-  /** Tells whether the cluster still has the item with this key. */
-  exists(item: string): boolean;
+  /** Tells whether the item with this key was deleted by a command. See `deletedVolumes`. */
+  isDeleted(item: string): boolean;
   isIncomplete(snapshot: Snapshot): boolean;
 }
 
 /**
  * Returns the snapshots to delete, of `all`, which is sorted by time. Each item has its own series,
  * and only periods with a good snapshot count, so failures never push out a good copy. A kept state
- * of the cluster also keeps its images and the data that was newest at its time.
+ * of the cluster also keeps its images and the data that was newest at its time. A series that gets
+ * no more snapshots stays, unless its item was deleted.
  */
 export function expired(all: readonly Snapshot[], facts: RetentionFacts): Snapshot[] {
   const own = all.filter(({ lineage }) => lineage === facts.lineage);
@@ -50,12 +51,25 @@ export function expired(all: readonly Snapshot[], facts: RetentionFacts): Snapsh
       continue;
     }
     // The data of a deleted volume expires with the last state that had the volume.
-    const isOver = states.length > 0 && !facts.exists(item) && snapshots[0]!.time < oldest;
+    const isOver = states.length > 0 && facts.isDeleted(item) && snapshots[0]!.time < oldest;
     if (isOver) continue;
     for (const one of byPolicy(snapshots, facts.keep)) kept.add(one);
+    for (const one of newestByMount(snapshots)) kept.add(one);
     for (const { time } of states) kept.add(snapshots.find((one) => one.time <= time));
   }
   return own.filter((one) => !kept.has(one));
+}
+
+/**
+ * Returns the newest snapshot of each file system in a series that has its newest first. A path whose
+ * disk is not mounted has other files, and their backups must not push out the last one of that disk.
+ */
+function newestByMount(series: readonly Snapshot[]): Snapshot[] {
+  const newest = new Map<string, Snapshot>();
+  for (const one of series.toReversed()) {
+    for (const mount of one.mounts?.split(" ") ?? []) newest.set(mount, one);
+  }
+  return [...newest.values()];
 }
 
 /** Applies the rules to a series that has its newest snapshot first. That one is always kept. */

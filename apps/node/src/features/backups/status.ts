@@ -7,6 +7,8 @@ import { isOnMachine } from "./location.js";
 import { dueAt, scheduledSince } from "./schedule.js";
 import { isPaused, settingsOf } from "./settings.js";
 
+const MISSING = "it is missing or empty, so it is skipped";
+
 /** Describes the backups from the cluster's records alone. */
 export function backupStatus(known: Known): BackupStatus {
   const { view } = known;
@@ -22,6 +24,7 @@ export function backupStatus(known: Known): BackupStatus {
       ...(result?.last && { lastBackupAt: result.last.at }),
       ...(result?.last?.bytes !== undefined && { bytes: result.last.bytes }),
       ...(next !== undefined && { nextBackupAt: next }),
+      ...(isWanted && result?.missing && { reason: MISSING }),
       ...(isWanted && result?.error !== undefined && { error: result.error }),
     };
   }

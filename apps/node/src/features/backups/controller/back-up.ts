@@ -5,7 +5,7 @@ import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/registry.js";
 import { errorText } from "../context.js";
 import { openRestic } from "../credentials.js";
-import { CLUSTER, type Item, listItems } from "../items.js";
+import { CLUSTER, deletedVolumes, type Item, listItems } from "../items.js";
 import type { ItemOutcome } from "../machine/saver.js";
 import { SETTINGS } from "../records.js";
 import type { Restic } from "../restic/restic.js";
@@ -48,12 +48,14 @@ export async function backUp(
   };
   const failures = await operations.run(intent, report, async (operation) => {
     const { signal, startedAt } = operation;
+    // Otherwise a path that stays missing would make every backup look partial.
+    const expected = items.filter(({ key }) => !view.records.backupResult.get(key)?.value.missing);
     const tags: BackupTags = {
       cluster: config["cluster-id"],
       lineage: settings.lineage,
       backup: randomBytes(4).toString("hex"),
       began: new Date(startedAt).toISOString(),
-      items: String(items.length + 1),
+      items: String(expected.length + 1),
     };
     await operation.report({
       type: "status",
@@ -63,8 +65,10 @@ export async function backUp(
     await using restic = await openRestic(director, settings.credentials, "owner", signal);
     const earlier = await listSnapshots(restic, signal);
     const all = await saveAll(director, restic, { tags, items, earlier }, operation);
-    const outcomes = await withoutDeleted(director, items, all, operation);
     const present = await listSnapshots(restic, signal);
+    const missing = items.filter(({ key }) => all.some((one) => one.key === key && one.isDeleted));
+    for (const item of missing) await recordMissing(director, item, present, operation);
+    const outcomes = all.filter((one) => !missing.some(({ key }) => key === one.key));
     const errors = await recordAll(outcomes, present, operation);
     if (errors.size < outcomes.length) await prune(director, restic, settings, present, operation);
     return errors;
@@ -93,22 +97,26 @@ async function saveAll(
   return all.flat();
 }
 
-/** Forgets the paths that no unit mounts and that the user has deleted. They are no failure. */
-async function withoutDeleted<Outcome extends ItemOutcome>(
-  { keys }: Director,
-  items: readonly Item[],
-  outcomes: readonly Outcome[],
-  { commit, report }: Operation,
-): Promise<Outcome[]> {
-  const deleted = items.filter(({ key }) =>
-    outcomes.some((one) => one.key === key && one.isDeleted),
-  );
-  for (const { key, name, machineName } of deleted) {
-    await commit([deleteOp(keys.of("backupItem", key))]);
-    const text = `${name} no longer exists on ${machineName} and no unit mounts it, so backups now leave it out`;
-    await report({ type: "warning", text });
-  }
-  return outcomes.filter((one) => !deleted.some(({ key }) => key === one.key));
+/**
+ * A path that no unit mounts may have been deleted, so the absence of its files is no failure. Its disk may
+ * also return, so it is forgotten only once the user has deleted its backups too.
+ */
+async function recordMissing(
+  { view, keys }: Director,
+  { key, type, name, machineName }: Item,
+  present: readonly Snapshot[],
+  { commit, record, report }: Operation,
+): Promise<void> {
+  const hadBackup = view.records.backupResult.get(key)?.value.last !== undefined;
+  const hasBackup = present.some(({ item }) => item === key);
+  const isForgotten = hadBackup && !hasBackup;
+  if (isForgotten) {
+    const kinds = ["backupResult", ...(type === "path" ? (["backupItem"] as const) : [])] as const;
+    await commit(kinds.map((kind) => deleteOp(keys.of(kind, key))));
+  } else await record(key, { missing: true });
+  const cause = `${name} is missing or empty on ${machineName}, and no unit mounts it`;
+  const effect = hasBackup ? "its earlier backups are kept" : "it has no backup";
+  await report({ type: "warning", text: `${cause}; ${effect}` });
 }
 
 /** Only a snapshot that this manager finds in the repository counts. Returns the errors by key. */
@@ -160,7 +168,8 @@ async function prune(
   const exists = (key: string): boolean => current.has(key) || view.unreadable.size > 0;
   const good = new Set(withoutIncomplete(present, incompleteSnapshots(view)));
   const isIncomplete = (one: Snapshot): boolean => !good.has(one);
-  const ids = expired(present, { lineage, keep, exists, isIncomplete }).map(({ id }) => id);
+  const isDeleted = deletedVolumes(director);
+  const ids = expired(present, { lineage, keep, isDeleted, isIncomplete }).map(({ id }) => id);
   try {
     if (ids.length > 0) {
       await report({ type: "status", text: "deleting expired backups" });

@@ -47,12 +47,13 @@ export interface Operation extends Job {
   release(name: string): Promise<void>;
   /** Writes, unless the operation has lost its record. */
   commit(writes: readonly RequestOp[]): Promise<void>;
-  /** Records a success, or the text of an error. */
+  /** Records a success, a missing path, or the text of an error. */
   record(key: string, outcome: ResultChange): Promise<void>;
 }
 
 type ResultChange =
   | { readonly last: NonNullable<Result["last"]> }
+  | { readonly missing: true }
   | { readonly error: string; readonly incomplete?: string };
 
 /** A manager that lost its lease for less than this keeps its operation. */
@@ -273,9 +274,11 @@ export class Operations {
 
   #resultOp(key: string, outcome: ResultChange): RequestOp {
     const { view, keys } = this.#context;
-    const { error: _, ...known } = view.records.backupResult.get(key)?.value ?? { failures: 0 };
+    const before = view.records.backupResult.get(key)?.value ?? { attemptedAt: 0, failures: 0 };
+    const { error: _error, missing: _missing, ...known }: Result = before;
     const next: Result = { ...known, attemptedAt: Date.now(), failures: 0 };
     if ("last" in outcome) next.last = outcome.last;
+    else if ("missing" in outcome) next.missing = true;
     else {
       Object.assign(next, { error: outcome.error, failures: known.failures + 1 });
       const all = [...(next.incomplete ?? []), ...(outcome.incomplete ? [outcome.incomplete] : [])];

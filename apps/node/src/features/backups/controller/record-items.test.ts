@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { NOW, SETTINGS, startBackupState } from "../../../../test/support/backup-state.js";
 import { backupFindings } from "../findings.js";
-import { listItems } from "../items.js";
+import { deletedVolumes, listItems, pathKey, volumeKey } from "../items.js";
 import { editRecords } from "../recovery/rehome.js";
 import { backupStatus } from "../status.js";
 import { recordItems } from "./record-items.js";
@@ -86,6 +86,46 @@ describe("a project that is down", () => {
     await cluster.view.refresh();
     expect(cluster.value("sticky", UNIT).machine).toBe(home);
     expect(plan(cluster).slice(2)).toEqual([`/srv/photos ${home} stop`]);
+  });
+});
+
+describe("the backups of data that is no longer backed up", () => {
+  const PHOTOS = pathKey("m2", "/srv/photos");
+  const ANONYMOUS = "anon-shop-web-1-0123456789ab";
+  const COPY = `${ANONYMOUS}@0123456789abcdef/m2`;
+
+  it("stay if the cluster has no record of the path, as after an update from 0.3.0", async () => {
+    const cluster = await startShop();
+    for (const kind of ["desired", "schedule", "unit"]) await cluster.remove(kind, UNIT);
+    expect(listItems(cluster).map(({ key }) => key)).not.toContain(PHOTOS);
+    expect(deletedVolumes(cluster)(PHOTOS)).toBe(false);
+  });
+
+  it("stay until an anonymous volume is deleted", async () => {
+    const cluster = await startShop();
+    const copy = { unit: UNIT, destination: "/a" };
+    await cluster.put("volumeCopy", COPY, copy);
+    await takeDown(cluster);
+    expect(listItems(cluster).map(({ name }) => name)).not.toContain(ANONYMOUS);
+    expect(deletedVolumes(cluster)(volumeKey(ANONYMOUS))).toBe(false);
+    await cluster.put("volumeCopy", COPY, { ...copy, discard: true });
+    expect(deletedVolumes(cluster)(volumeKey(ANONYMOUS))).toBe(true);
+  });
+
+  it("are neither due at once nor overdue while a path is missing", async () => {
+    const cluster = await startShop();
+    await takeDown(cluster);
+    await cluster.put("backupSettings", "cluster", { ...SETTINGS, repository: "sftp:nas.test:/r" });
+    const later = NOW + 240 * HOUR;
+    const result = { attemptedAt: later, failures: 0 };
+    await cluster.put("backupResult", "cluster", { ...result, last: { at: later } });
+    await cluster.put("backupResult", PHOTOS, { ...result, missing: true, last: { at: NOW } });
+    expect(backupFindings(cluster, later)).toEqual([]);
+    expect(backupStatus(cluster).items.at(-1)).toMatchObject({
+      reason: expect.stringContaining("missing"),
+      lastBackupAt: NOW,
+      nextBackupAt: later + 12 * HOUR,
+    });
   });
 });
 

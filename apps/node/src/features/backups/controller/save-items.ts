@@ -133,6 +133,11 @@ class GroupSaver {
         tags: this.#request.tags,
         items,
         parents: Object.fromEntries(parents),
+        hadFiles: items.flatMap(({ key }) => {
+          const last = view.records.backupResult.get(key)?.value.last;
+          // A result that was taken from the repository has no size.
+          return last === undefined || last.bytes === 0 ? [] : key;
+        }),
       };
       // A machine of an earlier release makes its first pass within `save`, and so under the claim.
       const canDraft = view.machines.get(machine)?.value.capabilities?.includes(DATA_CAPABILITY);

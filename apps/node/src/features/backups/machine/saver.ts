@@ -1,4 +1,4 @@
-import { lstat, readdir, realpath } from "node:fs/promises";
+import { readdir, realpath } from "node:fs/promises";
 import { relative, resolve } from "node:path";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/unit-status.js";
@@ -14,6 +14,7 @@ import type { Restic } from "../restic/restic.js";
 import type { BackupTags, Tags } from "../restic/snapshots.js";
 import { type Saved, type SaveOptions, savePath, saveStream } from "../restic/transfer.js";
 import { DUMP_FILE, writeDump } from "./dump.js";
+import { isEmpty, isMissing, mountsTag } from "./host-paths.js";
 import { tracksWrites, whileInUse } from "./mapped-writes.js";
 
 /** The group of the btrfs snapshots that backups read. */
@@ -31,6 +32,8 @@ export interface SaveTask {
   readonly items: readonly Item[];
   /** The previous snapshots, by the items' keys. */
   readonly parents: Readonly<Record<string, string>>;
+  /** The keys of the items whose last backup was not empty. A manager of an earlier release sends none. */
+  readonly hadFiles?: readonly string[];
   /** The result of the first pass. A manager of an earlier release asks for none. */
   readonly drafts?: Drafts;
 }
@@ -46,7 +49,10 @@ export interface Drafts {
 /** The type of the event which tells the manager that the stopped writers serve again. */
 export const RESUMED = "resumed";
 
-/** The outcome for one item. `isDeleted` marks the error of a missing path that no unit mounts. */
+/**
+ * The outcome for one item. `isDeleted` marks the error of a path that no unit mounts, and whose files
+ * are gone. Its disk may only be unmounted.
+ */
 export type ItemOutcome = { readonly key: string; readonly isDeleted?: boolean } & (
   | (Saved & { readonly isRemote?: boolean })
   | { readonly error: string }
@@ -75,14 +81,24 @@ export class Saver {
 
   /** One item's failure does not keep the others from being saved. */
   async run(): Promise<ItemOutcome[]> {
-    for (const { key, type, name, users } of this.#task.items) {
-      if (type === "path" && users.length === 0 && (await isMissing(name)))
-        this.#outcomes.set(key, { key, error: "it does not exist", isDeleted: true });
+    const present: Item[] = [];
+    for (const item of this.#task.items) {
+      const { key } = item;
+      if (!(await this.#hasVanished(item))) present.push(item);
+      else this.#outcomes.set(key, { key, error: "it is missing or empty", isDeleted: true });
     }
-    for (const group of groupsOf(this.#task.items)) {
+    for (const group of groupsOf(present)) {
       await this.#attempt(group, () => this.#saveGroup(group));
     }
     return [...this.#outcomes.values()];
+  }
+
+  /** No container has emptied a path that no unit mounts. It may be the mount point of an absent disk. */
+  async #hasVanished(item: Item): Promise<boolean> {
+    const path = hostPathOf(item);
+    if (path === undefined || item.users.length > 0) return false;
+    if (item.type === "path" && (await isMissing(path))) return true;
+    return this.#task.hadFiles?.includes(item.key) === true && (await isEmpty(path));
   }
 
   /** Makes the first pass for the items whose writers will stop, so that the stop lasts only for the changes. */
@@ -253,8 +269,9 @@ export class Saver {
     options: Partial<SaveOptions> = {},
   ): Promise<void> {
     const source = snapshot ?? (await this.#sourceOf(item));
+    const mounts = hostPathOf(item) && (await mountsTag(source));
     const saved = await this.#savePath(item, source, {
-      tags: this.#tagsOf(item, method),
+      tags: { ...this.#tagsOf(item, method), ...(mounts && { mounts }) },
       ...options,
     });
     // The files may have been deleted or replaced while they were read.
@@ -332,11 +349,9 @@ export class Saver {
   }
 }
 
-function isMissing(path: string): Promise<boolean> {
-  return lstat(path).then(
-    () => false,
-    ({ code }: NodeJS.ErrnoException) => code === "ENOENT",
-  );
+/** Returns the machine's own path that has an item's files, unless it is a managed volume. */
+function hostPathOf({ type, name, path }: Item): string | undefined {
+  return type === "path" ? name : path;
 }
 
 function writerOf(items: readonly Item[]): UnitFilter {

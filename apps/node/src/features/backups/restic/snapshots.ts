@@ -26,6 +26,8 @@ export interface Tags {
   readonly format?: string;
   /** On a `draft` without data: the ID, or its beginning, of a snapshot that lacks files. */
   readonly rejects?: string;
+  /** For a path of a machine: the mount points that had its files, URL-encoded and separated by spaces. */
+  readonly mounts?: string;
   /** Present if the item is a single file. */
   readonly file?: string;
   /** The digest of an image; or, for the cluster's state, of all its images, separated by spaces. */
