@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
-import type { Stats } from "node:fs";
+import { createReadStream, type Stats } from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, posix, resolve } from "node:path";
 import { ImageError } from "../errors.js";
 import { type ByteString, fsPath, quote, toBytes } from "../system/bytes.js";
-import { IS_WINDOWS, withSlashes } from "../system/windows.js";
+import { IS_WINDOWS, permissionsOf, withSlashes } from "../system/windows.js";
 import type { TarHeader } from "./header.js";
 import { TarReader } from "./reader.js";
 
@@ -17,8 +17,19 @@ export interface UnpackPathOptions {
   /** Returns true for an entry whose local path is to be left as it is. */
   readonly keeps?: (
     path: string,
-    entry: { readonly size: number; readonly mtime: number },
+    entry: {
+      readonly size: number;
+      readonly mtime: number;
+      readonly mode: number;
+      readonly uid: number;
+      readonly gid: number;
+    },
   ) => boolean;
+  /**
+   * The archive is a later state of the destination. A file or link whose content is the same is not
+   * replaced, and only gets the owner and mode that differ. So does the destination itself.
+   */
+  readonly updates?: boolean;
 }
 
 const statIfExists = (path: ByteString): Promise<Stats | undefined> =>
@@ -46,7 +57,7 @@ function refuse(path: ByteString, reason: string): never {
 export async function unpackPath(
   archive: AsyncIterable<Buffer>,
   destination: string,
-  { owners = false, omit = [], keeps }: UnpackPathOptions = {},
+  { owners = false, omit = [], keeps, updates = false }: UnpackPathOptions = {},
 ): Promise<void> {
   const wantsDirectory = /\/\.?$/.test(withSlashes(destination));
   const given = wantsDirectory ? await fs.realpath(destination).catch(() => undefined) : undefined;
@@ -75,7 +86,8 @@ export async function unpackPath(
   try {
     for (let entry = await reader.next(); entry; entry = await reader.next()) {
       const to = place(entry.path);
-      if ((to === top && isInside) || omitted.some((one) => `${to}/`.startsWith(one))) continue;
+      if (omitted.some((one) => `${to}/`.startsWith(one))) continue;
+      if (to === top && isInside && !(updates && entry.type === "directory")) continue;
       if (to !== top && !directories.has(dirname(to))) refuse(to, "its parent is not a directory");
       const isKept = keeps?.(Buffer.from(to, "latin1").toString(), entry) === true;
       if (isKept && entry.type !== "directory") {
@@ -97,7 +109,8 @@ export async function unpackPath(
         await replace(to, (partial) => fs.link(fsPath(original), fsPath(partial)));
       } else if (entry.type === "file" || entry.type === "symlink") {
         const header = entry;
-        await replace(to, (partial) => create(partial, header, reader, owners));
+        if (updates && old) await update(to, old, header, reader, owners);
+        else await replace(to, (partial) => create(partial, header, reader, owners));
         files.add(to);
       }
     }
@@ -105,7 +118,73 @@ export async function unpackPath(
     await reader.close();
   }
   for (const [path, entry] of [...directories].reverse()) {
-    if (entry) await setAttributes(path, entry, owners);
+    if (entry === undefined) continue;
+    // Only its owner may set the attributes of a directory, even if they stay the same.
+    const old = updates ? await statIfExists(path) : undefined;
+    if (!old || differs(old, entry, owners)) await setAttributes(path, entry, owners);
+  }
+}
+
+function differs(old: Stats, { type, uid, gid, mode }: TarHeader, owners: boolean): boolean {
+  if (owners && (old.uid !== uid || old.gid !== gid)) return true;
+  return type !== "symlink" && permissionsOf(old.mode) !== mode;
+}
+
+/** Replaces a file or link if its content differs. Equal sizes and times do not rule that out. */
+async function update(
+  to: ByteString,
+  old: Stats,
+  entry: TarHeader,
+  reader: TarReader,
+  owners: boolean,
+): Promise<void> {
+  const isAlike =
+    entry.type === "symlink"
+      ? old.isSymbolicLink() && (await fs.readlink(fsPath(to), "latin1")) === entry.linkTarget
+      : old.isFile() && old.size === entry.size && Math.floor(old.mtimeMs / 1_000) === entry.mtime;
+  if (!isAlike) return replace(to, (partial) => create(partial, entry, reader, owners));
+  const difference = entry.type === "file" ? await firstDifference(to, reader) : undefined;
+  if (difference === undefined) {
+    return differs(old, entry, owners) ? setAttributes(to, entry, owners) : undefined;
+  }
+  await replace(to, async (partial) => {
+    const { offset, piece } = difference;
+    const file = await fs.open(fsPath(partial), "wx", 0o600);
+    try {
+      // The archive's earlier bytes have been read, but the old file has the same.
+      if (offset > 0) await fs.writeFile(file, createReadStream(fsPath(to), { end: offset - 1 }));
+      await file.writeFile(piece);
+      await writeRest(file, reader);
+    } finally {
+      await file.close();
+    }
+    await setAttributes(partial, entry, owners);
+  });
+}
+
+/** Reads an entry up to the first piece that a local file does not have at the same offset. */
+async function firstDifference(
+  path: ByteString,
+  reader: TarReader,
+): Promise<{ readonly offset: number; readonly piece: Buffer } | undefined> {
+  const file = await fs.open(fsPath(path), "r");
+  try {
+    let offset = 0;
+    for (let piece = await reader.read(); piece; piece = await reader.read()) {
+      const local = Buffer.allocUnsafe(piece.length);
+      const { bytesRead } = await file.read(local, 0, local.length, offset);
+      if (!piece.equals(local.subarray(0, bytesRead))) return { offset, piece };
+      offset += piece.length;
+    }
+    return undefined;
+  } finally {
+    await file.close();
+  }
+}
+
+async function writeRest(file: fs.FileHandle, reader: TarReader): Promise<void> {
+  for (let piece = await reader.read(); piece; piece = await reader.read()) {
+    await file.writeFile(piece);
   }
 }
 
@@ -132,9 +211,7 @@ async function create(
   else {
     const file = await fs.open(fsPath(path), "wx", 0o600);
     try {
-      for (let piece = await reader.read(); piece; piece = await reader.read()) {
-        await file.writeFile(piece);
-      }
+      await writeRest(file, reader);
     } finally {
       await file.close();
     }

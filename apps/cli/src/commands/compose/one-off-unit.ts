@@ -1,6 +1,6 @@
 import { type Mount, type Project, parsePort, type Service, splitCommand } from "@flotilla/compose";
 import type { Environment } from "../../global-options.js";
-import type { MountPlan } from "../images/run-mounts.js";
+import { copyMarks, type MountPlan } from "../images/run-mounts.js";
 import { assignments } from "../images/shared.js";
 import { oneOffDescription } from "./containers.js";
 
@@ -104,7 +104,7 @@ const OF_SERVICE = /^(Description|Type|Conflicts|Spread|Sticky|Project|Service)=
 export function oneOffUnit(
   content: string,
   { project, service }: { readonly project: string; readonly service: string },
-  { volumes, machine }: MountPlan,
+  { volumes, machine, copies }: MountPlan,
   { useAliases = false }: Overrides,
 ): string {
   const kept = content
@@ -116,6 +116,7 @@ export function oneOffUnit(
     // The daemon keeps the image's VOLUME paths of such a container in its writable layer.
     ...["[Container]", "Label=flotilla.one-off=yes"],
     ...volumes.map((volume) => `Volume=${volume.replaceAll("%", "%%")}`),
+    ...copyMarks({ copies }),
     // RemainAfterExit= keeps it on its machine, with its files, once it is done.
     ...["[Service]", "Type=oneshot", "RemainAfterExit=yes"],
     ...(machine === undefined ? [] : ["[X-Fleet]", `MachineID=${machine}`]),

@@ -1,4 +1,4 @@
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import {
   mkdtempSync,
   readdirSync,
@@ -15,7 +15,7 @@ import { Output } from "../../output/output.js";
 import { separatePassedOn } from "../../passed-on.js";
 import { createProgram } from "../../program.js";
 import { exec } from "../exec/index.js";
-import { exec as execInContainer } from "./exec.js";
+import { DETACHED, exec as execInContainer } from "./exec.js";
 import { inspect } from "./inspect.js";
 import { link } from "./link.js";
 import { containerInPlaceOf, containersIn, findContainer } from "./names.js";
@@ -154,6 +154,19 @@ it.each([
   ["/:/host", "host"],
 ])("takes the path of %s to be %s", (text, kind) => {
   expect(mountsOf({ volume: [text] })).toMatchObject([{ kind }]);
+});
+
+it.each(["type=bind,src=backup,dst=/backup", "type=bind,dst=/backup"])(
+  "does not take --mount %s for a volume",
+  (text) => expect(() => mountsOf({ mount: [text] })).toThrow("must be a path"),
+);
+
+it("fails exec --detach for a program that cannot run", () => {
+  const codeOf = (program: string) =>
+    spawnSync(DETACHED[0], [...DETACHED.slice(1), program]).status;
+  expect(["true", "/bin/sh", "absent", "/absent", "/etc/passwd"].map(codeOf)).toEqual([
+    0, 0, 127, 127, 127,
+  ]);
 });
 
 describe("the machine of run", () => {

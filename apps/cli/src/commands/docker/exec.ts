@@ -21,7 +21,13 @@ export interface ProcessOptions {
   readonly workdir?: string;
 }
 
-const DETACHED = ["sh", "-c", '"$@" </dev/null >/dev/null 2>&1 &', "sh"];
+/** Nothing reads the exit code of a background command, so a missing program must fail beforehand. */
+const DETACH_SCRIPT = `case $1 in */*) [ -f "$1" ] && [ -x "$1" ] ;; *) command -v "$1" >/dev/null ;; esac ||
+{ printf 'cannot run %s: it is not an executable file\\n' "$1" >&2; exit 127; }
+"$@" </dev/null >/dev/null 2>&1 &`;
+
+/** The words before a command that is to run in the background. */
+export const DETACHED: readonly string[] = ["sh", "-c", DETACH_SCRIPT, "sh"];
 
 /** `flotilla docker exec`. */
 export const exec: Verb<ProcessOptions> = async (invocation, [name = "", ...argv], options) => {

@@ -2,9 +2,10 @@ import { ClientError } from "@flotilla/client";
 import { expect, it, vi } from "vitest";
 import { contextOf } from "../../../test/context.js";
 import { wait } from "../compose/wait.js";
-import { restart, rm, stop } from "./lifecycle.js";
+import { restart, rm, start, stop } from "./lifecycle.js";
 import { logs } from "./logs.js";
 import { runDescription } from "./names.js";
+import { runUnit } from "./run-unit.js";
 
 const replica = (service: string, more = {}) => ({
   name: `shop-${service}@1.service`,
@@ -123,3 +124,19 @@ it("knows that a container has succeeded while its machine is down", async () =>
   await wait(invocation, ["web"], {});
   expect(printed).toEqual(['container "shop-web@1.service" exited with status code 0']);
 });
+
+it.each([start, restart])(
+  "refuses a second run whose writes nothing would copy back",
+  async (verb) => {
+    const description = runDescription("backup", false);
+    const unit = replica("backup", { description, compose: undefined, desired: "loaded" });
+    const plan = { volumes: [], copies: [{ source: "/out", target: "/out", readOnly: false }] };
+    const spec = { stem: "run-1", image: "app", command: [], options: {}, isAttached: true };
+    const content = await runUnit({ warn() {} }, { ...spec, variables: {}, networks: [], plan });
+    const put = vi.fn(async () => Promise.reject(new Error("it was started")));
+    const { invocation, printed } = cluster([unit], [], { unit: async () => ({ content }), put });
+    await expect(verb(invocation, ["backup"], {})).rejects.toThrow();
+    expect(put).not.toHaveBeenCalled();
+    expect(printed.join()).toContain("cannot start backup again: it has only copies");
+  },
+);

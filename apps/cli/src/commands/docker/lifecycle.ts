@@ -17,6 +17,7 @@ import {
 } from "../compose/unreachable.js";
 import { ClusterPoller } from "../compose/up/cluster-poller.js";
 import { removeAnonymousVolumes } from "../images/one-off.js";
+import { COPY_MARK } from "../images/run-mounts.js";
 import { type DockerContainer, findContainer, getContainer, listContainers } from "./names.js";
 import { forEach, muted, type Verb } from "./shared.js";
 
@@ -27,20 +28,20 @@ async function change(
   context: Context,
   names: readonly string[],
   action: (containers: Containers) => Promise<void>,
-  check?: (container: DockerContainer) => void,
+  check?: (container: DockerContainer) => void | Promise<void>,
 ): Promise<void> {
   const all = await listContainers(context.api);
   const isNamed = (one: DockerContainer): boolean =>
     names.some((name) => findContainer([one], name));
   const chosen = new Map<string, DockerContainer>();
-  const resolved = forEach(context, names, (name) => {
+  const resolved = forEach(context, names, async (name) => {
     const container = getContainer(all, name);
     // A global unit has one desired state for all machines.
     if (!all.filter(({ unit }) => unit === container.unit).every(isNamed)) {
       const hint = `name all containers of ${container.service}, or use flotilla compose`;
       throw new CliError(`cannot change ${name} alone: its service is global`, { hint });
     }
-    check?.(container);
+    await check?.(container);
     chosen.set(name, container);
   });
   await resolved.finally(async () => {
@@ -78,9 +79,23 @@ export async function launch(context: Context, containers: Containers): Promise<
   await startContainers(muted(context), services, idle);
 }
 
+/** Nothing would copy the writes of a second run back to the local paths. */
+async function refuseCopies({ api }: Context, one: DockerContainer): Promise<void> {
+  if (!one.isOneOff) return;
+  const { content } = await api.unit(one.unit.name);
+  if (!content.split("\n").includes(COPY_MARK)) return;
+  const message = `cannot start ${one.name} again: it has only copies of its local paths`;
+  throw new CliError(message, { hint: "remove it, and repeat the run command" });
+}
+
 /** `flotilla docker start`. */
 export const start: Verb = ({ context }, names) =>
-  change(context, names, (containers) => launch(context, containers));
+  change(
+    context,
+    names,
+    (containers) => launch(context, containers),
+    (one) => (hasProcess(one) ? undefined : refuseCopies(context, one)),
+  );
 
 /** `flotilla docker stop`. */
 export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }) =>
@@ -98,26 +113,37 @@ export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }
 
 /** `flotilla docker restart`. */
 export const restart: Verb<{ timeout?: string }> = ({ context }, names, { timeout }) =>
-  change(context, names, async (containers) => {
-    // This changes nothing, but fails before the stop if the caller may not start one again.
-    for (const { unit } of containers.filter(
-      (one) => one.unit.desired === "launched" && hasProcess(one),
-    )) {
-      await context.api.put(unit.name, { desired: "launched" });
-    }
-    const timeoutMs = timeoutOption(timeout);
-    const findMissed = await trackContainers(context.api, withoutReport(containers));
-    // Such a container would be stopped and not start again, so nothing is changed.
-    requireReached("restart", await findMissed());
-    const serving = containers.filter(isRunningService);
-    // These go first, because a stopped container may wait for one of them to be healthy.
-    await restartInPlace(context, serving, timeoutMs);
-    const others = containers.filter((one) => !serving.includes(one));
-    await stopContainers(muted(context), others, timeoutMs);
-    const ids = new Set(others.map(({ id }) => id));
-    const stopped = (await listContainers(context.api)).filter(({ id }) => ids.has(id));
-    await launch(context, stopped);
-  });
+  change(
+    context,
+    names,
+    (containers) => restartAll(context, containers, timeout),
+    (one) => refuseCopies(context, one),
+  );
+
+async function restartAll(
+  context: Context,
+  containers: Containers,
+  timeout: string | undefined,
+): Promise<void> {
+  // This changes nothing, but fails before the stop if the caller may not start one again.
+  for (const { unit } of containers.filter(
+    (one) => one.unit.desired === "launched" && hasProcess(one),
+  )) {
+    await context.api.put(unit.name, { desired: "launched" });
+  }
+  const timeoutMs = timeoutOption(timeout);
+  const findMissed = await trackContainers(context.api, withoutReport(containers));
+  // Such a container would be stopped and not start again, so nothing is changed.
+  requireReached("restart", await findMissed());
+  const serving = containers.filter(isRunningService);
+  // These go first, because a stopped container may wait for one of them to be healthy.
+  await restartInPlace(context, serving, timeoutMs);
+  const others = containers.filter((one) => !serving.includes(one));
+  await stopContainers(muted(context), others, timeoutMs);
+  const ids = new Set(others.map(({ id }) => id));
+  const stopped = (await listContainers(context.api)).filter(({ id }) => ids.has(id));
+  await launch(context, stopped);
+}
 
 function isRunningService(one: DockerContainer): boolean {
   const { isOneOff, unit, state } = one;

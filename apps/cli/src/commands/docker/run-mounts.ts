@@ -38,6 +38,11 @@ function shortForm(text: string): string {
   if (unknown !== undefined) throw new CliError(`--mount does not support ${unknown}`);
   const field = (key: RegExp) => fields.find((one) => key.test(one))?.replace(/^\w+=/, "");
   const [source, target] = [field(/^s/), field(/^(target|d)/)];
+  // In the short form, such a source would be the name of a volume.
+  if (fields.includes("type=bind") && /^[\w-][\w.-]*$|^$/.test(source ?? "")) {
+    const hint = "write src=/PATH or src=./PATH";
+    throw new CliError(`--mount: the source of a bind mount must be a path`, { hint });
+  }
   return [source, target, source && field(/^r/) && "ro"].filter(Boolean).join(":");
 }
 

@@ -6,7 +6,7 @@ import { Option } from "commander";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import type { MountPlan } from "../images/run-mounts.js";
+import { copyMarks, type MountPlan } from "../images/run-mounts.js";
 import type { ProcessOptions } from "./exec.js";
 import { runDescription } from "./names.js";
 import { SERVICE_KEYS } from "./verbs.js";
@@ -79,6 +79,7 @@ export async function runUnit({ warn }: Pick<Context, "warn">, spec: RunSpec): P
     // The image's VOLUME paths then stay in the writable layer, which is cheaper.
     ...(isAttached && options.rm ? ["Label=flotilla.one-off=yes"] : []),
     ...plan.volumes.map((volume) => `Volume=${volume.replaceAll("%", "%%")}`),
+    ...copyMarks(plan),
     ...(options.link ?? []).flatMap((link) => (link.includes(":") ? `NetworkLink=${link}` : [])),
     "[Service]",
     ...paths.filter((path) => !NEVER_CREATED.test(path)).map(createDirectory),

@@ -36,6 +36,14 @@ export interface MountPlan {
   readonly machine: string | undefined;
 }
 
+/** A comment in the unit file of a container whose writes only its `run` command copies back. */
+export const COPY_MARK = "# It writes to copies of local paths";
+
+/** Returns the lines that mark a container's unit file, if it needs the mark. */
+export function copyMarks({ copies }: Pick<MountPlan, "copies">): string[] {
+  return copies.some(({ readOnly }) => !readOnly) ? [COPY_MARK] : [];
+}
+
 const OPTION = /^(ro|rw|z|Z|cached|delegated|consistent)$/;
 
 /** Parses `[SOURCE:]TARGET[:OPTIONS]`. Paths in `directory` count as local. */
