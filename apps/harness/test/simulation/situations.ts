@@ -53,6 +53,28 @@ export const SITUATIONS: Record<string, Scenario> = {
       run("compose rollback"),
     ],
   ),
+  "start and restart meet an orphan, and a tool of an inactive profile": situation(
+    {
+      db: server({ data: "plain" }),
+      old: server({ shares: "db" }),
+      reset: job({ shares: "db", profile: "extra" }),
+    },
+    [
+      succeed("compose up reset"),
+      succeed("compose stop old"),
+      edit("old", { isRemoved: true }),
+      succeed("compose restart"),
+      succeed("compose stop old reset"),
+      succeed("compose start"),
+    ],
+  ),
+  "stop, kill and rm meet a service of an inactive profile": situation(
+    { web: server(), debug: server({ profile: "extra" }) },
+    ["stop", "kill", "rm -f -s"].flatMap((verb) => [
+      succeed("compose --profile extra up"),
+      succeed(`compose ${verb}`),
+    ]),
+  ),
   "a rollback with data is repeated while it runs": situation({ db: server({ data: "plain" }) }, [
     edit("db", { setting: 2 }),
     run("compose up --checkpoint"),

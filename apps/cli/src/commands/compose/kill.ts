@@ -2,10 +2,11 @@ import { parseSignal } from "@flotilla/units";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { containersOf, oneOffsOf, readTargets, type Targets } from "./containers.js";
+import { containersOf, oneOffsOf, type Targets } from "./containers.js";
 import { olderManagers } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
 import { ifAbsent } from "./ownership.js";
+import { readScope, warnOfOmitted } from "./scope.js";
 import { untilStopped } from "./stop-containers.js";
 import {
   type FindUnconfirmed,
@@ -19,7 +20,7 @@ import {
 /** `flotilla compose kill`. As in Docker, a container that gets SIGKILL is not restarted. */
 export async function kill(
   invocation: Invocation,
-  names: readonly string[],
+  given: readonly string[],
   options: { readonly signal: string },
 ): Promise<void> {
   const { context } = invocation;
@@ -27,7 +28,10 @@ export async function kill(
   if (signal === undefined) {
     throw new CliError(`--signal: "${options.signal}" is not a signal`, { exitCode: 2 });
   }
-  const targets = await readTargets(invocation, names);
+  const targets = await readScope(invocation, given);
+  const { names } = targets;
+  warnOfOmitted(invocation, targets);
+  if (targets.isEmpty) return context.warn("no container to kill");
   const replicas = containersOf(targets.services, targets.snapshot);
   const containers = [...replicas, ...oneOffsOf(targets, names)];
   const stops = signal === "SIGKILL";

@@ -1,9 +1,11 @@
-import { containersOf, readTargets } from "./containers.js";
+import type { Project } from "@flotilla/compose";
+import { containersOf } from "./containers.js";
 import { selectDeployed, timerOf } from "./deployed.js";
 import { deploy, deploymentsOn, olderManagers } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
 import { warnOfLocalEdits } from "./local-edits.js";
 import { loadComposeProject } from "./project.js";
+import { readScope } from "./scope.js";
 import { selection, timeoutOption } from "./stop.js";
 import { requireReached, trackContainers, withoutReport } from "./unreachable.js";
 
@@ -21,7 +23,8 @@ export async function restart(
 ): Promise<void> {
   const { context } = invocation;
   const timeoutMs = timeoutOption(options.timeout);
-  const { project, snapshot, services } = await readTargets(invocation, names);
+  const { project, snapshot, services, isEmpty } = await readScope(invocation, names);
+  if (isEmpty) return context.warn("no container to restart");
   const named = services.map(({ service }) => service);
   const wanted =
     options.deps && names.length > 0 ? await withFollowers(invocation, named) : new Set(named);
@@ -41,14 +44,22 @@ export async function restart(
   requireReached("restart", await findMissed());
 }
 
-/** Adds the services that depend on these with `restart: true`, which only the Compose file says. */
+/** Adds the active services that depend on these with `restart: true`, which only the Compose file says. */
 async function withFollowers(
   { command, environment }: Invocation,
   names: readonly string[],
 ): Promise<ReadonlySet<string>> {
-  const load = loadComposeProject(command, environment, { profiles: ["*"], quiet: true });
   // With -p there need not be a file.
-  const services = Object.entries((await load.catch(() => undefined))?.services ?? {});
+  const load = (options = {}): Promise<Project | undefined> =>
+    loadComposeProject(command, environment, { ...options, quiet: true }).catch(() => undefined);
+  const active = await load();
+  const all = (await load({ profiles: ["*"] }))?.services ?? {};
+  // Naming a service activates its profiles.
+  const activated = names.flatMap((name) => all[name]?.profiles ?? []);
+  const services = Object.entries(all).filter(
+    ([name, { profiles = [] }]) =>
+      !active?.disabledServices.includes(name) || profiles.some((one) => activated.includes(one)),
+  );
   const wanted = new Set(names);
   // The loop also visits the services that it adds.
   for (const name of wanted) {

@@ -3,10 +3,11 @@ import type { Context } from "../../context.js";
 import { printable } from "../../output/printable.js";
 import { muted } from "../docker/shared.js";
 import { confirm } from "./confirm.js";
-import { containersOf, oneOffsOf, readTargets } from "./containers.js";
+import { containersOf, oneOffsOf } from "./containers.js";
 import { follow } from "./deployment/follow.js";
 import { olderManagers, submitInTurn } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
+import { readScope } from "./scope.js";
 import { requestStop } from "./stop.js";
 import { trackContainers, warnOfUnconfirmed } from "./unreachable.js";
 
@@ -20,14 +21,15 @@ export interface RmOptions {
 /** `flotilla compose rm`. */
 export async function rm(
   invocation: Invocation,
-  names: readonly string[],
+  given: readonly string[],
   options: RmOptions,
 ): Promise<void> {
   const { context } = invocation;
   const { output, warn } = context;
-  if (options.stop) await requestStop(invocation, names, {});
-  const targets = await readTargets(invocation, names);
-  const { project, services, snapshot } = targets;
+  if (options.stop) await requestStop(invocation, given, {});
+  const targets = await readScope(invocation, given);
+  const { project, services, snapshot, names } = targets;
+  if (targets.isEmpty) return warn("No stopped containers");
   const { containers, run } = await planRemoval(context, project, {
     action: "rm",
     ...(names.length > 0 && { services: names }),

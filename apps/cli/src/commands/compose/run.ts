@@ -170,6 +170,6 @@ async function detach(
     await api.put(unit, { desired: "loaded" });
     throw error;
   }
-  if (rm) warn("warning: a detached container stays until flotilla compose rm or down");
+  if (rm) warn(`warning: a detached container stays until flotilla compose rm ${service} or down`);
   await output.write(`${unit}\n`);
 }

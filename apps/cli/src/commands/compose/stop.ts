@@ -1,9 +1,10 @@
 import type { LifecycleRequest } from "@flotilla/client";
 import { numberOption } from "../../number-option.js";
-import { containersOf, oneOffsOf, readTargets } from "./containers.js";
+import { containersOf, oneOffsOf } from "./containers.js";
 import { follow } from "./deployment/follow.js";
 import { deploymentsOn, olderManagers, submitInTurn } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
+import { readScope, warnOfOmitted } from "./scope.js";
 import { requireStopped, trackContainers, type Unconfirmed } from "./unreachable.js";
 
 /** Parses `--timeout` to milliseconds. */
@@ -29,14 +30,16 @@ export async function stop(
 /** Stops containers. Resolves to those that may still run on a machine that is down. */
 export async function requestStop(
   invocation: Invocation,
-  names: readonly string[],
+  given: readonly string[],
   { timeout }: StopOptions,
 ): Promise<Unconfirmed[]> {
   const { context } = invocation;
   const { api } = context;
   const timeoutMs = timeoutOption(timeout);
-  const targets = await readTargets(invocation, names);
-  const { project, services, snapshot } = targets;
+  const targets = await readScope(invocation, given);
+  const { project, services, snapshot, names } = targets;
+  warnOfOmitted(invocation, targets);
+  if (targets.isEmpty) return [];
   const oneOffs = oneOffsOf(targets, names);
   const containers = [...containersOf(services, snapshot), ...oneOffs];
   const findUnconfirmed = await trackContainers(api, containers);

@@ -3,6 +3,7 @@ import type { Container } from "../application.js";
 import type { Command } from "../command.js";
 import { isCopy } from "../scenario.js";
 import type { World } from "../world.js";
+import { watchSelection } from "./selection.js";
 
 const GRACE_MS = 20_000;
 
@@ -14,6 +15,8 @@ export function watchStarts(world: World): void {
   /** The services that have exited successfully in any project. A copy inherits such results. */
   const completed = new Set<string>();
   const started: Container[] = [];
+
+  watchSelection(world);
 
   applications.on("exit", ({ task, service }: Container) => {
     if (task.exitCode === 0) completed.add(service);
