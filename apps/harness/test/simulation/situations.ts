@@ -211,6 +211,17 @@ export const SITUATIONS: Record<string, Scenario> = {
       run("backup restore --project shop"),
     ],
   ),
+  "an anonymous volume gets no backups while its project is down": situation(
+    { db: server({ data: "plain" }), web: server({ data: "anonymous", shares: "db" }) },
+    [
+      run("backup configure /mnt/backups --password-file ../password --keep last=1"),
+      run("backup run"),
+      run("compose down"),
+      run("backup run"),
+      run("compose up"),
+      succeed("backup restore anon-shop-web-1-e6094274cf41"),
+    ],
+  ),
   "a backup begins during a migration": situation(
     {
       db: server({ data: "plain" }),
