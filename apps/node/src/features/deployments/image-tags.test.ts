@@ -92,15 +92,21 @@ describe("a project's image", () => {
     await world.pushImage(TAG, SECOND, "shop");
     await world.up([web()], { checkpoint: true });
     await world.pushImage(TAG, THIRD, "other");
-    for (const [project, more] of [
+    const ADDED = "localhost/added:latest";
+    await world.pushImage(ADDED, SECOND, "shop");
+    await world.pushImage(ADDED, THIRD, "other");
+    for (const [project, more, image = "localhost/base"] of [
       ["now", {}],
       ["old", { checkpointOf: 1 }],
+      ["added", { checkpointOf: 1 }, ADDED],
     ]) {
-      const services = [JSON.parse(JSON.stringify(web()).replaceAll("shop", project))];
+      const text = JSON.stringify(web()).replaceAll("shop", project);
+      const services = [JSON.parse(text.replace("localhost/base", image))];
       const request = { action: "up", services, copy: { from: "shop", ...more } };
       await world.deployer.submit(project, randomUUID(), { request, hold: true }, ADMIN);
     }
     expect(["now", "old"].map(world.running)).toEqual([SECOND, FIRST]);
+    expect(pinnedImages(world.files()["added-web@1.service"]).get(ADDED)).toBe(SECOND);
   });
 });
 

@@ -25,7 +25,7 @@ export async function tagScope(
   const revision = view.records.checkpoint.get(checkpoint.id)?.createRevision ?? 0;
   const inherited: TagScope["inherited"] = (tag) => {
     const digest = digests[tag];
-    return digest === undefined ? undefined : { digest, revision };
+    return digest === undefined ? ownValue(view, from, tag) : { digest, revision };
   };
   return { project, inherited };
 }

@@ -1,4 +1,4 @@
-import type { Client, CopyPlan, CopyRequest } from "@flotilla/client";
+import type { Client, CopyPlan, CopyRequest, ImageInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { parseUnitFile, podContainerFiles } from "@flotilla/units";
 import { CliError } from "../../../errors.js";
@@ -66,6 +66,26 @@ export async function comingVolumes(
   const request = { action: "up", services: [], ...(copy && { copy }) } as const;
   const plan = await api.deployments.plan(project, request);
   return plan.copy && Object.values(plan.copy.volumes);
+}
+
+/**
+ * Lists the images with the tags of a project, and those that it inherits as a copy of `source`. The
+ * cluster lacks the tags that a limited credential has pulled, and a new pull could get a newer image.
+ */
+export async function imagesOf(
+  api: Client,
+  project: string,
+  source: string | undefined,
+): Promise<ImageInfo[]> {
+  const own = await api.images.list({ project });
+  if (source === undefined) return own;
+  // The plan has the better message if there can be no such source.
+  const inherited = await api.images.list({ project: source }).catch(() => []);
+  const known = new Set(own.flatMap(({ tags }) => tags));
+  return own.map((image) => {
+    const { tags = [] } = inherited.find(({ digest }) => digest === image.digest) ?? {};
+    return { ...image, tags: [...image.tags, ...tags.filter((tag) => !known.has(tag))] };
+  });
 }
 
 /** Returns the services with the files that the cluster deploys for a copy. */

@@ -11,7 +11,7 @@ import type { Invocation } from "../invocation.js";
 import { loadComposeProject } from "../project.js";
 import { StoredFiles } from "../stored-files.js";
 import type { Snapshot } from "./cluster-poller.js";
-import { copyRequest } from "./copy.js";
+import { copyRequest, imagesOf } from "./copy.js";
 import type { UpOptions } from "./options.js";
 import { withPodMates } from "./pods.js";
 
@@ -57,7 +57,7 @@ export async function readProject(
     deploymentsOn(api, name),
     StoredFiles.open(api, name),
     api.machines(),
-    api.images.list({ project: name }),
+    imagesOf(api, name, options.from),
     api.units(),
     api.states(),
   ]);

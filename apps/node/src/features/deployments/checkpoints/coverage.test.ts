@@ -131,6 +131,28 @@ it("names the writable uploads that a checkpoint, a rollback and a copy leave ou
   expect(omitted.map(namesIn)).toEqual(Array(3).fill(["web:/app/db.json"]));
 });
 
+it("does not name the source's volume in the checkpoint of a copy", async () => {
+  const world = await startWorld();
+  await world.up(shop(1));
+  const services = [inCopy(service("web"))].map((one) => ({
+    ...one,
+    content: one.content.replace("Network=", "Volume=shop_db:/db\nNetwork="),
+  }));
+  const id = randomUUID();
+  const request = { action: "up", services, copy: { from: "shop" } };
+  await world.deployer.submit("try", id, { request }, ADMIN);
+  while (world.deployments.get("try", id).record.phase !== "done") await world.tick();
+  await world.writer.update("try", (known) => ({
+    record: { ...known, copy: { ...known.copy, state: "ready" } },
+  }));
+  const plan = await world.deployer.plan(
+    "try",
+    { action: "up", services, checkpoint: true },
+    ADMIN,
+  );
+  expect(namesIn(plan.checkpoint.omitted)).not.toContain("shop_db");
+});
+
 describe("a rollback with data", () => {
   it("leaves a service stopped that was stopped at the checkpoint too", async () => {
     const world = await startWorld();

@@ -33,9 +33,11 @@ export async function withData(
       program.plan.settled &&
       isSamePolicy(stored, given.checkpointPolicy ?? stored) &&
       !changesUpdateSettings(given, services, state);
+    // A copy's services mount other data than those that were submitted.
+    const deployed = request.action === "up" ? { ...given, services: request.services } : given;
     return withCheckpoint(
       { ...program, plan: { ...program.plan, settled } },
-      given,
+      deployed,
       state,
       options,
     );
