@@ -13,6 +13,7 @@ add "migrated to $VERSION.$SETTING"; fault=\${FAULT:-$IMAGE_FAULT}
 if [ "$fault" = crash ]; then pause 1; exit 1; fi
 if [ "$fault" = exit-137 ]; then pause 1; exit 137; fi
 if [ "$fault" = hang ]; then pause 9999999; fi
+while [ "$fault" = unready ]; do wget -qO/dev/null "$USES:8080" && add "row $(date +%s)"; pause 2; done
 for i in $(seq "$DURATION"); do
   pause 1; [ -z "$USES" ] || wget -qO/dev/null "$USES:8080" || exit 2
 done
@@ -110,9 +111,14 @@ export class Applications extends EventEmitter {
     if (fault === "crash") return await task.sleep(1_000).then(() => 1);
     if (fault === "exit-137") return await task.sleep(1_000).then(() => 137);
     if (fault === "hang") await new Promise(() => {});
+    const hasPeer = () => this.serving(project).some(({ service }) => service === USES);
+    while (fault === "unready") {
+      if (hasPeer() && !task.isFrozen) this.#add(container, "row");
+      await task.sleep(ROW_MS);
+    }
     for (let second = 0; second < Number(DURATION); second++) {
       await task.sleep(1_000);
-      if (USES && !this.serving(project).some(({ service }) => service === USES)) return 2;
+      if (USES && !hasPeer()) return 2;
     }
     if (role === "job") return 0;
     container.isServing = true;

@@ -42,6 +42,13 @@ export const SITUATIONS: Record<string, Scenario> = {
     { db: server({ data: "plain" }), web: server({ image: "pulled", autoUpdate: true }) },
     [{ type: "publish", service: "web", release: { version: 2, fault: "crash" } }, wait(65)],
   ),
+  "an automatic update stores requests, but never passes its health check": situation(
+    {
+      front: server(),
+      web: server({ image: "pulled", autoUpdate: true, data: "plain", uses: "front" }),
+    },
+    [{ type: "publish", service: "web", release: { version: 2, fault: "unready" } }, wait(90)],
+  ),
   "an automatic update is rolled back during its migration": situation(
     {
       migrate: job({ imageOf: "web", shares: "web", seconds: 15 }),

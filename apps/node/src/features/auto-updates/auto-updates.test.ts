@@ -305,6 +305,8 @@ describe("automatic updates", () => {
 describe("a failed automatic update", () => {
   const DATA = "HealthCmd=true\nVolume=shop_uploads:/uploads";
   const uploads = (world) => world.data()[1];
+  const apart = (one) => ({ ...one, content: one.content.replace("shop_default", "shop_back") });
+  const onHost = (one) => ({ ...one, content: one.content.replace("shop_default", "host") });
   /** The new version changes the data, and then fails. */
   async function failAfterMigration(world) {
     world.registry.digest = SECOND;
@@ -316,8 +318,13 @@ describe("a failed automatic update", () => {
   }
 
   it("restores the data if only the new version has run since the checkpoint", async () => {
-    const proxy = service("proxy", { needs: { web: "healthy" } });
-    const world = await startWatching([app("web", "hourly", { lines: DATA }), proxy]);
+    const world = await startWatching([
+      app("web", "hourly", { lines: DATA, needs: { migrate: "completed" } }),
+      app("migrate", undefined, { job: true }),
+      apart(service("monitor", { needs: { web: "healthy" } })),
+      service("idle"),
+    ]);
+    await world.deploy({ action: "stop", services: ["idle"] });
     const atCheckpoint = [];
     world.hooks.around = (name, work) => {
       if (name === "copy m1") atCheckpoint.push([...world.events]);
@@ -328,6 +335,26 @@ describe("a failed automatic update", () => {
     expect([uploads(world), world.digests()]).toEqual(["one", new Set([IMAGE])]);
     // The old container takes no write that the checkpoint lacks.
     expect(atCheckpoint[0]).toEqual(["stop web@1"]);
+  });
+
+  it("restores the data of a reachable service whose migration has failed", async () => {
+    const lines = `${DATA}\nPublishPort=80:80`;
+    const world = await startWatching([
+      app("web", "hourly", { lines, needs: { migrate: "completed" } }),
+      app("migrate", undefined, { job: true, lines: "Volume=shop_uploads:/uploads" }),
+    ]);
+    world.registry.digest = SECOND;
+    await world.nextHour(async () => {
+      const { content, hash } = world.view.units.get("shop-migrate@1.service").value;
+      const state = world.view.states.get("shop-migrate@1.service")?.get("m1")?.value;
+      if (!content.includes(SECOND) || state?.hash !== hash || state.health !== "starting") return;
+      world.write("migrated");
+      await world.put("state", "shop-migrate@1.service/m1", { ...state, active: "failed" });
+    });
+    expect([world.findings()[0].what, uploads(world)]).toEqual([
+      expect.stringContaining("its data were restored"),
+      "one",
+    ]);
   });
 
   it("restores a volume that a unit outside the project reads", async () => {
@@ -381,6 +408,14 @@ describe("a failed automatic update", () => {
   it.for([
     ["orders could write", [app("web", "hourly"), service("orders", { lines: DATA })], {}],
     ["web could write", [app("web", "hourly", { lines: DATA, replicas: 2 })], {}],
+    ["on a published port", [app("web", "hourly", { lines: `${DATA}\nPublishPort=80:80` })], {}],
+    ["on its machine's network", [onHost(app("web", "hourly", { lines: DATA }))], {}],
+    ["requests from proxy", [app("web", "hourly", { lines: DATA }), service("proxy")], {}],
+    [
+      "requests from api",
+      [app("web", "hourly", { lines: DATA }), app("api", "hourly", { needs: { web: "healthy" } })],
+      {},
+    ],
     [
       "shop_uploads, which no checkpoint holds",
       [app("web", "hourly", { lines: `${DATA}\nVolume=shop_db:/db` })],
@@ -391,6 +426,17 @@ describe("a failed automatic update", () => {
     const { what, hint } = await failAfterMigration(world);
     expect([what, uploads(world)]).toEqual([expect.stringContaining(why), "migrated"]);
     expect(hint).toMatch(/rollback 1 restores the code.*rollback --data 1 restores the data too/);
+  });
+
+  it("only alerts if a container of another project shares its network", async () => {
+    const world = await startWatching([app("web", "hourly", { lines: DATA })]);
+    const content = "[Container]\nImage=localhost/base\nNetwork=shop_default\n";
+    await world.put("unit", "client.service", { content, hash: "client" });
+    const { what } = await failAfterMigration(world);
+    expect([what, uploads(world)]).toEqual([
+      expect.stringContaining("requests from a container outside the project"),
+      "migrated",
+    ]);
   });
 
   it("only alerts if a one-off container has written meanwhile", async () => {
@@ -406,9 +452,8 @@ describe("a failed automatic update", () => {
   });
 
   it("restores only the code of a service that cannot reach the data", async () => {
-    const orders = service("orders", { lines: DATA });
-    const apart = { ...orders, content: orders.content.replace("shop_default", "shop_back") };
-    const world = await startWatching([app("web", "hourly"), apart]);
+    const orders = apart(service("orders", { lines: DATA }));
+    const world = await startWatching([app("web", "hourly"), orders]);
     expect((await failAfterMigration(world)).what).toContain("the previous version was restored");
     expect([uploads(world), world.digests()]).toEqual(["migrated", new Set([IMAGE])]);
     expect(world.events).not.toContain("stop orders@1");

@@ -2,7 +2,7 @@ import type { ContainerStatus } from "@flotilla/client";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { withContainers } from "../../state/pods.js";
 import { isWriter, type Place } from "../data/index.js";
-import { type ProjectData, type ProjectUnit, templateOf } from "../deployments/index.js";
+import { isJob, type ProjectData, type ProjectUnit, templateOf } from "../deployments/index.js";
 
 /** What the cluster may undo without asking, if an update fails before a new container is healthy. */
 export type Recourse =
@@ -25,14 +25,16 @@ const ENDED: readonly ContainerStatus[] = ["stopped", "exited", "completed", "fa
 
 /**
  * Decides how a failed update of these services can be undone without losing anyone's writes.
- * `sinceMs` is the start of the update, in milliseconds since the epoch.
+ * `sinceMs` is the start of the update, in milliseconds since the epoch. `started` names the services
+ * that the update has begun to change.
  */
 export function recourseOf(
   updated: readonly Updated[],
   data: ProjectData,
   sinceMs: number,
+  started: readonly string[] = [],
 ): Recourse {
-  const { units, kept, omitted } = data;
+  const { units, kept, omitted, outside } = data;
   const updateOf = ({ name, pod }: ProjectUnit): Updated | undefined =>
     updated.find(({ unit }) => unit === templateOf(pod ?? name));
   const containers = units.filter(({ role }) => role !== "template" && role !== "timer");
@@ -55,6 +57,14 @@ export function recourseOf(
   });
   if (other !== undefined) {
     return none(`it may have changed the data, and ${other.service} could write to that meanwhile`);
+  }
+  // The update's own jobs and writers pass on no request, unless they can be reached themselves.
+  const isOwn = (unit: ProjectUnit): boolean =>
+    !!updateOf(unit) && !isScheduled(unit) && (writers.includes(unit) || runsOnce(unit));
+  const clients = containers.filter((unit) => hasRun(unit, sinceMs) && !isOwn(unit));
+  for (const unit of writers.filter((one) => updateOf(one) && started.includes(one.service))) {
+    const origin = originOfRequests(unit, clients, outside);
+    if (origin !== undefined) return none(`${unit.service} may have stored requests ${origin}`);
   }
   const stopFirst = writers.flatMap((unit) => updateOf(unit)?.unit ?? []);
   return { type: "data", stopFirst: [...new Set(stopFirst)] };
@@ -87,13 +97,42 @@ function hasRun({ role, desired, finished, containers }: ProjectUnit, sinceMs: n
   return containers.some(({ status }) => !ENDED.includes(status));
 }
 
+function runsOnce({ model }: ProjectUnit): boolean {
+  return model !== undefined && isJob({ model });
+}
+
+/**
+ * Returns how requests can reach a container that has never been healthy. Only ingress waits for its
+ * health check, which may fail although the program works, as when the new image lacks curl.
+ */
+function originOfRequests(
+  unit: ProjectUnit,
+  clients: readonly ProjectUnit[],
+  outside: readonly UnitModel[],
+): string | undefined {
+  const own = attachmentOf(unit.model);
+  // A pod has the network of its containers.
+  if (own === undefined || unit.pod !== undefined || runsOnce(unit)) return undefined;
+  if (own.network === "host") return "on its machine's network";
+  if (own.publishedPorts.length > 0) return "on a published port";
+  const client = clients.find((one) => one.pod === undefined && canReach(one, unit));
+  if (client !== undefined) return `from ${client.service}`;
+  const isShared = outside.some((model) => shareNetwork(model, unit.model));
+  return isShared ? "from a container outside the project" : undefined;
+}
+
 /** A program can migrate a database without `depends_on`, so a common network is enough. */
 function canReach(from: ProjectUnit, to: ProjectUnit): boolean {
   const [own, other] = [from, to].map(({ model }) => model && attachmentOf(model));
   if (own === undefined || other === undefined) return true;
   if (own.network === "none" || other.network === "none") return false;
   if (own.network === "host" || other.network === "host") return true;
-  if (other.publishedPorts.length > 0) return true;
+  return other.publishedPorts.length > 0 || shareNetwork(from.model, to.model);
+}
+
+function shareNetwork(a: UnitModel | undefined, b: UnitModel | undefined): boolean {
+  const [own, other] = [attachmentOf(a), attachmentOf(b)];
+  if (own === undefined || other === undefined) return false;
   return own.networks.some(({ name }) => other.networks.some((one) => one.name === name));
 }
 

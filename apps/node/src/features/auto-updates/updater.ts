@@ -206,12 +206,12 @@ export class Updater {
   async #follow(record: AutoUpdateRecord, attempt: Attempt): Promise<void> {
     const { view, deployer, deploymentsOf } = this.#options;
     const deployments = deploymentsOf(this.#project);
-    const recourse = this.#recourse(attempt);
+    const { id } = attempt;
+    const update = deployments.find((one) => one.id === id);
+    const recourse = this.#recourse(attempt, update);
     const verdict = judge(attempt, deployments, recourse);
     if (verdict.type === "wait") return;
     if (verdict.type !== "restore") return this.#finish(record, attempt, verdict);
-    const { id } = attempt;
-    const update = deployments.find((one) => one.id === id);
     const revision = revisionBefore(attempt, update);
     const request = { action: "rollback", revision, data: verdict.data } as const;
     try {
@@ -259,8 +259,14 @@ export class Updater {
     log.info({ project, reference, digest, result: verdict.type }, "automatic update ended");
   }
 
-  #recourse({ recourse, updated = [], at = 0 }: Attempt): Recourse {
-    return weaker(recourse, recourseOf(updated, this.#options.dataOf(this.#project), at));
+  #recourse(
+    { recourse, updated = [], at = 0 }: Attempt,
+    update: DeploymentInfo | undefined,
+  ): Recourse {
+    const started = (update?.services ?? [])
+      .filter(({ state }) => state !== "skipped")
+      .map(({ service }) => service);
+    return weaker(recourse, recourseOf(updated, this.#options.dataOf(this.#project), at, started));
   }
 
   #caller({ isConfined }: Pick<Watch, "isConfined">): Caller {

@@ -33,6 +33,7 @@ import { reservationsOf } from "./staged-images.js";
 import { workingGroups } from "./working-groups.js";
 
 export { templateOf } from "./names.js";
+export { isJob } from "./plan/wanted.js";
 export type { ProjectUnit } from "./project-reader.js";
 export type { ServiceSettings } from "./service-settings.js";
 export { updateStopOf } from "./update-stop.js";

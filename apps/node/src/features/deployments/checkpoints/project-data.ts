@@ -1,6 +1,8 @@
+import type { UnitModel } from "@flotilla/units";
 import type { Place } from "../../data/index.js";
 import { listVolumes } from "../../volumes/index.js";
 import type { ProjectUnit } from "../project-reader.js";
+import { outsideModels } from "./plan/outside-writers.js";
 import { type PlanOptions, selectData } from "./plan/select-data.js";
 import { writableUploads } from "./plan/uploads.js";
 
@@ -11,6 +13,8 @@ export interface ProjectData {
   readonly kept: readonly Place[];
   /** The data that it would leave out. */
   readonly omitted: readonly Place[];
+  /** The cluster's other units. */
+  readonly outside: readonly UnitModel[];
 }
 
 /** Reads what a checkpoint of a project would hold under its stored policy. */
@@ -25,5 +29,6 @@ export function projectData(project: string, options: PlanOptions): ProjectData 
   });
   const units = options.reader.units(project);
   const uploads = units.flatMap(({ model }) => (model ? writableUploads(model, project) : []));
-  return { units, kept: parts, omitted: [...places, ...uploads] };
+  const outside = outsideModels(project, options);
+  return { units, kept: parts, omitted: [...places, ...uploads], outside };
 }
