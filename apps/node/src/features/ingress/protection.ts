@@ -1,5 +1,6 @@
 import { BlockList } from "node:net";
 import type { IngressOptions, IngressRule } from "@flotilla/units";
+import { wildcardOf } from "../../wildcard.js";
 
 /** Machines whose release knows the options of routes advertise this capability. */
 export const OPTIONS_CAPABILITY = "ingress-options";
@@ -83,7 +84,7 @@ export function covers(outer: IngressRule, inner: IngressRule): boolean {
 
 /** Tells whether `outer` is the host name `inner`, or a wildcard that matches it. */
 export function hostCovers(outer: string, inner: string): boolean {
-  return outer === inner || outer === inner.replace(/^[^.]+/, "*");
+  return outer === inner || outer === wildcardOf(inner);
 }
 
 /** Tells whether some request matches both host names. */

@@ -6,6 +6,7 @@ import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import { isThere, putOp, unchanged } from "../../state/registry.js";
 import type { UnitModels } from "../../state/unit-models.js";
+import { wildcardOf } from "../../wildcard.js";
 import { listVolumes } from "../volumes/index.js";
 import { hasLapsed } from "./grant-identity.js";
 import { coversHost } from "./grants.js";
@@ -127,7 +128,7 @@ export class Ownership {
 
   /** Tells whether others serve a host name through a wildcard, and the project's grant is wider. */
   #isBelowOthersWildcard(project: string, host: string): boolean {
-    const wildcard = host.replace(/^[^.]+/, "*").toLowerCase();
+    const wildcard = wildcardOf(host).toLowerCase();
     const granted = this.project(project)?.grants.hosts ?? [];
     if (granted.includes(ownedName("host", host)) || granted.includes(wildcard)) return false;
     const owner = this.ownerOf("host", wildcard);

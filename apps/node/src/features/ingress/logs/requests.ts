@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import type { IngressRequest } from "@flotilla/client";
+import { wildcardOf } from "../../../wildcard.js";
 import type { Route } from "../route-table.js";
 
 /** A line of Caddy's access log. */
@@ -53,7 +54,7 @@ export function routeFinder(
       String.fromCharCode(Number.parseInt(hex, 16)),
     );
     const cleaned = posix.normalize(`/${decoded}/`).toLowerCase();
-    return [host, host.replace(/^[^.]+/, "*")]
+    return [host, wildcardOf(host)]
       .flatMap((name) => byHost.get(name) ?? [])
       .find(({ rule }) => rule.path === "/" || cleaned.startsWith(`${rule.path.toLowerCase()}/`));
   };

@@ -1,6 +1,7 @@
 // A request's line in the log does not name its route, and the routes may have changed since. So the
 // name of each host's logger, which the line has, lists the projects that served that host.
 import { createHash } from "node:crypto";
+import { wildcardOf } from "../../../wildcard.js";
 import type { Route } from "../route-table.js";
 
 const LOGGER = /"logger":"http\.log\.access\.([\da-f-]+)"/;
@@ -32,8 +33,4 @@ export function isOfFormerProject(
   const present = (names.get(host) ?? names.get(wildcardOf(host)) ?? "").split("-");
   const earlier = LOGGER.exec(line)?.[1]?.split("-") ?? [];
   return earlier.some((id) => !present.includes(id));
-}
-
-function wildcardOf(host: string): string {
-  return host.replace(/^[^.]+/, "*");
 }
