@@ -138,6 +138,20 @@ export function protectionTests(started: () => Awaited<ReturnType<typeof startCa
     expect(identity((await get("a.test/open", { headers })).seen.headers)).toEqual([]);
   });
 
+  it("discards a client's identity on each route of a name that a wildcard serves in part", async () => {
+    const { serve, get, backend } = started();
+    const [first, second] = [
+      ["*.a.test", `x.a.test/admin ${AUTH}`],
+      [`*.b.test ${AUTH}`, "x.b.test/open", "own.b.test"],
+    ];
+    await serve([...first, ...second], { auth: [await backend(authService())] });
+    const headers = { "remote-user": "root" };
+    const user = async (address) => (await get(address, { headers })).seen.headers["remote-user"];
+    expect([await user("x.a.test"), await user("x.b.test/open")]).toEqual([undefined, undefined]);
+    // No route of these names asks the service.
+    expect([await user("y.a.test"), await user("own.b.test")]).toEqual(["root", "root"]);
+  });
+
   it("refuses everyone while the authentication service is down", async () => {
     const { serve, status, backend } = started();
     const headers = { cookie: "session=ann" };

@@ -71,6 +71,7 @@ export function caddyConfig(input: CaddyInput): CaddyConfig {
     client: clientAddress(settings, traits.knowsProxies),
     keepsStreams: traits.keepsStreams,
     guarded: rules.filter(isProtected),
+    wholeHosts: new Set(hostsOf(rules.filter(({ path }) => path === "/"))),
     logins: input.logins,
   };
   const select = (rule: IngressRule): object[] => routeHandlers(rule, context);

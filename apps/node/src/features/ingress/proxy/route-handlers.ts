@@ -1,4 +1,5 @@
 import type { IngressForwardAuth, IngressRule } from "@flotilla/units";
+import { hostCovers } from "../protection.js";
 import { routeName } from "../route-table.js";
 import { authFolder, routeFolder } from "./backend-files.js";
 import {
@@ -18,6 +19,8 @@ import { pathGuards } from "./path-guards.js";
 export interface RouteContext extends Forwarding {
   /** The rules of the protected routes. */
   readonly guarded: readonly IngressRule[];
+  /** The host names that have a route for `/`, and so leave no request to a wildcard. */
+  readonly wholeHosts: ReadonlySet<string>;
   /** By route name. A route with `basic-auth=` that has none is closed. */
   readonly logins: ReadonlyMap<string, Login>;
 }
@@ -83,14 +86,28 @@ function protection(rule: IngressRule, context: RouteContext): object[] {
     const closed = respond(503, "The users of this route are not available.\n");
     routes.push({ handle: login ? loginHandlers(login, host) : [closed] });
   }
-  // The host's other routes may lead to the same backend, which trusts these headers.
-  const trusted = context.guarded
-    .filter((other) => other.host === host)
-    .flatMap((other) => other.forwardAuth?.headers ?? [])
-    .filter((name) => !/^(authorization|cookie)$/i.test(name));
-  // CGI and WSGI servers read an underscore as a dash, and PHP also a dot.
-  if (trusted.length > 0) routes.push(removeHeaders([...trusted, "*_*", "*.*"]));
+  routes.push(...discardIdentity(host, context));
   return forwardAuth ? [...routes, ...askService(forwardAuth, context)] : routes;
+}
+
+/** A host name's other routes may lead to the same backend, which trusts the headers of `forward-auth`. */
+function discardIdentity(host: string, { guarded, wholeHosts }: RouteContext): object[] {
+  const servesPart = (wildcard: string, name: string): boolean =>
+    hostCovers(wildcard, name) && !wholeHosts.has(name);
+  const removal = (rules: readonly IngressRule[]): object[] => {
+    const trusted = rules
+      .flatMap(({ forwardAuth }) => forwardAuth?.headers ?? [])
+      .filter((name) => !/^(authorization|cookie)$/i.test(name));
+    // CGI and WSGI servers read an underscore as a dash, and PHP also a dot.
+    return trusted.length > 0 ? [removeHeaders([...trusted, "*_*", "*.*"])] : [];
+  };
+  const below = guarded.filter((other) => other.host !== host && servesPart(host, other.host));
+  return [
+    ...removal(guarded.filter((other) => other.host === host || servesPart(other.host, host))),
+    ...below.flatMap((other) =>
+      removal([other]).map((route) => ({ match: [{ host: [other.host] }], ...route })),
+    ),
+  ];
 }
 
 /** Follows Caddy's `forward_auth` directive. Any answer but 2xx goes to the client. */
