@@ -5,10 +5,12 @@ import { generate } from "./generate.js";
 import { isKnown } from "./known-failures.js";
 import { hintsOf } from "./promises/hints.js";
 import { PROMISES } from "./promises/wording.js";
+import { ROUTE_SITUATIONS } from "./route-situations.js";
 import { shrink } from "./shrink.js";
-import { SITUATIONS } from "./situations.js";
+import { SITUATIONS as OTHER_SITUATIONS } from "./situations.js";
 import { LIMIT, simulate } from "./spawn.js";
 
+const SITUATIONS = { ...OTHER_SITUATIONS, ...ROUTE_SITUATIONS };
 const SEEDS = [1, 2, 3, 4, 5, 6];
 const STEPS = 30;
 const unknown = ({ failures }) => failures.filter(({ kind }) => !isKnown(kind));

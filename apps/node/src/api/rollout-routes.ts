@@ -9,9 +9,15 @@ import { checkPodChange } from "../state/pods.js";
 import type { RolloutRecord } from "../state/records.js";
 import type { Registry } from "../state/registry.js";
 import { newRollback } from "../state/rollback.js";
+import { filesAfter, filesBefore } from "../state/rollout-files.js";
 import { revisionsOf } from "../state/rollout-history.js";
 import { surgeOf } from "../state/surge.js";
-import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
+import {
+  fenceFor,
+  type NamedFile,
+  resolveUnit,
+  type UnitResolver,
+} from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { flagOption } from "./query.js";
@@ -48,18 +54,6 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     const rollout = rolloutInfo(name, find(name, options), options);
     return warnings.length === 0 ? rollout : { ...rollout, warnings };
   };
-  const turn = (
-    verb: "promote" | "revert",
-    change: (known: RolloutRecord, name: string) => Partial<RolloutRecord>,
-  ): void => {
-    router.on(`POST /flotilla/v1/rollouts/:name/${verb}`, async (call) => {
-      const { name } = unitName(call.parameters);
-      const warnings = verb === "revert" ? await checkRollback(call, options) : [];
-      const known = find(name, options);
-      await options.registry.putRollout(name, { ...known, ...change(known, name) });
-      sendJson(call.response, 200, infoWith(name, warnings));
-    });
-  };
   router.on("GET /flotilla/v1/rollouts/:name", answer);
   router.on("GET /flotilla/v1/rollouts/:name/history", ({ response, parameters }) => {
     const { name } = unitName(parameters);
@@ -72,7 +66,10 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
     const warnings = await begin(call, options);
     sendJson(call.response, 200, infoWith(unitName(call.parameters).name, warnings));
   });
-  turn("promote", ({ phase, strategy }) => {
+  router.on("POST /flotilla/v1/rollouts/:name/promote", async ({ response, parameters }) => {
+    const { name } = unitName(parameters);
+    const known = find(name, options);
+    const { phase } = known;
     if (phase !== "paused") {
       throw new NodeError("unit-differs", `the rollout is ${phase}, not paused`, {
         hint:
@@ -80,43 +77,60 @@ export function rolloutRoutes(router: Router, options: RolloutRoutesOptions): vo
           "deploy --canary",
       });
     }
-    return { phase: "running", strategy: { ...strategy, canaries: 0 }, reason: "promoted" };
+    const strategy = { ...known.strategy, canaries: 0 };
+    const promoted = { ...known, phase: "running" as const, strategy, reason: "promoted" };
+    await options.registry.putRollout(name, promoted);
+    sendJson(response, 200, infoWith(name, []));
   });
-  turn("revert", (known, name) => newRollback(name, known, options.view));
+  router.on("POST /flotilla/v1/rollouts/:name/revert", async (call) => {
+    const warnings = await revert(call, options);
+    sendJson(call.response, 200, infoWith(unitName(call.parameters).name, warnings));
+  });
+}
+
+/** Starts a rollback, and returns the warnings about the files that it restores. */
+async function revert(call: Call, options: RolloutRoutesOptions): Promise<string[]> {
+  const { view, registry, resolvers = [] } = options;
+  const { name } = unitName(call.parameters);
+  const keepsProtection = flagOption(call.query, "keepProtection", true);
+  const warnings = await checkRollback(name, options);
+  const known = find(name, options);
+  const rollback = { ...known, ...newRollback(name, known, view) };
+  const files = filesBefore(rollback).filter((file) => view.units.has(file.name));
+  if (keepsProtection) refuseChangedProtection(name, files, resolvers);
+  const fencing = fenceFor(resolvers, files, { project: call.caller.project });
+  await registry.putRollout(name, rollback, fencing);
+  return warnings;
 }
 
 /**
- * Returns the warnings about the files that a rollback restores. Throws for a lost protection, and
- * for an untrusted image or a revoked resource, which must not stop the running version.
+ * Returns the warnings about the files that a rollback restores. Throws for an untrusted image or a
+ * revoked resource, which must not stop the running version.
  */
-async function checkRollback(call: Call, options: RolloutRoutesOptions): Promise<string[]> {
-  const { name } = unitName(call.parameters);
-  const keepsProtection = flagOption(call.query, "keepProtection", true);
+async function checkRollback(name: string, options: RolloutRoutesOptions): Promise<string[]> {
   const warnings = new Set<string>();
   const warn = (line: string): void => void warnings.add(line);
   const { view, resolvers = [] } = options;
   const { before, contents } = newRollback(name, find(name, options), view);
   for (const hash of new Set(Object.values(before))) {
-    const content = contents[hash] ?? "";
-    await resolveUnit(resolvers, name, content, warn).catch((error: Error) => {
+    await resolveUnit(resolvers, name, contents[hash] ?? "", warn).catch((error: Error) => {
       if (NodeError.is(error) && error.code === "not-allowed") throw error;
       if (error.cause instanceof JobError && error.cause.code === "untrusted") throw error;
     });
-    if (keepsProtection) refuseLostProtection(name, content, resolvers);
   }
   return [...warnings];
 }
 
-function refuseLostProtection(
+function refuseChangedProtection(
   name: string,
-  content: string,
+  files: readonly NamedFile[],
   resolvers: readonly UnitResolver[],
 ): void {
-  const lost = resolvers.flatMap((resolver) => resolver.lostProtection?.(name, content) ?? []);
-  if (lost.length === 0) return;
+  const changes = resolvers.flatMap((resolver) => resolver.changedProtection?.(files) ?? []);
+  if (changes.length === 0) return;
   throw new NodeError("unit-differs", `cannot roll back ${name} with its present protection`, {
-    diagnostics: lost,
-    hint: `nothing was changed; flotilla rollback with --revert-protection restores the earlier protection too`,
+    diagnostics: changes,
+    hint: "nothing was changed; add --revert-protection to restore the earlier protection too",
   });
 }
 
@@ -139,8 +153,11 @@ async function begin(call: Call, options: RolloutRoutesOptions): Promise<string[
   const warn = (line: string): void => void warnings.add(line);
   const { project } = call.caller;
   const content = await resolveUnit(resolvers, name.name, source, warn, { project });
-  if (flagOption(call.query, "keepProtection")) refuseLostProtection(name.name, content, resolvers);
-  await registry.putRollout(name.name, newRollout(name, content, strategy, view));
+  const rollout = newRollout(name, content, strategy, view);
+  const files = filesAfter(name.name, rollout);
+  if (flagOption(call.query, "keepProtection"))
+    refuseChangedProtection(name.name, files, resolvers);
+  await registry.putRollout(name.name, rollout, fenceFor(resolvers, files, { project }));
   return [...warnings];
 }
 

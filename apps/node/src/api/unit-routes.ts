@@ -23,7 +23,7 @@ import { dataLossWarning, standbyWarnings, stickyHint } from "../state/local-dat
 import { type Registry, unknownUnit } from "../state/registry.js";
 import { staysPut, whyItStays } from "../state/ties.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
-import { resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
+import { fenceFor, resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
 import { checked } from "./checked.js";
 import { awaitedBy, explainState } from "./explain-state.js";
 import { sendJson } from "./http-errors.js";
@@ -102,7 +102,7 @@ async function putUnit(
   call: CallOf<"PUT /flotilla/v1/units/:name">,
   options: UnitRoutesOptions,
 ): Promise<void> {
-  const { registry, reader, view, extensions = [] } = options;
+  const { registry, reader, view, resolvers = [], extensions = [] } = options;
   const name = unitName(call.parameters);
   const body = checked(PutUnitSchema, await readJson(call.request));
   const { desired, replace } = body;
@@ -118,10 +118,9 @@ async function putUnit(
     warnings.push(...checkUnit(name, content));
     const warn = (line: string): void => void warnings.push(line);
     const { project } = call.caller;
-    const pinned = await resolveUnit(options.resolvers ?? [], name.name, content, warn, {
-      project,
-    });
-    ({ created } = await registry.putUnit(name.name, pinned, desired, { replace }));
+    const pinned = await resolveUnit(resolvers, name.name, content, warn, { project });
+    const fencing = fenceFor(resolvers, [{ name: name.name, content: pinned }], { project });
+    ({ created } = await registry.putUnit(name.name, pinned, desired, { replace, fencing }));
   }
   for (const one of extensions) await one.afterWrite?.(name.name);
   const unit = reader.info(name.name);

@@ -13,13 +13,12 @@
  * decision on another manager could cross it.
  */
 
-import type { Compare, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../errors.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { RegistryKeys } from "./keys.js";
 import { type Operation, OVERLAP } from "./overlap.js";
 import { encodeRecord } from "./records.js";
-import { putOp } from "./registry.js";
+import { type Fence, putOp } from "./registry.js";
 import { retainedClaims } from "./retained.js";
 
 /** The kinds of resources. */
@@ -140,13 +139,14 @@ function interrupterOf(view: ClusterView, running: Intent): OperationClaim | und
 
 /**
  * Returns the condition and the write that order the decisions about claims. Of two transactions that
- * include them and that were decided from the same view, only the first succeeds.
+ * include them and that were decided from the same view, only the first succeeds. Decisions about routes
+ * have an order of their own.
  */
-export function claimFence(context: { readonly view: ClusterView; readonly keys: RegistryKeys }): {
-  readonly compare: Compare;
-  readonly write: RequestOp;
-} {
-  const key = context.keys.of("claimFence", "cluster");
+export function claimFence(
+  context: { readonly view: ClusterView; readonly keys: RegistryKeys },
+  order: "cluster" | "routes" = "cluster",
+): Fence {
+  const key = context.keys.of("claimFence", order);
   const revision = context.view.revision + 1;
   return {
     compare: { key: Buffer.from(key), target: "mod", result: "less", revision },

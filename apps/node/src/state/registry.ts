@@ -19,6 +19,18 @@ import { refuseUnreadable, unreadableOfMachine, unreadableOfUnit } from "./unrea
 /** Attempts for a unit change that may conflict with concurrent ones. */
 const ATTEMPTS = 5;
 
+/** Attempts for a write with a {@link Fence}. Each one that fails has lost to another that succeeded. */
+export const FENCED_ATTEMPTS = 100;
+
+/** A condition and a write. Of the transactions that have them and share a view, only one succeeds. */
+export interface Fence {
+  readonly compare: Compare;
+  readonly write: RequestOp;
+}
+
+/** Decides from the view before each attempt of a write, and throws NodeError to refuse it. */
+export type Fencing = () => Fence | undefined;
+
 /** fleet's identity of a unit file: SHA-1 over its bytes, hex. */
 export function unitHash(content: string): string {
   return createHash("sha1").update(content, "utf8").digest("hex");
@@ -101,11 +113,11 @@ export class Registry {
     name: string,
     content: string,
     desired: Desired,
-    options: { readonly replace: boolean },
+    options: { readonly replace: boolean; readonly fencing?: Fencing },
   ): Promise<{ readonly created: boolean }> {
     const hash = unitHash(content);
     let created = false;
-    await this.#change(name, desired, (known) => {
+    await this.#change(name, desired, options.fencing, (known) => {
       if (known !== undefined && known.value.hash !== hash && !options.replace) {
         throw new NodeError(
           "unit-differs",
@@ -125,7 +137,7 @@ export class Registry {
   }
 
   async setDesired(name: string, desired: Desired): Promise<void> {
-    await this.#change(name, desired, (known) => {
+    await this.#change(name, desired, undefined, (known) => {
       if (known === undefined) throw unknownUnit(name);
       return [];
     });
@@ -139,21 +151,29 @@ export class Registry {
   async #change(
     name: string,
     desired: Desired,
+    fencing: Fencing | undefined,
     also: (known: ReturnType<ClusterView["units"]["get"]>) => RequestOp[],
   ): Promise<void> {
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    for (let attempt = 1; ; attempt++) {
       refuseUnreadable(unreadableOfUnit(this.#view, name));
       const known = this.#view.units.get(name);
       const wanted = this.#view.desired.get(name);
+      const writes = [
+        ...also(known),
+        desireOp({ keys: this.#keys, view: this.#view }, name, desired),
+      ];
+      const fence = fencing?.();
       const result = await this.#store.txn({
         compare: [
           unchanged(this.#keys.unit(name), known?.modRevision ?? 0),
           unchanged(this.#keys.desired(name), wanted?.modRevision ?? 0),
+          ...(fence ? [fence.compare] : []),
         ],
-        success: [...also(known), desireOp({ keys: this.#keys, view: this.#view }, name, desired)],
+        success: [...writes, ...(fence ? [fence.write] : [])],
       });
       await this.#view.reaches(result.revision);
       if (result.succeeded) return;
+      if (attempt >= (fence ? FENCED_ATTEMPTS : ATTEMPTS)) break;
     }
     throw new NodeError("unit-differs", `unit ${name} is being changed by another client`, {
       hint: "check its state and try again",
@@ -209,20 +229,24 @@ export class Registry {
   /**
    * Replaces the rollout record that the view has. Throws `unit-differs` if it has changed since.
    */
-  async putRollout(name: string, rollout: RolloutRecord): Promise<void> {
+  async putRollout(name: string, rollout: RolloutRecord, fencing?: Fencing): Promise<void> {
     refuseUnreadable(unreadableOfUnit(this.#view, name));
     const key = this.#keys.rollout(name);
-    const known = this.#view.rollouts.get(name)?.modRevision ?? 0;
-    const result = await this.#store.txn({
-      compare: [unchanged(key, known)],
-      success: [putOp(key, encodeRecord("rollout", rollout))],
-    });
-    await this.#view.reaches(result.revision);
-    if (!result.succeeded) {
-      throw new NodeError("unit-differs", `the rollout of ${name} was changed concurrently`, {
-        hint: "check its state and try again",
+    const current = (): number => this.#view.rollouts.get(name)?.modRevision ?? 0;
+    const known = current();
+    for (let attempt = 1; ; attempt++) {
+      const fence = fencing?.();
+      const result = await this.#store.txn({
+        compare: [unchanged(key, known), ...(fence ? [fence.compare] : [])],
+        success: [putOp(key, encodeRecord("rollout", rollout)), ...(fence ? [fence.write] : [])],
       });
+      await this.#view.reaches(result.revision);
+      if (result.succeeded) return;
+      if (fence === undefined || current() !== known || attempt === FENCED_ATTEMPTS) break;
     }
+    throw new NodeError("unit-differs", `the rollout of ${name} was changed concurrently`, {
+      hint: "check its state and try again",
+    });
   }
 
   /** Writes a token, and deletes as many of the `instead` tokens as fit into the transaction. */

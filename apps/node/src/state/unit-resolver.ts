@@ -1,6 +1,7 @@
 import { type Pins, type RevokedUse, splitPins, withPins } from "@flotilla/client";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../errors.js";
+import type { Fence, Fencing } from "./registry.js";
 import { parseUnit } from "./unit-models.js";
 
 /** The facts about a caller that resolvers need. */
@@ -13,6 +14,12 @@ export interface Submitter {
   readonly copyOf?: string | undefined;
   /** Returns the digest that the deployment was planned with for an image reference. */
   readonly digestOf?: ((reference: string) => string | undefined) | undefined;
+}
+
+/** A unit or template, and a file for it. */
+export interface NamedFile {
+  readonly name: string;
+  readonly content: string;
 }
 
 /** Checks a limited caller's file. `resolve` pins it, and the result is the file to store. */
@@ -40,8 +47,10 @@ export interface UnitResolver {
   readonly admit?: UnitAdmission;
   /** Changes a file before it is checked. A deployment has done so already, to plan with the result. */
   readonly rewrite?: (name: string, content: string, submitter: Submitter) => string;
-  /** Describes each protection that would end if the unit had this file. */
-  readonly lostProtection?: (name: string, content: string) => string[];
+  /** Describes each protection that would end or be replaced if units had these files. */
+  readonly changedProtection?: (files: readonly NamedFile[]) => string[];
+  /** One resolver has it. See {@link fenceFor}. */
+  readonly fence?: (files: readonly NamedFile[], submitter: Submitter) => Fence | undefined;
   /** The one with `admit` has it. See {@link revokedIn}. */
   readonly revokedIn?: (name: string, content: string) => Pick<RevokedUse, "kind" | "name">[];
 }
@@ -53,6 +62,15 @@ export function revokedIn(
   content: string,
 ): Pick<RevokedUse, "kind" | "name">[] {
   return resolvers.flatMap((resolver) => resolver.revokedIn?.(name, content) ?? []);
+}
+
+/** Returns the check that keeps the write of these files from taking what another unit has or is about to get. */
+export function fenceFor(
+  resolvers: readonly UnitResolver[],
+  files: readonly NamedFile[],
+  submitter: Submitter = {},
+): Fencing {
+  return () => resolvers.find(({ fence }) => fence)?.fence?.(files, submitter);
 }
 
 /** Returns the unit file with the pins of all resolvers. A file that does not parse is returned unchanged. */

@@ -3,7 +3,7 @@ import { splitPins } from "@flotilla/client";
 import * as v from "valibot";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { type Registry, unitHash } from "../../state/registry.js";
-import { resolveUnit, type UnitResolver } from "../../state/unit-resolver.js";
+import { fenceFor, resolveUnit, type UnitResolver } from "../../state/unit-resolver.js";
 import type { Access } from "../auth/authenticator.js";
 import { visibleContent } from "../auth/credentials.js";
 import { describeError } from "../http-errors.js";
@@ -258,7 +258,8 @@ class FleetCall {
     if (isNew) {
       checkUnit(unit, content);
       const pinned = await resolveUnit(resolvers, item, content);
-      await registry.putUnit(item, pinned, desired, { replace: true });
+      const fencing = fenceFor(resolvers, [{ name: item, content: pinned }]);
+      await registry.putUnit(item, pinned, desired, { replace: true, fencing });
     } else await registry.setDesired(item, desired);
     this.#send(isNew ? 201 : 204);
   }

@@ -109,7 +109,10 @@ export class Deployer {
     // A rollback that is refused must leave the running deployment alone.
     if (request.action === "rollback") {
       const planned = await check();
-      if (cancels !== undefined) await admit({ ...planned, id }, this.#options);
+      if (cancels !== undefined) {
+        await admit({ ...planned, id }, this.#options);
+        this.#routes.checkReservation(planned);
+      }
     }
     const stored = await this.#reserve(project, id, request.action, caller, { after, cancels });
     refuseEnded(stored);
@@ -279,9 +282,8 @@ export class Deployer {
     const { project, id } = stored;
     const { request, caller } = candidate;
     const before = existingResources(this.#options.view);
-    const checkedAt = this.#options.view.revision;
     const { program: admitted, warnings } = await admit(candidate, this.#options);
-    await this.#routes.reserve(stored, candidate, checkedAt);
+    await this.#routes.reserve(stored, candidate);
     const existing = new Set([...before, ...existingResources(this.#options.view)]);
     const images = tagsToSet(candidate, admitted, this.#options.view, stagedDigests(stored.record));
     const committing = withTagsInCommit(admitted, images);

@@ -2,7 +2,14 @@ import { isActiveDeployment } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, noneUnder, putOp, unchanged } from "../../state/registry.js";
+import {
+  deleteOp,
+  FENCED_ATTEMPTS,
+  type Fencing,
+  noneUnder,
+  putOp,
+  unchanged,
+} from "../../state/registry.js";
 import type { FeatureContext } from "../feature.js";
 import type { Program } from "./program.js";
 import { DeploymentQueue } from "./queue.js";
@@ -139,15 +146,17 @@ export class DeploymentLog {
     project: string,
     id: string,
     change: (known: DeploymentRecord) => DeploymentRecord | undefined,
+    fencing?: Fencing,
   ): Promise<StoredDeployment> {
     const { store, view } = this.#options;
-    for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
+    for (let attempt = 0; attempt < (fencing ? FENCED_ATTEMPTS : ATTEMPTS); attempt++) {
       const known = this.get(project, id);
       const record = change(known.record);
       if (record === undefined) return known;
+      const fence = fencing?.();
       const { succeeded, revision } = await store.txn({
-        compare: [unchanged(known.key, known.modRevision)],
-        success: [this.putOp(known.key, record)],
+        compare: [unchanged(known.key, known.modRevision), ...(fence ? [fence.compare] : [])],
+        success: [this.putOp(known.key, record), ...(fence ? [fence.write] : [])],
       });
       await view.reaches(revision);
       if (succeeded) return { ...known, record, modRevision: revision };

@@ -4,7 +4,7 @@ import { containerStoreFeature } from "../container-store/index.js";
 import { type Data, dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
-import { ingressFeature } from "../ingress/index.js";
+import { type Ingress, ingressFeature } from "../ingress/index.js";
 import { podsFeature } from "../pods/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import { restartsFeature } from "../restarts/index.js";
@@ -25,6 +25,7 @@ import { DeploymentLog } from "./deployment-log.js";
 import { deploymentLeftovers } from "./leftovers.js";
 import { describeDeployment } from "./progress.js";
 import { ProjectReader } from "./project-reader.js";
+import { reservedRoutes } from "./protection/reserve-routes.js";
 import { holdController } from "./protection/route-guard.js";
 import { QUEUE_CAPABILITY, QUEUE_KINDS } from "./queue.js";
 import { DEPLOYMENT_KINDS, DEPLOYMENTS_CAPABILITY } from "./records.js";
@@ -50,6 +51,7 @@ export interface Deployments extends Feature {
 interface Needs extends Readonly<Record<string, Feature>> {
   readonly data: Data;
   readonly images: Images;
+  readonly ingress: Ingress;
   readonly projects: Projects;
   readonly secrets: Secrets;
   readonly volumes: Volumes;
@@ -105,6 +107,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
   const deployer: Deployments["deployer"] = (resolvers) =>
     new Deployer({ ...parts, resolvers, digestOf: needs.images.digestOf });
   needs.images.reservations.push(reservationsOf(parts.deployments, context.view));
+  needs.ingress.reservations.push(() => reservedRoutes(context.view));
   leftovers.push(copyGrants(parts));
   leftovers.push(lastFilesLeftovers({ ...parts, vault: needs.secrets.vault }));
   leftovers.push(deploymentLeftovers(context, parts.deployments));

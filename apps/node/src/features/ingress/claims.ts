@@ -1,7 +1,9 @@
 import { splitPins } from "@flotilla/client";
 import { type IngressRule, parseUnitFile, parseUnitName, readIngressRule } from "@flotilla/units";
 import { COPY_PIN } from "../../state/copy-pin.js";
+import { withContainers } from "../../state/pods.js";
 import { type ParsedUnit, parseUnit } from "../../state/unit-models.js";
+import type { NamedFile } from "../../state/unit-resolver.js";
 
 /** One `Ingress=` line of one unit or template. */
 export interface Claim {
@@ -56,6 +58,21 @@ export function claimsIn(name: string, content: string, parsed?: ParsedUnit): Cl
     claimsIn(one.model.name.name, one.content).map((claim) => ({ ...claim, copyOf })),
   );
   return [...claimsOf(name, model.flotilla.ingress ?? [], { compose, copyOf }), ...inPod];
+}
+
+/** Returns the units that some files define, including the containers of pods. */
+export function unitsOf(files: readonly NamedFile[]): Set<string> {
+  return new Set(
+    files.flatMap(({ name, content }) => {
+      const model = content.includes("[Pod]") ? parseUnit(name, content).model : undefined;
+      return model ? withContainers(model).map((one) => one.name.name) : name;
+    }),
+  );
+}
+
+/** Returns the owners that the claims of these files would have. */
+export function ownersOf(files: readonly NamedFile[]): Set<string> {
+  return new Set([...unitsOf(files)].map((unit) => parseUnitName(unit).template ?? unit));
 }
 
 function commonClaims(template: string, content: string): Claim[] {

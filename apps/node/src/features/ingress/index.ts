@@ -15,6 +15,7 @@ import { CertificateStore } from "./certificates/certificate-store.js";
 import { Issuer } from "./certificates/issuer.js";
 import { Lego } from "./certificates/lego.js";
 import { ACME_SETTINGS } from "./certificates/wanted.js";
+import type { Claim } from "./claims.js";
 import { ClusterRoutes } from "./cluster-routes.js";
 import { CertificateController } from "./controller/certificate-controller.js";
 import { guardUnit } from "./controller/guard-unit.js";
@@ -32,6 +33,7 @@ import { loginIdOf } from "./proxy/logins.js";
 import { MachineProxy } from "./proxy/machine-proxy.js";
 import { INGRESS_KINDS } from "./records.js";
 import { ingressResolver } from "./resolver.js";
+import { unitFence } from "./route-fence.js";
 import { ingressRoutes } from "./routes.js";
 
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
@@ -39,6 +41,7 @@ export { withoutSuperseded } from "./idle-templates.js";
 export { hostsOverlap, isProtected, protectionOf } from "./protection.js";
 export { proxyPaths } from "./proxy/caddy-unit.js";
 export { compareRoutes, newProtectedRules, riskyChanges, rulesToHold } from "./route-changes.js";
+export { newClaims, routeFence } from "./route-fence.js";
 export {
   buildRoutes,
   byMatchingOrder,
@@ -50,6 +53,12 @@ export {
 } from "./route-table.js";
 export { ClusterRoutes };
 
+/** The services that ingress offers to other features. */
+export interface Ingress extends Feature {
+  /** Each function lists routes that no unit has yet, and that no other may take. */
+  readonly reservations: (() => readonly Claim[])[];
+}
+
 interface Needs {
   readonly secrets: Secrets;
   readonly network: Network;
@@ -57,7 +66,7 @@ interface Needs {
 }
 
 /** HTTP and HTTPS routes to containers, their certificates, and floating addresses. */
-export const ingressFeature: FeatureDefinition<Feature, Needs> = {
+export const ingressFeature: FeatureDefinition<Ingress, Needs> = {
   name: "ingress",
   kinds: { ...INGRESS_KINDS, ...ADDRESS_KINDS },
   followers: INGRESS_FOLLOWERS,
@@ -66,7 +75,7 @@ export const ingressFeature: FeatureDefinition<Feature, Needs> = {
   open: openIngress,
 };
 
-async function openIngress(context: FeatureContext, needs: Needs): Promise<Feature> {
+async function openIngress(context: FeatureContext, needs: Needs): Promise<Ingress> {
   const {
     secrets,
     network,
@@ -121,12 +130,15 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Featu
   const directory = (): string => proxy?.logDirectory ?? "";
   const metrics = proxy && new RequestMetrics({ routes, directory, log });
   let addresses: MachineAddresses | undefined;
+  const reservations: Ingress["reservations"] = [];
+  const fence = unitFence({ ...parts, reserved: () => reservations.flatMap((list) => list()) });
 
   return {
+    reservations,
     capabilities: [OPTIONS_CAPABILITY, HOLDS_CAPABILITY, ...(proxy ? [INGRESS_CAPABILITY] : [])],
     metrics: metrics && (() => metrics.render()),
     hooks: proxy ? [proxy.hook] : [],
-    resolver: ingressResolver(view, routes, read),
+    resolver: Object.assign(ingressResolver(view, routes, read), { fence }),
     checks: {
       cluster: () => [...ingressFindings(view, routes, Date.now()), ...addressFindings(view)],
     },

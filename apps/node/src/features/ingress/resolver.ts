@@ -3,18 +3,19 @@ import { messageOf } from "@flotilla/internal";
 import type { IngressRule, UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { withContainers } from "../../state/pods.js";
+import { instancesOf } from "../../state/instances.js";
 import { parseUnit } from "../../state/unit-models.js";
-import type { ResolveRequest, UnitResolver } from "../../state/unit-resolver.js";
+import type { NamedFile, ResolveRequest, UnitResolver } from "../../state/unit-resolver.js";
 import { currentVersion, referenceOf } from "../secrets/index.js";
 import { currentValueId } from "./certificates/wanted.js";
-import { type Claim, claimsIn, claimsOf, serviceNamed } from "./claims.js";
+import { claimsOf, serviceNamed } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
 import { readHtpasswd } from "./htpasswd.js";
-import { idleClaims, withoutSuperseded } from "./idle-templates.js";
 import { olderMachines, requireCurrentManagers, UPGRADE_HINT } from "./older-machines.js";
-import { isProtected, isReadableByOlder, lostProtection } from "./protection.js";
-import { buildRoutes, exposes, routeFor, routeName } from "./route-table.js";
+import { changedProtection, openedPaths } from "./opened-paths.js";
+import { isProtected, isReadableByOlder } from "./protection.js";
+import { conflictError, rivalsOf } from "./route-fence.js";
+import { buildRoutes, routeName } from "./route-table.js";
 
 /** Keeps a unit with route options away from machines that cannot read it. */
 const OPTIONS_PIN = "ingress:options";
@@ -30,7 +31,7 @@ export function ingressResolver(
 ): UnitResolver {
   const resolve: UnitResolver = async (request) => {
     // A deployment's plan compares the routes of all its files.
-    if (request.alongside === undefined) warnOfOpenedPaths(routes, request);
+    if (request.alongside === undefined) warnOfOpenedPaths(view, routes, request);
     const { name, model, copyOf, alongside = new Map<string, undefined>() } = request;
     const rules = model.flotilla.ingress;
     if (rules === undefined) return {};
@@ -46,10 +47,7 @@ export function ingressResolver(
       compose && { project: compose.project, service: serviceNamed(compose.project, unit) ?? unit };
     const own = claimsOf(name, rules, { compose, copyOf });
     const conflict = () => {
-      const present = withoutSuperseded(routes.claims(), own);
-      // As in the route table, an idle template's open routes lose every conflict, except with a copy.
-      const yielding = copyOf ? [] : idleClaims(present).filter(({ rule }) => !isProtected(rule));
-      const staying = present.filter((one) => !alongside.has(one.owner) && !yielding.includes(one));
+      const staying = rivalsOf(routes, own).filter((one) => !alongside.has(one.owner));
       const coming = [...alongside].flatMap(([unit, next]) =>
         claimsOf(unit, next?.flotilla.ingress ?? [], { compose: composeOf(unit), copyOf }),
       );
@@ -75,44 +73,23 @@ export function ingressResolver(
     }
     const found = conflict();
     if (found === undefined) return optionPins(view, routes, { ...request, name: subject }, rules);
-    if (request.project && found.other && found.other.compose?.project !== request.project) {
-      const message = `${subject}: ${routeName(found.claim.rule)} conflicts with a route of another project`;
-      throw new NodeError("bad-unit", message, {
-        hint: "use another host or path, or ask an admin",
-      });
-    }
-    const message = `${subject}: ${compose ? "" : "Ingress= "}${found.message}`;
-    throw new NodeError("bad-unit", message, { hint: found.hint });
+    throw conflictError(found, request.project);
   };
   return Object.assign(resolve, {
-    lostProtection(name: string, content: string): string[] {
-      const { model } = parseUnit(name, content);
-      const names = model ? withContainers(model).map((one) => one.name.name) : [name];
-      return openedPaths(routes, names, claimsIn(name, content));
-    },
+    changedProtection: (files: readonly NamedFile[]) => changedProtection(routes, files),
   });
 }
 
-/** Describes each of a unit's paths that its next claims leave with less protection. */
-function openedPaths(routes: ClusterRoutes, names: readonly string[], next: Claim[]): string[] {
-  const isOwn = ({ unit, owner }: Claim): boolean => names.includes(unit) || names.includes(owner);
-  const guarded = routes
-    .table()
-    .routes.filter(({ rule, claims }) => isProtected(rule) && claims.some(isOwn));
-  if (guarded.length === 0) return [];
-  const others = routes.claims().filter((claim) => !isOwn(claim));
-  const after = buildRoutes([...others, ...next], routes.holds()).routes;
-  return guarded.flatMap(({ rule }) => {
-    const route = routeFor(after, rule);
-    if (route === undefined || !exposes(rule, route)) return [];
-    return `${routeName(rule)} loses its protection (${lostProtection(rule, route.rule).join(", ")})`;
-  });
-}
-
-function warnOfOpenedPaths(routes: ClusterRoutes, { name, model, warn }: ResolveRequest): void {
+function warnOfOpenedPaths(
+  view: ClusterView,
+  routes: ClusterRoutes,
+  { name, content, warn }: ResolveRequest,
+): void {
   if (warn === undefined) return;
-  const next = claimsOf(name, model.flotilla.ingress ?? []);
-  for (const line of openedPaths(routes, [name], next)) warn(`warning: ${line}`);
+  // A template's routes may differ among its instances.
+  const units = [name, ...(name.includes("@.") ? instancesOf(name, view) : [])];
+  const files = units.map((unit) => ({ name: unit, content }));
+  for (const line of openedPaths(routes, files)) warn(`warning: ${line}`);
 }
 
 /** Returns the secrets of `basic-auth` that Compose has uploaded. */

@@ -20,8 +20,17 @@ export function compareRoutes(
   before: readonly Route[],
   after: readonly Route[],
 ): Transition[] {
+  return transitionsOf((route) => route.project === project, before, after);
+}
+
+/** Like {@link compareRoutes}, for any set of routes. */
+export function transitionsOf(
+  isOwn: (route: Route) => boolean,
+  before: readonly Route[],
+  after: readonly Route[],
+): Transition[] {
   const all = [...before, ...after];
-  const own = all.filter((route) => route.project === project).map(({ rule }) => rule.host);
+  const own = all.filter(isOwn).map(({ rule }) => rule.host);
   const rules = all
     .map(({ rule }) => rule)
     .filter((rule) => own.some((host) => hostsOverlap(host, rule.host)));
@@ -34,7 +43,7 @@ export function compareRoutes(
   for (const { host, path } of places) {
     const place = { host, path };
     const [from, to] = [routeFor(before, place), routeFor(after, place)];
-    if (from === undefined || (from.project !== project && to?.project !== project)) continue;
+    if (from === undefined || !(isOwn(from) || (to && isOwn(to)))) continue;
     if (transitions.some((one) => one.from === from && one.to === to)) continue;
     transitions.push({ place, from, to });
   }

@@ -1,7 +1,7 @@
 import { parseUnitName } from "@flotilla/units";
 import { checkUnit } from "../../api/unit-routes.js";
 import { parseUnit } from "../../state/unit-models.js";
-import { resolveUnit } from "../../state/unit-resolver.js";
+import { fenceFor, type NamedFile, resolveUnit } from "../../state/unit-resolver.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { AutoscaleController } from "./controller/autoscale-controller.js";
 import { scalingEvents } from "./events.js";
@@ -38,7 +38,8 @@ async function openScaling(context: FeatureContext): Promise<Feature> {
         checkUnit(parseUnitName(name), content);
         return resolveUnit(resolvers, name, content);
       };
-      const parts = { ...context, policies, scaler: new Scaler({ ...context, admit }) };
+      const fence = (template: NamedFile) => fenceFor(resolvers, [template])();
+      const parts = { ...context, policies, scaler: new Scaler({ ...context, admit, fence }) };
       const controller = new AutoscaleController({
         ...parts,
         usage: usageRoute(router, { ...context, supervisor: units.supervisor }),

@@ -11,12 +11,14 @@ import { refusePodContainer } from "../../state/pods.js";
 import { encodeRecord } from "../../state/records.js";
 import {
   destroyOps,
+  type Fence,
   isThere,
   noneUnder,
   putOp,
   unchanged,
   unitHash,
 } from "../../state/registry.js";
+import type { NamedFile } from "../../state/unit-resolver.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../state/unreadable.js";
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
@@ -33,6 +35,8 @@ export interface ScalerOptions {
   readonly view: ClusterView;
   /** Validates and pins the file of a new instance, as the API does. Throws NodeError to refuse it. */
   readonly admit: (name: string, content: string) => Promise<string>;
+  /** Keeps a template without instances from taking back what another unit is about to get. */
+  readonly fence?: (template: NamedFile) => Fence | undefined;
 }
 
 /** One change of a template's instances, policy or both. */
@@ -81,8 +85,14 @@ export class Scaler {
       // Half of a request is left for the template and the record.
       const parts = transactions(writes, REQUEST_BYTES / 2, txnOpsMax(store));
       for (const part of parts.length > 0 ? parts : [[]]) {
-        const own = head?.success ?? [];
-        const write = { compare: head?.compare ?? [], success: [...nested(part), ...own] };
+        const fence =
+          head && isNew.size > 0
+            ? this.#options.fence?.({ name: template, content: source ?? "" })
+            : undefined;
+        const write = {
+          compare: [...(head?.compare ?? []), ...(fence ? [fence.compare] : [])],
+          success: [...nested(part), ...(head?.success ?? []), ...(fence ? [fence.write] : [])],
+        };
         const result =
           change.leadership === undefined
             ? await store.txn(write)

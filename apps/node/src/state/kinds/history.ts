@@ -53,7 +53,7 @@ export const HISTORY_KINDS = {
       topics: value.always ? [EVERYONE] : [],
     }),
   },
-  /** One empty record, whose revision orders decisions. See `claimFence`. */
+  /** Empty records, whose revisions order decisions. See `claimFence`. */
   claimFence: {
     folder: "claim-fence",
     schema: fields({}),

@@ -4,15 +4,19 @@ import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
 import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { capabilityUsers } from "../../../daemon/features.js";
+import { Registry } from "../../../state/registry.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { ClusterRoutes } from "../../ingress/cluster-routes.js";
 import { ingressFindings } from "../../ingress/findings.js";
+import { changedProtection } from "../../ingress/opened-paths.js";
 import { protectionOf } from "../../ingress/protection.js";
 import { ingressResolver } from "../../ingress/resolver.js";
+import { unitFence } from "../../ingress/route-fence.js";
 import { routeFor } from "../../ingress/route-table.js";
 import { whyClosed } from "../../ingress/status.js";
 import { CopyController } from "../copies/controller.js";
 import { COPIES_CAPABILITY, copyResolver } from "../copies/rules.js";
+import { reservedRoutes } from "./reserve-routes.js";
 import { holdController } from "./route-guard.js";
 
 const ADMIN_PATH = "a.test/admin 80 basic-auth=users";
@@ -22,6 +26,8 @@ const serving = (name: string, rules: string[], more = {}) =>
     ...more,
     lines: `${more.lines ?? ""}\n[X-Flotilla]\n${rules.map((rule) => `Ingress=${rule}\n`).join("")}`,
   });
+const unitFile = (rules: string[]) =>
+  `[Service]\nExecStart=/bin/true\n[X-Flotilla]\n${rules.map((rule) => `Ingress=${rule}\n`).join("")}`;
 const web = serving("web", ["a.test 80"]);
 const admin = serving("admin", [ADMIN_PATH], { needs: { web: "started" } });
 const inProject = (project: string, one) =>
@@ -64,7 +70,14 @@ async function start() {
     for (let ticks = 0; ticks < 100 && isBusy(); ticks++) await world.tick();
     return program.plan;
   }
-  return { ...world, routes, answer, watch, deployIn };
+  const fence = unitFence({ ...world, routes, reserved: () => reservedRoutes(view) });
+  /** Stores a unit that belongs to no project. */
+  function putUnit(name: string, ...rules: string[]) {
+    const content = unitFile(rules);
+    const fencing = () => fence([{ name, content }], {});
+    return new Registry(world).putUnit(name, content, "inactive", { replace: true, fencing });
+  }
+  return { ...world, routes, answer, watch, deployIn, putUnit };
 }
 
 describe("a protected path", () => {
@@ -326,11 +339,26 @@ describe("a route that a deployment is about to add", () => {
     await world.up([service("web")]);
     const { stored } = await submit(world, "shop", [web]);
     await expect(submit(world, "blog", [web])).rejects.toThrow(
-      "cannot deploy project blog: a.test conflicts with a route that another project is deploying",
+      "service web: a.test conflicts with a route that an unfinished deployment has reserved",
     );
     await world.deployer.cancel("shop", stored.id);
     await world.deployIn("blog", [web]);
     expect(world.answer("a.test")).toBe("blog-web@.service");
+  });
+
+  it("is refused to a unit outside all projects", async () => {
+    const world = await start();
+    await world.up([service("web")]);
+    await submit(world, "shop", [web]);
+    await expect(world.putUnit("plain.service", "a.test 80")).rejects.toThrow("has reserved");
+  });
+
+  it("goes to only one of a project and a unit that ask at once", async () => {
+    const world = await start();
+    await world.up([service("web")]);
+    const asked = [submit(world, "shop", [web]), world.putUnit("plain.service", "a.test 80")];
+    const results = await Promise.allSettled(asked);
+    expect(results.map(({ status }) => status).sort()).toEqual(["fulfilled", "rejected"]);
   });
 
   it("leaves the other paths of its host name free", async () => {
@@ -340,6 +368,34 @@ describe("a route that a deployment is about to add", () => {
     await world.deployIn("blog", [serving("web", ["a.test/blog 80"])]);
     expect(world.answer("a.test/blog")).toBe("blog-web@.service");
   });
+});
+
+it("gives each route to one of the units that ask for it at once", async () => {
+  const world = await start();
+  const numbers = Array.from({ length: 16 }, (_, index) => index);
+  await Promise.allSettled(numbers.map((n) => world.putUnit(`u${n}.service`, `h${n % 8}.test 80`)));
+  const { routes, conflicts } = world.routes.table();
+  expect([routes.length, conflicts]).toEqual([8, []]);
+});
+
+it.each([
+  ["a.test 80 basic-auth=new", ["a.test 80 basic-auth=new compress=yes"], []],
+  ["a.test 80", ["a.test 80 basic-auth=old"], []],
+  ["a.test 80 basic-auth=new", ["a.test 80 basic-auth=old"], ["a.test gets other users"]],
+  [
+    "a.test 80 forward-auth=s.service:1/admins",
+    ["a.test 80 forward-auth=s.service:1/all"],
+    ["a.test gets other settings"],
+  ],
+  ["n%i.test 80 allow=::1", ["n%i.test 80"], ["n1.test loses"]],
+  ["*.test/x 80 allow=::1", ["*.test/x 80 allow=::1", "a.test 80"], ["a.test/x loses"]],
+])("finds the changes of protection if a unit returns from %s to %j", async (now, next, found) => {
+  const world = await start();
+  await world.putUnit("web@1.service", now);
+  const files = [{ name: "web@1.service", content: unitFile(next) }];
+  expect(changedProtection(world.routes, files)).toEqual(
+    found.map((text) => expect.stringContaining(text)),
+  );
 });
 
 describe("a rollback", () => {

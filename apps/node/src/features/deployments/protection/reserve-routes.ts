@@ -1,51 +1,46 @@
 import { isActiveDeployment } from "@flotilla/client";
-import { NodeError } from "../../../errors.js";
-import { decodeAs } from "../../../state/records.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { Fencing } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
-import { buildRoutes, type Claim, routeName } from "../../ingress/index.js";
-import type { DeploymentLog, StoredDeployment } from "../deployment-log.js";
-import { DEPLOYMENT_KINDS, type DeploymentRecord } from "../records.js";
+import {
+  type Claim,
+  type ClusterRoutes,
+  claimsIn,
+  newClaims,
+  routeFence,
+} from "../../ingress/index.js";
+import type { Candidate } from "../admission.js";
 
-/** The parts of the daemon that {@link reserveRoutes} uses. */
-type ReserveOptions = Pick<FeatureContext, "store" | "keys" | "view"> & {
-  readonly deployments: DeploymentLog;
-};
-
-/**
- * Stores a deployment's new routes in its record, because its units may be written much later. Throws
- * NodeError if another project's deployment has reserved one of them first. `checkedAt` is a revision
- * from before the routes were compared with those of the existing units.
- */
-export async function reserveRoutes(
-  { project, id }: StoredDeployment,
-  routes: readonly Claim[],
-  checkedAt: number,
-  options: ReserveOptions,
-): Promise<void> {
-  if (routes.length === 0) return;
-  const { store, keys, view, deployments } = options;
-  const own = await deployments.update(project, id, (known) => ({ ...known, routes: [...routes] }));
-  for (const [name, { value, modRevision }] of [...view.records.deployment]) {
-    // The units of one that ended before the comparison were part of it.
-    const isPending = isActiveDeployment(value) || modRevision > checkedAt;
-    if (!isPending || name.startsWith(`${project}/`) || !takenBy(value, routes)) continue;
-    // Two deployments may see each other's reservation. The order of the writes decides.
-    const { kvs } = await store.range(keys.of("deployment", name), { revision: own.modRevision });
-    const earlier = kvs[0] && decodeAs(DEPLOYMENT_KINDS.deployment, kvs[0].value);
-    const taken = earlier && takenBy(earlier, routes);
-    if (taken === undefined) continue;
-    await deployments.update(project, id, ({ routes: _, ...known }) => known);
-    // A limited caller must not learn the other project's name.
-    const cause = `${routeName(taken.rule)} conflicts with a route that another project is deploying`;
-    throw new NodeError("project-conflict", `cannot deploy project ${project}: ${cause}`, {
-      hint: "use another host or path, or try again when that deployment has ended",
-    });
-  }
+/** The routes that a deployment adds or changes, which its record stores until its units have them. */
+export interface RouteReservation {
+  readonly routes: Claim[];
+  /** Throws NodeError if a unit outside the project has one of them, or is about to get it. */
+  readonly fencing: Fencing;
 }
 
-/** Returns one of `wanted` that cannot be served together with a deployment's routes. */
-function takenBy({ routes = [] }: DeploymentRecord, wanted: readonly Claim[]): Claim | undefined {
-  if (routes.length === 0) return undefined;
-  const { conflicts } = buildRoutes([...routes, ...wanted]);
-  return conflicts.find(({ claim }) => wanted.includes(claim))?.claim;
+/** Returns the routes that unfinished deployments have reserved. */
+export function reservedRoutes(view: ClusterView): Claim[] {
+  return [...view.records.deployment.values()].flatMap(({ value }) =>
+    isActiveDeployment(value) ? (value.routes ?? []) : [],
+  );
+}
+
+/** Returns the reservation that a planned deployment needs. */
+export function reservationFor(
+  { program, copy, state, caller }: Omit<Candidate, "id">,
+  options: Pick<FeatureContext, "keys" | "view"> & { readonly routes: ClusterRoutes },
+): RouteReservation {
+  const copyOf = copy?.record?.from;
+  const wanted = Object.entries(program.files)
+    .flatMap(([name, content]) => claimsIn(name, content))
+    .map((claim) => ({ ...claim, copyOf }));
+  const added = newClaims(options.routes, wanted);
+  // The admission has compared the project's own routes with each other.
+  const isOwn = ({ compose, owner }: Claim): boolean =>
+    compose?.project === state.project || wanted.some((one) => one.owner === owner);
+  const reserved = (): Claim[] => reservedRoutes(options.view);
+  return {
+    routes: added,
+    fencing: () => routeFence({ ...options, reserved }, { added, isOwn, project: caller.project }),
+  };
 }

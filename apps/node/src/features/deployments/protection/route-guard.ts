@@ -6,9 +6,7 @@ import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import {
   byMatchingOrder,
-  type Claim,
   ClusterRoutes,
-  claimsIn,
   exposes,
   type Hold,
   protectionOf,
@@ -23,7 +21,7 @@ import type { PlanRequest } from "../plan/index.js";
 import type { Target } from "../plan/plan-up.js";
 import type { UnattendedUp } from "../unattended.js";
 import { formerRoutes, keepProtection, keptRoutes, routesIn } from "./keep-protection.js";
-import { reserveRoutes } from "./reserve-routes.js";
+import { reservationFor } from "./reserve-routes.js";
 import { changeText, publishedPortWarnings, reviewRoutes } from "./review-routes.js";
 
 /** The parts of the daemon that {@link RouteGuard} uses. */
@@ -145,16 +143,16 @@ export class RouteGuard {
     return { ...planned, program: { ...program, plan }, held };
   }
 
-  /** Reserves the routes that a deployment adds or changes. See {@link reserveRoutes}. */
-  reserve(stored: StoredDeployment, { program, copy }: Planned, checkedAt: number): Promise<void> {
-    const textOf = ({ owner, rule }: Claim): string => `${owner} ${JSON.stringify(rule)}`;
-    const served = new Set(this.#routes.table().routes.flatMap(({ claims }) => claims.map(textOf)));
-    const copyOf = copy?.record?.from;
-    const added = Object.entries(program.files)
-      .flatMap(([name, content]) => claimsIn(name, content))
-      .filter((claim) => !served.has(textOf(claim)))
-      .map((claim) => ({ ...claim, copyOf }));
-    return reserveRoutes(stored, added, checkedAt, this.#options);
+  /** Throws NodeError if {@link RouteGuard.reserve} would. */
+  checkReservation(planned: Planned): void {
+    reservationFor(planned, { ...this.#options, routes: this.#routes }).fencing();
+  }
+
+  /** Stores a deployment's new routes in its record, because its units may be written much later. */
+  async reserve({ project, id }: StoredDeployment, planned: Planned): Promise<void> {
+    const { routes, fencing } = reservationFor(planned, { ...this.#options, routes: this.#routes });
+    if (routes.length === 0) return;
+    await this.#options.deployments.update(project, id, (known) => ({ ...known, routes }), fencing);
   }
 
   /** Stores the routes that a deployment holds, in place of the project's earlier ones. */

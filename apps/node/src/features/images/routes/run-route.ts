@@ -13,7 +13,7 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import { projectOfFile } from "../../../state/project-of-file.js";
 import type { Registry } from "../../../state/registry.js";
 import { parseUnit } from "../../../state/unit-models.js";
-import { resolveUnit, type UnitResolver } from "../../../state/unit-resolver.js";
+import { fenceFor, resolveUnit, type UnitResolver } from "../../../state/unit-resolver.js";
 import type { AttachedRuns } from "../attached-runs.js";
 import type { Catalog } from "../catalog.js";
 import type { CatalogWriter } from "../catalog-writer.js";
@@ -81,9 +81,10 @@ async function run(
   const submitter = { project, oneOff: { credentials: body.credentials } };
   const content = await resolveUnit(resolvers, unit, source, undefined, submitter);
   job.signal.throwIfAborted();
+  const fencing = fenceFor(resolvers, [{ name: unit, content }], submitter);
   const isNew =
     !view.units.has(unit) &&
-    (await registry.putUnit(unit, content, "loaded", { replace: false })).created;
+    (await registry.putUnit(unit, content, "loaded", { replace: false, fencing })).created;
   if (!isNew) {
     throw new NodeError("unit-differs", `unit ${unit} exists already`, {
       hint: "choose another name, or destroy it",
