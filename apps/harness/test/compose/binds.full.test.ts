@@ -64,6 +64,25 @@ describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_00
   }, 300_000);
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
+  it("run a job again if it has a new file in place", async () => {
+    const app = project("jobs", () => cluster.machines[1].host, { "sql/1.sql": "1\n" });
+    const command = ["sh", "-c", "cat /sql/*.sql >>/data/applied; date >/sql/schema"];
+    const migrate = service(["./sql:/sql", "./data:/data"], { command });
+    const web = service(["./data:/data"], {
+      depends_on: { migrate: { condition: "service_completed_successfully" } },
+    });
+    app.write({ services: { migrate, web } });
+    const applied = () => readFileSync(app.path("data/applied"), "utf8");
+    await app.ok("up");
+    writeFileSync(app.path("sql/2.sql"), "2\n");
+    await app.ok("up");
+    expect(applied()).toBe("1\n1\n2\n");
+    writeFileSync(app.path("data/row"), "");
+    await app.ok("up");
+    expect(applied()).toBe("1\n1\n2\n");
+    await app.ok("down", "-v");
+  });
+
   it("are the machine's own paths if up runs on a machine", async () => {
     const app = project("here", () => cluster.machines[1].host, {
       "data/seed": "seed",

@@ -28,6 +28,7 @@ export class UnitReader {
     const target = this.#targetOf(name);
     const unplaced = desired === "inactive" ? undefined : this.#unplaced.reason(name);
     const global = model?.fleet.global ?? false;
+    const finished = isFinished(this.#view, name) && this.#view.finished.get(name);
     return {
       name,
       hash: unit.hash,
@@ -37,7 +38,7 @@ export class UnitReader {
       global,
       ...(target === undefined ? {} : { target }),
       ...(unplaced === undefined ? {} : { unplaced }),
-      ...(isFinished(this.#view, name) && { finished: true }),
+      ...(finished && { finished: true, finishedAt: finished.value.at }),
       ...(hasExited(this.#view, name) && { exited: true }),
       ...(compose && { compose }),
       ...(model?.container?.image && { image: model.container.image }),

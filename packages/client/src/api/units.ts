@@ -23,6 +23,8 @@ export interface UnitInfo {
   readonly unplaced?: string;
   /** Present if a batch unit has completed and will not run again. */
   readonly finished?: boolean;
+  /** When it completed, in milliseconds since the epoch by the clock of its machine. */
+  readonly finishedAt?: number;
   /** A Compose container that is no job has exited successfully, and does not fail over. */
   readonly exited?: boolean;
   /** The Compose project and service that the unit belongs to. */

@@ -61,6 +61,8 @@ export const CheckpointSchema = fields({
   parts: v.array(PartSchema),
   /** The units that were launched at that instant. The data has the results of the completed ones. */
   units: v.exactOptional(v.record(v.string(), v.picklist(["launched", "completed"]))),
+  /** When the completed jobs among them ended. */
+  jobEnds: v.exactOptional(v.record(v.string(), v.number())),
   /** The jobs that must finish before any writer stops. */
   awaitedJobs: v.exactOptional(v.array(v.string())),
   /**

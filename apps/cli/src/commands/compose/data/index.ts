@@ -164,6 +164,14 @@ export class ProjectData {
     return new Set(users.map(({ service }) => service));
   }
 
+  /** Returns the paths that are used in place on the machine that this command runs on. */
+  inPlaceHere(binds: readonly PlannedBind[]): PlannedBind[] {
+    const here = this.#facts.volumes.filter(
+      (one) => isInEffect(one) && one.path !== undefined && one.machine === this.#local?.id,
+    );
+    return binds.filter((bind) => hasVolume(bind) && here.some(({ name }) => name === bind.volume));
+  }
+
   /** Returns the plan's lines for the paths of machines that these services mount. */
   hostPathRows(services: readonly ConvertedService[]): string[][] {
     const explained = new Set(this.conversion.binds.map(({ source }) => source));

@@ -5,6 +5,7 @@ import { CliError } from "../../../errors.js";
 import { numberOption } from "../../../number-option.js";
 import type { PlannedBind } from "../data/bind-rows.js";
 import { ProjectData } from "../data/index.js";
+import { jobsWithNewFiles } from "../data/job-inputs.js";
 import { type DeployedService, deployedServices, isInOthersPod } from "../deployed.js";
 import { deploymentsOn } from "../deployment/submit.js";
 import type { Invocation } from "../invocation.js";
@@ -37,6 +38,8 @@ export interface ReadProject {
   /** The command names only some of the services. */
   readonly isPartial: boolean;
   readonly recreates: (service: string) => boolean;
+  /** Completed jobs that run again, because files that they mount in place have changed. */
+  readonly staleJobs: ReadonlySet<string>;
   readonly stored: StoredFiles;
   readonly machines: readonly MachineInfo[];
   readonly images: readonly ImageInfo[];
@@ -93,6 +96,8 @@ export async function readProject(
   );
   const binds = await data.binds(services);
   const relinked = data.usersOfRelinked(binds);
+  const inputs = options.start === false ? [] : data.inPlaceHere(binds);
+  const staleJobs = await jobsWithNewFiles({ project, services, binds: inputs, units });
   const defined = [...Object.keys(project.services), ...project.disabledServices];
   const orphans = [...deployedServices(units, name).values()].filter(
     // The update of a pod removes the containers that its file no longer has.
@@ -102,6 +107,7 @@ export async function readProject(
     ...{ project, data, services, binds, orphans, inactive, stored, machines, images, deployments },
     isPartial: names.length > 0,
     recreates: (service) => isForced(service) || relinked.has(service),
+    staleJobs,
     snapshot: { units, states },
   };
 }

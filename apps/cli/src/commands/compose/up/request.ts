@@ -27,7 +27,7 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
 
 function wantedService(
   deployment: Deployment,
-  { project, recreates, snapshot, machines }: ReadProject,
+  { project, recreates, staleJobs, snapshot, machines }: ReadProject,
   options: UpOptions,
 ): WantedService {
   const { service, unit, content, instances, timer, update, onePerMachine } = deployment;
@@ -39,7 +39,8 @@ function wantedService(
   });
   const isWatched = names.some((name) => options.watched?.includes(name));
   const isDue =
-    isWatched && snapshot.units.some((one) => one.finished && instances.includes(one.name));
+    (isWatched || staleJobs.has(service)) &&
+    snapshot.units.some((one) => one.finished && instances.includes(one.name));
   // A manager of an earlier release runs a completed job again only in a new container.
   const rerun = isDue && machines.every(knowsRerun);
   const isForced = names.some(recreates) && options.recreate !== false;

@@ -45,6 +45,17 @@ describe("the jobs of a restored revision", () => {
     expect(started(world)).toEqual(["start web@1 v2"]);
   });
 
+  it("keep the time at which they ended, so that later files count as new", async () => {
+    const world = await startCheckpointWorld();
+    const job = "shop-migrate@1.service";
+    const finished = () => world.view.finished.get(job).value;
+    await world.up(withJob(1));
+    await world.put("finished", job, { ...finished(), at: 5 });
+    await world.up(withJob(2), { checkpoint: true });
+    await world.deploy(ROLLBACK);
+    expect(finished()).toMatchObject({ launch: launchOf(world.view, job), at: 5 });
+  });
+
   it("count as completed in a checkpoint of an earlier release", async () => {
     const world = await upgraded(withJob);
     const [[id, { value }]] = world.view.records.checkpoint;

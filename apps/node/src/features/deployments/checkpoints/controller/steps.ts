@@ -38,7 +38,7 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
   if (known?.value.state !== "taking") return fail("it was interrupted");
   const obstacle = changedData(record, run) ?? (units.length > 0 ? startedUnit(run) : undefined);
   if (obstacle !== undefined) return fail(obstacle);
-  const taken = { ...record, ...(record.units && { units: withLateResults(record, run) }) };
+  const taken = { ...record, ...(record.units && finalResults(record, run)) };
   const key = keys.of("checkpoint", id);
   const writes = [
     ...units.flatMap((one) => {
@@ -158,12 +158,19 @@ function firstStarts({ staged }: CheckpointRecord, { view, keys, models }: StepR
 }
 
 /** A checkpoint waits for the jobs that write to its data, so they may complete after it was planned. */
-function withLateResults({ units = {}, at }: CheckpointRecord, { view }: StepRun): typeof units {
-  const isInData = (name: string): boolean =>
-    isFinished(view, name) && (view.finished.get(name)?.value.at ?? Infinity) <= at;
-  return Object.fromEntries(
-    Object.entries(units).map(([name, result]) => [name, isInData(name) ? "completed" : result]),
-  );
+function finalResults(
+  { units: planned = {}, at }: CheckpointRecord,
+  { view }: StepRun,
+): Pick<CheckpointRecord, "units" | "jobEnds"> {
+  const units = { ...planned };
+  const jobEnds: Record<string, number> = {};
+  for (const name of Object.keys(planned)) {
+    const end = isFinished(view, name) ? view.finished.get(name)?.value.at : undefined;
+    if (end === undefined || end > at) continue;
+    units[name] = "completed";
+    jobEnds[name] = end;
+  }
+  return { units, jobEnds };
 }
 
 function startedUnit({ reader, project, view }: StepRun): string | undefined {

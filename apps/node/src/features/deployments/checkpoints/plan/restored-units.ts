@@ -43,7 +43,7 @@ export function unitResults({ units }: ProjectState, { view }: PlanOptions): Uni
  */
 export function restoredUnits(
   target: Target,
-  { units: results = {}, at }: Pick<Checkpoint, "units" | "at">,
+  { units: results = {}, jobEnds = {}, at }: Pick<Checkpoint, "units" | "jobEnds" | "at">,
   revision: StoredRevision | undefined,
   state: ProjectState,
 ): RestoredUnits {
@@ -94,7 +94,7 @@ export function restoredUnits(
       const file = fresh.files[step.file ?? ""] ?? "";
       if (hasCompleted(name, file)) {
         completed.add(name);
-        return { ...put, completedAt: at };
+        return { ...put, completedAt: jobEnds[name] ?? at };
       }
       const { model } = parseUnit(name, file);
       const exited = (model?.pod?.containers ?? [])
