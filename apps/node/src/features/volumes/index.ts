@@ -47,7 +47,7 @@ export { checkTarget, planMove } from "./controller/plan-move.js";
 export { switchWrites } from "./controller/switch-writes.js";
 export { anonymousName, type CopyName, copyKey, idBefore, newCopyId, timeOfId } from "./copies.js";
 export { hasEmptyCopy } from "./empty-copies.js";
-export { entriesOf, ifMissing } from "./files.js";
+export { ifMissing } from "./files.js";
 export { homeTopic } from "./followers.js";
 export {
   connectedGroup,
