@@ -244,6 +244,15 @@ it("reports a lost quorum as an error, and advises no command that needs a quoru
   expect(all.map(({ hint }) => hint).join()).not.toContain("machine remove");
 });
 
+it("reports a lost quorum if a learner still names the lost voter as its leader", () => {
+  const [voter, second] = members;
+  const store = { ...cluster.store, members: [voter, { ...second, learner: true }] };
+  const all = diagnose({ ...cluster, store }, { reports: [report("n2")], silent: [] });
+  const hints = all.map(({ hint }) => hint).join();
+  expect(hints).toContain("--force-new-cluster");
+  expect(hints).not.toContain("machine remove");
+});
+
 it("does not blame the network for a machine that is starting", () => {
   const reason = "n3: this node has not loaded the cluster state yet";
   const all = diagnose(cluster, { reports: [], silent: [{ machine: "m", name: "n3", reason }] });

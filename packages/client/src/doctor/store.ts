@@ -46,7 +46,11 @@ export function storeFindings(
 ): Finding[] {
   const findings: Finding[] = [];
   const where = "cluster";
-  const isLeaderless = store.kind === "embedded" && store.leader === undefined;
+  const voters = store.members.filter(isVoter).length;
+  const spare = voters - down.filter(isVoter).length - (Math.floor(voters / 2) + 1);
+  // A learner starts no election, so it continues to name a leader that is gone.
+  const isLeaderLost = spare < 0 && down.some(({ name }) => name === store.leader);
+  const isLeaderless = store.kind === "embedded" && (store.leader === undefined || isLeaderLost);
   if (isLeaderless) {
     findings.push({
       severity: "error",
@@ -68,7 +72,6 @@ export function storeFindings(
       causedBy: [noQuorum()],
     });
   }
-  const voters = store.members.filter(isVoter).length;
   if (voters === 2) {
     findings.push({
       severity: "warning",
@@ -86,7 +89,6 @@ export function storeFindings(
       hint: "run 3 or 5 managers",
     });
   }
-  const spare = voters - down.filter(isVoter).length - (Math.floor(voters / 2) + 1);
   const members = down.map(({ name }) => {
     const machine = others.find(({ code, where }) => code === "machine-down" && where === name);
     return downMember(name, { spare, isLeaderless, machine });
