@@ -7,6 +7,7 @@ export type * from "./client/key-value.js";
 export { prefixEnd } from "./client/keys.js";
 export type { MemberAdmin } from "./client/member-admin.js";
 export type { PrefixLimiter } from "./client/prefix-limiter.js";
+export { type Lineage, readLineage } from "./member/lineage.js";
 export { type ClusterOptions, type StoreCluster, startCluster } from "./member/start-cluster.js";
 export { startMember, startStore } from "./member/start-member.js";
 export type * from "./member/types.js";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { freePorts } from "@flotilla/test-support";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import type { ForcedStore, MemberOptions, StoreMember } from "../src/index.js";
-import { startMember } from "../src/index.js";
+import { readLineage, startMember } from "../src/index.js";
 import { etcdctl, hasEtcdctl, NO_ETCDCTL } from "./support/etcd.js";
 import { temporaryDirectory } from "./support/temporary.js";
 
@@ -72,6 +72,10 @@ describe("a cluster whose majority is lost", () => {
     expect(reported).toMatchObject([{ done: true, clusterId: member.clusterId }]);
     expect(reported[0]!.removed.map(({ name }) => name).sort()).toEqual(["b", "c"]);
     expect(member.clusterId).not.toBe(clusterId);
+    expect(await readLineage(folder("a"))).toEqual({
+      clusterId: member.clusterId.toString(16),
+      formerClusterIds: [clusterId.toString(16)],
+    });
     expect(member.status().members.map(({ name }) => name)).toEqual(["a"]);
     const { count, revision: read } = await member.local.range("key-", { prefix: true });
     expect(count).toBe(29);

@@ -1,8 +1,8 @@
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { waitFor } from "../../src/index.js";
+import { freePorts, waitFor } from "../../src/index.js";
 import { doctorNames } from "../operations/support.js";
 import { untilFinished } from "../support.js";
 import { GLOBAL_UNIT, type Machine, Site } from "./machines.js";
@@ -66,6 +66,9 @@ it("restores a backup on a new machine after all managers are lost", async () =>
 
   const fresh = await site.local("n1");
   const token = await fresh.init("--restore", backup, "--cluster-key", key);
+  const again = (file) => fresh.setUp("init", "--restore", file, "--cluster-key", key);
+  expect(await again(backup)).toMatchObject({ code: 0 });
+  expect(await again(`${backup}.older`)).toMatchObject({ code: 2 });
   expect(readFileSync(fresh.tls.caFile)).toEqual(readFileSync(n4.tls.caFile));
   expect((await doctorNames(fresh.api, "machine-down", "n2")).what).toContain(
     "not a member of the store",
@@ -90,6 +93,39 @@ it("continues with one manager after the quorum is lost", async () => {
   n1.start();
   await n3.sees("voter up", "learner up", "worker up", "manager down");
   await n4.pidsOf("all.service", 3);
+});
+
+/** A voter and a learner. The voter was given up, although it has a quorum by itself. */
+async function continueWithLearner() {
+  const site = untilFinished(new Site());
+  const [voter, survivor] = [await site.local("n1"), await site.local("n2")];
+  await survivor.join(await voter.init());
+  await survivor.sees("voter up", "learner up");
+  await survivor.stop();
+  await voter.stop();
+  survivor.start("--force-new-cluster");
+  await survivor.sees("voter up", "manager down");
+  await survivor.api.put("later.service", { content: GLOBAL_UNIT, desired: "inactive" });
+  return { voter, survivor };
+}
+
+it("makes a lost voter follow the survivor, even if it starts first", async () => {
+  const { voter, survivor } = await continueWithLearner();
+  await survivor.stop();
+  voter.start();
+  await voter.sees("voter up", "learner down");
+  survivor.start();
+  await voter.sees("voter up", "learner up");
+  expect(await voter.api.units()).toMatchObject([{ name: "later.service" }]);
+  expect(existsSync(join(voter.data, "store.discarded"))).toBe(true);
+});
+
+it("locks out a lost voter that was removed", async () => {
+  const { voter, survivor } = await continueWithLearner();
+  await survivor.ok("machine", "remove", "n1");
+  const daemon = voter.start();
+  await waitFor("the lost voter to exit", () => !daemon.running);
+  expect(await daemon.exited).toMatchObject({ code: 78 });
 });
 
 it("follows what was decided while a machine was down", async () => {
@@ -186,6 +222,19 @@ it("moves the only voter to another address, and its learner follows", async () 
   await n2.join(/^flotillad join (\S+)$/m.exec(moved.stdout)![1]);
   await n1.sees("voter up", "learner up");
   await n1.pidsOf("all.service", 2);
+});
+
+it("lets a running worker follow the only voter to another address", async () => {
+  const site = untilFinished(new Site());
+  const [voter, worker] = [await site.local("n1"), await site.local("n2", "--machine-ttl=5")];
+  await voter.init();
+  await worker.join(/flj1_\S+/.exec(await voter.ok("machine", "token"))![0]);
+  await voter.stop();
+  const [api, client] = await freePorts(2);
+  voter.flags.push(`--listen-api=127.0.0.1:${api}`, `--listen-client=127.0.0.1:${client}`);
+  const token = await voter.init();
+  expect(await worker.setUp("join", token)).toMatchObject({ code: 0 });
+  await worker.sees("voter up", "worker up");
 });
 
 it("names the command for a machine that has lost its address", async () => {

@@ -55,6 +55,15 @@ it("installs a service, waits for it, and can be repeated", async () => {
   await n1.sees("voter up", "manager down");
 });
 
+it("refuses a restore on a machine that already has a cluster", async () => {
+  const machine = await site.local("used");
+  await machine.setUp("init");
+  const refused = { code: 2, stderr: expect.stringContaining("cannot restore") };
+  expect(await machine.setUp("init", "--restore=backup.db")).toMatchObject(refused);
+  const fromRepository = ["--restore-from=repository", "--password-file=password"];
+  expect(await machine.setUp("init", ...fromRepository)).toMatchObject(refused);
+});
+
 it("names missing programs before it changes anything", async () => {
   const machine = await site.local("bare");
   machine.env["PATH"] = machine.home;

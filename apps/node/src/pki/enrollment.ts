@@ -130,6 +130,11 @@ export class Enrollment {
     return createPublicKey(required(this.keyFile));
   }
 
+  /** Makes {@link Enrollment.state} read the file again, which another process may have changed. */
+  reloadState(): void {
+    this.#state = undefined;
+  }
+
   saveState(state: EnrollmentState): void {
     writeJsonFile(this.#stateFile, state);
     this.#state = state;

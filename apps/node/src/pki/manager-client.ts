@@ -16,6 +16,7 @@ import {
   CHECK_IN_ROUTE,
   type CheckInRequest,
   type CheckInResponse,
+  FORMER_STORES_ROUTE,
   JOIN_ROUTE,
   type JoinRequest,
   type JoinResponse,
@@ -77,6 +78,21 @@ export function requestCheckIn(
   return firstAnswer(apis, signal, (api, attempt) =>
     send(api, CHECK_IN_ROUTE, { ...tls, signal: attempt }, body),
   );
+}
+
+/** Returns the API of a manager that has replaced the store with this ID. Rejects if none says so. */
+export function findSuccessor(
+  apis: readonly string[],
+  { ca }: Credentials,
+  storeId: string,
+  signal: AbortSignal,
+): Promise<string> {
+  return firstAnswer(apis, signal, async (api, attempt) => {
+    const options = { ca, checkServerIdentity: checkManager, signal: attempt };
+    const former = await send<readonly string[]>(api, FORMER_STORES_ROUTE, options);
+    if (!former.includes(storeId)) throw new Error("it has not replaced this store");
+    return api;
+  });
 }
 
 /** Downloads the succession of CAs from any manager. The caller must verify its signatures. */

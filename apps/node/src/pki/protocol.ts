@@ -13,6 +13,11 @@ export const JOIN_ROUTE = "POST /flotilla/v1/local/join";
  * request, so the certificate may have expired.
  */
 export const CHECK_IN_ROUTE = "POST /flotilla/v1/local/check-in";
+/**
+ * Returns the IDs of the stores that this manager has replaced with `--force-new-cluster`. It needs no
+ * authentication, because the machine that asks may have been removed.
+ */
+export const FORMER_STORES_ROUTE = "GET /flotilla/v1/local/former-stores";
 
 /** Returns the CAs of the last rotations, each signed by its predecessor; 404 before the first. */
 export const SUCCESSION_ROUTE = "GET /flotilla/v1/local/ca-succession";

@@ -54,7 +54,14 @@ async function force(
   clusterId: bigint,
   settings: MemberSettings,
 ): Promise<Identity> {
-  const identity = { ...known, clusterId, initialMembers: [], joined: true, forced: true };
+  const identity = {
+    ...known,
+    clusterId,
+    formerClusterIds: [...(known.formerClusterIds ?? []), clusterText(known.clusterId)],
+    initialMembers: [],
+    joined: true,
+    forced: true,
+  };
   try {
     const { removed, uncommitted } = await forceNewCluster({
       directory,

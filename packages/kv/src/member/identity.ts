@@ -23,6 +23,8 @@ export interface Identity {
   readonly forcing?: bigint;
   /** True after `forceNewCluster`, until the member is started without that option. */
   readonly forced?: boolean;
+  /** The clusters that this member has replaced with `forceNewCluster`, as {@link clusterText}. */
+  readonly formerClusterIds?: readonly string[];
   /** True if the cluster has removed this member. */
   readonly removed?: boolean;
 }
@@ -81,7 +83,7 @@ function parse(text: string): Identity | null {
   try {
     const fields = JSON.parse(text) as Record<string, unknown>;
     const { version, memberId, clusterId, name, token, initialMembers, joined } = fields;
-    const { memberAt, forcing, forced, removed } = fields;
+    const { memberAt, forcing, forced, formerClusterIds, removed } = fields;
     const valid =
       version === VERSION &&
       Number.isSafeInteger(memberId) &&
@@ -102,6 +104,7 @@ function parse(text: string): Identity | null {
       ...(Number.isSafeInteger(memberAt) ? { memberAt: memberAt as number } : {}),
       ...(typeof forcing === "string" ? { forcing: BigInt(forcing) } : {}),
       ...(forced === true ? { forced } : {}),
+      ...(Array.isArray(formerClusterIds) ? { formerClusterIds } : {}),
       ...(removed === true ? { removed } : {}),
     };
   } catch {

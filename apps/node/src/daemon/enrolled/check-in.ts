@@ -8,16 +8,20 @@ import {
 } from "../../pki/protocol.js";
 import { isRenewalDue } from "../../pki/renewal-time.js";
 
-/** Asks the other managers for this machine's role, and for a certificate if it needs one. */
+/**
+ * Asks the other managers for this machine's role, and for a certificate if it needs one. If `only` is
+ * given, no manager but the one with that API is asked.
+ */
 export async function checkIn(
   enrollment: Enrollment,
   addresses: MachineAddresses,
   signal: AbortSignal,
+  only?: string,
 ): Promise<CheckInResponse> {
   const { otherManagers, certificate, state } = enrollment;
   const renew =
     isRenewalDue(certificate, Date.now()) || !isSameAddresses(state.addresses, addresses);
-  const apis = otherManagers.map(({ api }) => api);
+  const apis = only === undefined ? otherManagers.map(({ api }) => api) : [only];
   const ask = (): Promise<CheckInResponse> =>
     requestCheckIn(apis, enrollment.credentials, { addresses, renew }, signal);
   try {

@@ -1,10 +1,13 @@
+import { join } from "node:path";
 import type { MachineRole } from "@flotilla/client";
 import { messageOf, sleep } from "@flotilla/internal";
 import { parseAddress } from "../../address.js";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { machineRemoved } from "../../features/membership/index.js";
+import type { ManagerAddresses } from "../../pki/protocol.js";
 import { isRenewalDue } from "../../pki/renewal-time.js";
+import { managersOf } from "../../state/member-table.js";
 import { knownMembers, managerAddresses } from "../../state/member-view.js";
 import type { RunningNode } from "../running-node.js";
 import { checkBindable } from "../setup/network.js";
@@ -12,6 +15,7 @@ import { adoptAccess } from "./adopt-access.js";
 import { checkIn } from "./check-in.js";
 import type { EnrolledOptions } from "./prepare-start.js";
 import { StoreSilence } from "./store-silence.js";
+import { waitForSuccessor } from "./successor.js";
 
 const INTERVAL_MS = 500;
 const BACKOFF_MS_MAX = 5_000;
@@ -40,18 +44,24 @@ export class MembershipMonitor {
   readonly #config: Config;
   readonly #machineId: string;
   readonly #role: MachineRole;
+  /** The managers with which the node is started. */
+  readonly #managers: readonly ManagerAddresses[];
   readonly #silence = new StoreSilence(performance.now(), Math.random());
   #problem: string | undefined;
+  /** The API of the manager that has replaced this machine's store. Only its answers count. */
+  #successor: string | undefined;
 
   constructor(options: EnrolledOptions, config: Config, machineId: string) {
     this.#options = options;
     this.#config = config;
     this.#machineId = machineId;
     this.#role = options.enrollment.state.role;
+    this.#managers = options.enrollment.state.managers;
   }
 
   /** Resolves when the node has to restart or the signal aborts. Rejects on {@link isExpulsion}. */
   async run(signal: AbortSignal): Promise<RestartReason | undefined> {
+    void this.#watchForSuccessor(signal);
     let pauseMs = INTERVAL_MS;
     while (!signal.aborted) {
       let hasAsked = true;
@@ -73,8 +83,10 @@ export class MembershipMonitor {
   /** Asks the managers once, saves their answer, and returns why the node has to restart, if it does. */
   async checkIn(signal: AbortSignal): Promise<RestartReason | undefined> {
     const { enrollment, log } = this.#options;
-    const { addresses, managers, externalStore } = enrollment.state;
-    const answer = await checkIn(enrollment, addresses, signal);
+    // A repeated `flotillad join` may have saved new addresses of the managers.
+    enrollment.reloadState();
+    const { addresses, externalStore } = enrollment.state;
+    const answer = await checkIn(enrollment, addresses, signal, this.#successor);
     if (answer.role === "manager" && this.#role === "worker" && !externalStore) {
       // A daemon that could not start as a manager would take its units down with it.
       for (const option of ["listen-peer", "listen-client"] as const) {
@@ -95,12 +107,29 @@ export class MembershipMonitor {
     }
     if (this.#role === "manager") return answer.store ? undefined : "removed from the store";
     if (this.node === undefined) {
-      const haveChanged = JSON.stringify(managers) !== JSON.stringify(answer.managers);
+      const haveChanged = JSON.stringify(this.#managers) !== JSON.stringify(answer.managers);
       return haveChanged ? "managers changed" : undefined;
     }
     // The store members that a worker knows can all fail before it has heard of new ones.
     const isKnown = this.node.cluster().store.endpoints.includes(answer.answeredAt);
     return isKnown || this.node.isHealthy ? undefined : "managers changed";
+  }
+
+  async #watchForSuccessor(signal: AbortSignal): Promise<void> {
+    const { enrollment, log } = this.#options;
+    if (this.#role !== "manager" || enrollment.state.externalStore) return;
+    const store = join(this.#config["data-dir"], "store");
+    const isManagerMissing = (): boolean => {
+      const view = this.node?.view;
+      if (view === undefined) return true;
+      return managersOf(knownMembers(view)).some(([id]) => !view.machines.has(id));
+    };
+    this.#successor = await waitForSuccessor({ enrollment, store, isManagerMissing, signal });
+    if (this.#successor === undefined) return;
+    log.warn(
+      { manager: this.#successor },
+      "the cluster has continued without this machine's store",
+    );
   }
 
   /** Does the local upkeep, and returns whether a check-in with the managers is needed. */
@@ -118,6 +147,7 @@ export class MembershipMonitor {
       await enrollment.selfIssue(authority, this.#machineId, read()["certificate-lifetime"]);
       this.#renewed();
     }
+    if (this.#successor !== undefined) return true;
     if (enrollment.state.bootstrap || enrollment.otherManagers.length === 0) return false;
     return (
       (isDue && authority === undefined) ||

@@ -108,6 +108,26 @@ export async function rejoinCluster(
   }
 }
 
+/**
+ * Saves the managers' addresses for a daemon that is running, if the token names a manager that it does
+ * not know. A daemon that has lost the store reads them at its next check-in.
+ */
+export async function updateManagers(token: JoinToken, enrollment: Enrollment): Promise<void> {
+  const { managers: known, addresses } = enrollment.state;
+  const apis = token.apis.filter((api) => !known.some((manager) => manager.api === api));
+  if (apis.length === 0) return;
+  try {
+    const request = { addresses, renew: false };
+    const signal = AbortSignal.timeout(RETRY_FOR_MS);
+    const { managers } = await requestCheckIn(apis, enrollment.credentials, request, signal);
+    enrollment.reloadState();
+    enrollment.saveState({ ...enrollment.state, managers });
+  } catch (error) {
+    // An old token can name former managers, while the daemon reaches the present ones.
+    warn(`cannot get the managers' addresses from ${apis.join(", ")}: ${messageOf(error)}`);
+  }
+}
+
 async function enroll(
   token: JoinToken,
   manager: { readonly api: string; readonly ca: string },

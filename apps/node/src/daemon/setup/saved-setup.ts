@@ -13,12 +13,15 @@ export interface SavedSetup {
   readonly options: Readonly<Record<string, string>>;
   /** The absolute path that `--config` named. */
   readonly configFile?: string;
+  /** Identifies the restore that created the cluster here, so that a repetition is recognized. */
+  readonly restoreDigest?: string;
 }
 
 const Schema: v.GenericSchema<unknown, SavedSetup> = v.looseObject({
   command: v.picklist(["init", "join"]),
   options: v.record(v.string(), v.string()),
   configFile: v.exactOptional(v.string()),
+  restoreDigest: v.exactOptional(v.string()),
 });
 
 /** Returns undefined if the data directory has no saved set-up. */

@@ -25,10 +25,11 @@ import { moveManager } from "../enrolled/move.js";
 import { createCluster } from "./create-cluster.js";
 import { checkClusterStore } from "./external-store.js";
 import { type Issuer, offlineIssuer, onlineIssuer } from "./issuer.js";
-import { checkSameCluster, joinCluster, rejoinCluster } from "./join-cluster.js";
+import { checkSameCluster, joinCluster, rejoinCluster, updateManagers } from "./join-cluster.js";
 import { LocalContext } from "./local-context.js";
 import { changedOptions, type GivenOptions, givenOptions } from "./options.js";
 import { say, warn } from "./report.js";
+import { refuseNewRestore, restoreDigest } from "./restore-request.js";
 import { runLauncher } from "./run-launcher.js";
 import { readSavedSetup, type SavedSetup, writeSavedSetup } from "./saved-setup.js";
 import { Service } from "./service.js";
@@ -228,6 +229,7 @@ async function prepareStopped(run: Run, directory: DataDirectory): Promise<Confi
 async function updateRunning(run: Run): Promise<Config> {
   const saved = readSavedSetup(run.dataDirectory)!;
   const { setup, config } = await merge(run, saved);
+  if (run.token !== undefined) await updateManagers(run.token, run.enrollment);
   if (JSON.stringify(setup) === JSON.stringify(saved)) return config;
   writeSavedSetup(run.dataDirectory, setup);
   warn("flotillad is running; restart it to apply the changed options");
@@ -240,6 +242,7 @@ async function merge(
   saved: SavedSetup,
 ): Promise<{ readonly setup: SavedSetup; readonly config: Config }> {
   const { command, token, given, dataDirectory, enrollment } = run;
+  refuseNewRestore(command, saved, dataDirectory);
   // A manager with a new address may have no other manager that could give it a token.
   const isMove = enrollment.state.role === "manager" && given.options["public-ip"] !== undefined;
   const hasMoved = isMove && given.options["public-ip"] !== enrollment.state.addresses.ip;
@@ -249,9 +252,8 @@ async function merge(
       hint: "`flotilla machine token` prints a join command; for a new cluster, give another --data-dir",
     });
   }
-  if (command.type === "init" && (command.restore ?? command.restoreFrom) !== undefined) {
-    const option = command.restoreFrom ? "--restore-from" : "--restore";
-    warn(`${dataDirectory} is already set up, so ${option} is ignored`);
+  if (restoreDigest(command) !== undefined) {
+    warn(`${dataDirectory} is already restored, so the backup is not read again`);
   }
   const options = await changedOptions(saved.options, given.options);
   const config = enrolledConfig(saved, enrollment, {

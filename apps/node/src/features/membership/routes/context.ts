@@ -1,5 +1,6 @@
 import type { KeyValue, MemberAdmin } from "@flotilla/kv";
 import type { Logger } from "pino";
+import type { DataDirectory } from "../../../config/data-directory.js";
 import type { Config } from "../../../config/options.js";
 import type { Authority } from "../../../pki/authority.js";
 import type { Enrollment } from "../../../pki/enrollment.js";
@@ -12,6 +13,7 @@ import { type Seat, seatsOf } from "../controller/seats.js";
 /** What the membership routes work with. */
 export interface MembershipContext {
   readonly config: Config;
+  readonly directory: DataDirectory;
   readonly machineId: string;
   readonly store: KeyValue;
   /** Undefined with an external etcd, whose members are not the cluster's to change. */

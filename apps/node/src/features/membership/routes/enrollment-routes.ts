@@ -1,6 +1,7 @@
 import type { KeyObject, X509Certificate } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import { TLSSocket } from "node:tls";
+import { readLineage } from "@flotilla/kv";
 import { isLoopback } from "../../../address.js";
 import { checked } from "../../../api/checked.js";
 import { sendJson } from "../../../api/http-errors.js";
@@ -15,6 +16,7 @@ import {
   CheckInRequestSchema,
   type CheckInResponse,
   certificateHosts,
+  FORMER_STORES_ROUTE,
   isSameAddresses,
   JOIN_ROUTE,
   type JoinRequest,
@@ -59,6 +61,14 @@ export function enrollmentRoutes(router: Router, context: MembershipContext): vo
         // Without a quorum this manager could not admit the machine, so another one should answer.
         await context.store.get(context.keys.cluster, { signal });
         sendJson(response, 200, { certificate, externalStore: context.storeMembers === undefined });
+      },
+      open,
+    )
+    .on(
+      FORMER_STORES_ROUTE,
+      async ({ response }) => {
+        const lineage = await readLineage(context.directory.store);
+        sendJson(response, 200, lineage?.formerClusterIds ?? []);
       },
       open,
     )
