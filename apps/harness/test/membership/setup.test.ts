@@ -62,6 +62,13 @@ it("refuses a restore on a machine that already has a cluster", async () => {
   expect(await machine.setUp("init", "--restore=backup.db")).toMatchObject(refused);
   const fromRepository = ["--restore-from=repository", "--password-file=password"];
   expect(await machine.setUp("init", ...fromRepository)).toMatchObject(refused);
+
+  // An earlier release may have restored it with this very command, which must still start it.
+  const file = join(machine.data, "setup.json");
+  const { restoreDigest: _, ...earlier } = JSON.parse(readFileSync(file, "utf8"));
+  writeFileSync(file, JSON.stringify(earlier));
+  const repeated = await machine.setUp("init", "--restore=backup.db");
+  expect(repeated).toMatchObject({ code: 0, stderr: expect.stringContaining("is not read") });
 });
 
 it("names missing programs before it changes anything", async () => {

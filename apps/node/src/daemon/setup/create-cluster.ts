@@ -18,7 +18,7 @@ import { chooseOptions, type GivenOptions } from "./options.js";
 import { warn } from "./report.js";
 import { ownRecord, readBackup } from "./restore.js";
 import { restoreFrom } from "./restore-from.js";
-import { restoreDigest } from "./restore-request.js";
+import { NO_RESTORE, restoreDigest } from "./restore-request.js";
 import type { SavedSetup } from "./saved-setup.js";
 
 /** Sets up a data directory for a new cluster's first manager. Returns the set-up to save. */
@@ -50,10 +50,9 @@ export async function createCluster(
       : await readBackup(from.restore, from.clusterKey, keys, directory);
   const clusterId =
     backup?.clusterId ?? given.load({ "cluster-id": randomBytes(8).toString("hex") })["cluster-id"];
-  const digest = restoreDigest(command);
   const setup: SavedSetup = {
     command: "init",
-    ...(digest !== undefined && { restoreDigest: digest }),
+    restoreDigest: restoreDigest(command) ?? NO_RESTORE,
     options: {
       ...options,
       ...(isExternal && { store: asked.store }),

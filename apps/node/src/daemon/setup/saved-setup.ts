@@ -13,7 +13,7 @@ export interface SavedSetup {
   readonly options: Readonly<Record<string, string>>;
   /** The absolute path that `--config` named. */
   readonly configFile?: string;
-  /** Identifies the restore that created the cluster here, so that a repetition is recognized. */
+  /** Identifies the restore that created the cluster here, so that a repetition is recognized. Absent before 0.4.0. */
   readonly restoreDigest?: string;
 }
 

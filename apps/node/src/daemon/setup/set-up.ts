@@ -253,7 +253,7 @@ async function merge(
     });
   }
   if (restoreDigest(command) !== undefined) {
-    warn(`${dataDirectory} is already restored, so the backup is not read again`);
+    warn(`${dataDirectory} is already set up, so the backup is not read`);
   }
   const options = await changedOptions(saved.options, given.options);
   const config = enrolledConfig(saved, enrollment, {
