@@ -109,9 +109,12 @@ async function populate(project: string): Promise<void> {
 /** Everything of the other projects that a request could change. */
 async function stateOfOthers(): Promise<unknown> {
   const { api } = manager;
+  const units = await api.units();
+  // A destroyed unit has a state until its machine has unloaded it.
+  const states = (await api.states()).filter((one) => units.some(({ name }) => name === one.name));
   const lists = [
-    (await api.units()).map(({ name, hash, desired }) => ({ name, hash, desired })),
-    (await api.states()).map(({ name, mainPid }) => ({ name, mainPid })),
+    units.map(({ name, hash, desired }) => ({ name, hash, desired })),
+    states.map(({ name, mainPid }) => ({ name, mainPid })),
     (await api.volumes.list()).map(({ name, id }) => ({ name, id })),
     (await api.images.list()).flatMap(({ tags, digest }) => tags.map((name) => ({ name, digest }))),
     await api.secrets.list("secret"),

@@ -94,7 +94,8 @@ RFC2136_TSIG_ALGORITHM=hmac-sha256.\nRFC2136_TSIG_KEY=acme\nRFC2136_TSIG_SECRET=
         { timeoutMs: 150_000 },
       );
     const [failing] = await certificates("failures", ({ state }) => state === "failing");
-    expect(failing.error).toMatch(/lego: .*rfc2136/);
+    // Newer versions call the provider dnsupdate.
+    expect(failing.error).toMatch(/lego: .*(rfc2136|dnsupdate): /);
 
     await first.api.secrets.set("secret", "dns", credentials(tsig));
     const issued = await certificates(
