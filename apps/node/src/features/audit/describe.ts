@@ -19,7 +19,7 @@ const DETAIL_FIELDS = [
   "allowDowngrade skipVerify requireSignatures fingerprint digest upload",
   "type severity provider channel source.reference network publish volumes interface",
   "trustedProxies proxyProtocol accessLog dns.provider dns.domains dns.resolvers eab.keyId",
-  "deployment services request.units request.revertProtection",
+  "deployment services request.units request.revertProtection keepProtection",
   "schedule verifySchedule",
 ].flatMap((line) => line.split(" "));
 /** The lengths to which lists are shortened, until all details fit. */
