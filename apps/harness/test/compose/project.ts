@@ -33,12 +33,14 @@ export function commandsOf(
 ) {
   const [{ host, env }] = cluster.machines;
   const credential = isLimited ? limitedTo(cluster, name) : {};
-  const [program, ...args] = [...host.enter, process.execPath, FLOTILLA, "compose"];
-  const compose = async (...more: string[]) =>
-    run(program, [...args, "-p", name, "-f", file, ...more], {
+  const compose = async (...more: string[]) => {
+    // A reboot changes `host.enter`.
+    const [program, ...args] = [...host.enter, process.execPath, FLOTILLA, "compose"];
+    return run(program, [...args, "-p", name, "-f", file, ...more], {
       env: { ...env, ...(await credential) },
       timeoutMs: 300_000,
     });
+  };
   return {
     run: compose,
     async ok(...more: string[]) {
