@@ -1,7 +1,12 @@
-import { lstat, readlink, realpath, rename } from "node:fs/promises";
+import { lstat, readlink, realpath, rename, statfs } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { ifMissing, runProgram } from "../../volumes/index.js";
 import { runOnPaths, systemPath } from "./file-names.js";
+
+/** The type that `statfs` reports for every FUSE file system. */
+const FUSE = 0x65735546;
+/** The paths that one `rm` or `cp` gets. */
+const ARGUMENTS_MAX = 500;
 
 /** Copies a file, or the contents and attributes of a directory, with reflinks if possible. */
 export async function copyFiles(from: string, to: string, signal: AbortSignal): Promise<void> {
@@ -14,8 +19,15 @@ export async function linkFiles(from: string, to: string, signal: AbortSignal): 
 }
 
 /** Deletes a file or a tree, if it exists. */
-export async function erase(path: string, signal: AbortSignal): Promise<void> {
-  await runOnPaths(["rm", "-rf", "--one-file-system", "--"], [path], signal);
+export function erase(path: string, signal: AbortSignal): Promise<void> {
+  return eraseAll([path], signal);
+}
+
+/** Like {@link erase}, for any number of paths. */
+export async function eraseAll(paths: readonly string[], signal: AbortSignal): Promise<void> {
+  for (const batch of batchesOf(paths)) {
+    await runOnPaths(["rm", "-rf", "--one-file-system", "--"], batch, signal);
+  }
 }
 
 /** Renames a file or a tree within one mount. */
@@ -23,9 +35,49 @@ export function move(from: string, to: string): Promise<void> {
   return rename(systemPath(from), systemPath(to));
 }
 
+/**
+ * Like {@link move}, but resolves to false if the files must be copied. That can be so within one mount:
+ * between btrfs subvolumes, project quotas, or the disks of a mergerfs pool.
+ */
+export async function tryMove(from: string, to: string): Promise<boolean> {
+  try {
+    await move(from, to);
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "EXDEV") return false;
+    throw error;
+  }
+  // mergerfs reports success if it has renamed a directory on any one of its disks.
+  return (await typeOf(from)) === "missing";
+}
+
+/**
+ * Moves files and trees into a directory. Those that cannot be renamed are copied, and deleted once the
+ * copies are synced. After a crash, a call with the paths that remain completes the move.
+ */
+export async function moveAll(
+  paths: readonly string[],
+  directory: string,
+  signal: AbortSignal,
+): Promise<void> {
+  const unmoved: string[] = [];
+  for (const path of paths) {
+    const target = join(directory, basename(path));
+    const isBegun = (await typeOf(target)) !== "missing";
+    if (isBegun || !(await tryMove(path, target))) unmoved.push(path);
+  }
+  if (unmoved.length === 0) return;
+  for (const batch of batchesOf(unmoved)) {
+    await runOnPaths(["cp", "--archive", "--reflink=auto", "--"], [...batch, directory], signal);
+  }
+  await syncAll(directory, signal);
+  await eraseAll(unmoved, signal);
+}
+
 /** Syncs the file system that has a path. */
 export async function syncAll(path: string, signal: AbortSignal): Promise<void> {
   await runProgram(["sync", "--file-system", "--", path], signal);
+  // Linux does not pass that request on to a FUSE program, such as mergerfs, whose files are on other disks.
+  if ((await statfs(path)).type === FUSE) await runProgram(["sync"], signal);
 }
 
 /** Returns what is at a path, without following a link. */
@@ -46,4 +98,10 @@ export async function resolvePath(path: string): Promise<string> {
   const parent = await resolvePath(dirname(path));
   const target = await readlink(path).catch(() => undefined);
   return target === undefined ? join(parent, basename(path)) : resolvePath(resolve(parent, target));
+}
+
+function* batchesOf(paths: readonly string[]): Generator<string[]> {
+  for (let start = 0; start < paths.length; start += ARGUMENTS_MAX) {
+    yield paths.slice(start, start + ARGUMENTS_MAX);
+  }
 }

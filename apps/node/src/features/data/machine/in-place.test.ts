@@ -62,6 +62,14 @@ it.for([
     "it had put some files aside",
     "mkdir data.before-restore-id; mv data/sub data.before-restore-id",
   ],
+  [
+    "it had copied some files aside",
+    "cp -a data data.before-restore-id; : >data.before-restore-id/sub/added",
+  ],
+  [
+    "it had deleted some files that it had copied",
+    "cp -a data data.before-restore-id; rm data/sub/*",
+  ],
 ])("keeps the earlier files after a crash when %s", { timeout: 60_000 }, async ([, crash]) => {
   const { root, sh, list, at, kept } = setUp();
   const [before, { ino }] = [list("data"), statSync(join(root, "data"))];

@@ -1,10 +1,10 @@
 import { chmod, chown, mkdir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { NodeError } from "../../../errors.js";
-import { diskUsage, FILE_ENTRY, freeBytes, runProgram } from "../../volumes/index.js";
+import { diskUsage, FILE_ENTRY, freeBytes } from "../../volumes/index.js";
 import { isWithin } from "../places.js";
-import { namesIn, runOnPaths } from "./file-names.js";
-import { copyFiles, erase, move, syncAll, typeOf } from "./files.js";
+import { namesIn } from "./file-names.js";
+import { copyFiles, erase, eraseAll, move, moveAll, syncAll, tryMove, typeOf } from "./files.js";
 import { EARLIER, STAGED, UNFINISHED } from "./marks.js";
 import { mountsWithin } from "./mounts.js";
 
@@ -14,8 +14,6 @@ const LOST_AND_FOUND = "lost+found";
 const MOVING = ".moving";
 /** The suffix of the directory in which a single file is prepared. */
 const DRAFT = ".draft";
-/** Entries that one `rm` deletes. */
-const ERASED_MAX = 500;
 
 /** The files that replace others. */
 export interface Source {
@@ -199,18 +197,16 @@ export class InPlace {
   async #clear(staged: string): Promise<void> {
     const { path, earlier } = this.#options;
     for (const [directory, names] of await this.#movable(path, await this.#fixed())) {
+      const paths = names.map((name) => join(directory, name));
       if (earlier === "delete") {
-        for (let start = 0; start < names.length; start += ERASED_MAX) {
-          const paths = names.slice(start, start + ERASED_MAX).map((name) => join(directory, name));
-          await runOnPaths(["rm", "-rf", "--one-file-system", "--"], paths, this.#signal);
-        }
+        await eraseAll(paths, this.#signal);
         continue;
       }
       const isBeside = directory === path && staged === this.#beside(STAGED);
       const kept = isBeside ? this.#beside(EARLIER) : join(directory, EARLIER + this.#id);
       await mkdir(kept, { recursive: true, mode: 0o700 });
       if (isBeside) await copyOwnerAndMode(path, kept);
-      for (const name of names) await move(join(directory, name), join(kept, name));
+      await moveAll(paths, kept, this.#signal);
     }
   }
 
@@ -242,7 +238,7 @@ export class InPlace {
         await this.#moveIn(source, target, fixed);
         await copyFiles(source, target, signal);
         await rmdir(source);
-      } else if (!(await renameIfSameMount(source, target))) {
+      } else if (!(await tryMove(source, target))) {
         await erase(target, signal);
         await copyFiles(source, target, signal);
         await syncAll(to, signal);
@@ -293,17 +289,7 @@ export class InPlace {
   }
 
   async #sync(): Promise<void> {
-    await runProgram(["sync", "--file-system", "--", ...(await this.#roots())], this.#signal);
-  }
-}
-
-async function renameIfSameMount(from: string, to: string): Promise<boolean> {
-  try {
-    await move(from, to);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "EXDEV") return false;
-    throw error;
+    for (const root of await this.#roots()) await syncAll(root, this.#signal);
   }
 }
 
