@@ -172,7 +172,7 @@ describe.runIf(canRunImages)("a credential that is limited to a project", () => 
     const limited = await known(await token("shop", "deploy"));
     const made = await manager.api.createToken({ name: "all", role: "deploy" });
     const unlimited = await known({ ...limited, token: made.token });
-    const creates = /^PUT \/\w+\/:name$|\/restore$/;
+    const creates = /^PUT \/\w+\/:name$|^PUT \/deployments\/:name\/:id$|\/(restore|prepare)$/;
     const [own, all] = [{}, {}];
     for (const [key, entry] of Object.entries(PROJECT_OPERATIONS)) {
       if (entry === "refused" || !/^\S+ \/(?!projects|stores|services)\w+\/:/.test(key)) continue;

@@ -25,6 +25,9 @@ async function settledMaster(project: Project): Promise<string> {
     const replicas = (await ask(project, "replicas")).filter(({ flags }) => flags === "slave");
     expect(replicas).toMatchObject([{ "master-link-status": "ok" }]);
     expect([replicas[0].runid, ""]).not.toContain(master.runid);
+    // Sentinel learns of a restart up to ten seconds later.
+    const info = await project.exec("sentinel", "redis-cli", "-h", master.ip, "info", "server");
+    expect(info).toContain(`run_id:${master.runid}`);
     id = master.runid;
   });
   return id;
