@@ -44,6 +44,7 @@ it.runIf(canRunNetworkCluster)(
     await lost.powerOff();
     await healthyOn("web", lost.id);
     await lost.powerOn();
+    await lost.printed(/node is up/);
     await project.ok("restart", "db");
     await healthyOn("db");
   },
