@@ -239,7 +239,8 @@ export class InPlace {
         await copyFiles(source, target, signal);
         await rmdir(source);
       } else if (!(await tryMove(source, target))) {
-        await erase(target, signal);
+        // A directory may already have the share that one disk of a pool could rename.
+        if ((await typeOf(target)) === "file") await erase(target, signal);
         await copyFiles(source, target, signal);
         await syncAll(to, signal);
         // A source that was half deleted would replace the whole copy after a crash.
