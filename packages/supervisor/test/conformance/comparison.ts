@@ -1,4 +1,5 @@
 import { spawnSync } from "node:child_process";
+import { existsSync } from "node:fs";
 import { mkdir, mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -17,6 +18,8 @@ if (NO_SYSTEMD) console.warn(`skipped: ${NO_SYSTEMD}`);
 const ROUNDS = [6, 1, 1];
 /** More mismatches than this are a real fault, or the machine is too busy for the comparison. */
 const RETRIED_MAX = 25;
+/** Where scenarios create files. The directories of a dynamic user are in `private`. */
+const SHARED_FOLDERS = ["/tmp", "/var/tmp", "/run", "/run/private", "/var/lib", "/var/lib/private"];
 
 type Outcomes = ReadonlyMap<Scenario, Outcome>;
 type Run = (scenarios: readonly Scenario[], concurrency: number) => Promise<Outcomes>;
@@ -113,7 +116,7 @@ async function removeLeftovers(scenarios: readonly Scenario[]): Promise<void> {
   const named = scenarios
     .flatMap(({ units, reloaded }) => [...units.values(), ...reloaded.values()])
     .flatMap((text) => text.match(/flotilla-[\w-]+/g) ?? []);
-  for (const folder of [tmpdir(), "/run", "/var/lib"]) {
+  for (const folder of SHARED_FOLDERS.filter((one) => existsSync(one))) {
     for (const name of await readdir(folder)) {
       const isLeft = named.some((start) => name.startsWith(start));
       if (isLeft) await rm(join(folder, name), { recursive: true, force: true });
