@@ -55,6 +55,9 @@ const CHOSEN = new RegExp(process.env["STORIES"] ?? "");
  * omit `.service`: `stop a fail` gives a job mode, `start a &` does not wait, `load a` loads the text
  * under `--- NAME.TYPE reloaded`, `await a SUB` waits for a state, and `reset-failed a` is as in
  * systemctl. The last step, `until SUB`, names the first unit's final state.
+ *
+ * Start the name of a file in `/run`, `/tmp` or `/var/lib` with `flotilla-@`, also in
+ * `RuntimeDirectory=` and `StateDirectory=`. The clean-up finds a scenario's files by that prefix.
  */
 export const SCENARIOS: readonly Scenario[] = readdirSync(FOLDER)
   .filter((file) => file.endsWith(".scenario") && CHOSEN.test(file))
