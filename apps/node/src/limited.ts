@@ -1,14 +1,11 @@
 import { setMaxListeners } from "node:events";
+import { anySignal } from "@flotilla/internal";
 
-/**
- * Returns a signal that aborts with `signal`, or after `ms` milliseconds. It uses its own timer,
- * because Node 20 garbage-collects an AbortSignal.timeout that only AbortSignal.any references, so
- * that it never fires.
- */
+/** Returns a signal that aborts with `signal`, or after `ms` milliseconds. */
 export function limited(signal: AbortSignal, ms: number): AbortSignal {
   const limit = new AbortController();
   setTimeout(() => limit.abort(timeoutError()), ms).unref();
-  const either = AbortSignal.any([signal, limit.signal]);
+  const either = anySignal([signal, limit.signal]);
   // A batch of requests may share it.
   setMaxListeners(0, either);
   return either;

@@ -1,6 +1,6 @@
 import { rename, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
-import { syncPath } from "./sync-path.js";
+import { syncPath } from "@flotilla/internal/node";
 
 /** Writes a file atomically and durably. */
 export async function replaceFile(path: string, text: string, mode = 0o644): Promise<void> {

@@ -4,7 +4,7 @@ import { spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { messageOf } from "@flotilla/internal";
+import { anySignal, messageOf } from "@flotilla/internal";
 import { run } from "./run.js";
 
 /** The default --machine-ttl with each store, in seconds. */
@@ -58,7 +58,7 @@ async function measure(store: keyof typeof TTL_SECONDS, ttlSeconds: number): Pro
   const limit = new AbortController();
   const late = new Error(`the run took more than LIMIT_SECONDS=${limitSeconds}`);
   const timer = setTimeout(() => limit.abort(late), limitSeconds * 1_000);
-  const signal = AbortSignal.any([limit.signal, interrupted.signal]);
+  const signal = anySignal([limit.signal, interrupted.signal]);
   const report = (what: string, result: string): void =>
     console.log(`  ${what.padEnd(41)}${result}`);
   try {

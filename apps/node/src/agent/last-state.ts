@@ -1,6 +1,7 @@
-import { open, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { syncPath } from "@flotilla/internal/node";
 import type { Logger } from "pino";
 import * as v from "valibot";
 import type { SavedRecord } from "../state/cluster-view.js";
@@ -110,7 +111,7 @@ export class LastStateWriter {
       if (text === this.#written) return;
       await writeFile(draft, text, { mode: 0o600, flush: true });
       await rename(draft, file);
-      await syncDirectory(dataDirectory);
+      await syncPath(dataDirectory);
       this.#written = text;
       this.#isFailing = false;
     } catch (error) {
@@ -119,13 +120,8 @@ export class LastStateWriter {
       this.#written = undefined;
       // An outdated file could start a unit whose data has moved away since.
       await Promise.allSettled([rm(file, { force: true }), rm(draft, { force: true })]);
-      await syncDirectory(dataDirectory).catch(() => undefined);
+      await syncPath(dataDirectory).catch(() => undefined);
       this.#schedule(OTHER_CHANGE_MS);
     }
   }
-}
-
-async function syncDirectory(path: string): Promise<void> {
-  const handle = await open(path, "r");
-  await handle.sync().finally(() => handle.close());
 }

@@ -11,6 +11,7 @@ import {
   type UnitStatusReport,
   withJournalEvent,
 } from "@flotilla/client";
+import { anySignal } from "@flotilla/internal";
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
 import { NodeError } from "../errors.js";
 import { limited } from "../limited.js";
@@ -216,7 +217,7 @@ async function journal(call: Call, options: MachineRoutesOptions): Promise<void>
     if (isNew || machines.some((machine) => !view.machines.has(machine))) over.abort();
   });
   try {
-    const signal = AbortSignal.any([call.signal, over.signal]);
+    const signal = anySignal([call.signal, over.signal]);
     const query = earlier.length > 0 ? await history(machines, earlier, call, options) : call.query;
     // The client asks again, by which time the unit may have a machine.
     if (!follows || machines.length === 0) return void call.response.end();
@@ -296,7 +297,7 @@ async function journalsOf(
  */
 async function newLines(bodies: readonly IncomingMessage[], call: Call): Promise<void> {
   const over = new AbortController();
-  const signal = AbortSignal.any([call.signal, over.signal]);
+  const signal = anySignal([call.signal, over.signal]);
   const passed = bodies.map((body) => passLines(addAbortSignal(signal, body), { ...call, signal }));
   await Promise.race(passed).catch(() => undefined);
   over.abort();

@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import type { Finding, Health } from "@flotilla/client";
 import { startDnsServer } from "@flotilla/discovery";
-import { messageOf, sleep } from "@flotilla/internal";
+import { anySignal, messageOf, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { formatAddress, parseAddress } from "../address.js";
@@ -225,7 +225,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   closers.push({ what: "node", close: () => closeAll(joined, log, storeAnswers) });
 
   const ending = new AbortController();
-  const joinSignal = AbortSignal.any([signal, ending.signal]);
+  const joinSignal = anySignal([signal, ending.signal]);
   closers.push({ what: "join", close: async () => ending.abort() });
   joined.push({ what: "presence", close: () => presence.leave(), needsStore: true });
   const retry = { log, signal: joinSignal, whySilent: () => store.whySilent() };

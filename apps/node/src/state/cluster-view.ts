@@ -1,4 +1,4 @@
-import { sleep } from "@flotilla/internal";
+import { anySignal, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import { ConcernedMachines } from "./concerned-machines.js";
 import type { RegistryKeys } from "./keys.js";
@@ -115,7 +115,7 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
     while (!this.listed && !this.isSaved) {
       const changed = new AbortController();
       const stop = this.onChange(() => changed.abort());
-      await sleep(REACH_MS, AbortSignal.any([signal, changed.signal]));
+      await sleep(REACH_MS, anySignal([signal, changed.signal]));
       stop();
       signal.throwIfAborted();
     }
@@ -291,7 +291,7 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
     };
     await feed.follow(() => this.revision, onBatch, signal);
     const served = new AbortController();
-    const until = AbortSignal.any([signal, served.signal]);
+    const until = anySignal([signal, served.signal]);
     void feed.untilServed(until).then(() => served.abort());
     this.#feed = undefined;
     try {

@@ -1,5 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { abortable } from "@flotilla/internal";
 import { withoutIdleCache } from "../cgroup/usage.js";
 import { ContainerError } from "../errors.js";
 import type { KeptProcess } from "../helper/kept.js";
@@ -185,10 +186,5 @@ export class EngineLauncher implements ExternalContainer {
 }
 
 function untilAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(new ContainerError("not-found", "the sandbox was deleted"));
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort);
-    work.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
+  return abortable(work, signal, () => new ContainerError("not-found", "the sandbox was deleted"));
 }

@@ -1,4 +1,4 @@
-import { messageOf } from "@flotilla/internal";
+import { abortable, messageOf } from "@flotilla/internal";
 import { DiscoveryError } from "../errors.js";
 
 /**
@@ -26,11 +26,13 @@ export async function withTimeout<T>(
 ): Promise<T> {
   const controller = new AbortController();
   const stop = (): void => controller.abort();
+  const aborted = (): Error => new Error("aborted");
   const timer = setTimeout(stop, timeoutMs);
   signal?.addEventListener("abort", stop, { once: true });
   if (signal?.aborted === true) stop();
   try {
-    return await raceWithAbort(call, controller.signal);
+    if (controller.signal.aborted) throw aborted();
+    return await abortable(call(controller.signal), controller.signal, aborted);
   } catch (error) {
     const late = controller.signal.aborted && signal?.aborted !== true;
     throw late
@@ -40,33 +42,6 @@ export async function withTimeout<T>(
     clearTimeout(timer);
     signal?.removeEventListener("abort", stop);
   }
-}
-
-async function raceWithAbort<T>(
-  call: (signal: AbortSignal) => Promise<T>,
-  signal: AbortSignal,
-): Promise<T> {
-  const { promise, reject } = rejectable();
-  const abort = (): void => reject(new Error("aborted"));
-  signal.addEventListener("abort", abort, { once: true });
-  if (signal.aborted) abort();
-  const calling = signal.aborted ? promise : call(signal);
-  try {
-    return await Promise.race([calling as Promise<T>, promise]);
-  } finally {
-    signal.removeEventListener("abort", abort);
-    // The call may still reject after the abort. Avoid an unhandled rejection.
-    calling.catch(() => {});
-  }
-}
-
-function rejectable(): { promise: Promise<never>; reject: (error: Error) => void } {
-  let reject: (error: Error) => void = () => {};
-  const promise = new Promise<never>((_, no) => {
-    reject = no;
-  });
-  promise.catch(() => {});
-  return { promise, reject };
 }
 
 /** Returns the `code` property of any error, if it has one. */

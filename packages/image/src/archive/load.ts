@@ -1,5 +1,6 @@
 import { createReadStream } from "node:fs";
 import { messageOf } from "@flotilla/internal";
+import { syncPath } from "@flotilla/internal/node";
 import type { Image, Layer } from "../api/image.js";
 import type { LoadOptions } from "../api/options.js";
 import { Semaphore } from "../concurrency/semaphore.js";
@@ -10,7 +11,7 @@ import { checkTag } from "../store/catalog.js";
 import { mismatch } from "../store/content.js";
 import { type Operation, withTemporary } from "../store/context.js";
 import { errorCode, toImageError } from "../system/failures.js";
-import { CHUNK_BYTES, syncPath } from "../system/files.js";
+import { CHUNK_BYTES } from "../system/files.js";
 import { importImage } from "../transfer/import.js";
 import { type Resolution, resolveImage } from "../transfer/resolve.js";
 import { ArchiveContents, invalidArchive } from "./contents.js";

@@ -23,16 +23,6 @@ export function linkSignals(...parents: (AbortSignal | undefined)[]): LinkedCont
   };
 }
 
-/** Rejects as soon as the signal aborts, even if the code behind the promise ignores the signal. */
-export function abortable<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const abort = (): void => reject(signal.reason);
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort);
-    promise.then(resolve, reject).finally(() => signal.removeEventListener("abort", abort));
-  });
-}
-
 /** Runs tasks concurrently. The first failure aborts the others and is thrown when all have ended. */
 export async function runAll(
   signal: AbortSignal,

@@ -1,4 +1,4 @@
-import { abortable } from "../concurrency/signals.js";
+import { abortable } from "@flotilla/internal";
 import { ImageError } from "../errors.js";
 import { type Challenge, parseChallenge } from "./challenge.js";
 import type { CredentialProvider, RegistryCredentials } from "./credentials.js";
@@ -44,11 +44,6 @@ interface Authorization {
   readonly provider: number | undefined;
   /** The token service's reason, if it refused. */
   readonly refused?: string;
-}
-
-/** Stops waiting for a shared promise on abort, without cancelling it for other callers. */
-function unlessAborted<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
-  return signal ? abortable(promise, signal) : promise;
 }
 
 /** One registry or mirror: its URL scheme, its authentication challenge and its cached tokens. */
@@ -185,7 +180,7 @@ export class Endpoint {
     this.#base ??= await this.#probe(signal);
     const { origin } = this.#base;
     const url = new URL(path, this.#base);
-    let authorization = await unlessAborted(this.#authorization(scopes), signal);
+    let authorization = await abortable(this.#authorization(scopes), signal);
     let renewed = false;
     for (;;) {
       let reason = authorization?.refused;
@@ -211,7 +206,7 @@ export class Endpoint {
       if (renewed || authorization?.refused !== undefined || this.#challenge === undefined) {
         const denial = (text: string) => this.#denied(request, authorization, text);
         if (authorization?.provider === undefined) throw denial(reason);
-        login = await unlessAborted(this.#findLogin(authorization.provider + 1), signal).catch(
+        login = await abortable(this.#findLogin(authorization.provider + 1), signal).catch(
           (error) => {
             throw ImageError.is(error) ? denial(`${reason}; ${error.message}`) : error;
           },
@@ -220,7 +215,7 @@ export class Endpoint {
       }
       renewed = true;
       const renewal = this.#authorization(scopes, authorization, login);
-      authorization = await unlessAborted(renewal, signal);
+      authorization = await abortable(renewal, signal);
     }
   }
 

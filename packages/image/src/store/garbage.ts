@@ -1,11 +1,12 @@
 import { readdir, rename, stat, unlink } from "node:fs/promises";
 import { join } from "node:path";
+import { syncPath } from "@flotilla/internal/node";
 import type { ResolvedImage } from "../api/image.js";
 import type { PruneOptions, RemovalResult } from "../api/options.js";
 import { ImageError } from "../errors.js";
 import type { Digest } from "../oci/types.js";
 import { ignoreMissing } from "../system/failures.js";
-import { syncPath, temporaryPath } from "../system/files.js";
+import { temporaryPath } from "../system/files.js";
 import type { StoreContext } from "./context.js";
 import { ALGORITHMS } from "./layout.js";
 import { chainOf, snapshotName } from "./snapshots.js";

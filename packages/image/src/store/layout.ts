@@ -1,6 +1,6 @@
 import { chmod, mkdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { syncPath } from "../system/files.js";
+import { syncPath } from "@flotilla/internal/node";
 
 /** The directories of a store. Nothing outside `temporary` and `ingest` is ever incomplete. */
 export interface Layout {

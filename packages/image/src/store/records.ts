@@ -1,7 +1,8 @@
 import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
+import { syncPath } from "@flotilla/internal/node";
 import { digestOf } from "../oci/digest.js";
-import { syncPath, temporaryPath, writeAtomically } from "../system/files.js";
+import { temporaryPath, writeAtomically } from "../system/files.js";
 import { createPrivateDirectory, type Layout } from "./layout.js";
 
 /**

@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { readSync, writeSync } from "node:fs";
-import { open, rename, rm, stat } from "node:fs/promises";
+import { open, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { syncPath } from "@flotilla/internal/node";
 
 /** The size of reads and writes of bulk data. */
 export const CHUNK_BYTES: number = 512 * 1024;
@@ -9,19 +10,6 @@ export const CHUNK_BYTES: number = 512 * 1024;
 /** Returns an unused path in a directory. */
 export function temporaryPath(directory: string): string {
   return join(directory, randomBytes(8).toString("hex"));
-}
-
-/** Flushes a file's content or a directory's entries to disk. */
-export async function syncPath(path: string): Promise<void> {
-  const isWindows = process.platform === "win32";
-  // Windows flushes only files, and only those that are open for writing.
-  if (isWindows && (await stat(path)).isDirectory()) return;
-  const file = await open(path, isWindows ? "r+" : "r");
-  try {
-    await file.sync();
-  } finally {
-    await file.close();
-  }
 }
 
 /** Renames a file or directory that is already synced, and makes the new name durable. */

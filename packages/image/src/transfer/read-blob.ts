@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { messageOf } from "@flotilla/internal";
+import { abortable, messageOf } from "@flotilla/internal";
 import type { BlobStream, ImageSource } from "../api/transfer.js";
-import { abortable, type LinkedController, linkSignals } from "../concurrency/signals.js";
+import { type LinkedController, linkSignals } from "../concurrency/signals.js";
 import { ImageError } from "../errors.js";
 import type { Descriptor } from "../oci/types.js";
 import { mismatch } from "../store/content.js";

@@ -1,7 +1,8 @@
 import { stat } from "node:fs/promises";
+import { abortable } from "@flotilla/internal";
 import type { Layer } from "../api/image.js";
 import type { ByteListener } from "../concurrency/shared-work.js";
-import { abortable, linkSignals, runAll } from "../concurrency/signals.js";
+import { linkSignals, runAll } from "../concurrency/signals.js";
 import { type Operation, withTemporary } from "../store/context.js";
 import {
   ensureSnapshot,

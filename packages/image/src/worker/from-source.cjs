@@ -18,7 +18,10 @@ module.exports = function bundle(entry) {
     bundle: true,
     packages: "external",
     // This package has only sources, so it must be in the bundle.
-    alias: { "@flotilla/internal": require.resolve("@flotilla/internal") },
+    alias: {
+      "@flotilla/internal": require.resolve("@flotilla/internal"),
+      "@flotilla/internal/node": require.resolve("@flotilla/internal/node"),
+    },
     platform: "node",
     format: "esm",
     target: "node20",

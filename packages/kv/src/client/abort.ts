@@ -1,4 +1,5 @@
 import { setMaxListeners } from "node:events";
+import { abortable } from "@flotilla/internal";
 import { KvError } from "../api/errors.js";
 import type { CallFailure } from "./call-failure.js";
 
@@ -25,17 +26,7 @@ export async function unlessAborted<T>(
 ): Promise<T> {
   if (signal === undefined) return await shared;
   allowManyListeners(signal);
-  let abort = (): void => {};
-  const aborting = new Promise<never>((_, reject) => {
-    abort = () => reject(aborted(signal));
-    if (signal.aborted) abort();
-    else signal.addEventListener("abort", abort, { once: true });
-  });
-  try {
-    return await Promise.race([shared, aborting]);
-  } finally {
-    signal.removeEventListener("abort", abort);
-  }
+  return await abortable(shared, signal, () => aborted(signal));
 }
 
 /**

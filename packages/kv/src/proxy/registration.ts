@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { anySignal } from "@flotilla/internal";
 import type { KeyValue } from "../client/key-value.js";
 import { openSession } from "../recipes/session.js";
 import { recordOf } from "./member-list.js";
@@ -33,7 +34,7 @@ export class Registration {
         await using session = await openSession(kv, { ttl: place.ttlSeconds, signal });
         const record = recordOf(place.address);
         await kv.put(`${place.prefix}/${place.address}`, record, { lease: session.lease, signal });
-        await untilAborted(AbortSignal.any([signal, session.lost]));
+        await untilAborted(anySignal([signal, session.lost]));
       } catch {
         // The cluster is unreachable. Keep retrying.
         await sleep(RETRY_MS, undefined, { signal }).catch(() => {});

@@ -1,6 +1,7 @@
 import type { Buffer } from "node:buffer";
 import { type Agent, type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
+import { anySignal } from "@flotilla/internal";
 import { dialAddress, isSecureUrl } from "../api/urls.js";
 
 /** TLS options for an `https` request. Certificates and keys are PEM. */
@@ -34,8 +35,7 @@ export async function sendHttpRequest(
   path: string,
   { tls, timeoutMs, signal: given, ...options }: HttpRequestOptions,
 ): Promise<IncomingMessage> {
-  const timeout = AbortSignal.timeout(timeoutMs);
-  const signal = given === undefined ? timeout : AbortSignal.any([given, timeout]);
+  const signal = anySignal([given, AbortSignal.timeout(timeoutMs)]);
   const request = { agent: false as const, ...placeOf(url), path, ...options, signal };
   return await new Promise((resolve, reject) => {
     const sent = isSecureUrl(url)

@@ -1,8 +1,8 @@
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
+import { abortable } from "@flotilla/internal";
 import type { ContainerSection } from "@flotilla/units";
 import { SupervisorError } from "../errors.js";
-import { orAborted } from "../or-aborted.js";
 import { WrittenFiles } from "../preparation/files.js";
 import type { Prepared } from "../preparation/hook.js";
 import type { ContainerSpec } from "../runtime.js";
@@ -30,14 +30,14 @@ export async function withIdleContainer<T>(
     ...{ log: ignore, onProgress: ignore },
   });
   try {
-    const container = await idleSpec(definition, await orAborted(preparation.result, signal));
+    const container = await idleSpec(definition, await abortable(preparation.result, signal));
     const sandbox = await runtime.create({ id: `idle-${randomUUID()}.scope`, notify: false });
     try {
       const idle = await sandbox.exec({
         ...{ path: NO_COMMAND, argv: [NO_COMMAND], environment: {} },
         ...{ container, createOnly: true },
       });
-      const failure = await orAborted(idle.executed, signal);
+      const failure = await abortable(idle.executed, signal);
       if (failure) throw new Error(`cannot mount the container: ${failure.message}`);
       return await work(idle.pid);
     } finally {

@@ -1,10 +1,10 @@
+import { abortable } from "@flotilla/internal";
 import type { HandoverWriter } from "../adoption/handover-state.js";
 import type { Clock } from "../clock.js";
 import { type Admission, checkConditions } from "../conditions/conditions.js";
 import { SupervisorError } from "../errors.js";
 import { isUp, type LoadedUnits } from "../loaded-units.js";
 import type { SupervisorOptions } from "../options.js";
-import { orAborted } from "../or-aborted.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 import type { JobMode, JobOptions, JobResult } from "../types.js";
 import type { UnitChange } from "../unit.js";
@@ -117,7 +117,7 @@ export class JobRequests {
       throw new SupervisorError(reason, `Cannot queue ${type} job for ${name}: ${message}`);
     }
     const ended = submitted[0] ?? Promise.resolve<JobResult>("done");
-    const result = await orAborted(ended, signal);
+    const result = await abortable(ended, signal);
     // Save the state before returning, so that a successor sees it even if this process is killed.
     await this.#options.handover.sent();
     return result;

@@ -1,6 +1,6 @@
+import { abortable } from "@flotilla/internal";
 import { type ImageSettings, imageSettings } from "../container/image-settings.js";
 import { podSettings } from "../container/pod-process.js";
-import { orAborted } from "../or-aborted.js";
 import type { Prepared } from "../preparation/hook.js";
 import { describeFailure, type Preparation } from "../preparation/preparation.js";
 import type { Preparer } from "../preparation/preparer.js";
@@ -94,7 +94,7 @@ export class ServicePreparation {
     const preparation = this.#current;
     if (!preparation || preparation.value || section.startsWith("ExecStop")) return;
     try {
-      await orAborted(preparation.result, signal);
+      await abortable(preparation.result, signal);
     } catch (error) {
       if (section !== "ExecStartPost" && section !== "ExecReload") throw error;
     }

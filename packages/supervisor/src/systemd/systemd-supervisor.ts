@@ -9,11 +9,11 @@ import {
   writeFile,
 } from "node:fs/promises";
 import { join } from "node:path";
+import { abortable } from "@flotilla/internal";
 import type { MachineSpecifiers } from "@flotilla/units";
 import { SupervisorError, stillInUse } from "../errors.js";
 import { inverseOf, type Relation, STOPPED_WITH } from "../jobs/relations.js";
 import type { LocalSupervisor } from "../local-supervisor.js";
-import { orAborted } from "../or-aborted.js";
 import type { JobOptions, JobResult, JournalEntry, JournalOptions, UnitStatus } from "../types.js";
 import { assertUnitName, readDefinition } from "../unit-entry.js";
 import { type Signal, SystemdBus } from "./bus.js";
@@ -345,7 +345,7 @@ class SystemdSupervisor implements LocalSupervisor {
     signal?.throwIfAborted();
     try {
       const job = await this.#connected.manager<string>(method, "ss", name, mode);
-      return await orAborted(this.#jobs.result(job), signal);
+      return await abortable(this.#jobs.result(job), signal);
     } catch (error) {
       // The unit itself is loaded, so the missing unit is a dependency.
       if (SupervisorError.is(error) && error.code === "not-found") return "missing";

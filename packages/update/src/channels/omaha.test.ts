@@ -1,7 +1,10 @@
 import { readFileSync } from "node:fs";
+import { setImmediate as nextTurn } from "node:timers/promises";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { HttpResponse, http } from "msw";
 import { setupServer } from "msw/node";
-import { afterAll, beforeAll, expect, it } from "vitest";
+import { afterAll, beforeAll, expect, it, onTestFinished } from "vitest";
 import { publicKey, releaseFile } from "../../test/releases.js";
 import { openRelease } from "../index.js";
 import { omahaChannel } from "./index.js";
@@ -84,4 +87,22 @@ it.for([
 ])("reports a bad answer (%#)", async ([body, status, message]) => {
   answer(body, status);
   await expect(channel.check("1.0.0", signal)).rejects.toThrow(message);
+});
+
+it("gives up on a silent server, although garbage is collected meanwhile", async () => {
+  setFlagsFromString("--expose-gc");
+  // Not a spy, whose list of results would keep the signal alive.
+  const { timeout } = AbortSignal;
+  AbortSignal.timeout = () => timeout(500);
+  onTestFinished(() => {
+    AbortSignal.timeout = timeout;
+  });
+  server.use(
+    http.post(`${ORIGIN}/v1/update/`, async () => {
+      await nextTurn();
+      runInNewContext("gc")();
+      await new Promise(() => {});
+    }),
+  );
+  await expect(channel.check("1.0.0", signal)).rejects.toThrow(/timeout/);
 });

@@ -11,13 +11,13 @@ import { existsSync, writeFileSync } from "node:fs";
 import * as fs from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { syncPath } from "@flotilla/internal/node";
 import { UpdateError } from "../errors.js";
 import type { OpenRelease } from "../releases/release-file.js";
 import { replaceFile } from "../replace-file.js";
 import { checkUsable, clearSlot, releaseIn } from "../slots/slot-state.js";
 import type { SlotRelease, SlotStatus, Slots, TrialLimits } from "../slots/slots.js";
 import { unpack } from "../slots/unpack.js";
-import { syncPath } from "../sync-path.js";
 import {
   type BootEntry,
   entryPath,

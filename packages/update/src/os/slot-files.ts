@@ -5,9 +5,9 @@ import * as fs from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { messageOf } from "@flotilla/internal";
+import { syncPath } from "@flotilla/internal/node";
 import { replaceFile } from "../replace-file.js";
 import type { SlotRelease } from "../slots/slots.js";
-import { syncPath } from "../sync-path.js";
 import { entryPath, entryText, type SlotName } from "./boot-entries.js";
 
 /** The files of a payload that go to the boot partition. `options` is the kernel's command line. */

@@ -2,8 +2,8 @@ import { createHash, randomUUID } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { rename, rm, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
+import { syncPath } from "@flotilla/internal/node";
 import { UpdateError } from "../errors.js";
-import { syncPath } from "../sync-path.js";
 import type { PublicKey } from "./keys.js";
 import {
   type Manifest,

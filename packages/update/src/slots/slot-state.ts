@@ -1,8 +1,9 @@
 // Both kinds of slots mark a slot as complete with the file release.json in its directory.
+
 import { readFile, rm, unlink } from "node:fs/promises";
 import { join } from "node:path";
+import { syncPath } from "@flotilla/internal/node";
 import { UpdateError } from "../errors.js";
-import { syncPath } from "../sync-path.js";
 import type { SlotRelease, SlotStatus } from "./slots.js";
 
 /** Returns the release in a slot, unless the slot is incomplete. */

@@ -1,4 +1,5 @@
 import type { ClusterEvent, EventsQuery } from "@flotilla/client";
+import { anySignal } from "@flotilla/internal";
 import { open } from "./http.js";
 
 /** The server sends a keep-alive every 15 s. */
@@ -17,7 +18,7 @@ export async function* readEvents(
   try {
     const response = await open("GET /flotilla/v1/events", {
       query: { ...query },
-      signal: AbortSignal.any([signal, silent.signal]),
+      signal: anySignal([signal, silent.signal]),
     });
     const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader();
     let rest = "";

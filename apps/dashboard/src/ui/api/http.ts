@@ -1,4 +1,5 @@
 import type { ErrorBody, Route, Routes } from "@flotilla/client";
+import { anySignal } from "@flotilla/internal";
 import { logOut, token } from "./session.js";
 
 /** A failed API call. `status` is 0 if there was no response. */
@@ -70,8 +71,7 @@ export async function callForLines<R extends Route>(
 }
 
 async function readText<R extends Route>(route: R, input: Input<R>): Promise<string> {
-  const timeout = AbortSignal.timeout(input.timeoutMs ?? TIMEOUT_MS);
-  const signal = input.signal ? AbortSignal.any([input.signal, timeout]) : timeout;
+  const signal = anySignal([input.signal, AbortSignal.timeout(input.timeoutMs ?? TIMEOUT_MS)]);
   return (await open(route, { ...input, signal })).text();
 }
 

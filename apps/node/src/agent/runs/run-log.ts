@@ -1,6 +1,7 @@
-import { open, readFile, rename, writeFile } from "node:fs/promises";
+import { readFile, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { syncPath } from "@flotilla/internal/node";
 import type { Logger } from "pino";
 import * as v from "valibot";
 import { type Run, RunSchema } from "../../state/kinds/core.js";
@@ -78,8 +79,7 @@ export class RunLog {
     try {
       await writeFile(`${file}.new`, text, { mode: 0o600, flush: true });
       await rename(`${file}.new`, file);
-      const directory = await open(this.#directory, "r");
-      await directory.sync().finally(() => directory.close());
+      await syncPath(this.#directory);
     } catch (error) {
       this.#log.warn({ file, reason: messageOf(error) }, "cannot save the results of runs");
     }

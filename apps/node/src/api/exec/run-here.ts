@@ -2,6 +2,7 @@ import { once } from "node:events";
 import type { ServerResponse } from "node:http";
 import type { Readable } from "node:stream";
 import type { ExecInput, ExecOutput } from "@flotilla/client";
+import { anySignal } from "@flotilla/internal";
 import type { LocalSupervisor, ProcessExit } from "@flotilla/supervisor";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Call } from "../router.js";
@@ -61,7 +62,7 @@ export async function runHere(
     const exit = await supervisor.exec(unit.name, execCommand(argv), {
       ...settings,
       ...streams.given,
-      signal: AbortSignal.any([signal, broken.signal]),
+      signal: anySignal([signal, broken.signal]),
       onStarted(sendIt) {
         send = sendIt;
         streams.release();

@@ -1,4 +1,4 @@
-import { sleep } from "@flotilla/internal";
+import { anySignal, sleep } from "@flotilla/internal";
 import { KvError } from "@flotilla/kv";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
@@ -109,7 +109,7 @@ export class EnrolledNode implements FlotillaNode {
     const { config, machineId } = await prepareStart(this.#options, { storeIsStale });
     const monitor = new MembershipMonitor(this.#options, config, machineId);
     const over = new AbortController();
-    const signal = AbortSignal.any([this.#options.signal, over.signal]);
+    const signal = anySignal([this.#options.signal, over.signal]);
     const monitoring = monitor.run(signal).finally(() => over.abort());
     monitoring.catch(() => undefined);
     try {

@@ -4,7 +4,7 @@ import { randomBytes } from "node:crypto";
 import { connect } from "node:net";
 import { resolve as resolvePath } from "node:path";
 import { readOutcome } from "@flotilla/client";
-import { messageOf, sleep } from "@flotilla/internal";
+import { anySignal, messageOf, sleep } from "@flotilla/internal";
 import { contains, DNS_PORT } from "@flotilla/network";
 import * as v from "valibot";
 import { checked } from "../../api/checked.js";
@@ -124,7 +124,7 @@ async function checkPaths(
 ): Promise<PathCheck[]> {
   const { address, dnsServers } = server;
   const done = new AbortController();
-  const signal = AbortSignal.any([given, done.signal]);
+  const signal = anySignal([given, done.signal]);
   let serving: Promise<unknown> | undefined;
   try {
     const hasNames = await new Promise<boolean>((resolve, reject) => {

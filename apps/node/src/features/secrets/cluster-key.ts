@@ -1,6 +1,7 @@
 import { createHmac, randomBytes } from "node:crypto";
-import { link, open, readFile, rename } from "node:fs/promises";
+import { link, readFile, rename, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { syncPath } from "@flotilla/internal/node";
 import { NodeError } from "../../errors.js";
 import { decrypt, encrypt } from "./cipher.js";
 
@@ -71,7 +72,7 @@ export async function readClusterKeys(
  */
 export async function writeClusterKey(file: string, key: ClusterKey): Promise<void> {
   const draft = `${file}.new`;
-  await synced(draft, "w", formatClusterKey(key));
+  await writeFile(draft, formatClusterKey(key), { mode: 0o600, flush: true });
   const [old] = (await readClusterKeys(file).catch(() => undefined)) ?? [];
   if (old !== undefined && old.id !== key.id) {
     await link(file, `${file}.${old.id}`).catch((error: NodeJS.ErrnoException) => {
@@ -79,17 +80,7 @@ export async function writeClusterKey(file: string, key: ClusterKey): Promise<vo
     });
   }
   await rename(draft, file);
-  await synced(dirname(file), "r");
-}
-
-async function synced(path: string, flags: string, text?: string): Promise<void> {
-  const handle = await open(path, flags, 0o600);
-  try {
-    if (text !== undefined) await handle.writeFile(text);
-    await handle.sync();
-  } finally {
-    await handle.close();
-  }
+  await syncPath(dirname(file));
 }
 
 /** Encrypts a value with AES-256-GCM. It can be unsealed only under the same label. */

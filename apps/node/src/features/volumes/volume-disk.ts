@@ -12,8 +12,9 @@ import {
   utimes,
 } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
+import { syncPath } from "@flotilla/internal/node";
 import { type CopyName, isCopyName } from "./copies.js";
-import { entriesOf, ifMissing, syncPath } from "./files.js";
+import { entriesOf, ifMissing } from "./files.js";
 import { runProgram } from "./run-program.js";
 import { POOL_NAME, SnapshotPool } from "./snapshots/pool.js";
 

@@ -1,6 +1,7 @@
 import { type IncomingHttpHeaders, type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
 import { createSecureContext, type SecureContext } from "node:tls";
+import { anySignal } from "@flotilla/internal";
 import { ProviderError } from "../../providers/provider-error.js";
 import type { TlsSettings } from "../credentials.js";
 
@@ -45,7 +46,7 @@ export function createSender({ verify, ...pems }: TlsSettings, timeoutMs: number
         },
         // A server may close an idle connection just as a create is sent, leaving its result unknown.
         agent: false,
-        signal: signal ? AbortSignal.any([signal, timeout]) : timeout,
+        signal: anySignal([signal, timeout]),
         ...(isSecure && { secureContext, rejectUnauthorized: verify }),
       };
       const response = await new Promise<IncomingMessage>((resolve, reject) => {

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { abortable } from "../../concurrency/signals.js";
+import { abortable } from "@flotilla/internal";
 import { ImageError } from "../../errors.js";
 import { detectCompression } from "../../layer/compression.js";
 import { type ByteString, toText } from "../../system/bytes.js";

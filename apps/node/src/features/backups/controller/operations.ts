@@ -1,4 +1,4 @@
-import { sleep } from "@flotilla/internal";
+import { anySignal, sleep } from "@flotilla/internal";
 import type { Compare, RequestOp } from "@flotilla/kv";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
@@ -103,7 +103,7 @@ export class Operations {
         await commit([this.#resultOp(key, outcome)]);
         unrecorded.delete(key);
       };
-      const signal = AbortSignal.any([closing, lost.signal]);
+      const signal = anySignal([closing, lost.signal]);
       // A client that reads slowly must not hold up the work.
       const unblocked: Report = async (event) => void report(event);
       const { credentials } = intent;

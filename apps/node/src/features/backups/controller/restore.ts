@@ -1,4 +1,5 @@
 import type { PostBackupRestore, RestoredData } from "@flotilla/client";
+import { anySignal } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
@@ -82,7 +83,7 @@ export async function restoreSnapshots(
   const intent = { type: "restore", credentials, machines, results: [], claim };
   return await operations.run(intent, report, async (given) => {
     using interruption = watchInterruption(view, { ...claim, holder: given.holder });
-    const operation = { ...given, signal: AbortSignal.any([given.signal, interruption.signal]) };
+    const operation = { ...given, signal: anySignal([given.signal, interruption.signal]) };
     for (const { type, name, owner } of project === undefined ? [] : steps) {
       if (type !== "volume" || owner) continue;
       // A deleted volume becomes the project's again. Otherwise the next deployment adopts it.

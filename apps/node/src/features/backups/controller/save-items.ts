@@ -1,3 +1,4 @@
+import { anySignal } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { blockersOf, watchInterruption } from "../../../state/claims.js";
 import { CLAIM_WAIT_MS } from "../../../state/overlap.js";
@@ -123,7 +124,7 @@ class GroupSaver {
       holder: operation.holder,
       resources,
     });
-    const job = { ...operation, signal: AbortSignal.any([operation.signal, interruption.signal]) };
+    const job = { ...operation, signal: anySignal([operation.signal, interruption.signal]) };
     try {
       const parents = items.flatMap(({ key }) => {
         const parent = this.#request.parents.get(key);

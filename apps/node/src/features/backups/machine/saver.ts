@@ -1,5 +1,6 @@
 import { readdir, realpath } from "node:fs/promises";
 import { relative, resolve } from "node:path";
+import { anySignal } from "@flotilla/internal";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
@@ -259,7 +260,7 @@ export class Saver {
       { hint },
     );
     const timer = setTimeout(() => limit.abort(tooLong), STOP_MS);
-    await saveAll(AbortSignal.any([signal, limit.signal])).finally(() => clearTimeout(timer));
+    await saveAll(anySignal([signal, limit.signal])).finally(() => clearTimeout(timer));
   }
 
   async #save(
@@ -282,7 +283,7 @@ export class Saver {
   async #saveDump(item: Item): Promise<void> {
     const { supervisor, directory } = this.#parts;
     const ended = new AbortController();
-    const signal = AbortSignal.any([this.#job.signal, ended.signal]);
+    const signal = anySignal([this.#job.signal, ended.signal]);
     const saved = await saveStream(
       this.#restic,
       DUMP_FILE,

@@ -1,5 +1,5 @@
 import { type ImageProgress, readOutcome } from "@flotilla/client";
-import { messageOf } from "@flotilla/internal";
+import { anySignal, messageOf } from "@flotilla/internal";
 import * as v from "valibot";
 import { streamJob } from "../../../api/job-stream.js";
 import { type Router, readJson } from "../../../api/router.js";
@@ -96,7 +96,7 @@ export function startTasks(router: Router, parts: SaverParts): RunTask {
 
   router.on(ROUTE, async (call) => {
     const request = (await readJson(call.request)) as Request;
-    const signal = AbortSignal.any([call.signal, closing]);
+    const signal = anySignal([call.signal, closing]);
     await streamJob(call.response, (report) => runHere(request, { signal, report }));
   });
 

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { sleep } from "@flotilla/internal";
+import { anySignal, sleep } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import { withLimit } from "../../../limited.js";
@@ -40,7 +40,7 @@ export class Lockstep implements Disposable {
     this.#options = options;
     this.#id = id;
     this.#record = record;
-    this.signal = signal ? AbortSignal.any([signal, this.#abort.signal]) : this.#abort.signal;
+    this.signal = anySignal([signal, this.#abort.signal]);
   }
 
   /** Sends `prepare`, and keeps the sessions open from then on. The record must be in the store. */

@@ -1,3 +1,4 @@
+import { anySignal } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { modelOf } from "../../../state/ties.js";
@@ -103,7 +104,7 @@ export class Sessions {
   ): Promise<void> {
     if (this.#settled.includes(id)) throw interrupted();
     const abort = new AbortController();
-    const either = AbortSignal.any([signal, abort.signal]);
+    const either = anySignal([signal, abort.signal]);
     const work = this.#options.disk.stageFrom(id, target, source(either), record.restore, either);
     const filling = { id, abort, work: work.catch(() => undefined) };
     this.#filling.add(filling);

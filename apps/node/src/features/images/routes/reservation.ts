@@ -1,3 +1,4 @@
+import { anySignal } from "@flotilla/internal";
 import type { Call } from "../../../api/router.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { TagDigests } from "../project-tags.js";
@@ -45,7 +46,7 @@ export async function whileReserved<T>(
     ended.signal.throwIfAborted();
     const keeper = options.reservations.find((one) => one.canStage());
     return await work({
-      signal: AbortSignal.any([signal, ended.signal]),
+      signal: anySignal([signal, ended.signal]),
       stage: keeper && ((images) => keeper.stage(project, deployment, images)),
     });
   } catch (error) {

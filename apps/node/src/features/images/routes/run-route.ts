@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import type { PostRun, RunResult } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
-import { messageOf, sleep } from "@flotilla/internal";
+import { anySignal, messageOf, sleep } from "@flotilla/internal";
 import { serviceNameOf } from "@flotilla/units";
 import type { Logger } from "pino";
 import { checked } from "../../../api/checked.js";
@@ -200,7 +200,7 @@ async function follow(
     moved.abort(new NodeError("failed", `${unit} ${reason} before it finished`));
   });
   try {
-    const either = AbortSignal.any([signal, moved.signal]);
+    const either = anySignal([signal, moved.signal]);
     return await runOn(
       machine,
       "attach",

@@ -1,5 +1,6 @@
 import { open, readFile, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { syncPath } from "@flotilla/internal/node";
 import type { LayerOwner } from "../jobs.js";
 
 const ownerFile = (layer: string): string => join(layer, "owner.json");
@@ -22,10 +23,7 @@ export async function recordOwner(layer: string, owner: LayerOwner): Promise<voi
   await using file = await open(ownerFile(layer), "wx");
   await file.writeFile(JSON.stringify(owner));
   await file.sync();
-  for (const path of [layer, dirname(layer)]) {
-    await using directory = await open(path);
-    await directory.sync();
-  }
+  for (const path of [layer, dirname(layer)]) await syncPath(path);
 }
 
 /** After this, no container continues with the layer. */

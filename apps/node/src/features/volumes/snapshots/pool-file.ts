@@ -1,8 +1,8 @@
 import { existsSync } from "node:fs";
 import { mkdir, rename, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
+import { syncPath } from "@flotilla/internal/node";
 import { conflict } from "../context.js";
-import { syncPath } from "../files.js";
 import { runProgram } from "../run-program.js";
 import { growthOf } from "./pool-size.js";
 
