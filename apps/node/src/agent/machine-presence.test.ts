@@ -103,6 +103,20 @@ it("lets a restart or a handover take a record over, but not a copy of a running
   for (const each of [original, rebooted]) await each.leave();
 });
 
+it("takes its record over at once after a power cut if it is the store's only member", async () => {
+  await using member = await startStore();
+  const of = { id: "m", name: "m", ip: "", api: "", version: "", directoryId: "m", metadata: {} };
+  const record = { ...of, schedulable: true, bootId: "now", locationId: "after the power cut" };
+  const earlier = { ...record, bootId: "earlier", locationId: "before it" };
+  await member.local.put(keys.machine("m"), encodeRecord("machine", earlier));
+  const log = pino({ level: "silent" });
+  const options = { store: member.local, keys, record, ttlSeconds: 0.1, log };
+  const presence = new MachinePresence({ ...options, isOnlyMember: () => true });
+  await presence.start(new AbortController().signal);
+  await presence.leave();
+  expect(presence.replaced).toMatchObject({ bootId: "earlier" });
+});
+
 it("replaces the record of an earlier process that a restore of the store brought back", async () => {
   const [restored, original] = await Promise.all([startStore(), startStore()]);
   onTestFinished(() => Promise.all([restored.stop(), original.stop()]).then(() => undefined));

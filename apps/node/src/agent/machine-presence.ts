@@ -19,6 +19,11 @@ export interface MachinePresenceOptions {
    * machine then counts as partitioned, and others take over its cluster-wide roles.
    */
   readonly follows?: (signal: AbortSignal) => Promise<void>;
+  /**
+   * Whether this process is the store's only member. A copy of its data directory then has a store
+   * of its own, so the record in this one is never that of a running original.
+   */
+  readonly isOnlyMember?: () => boolean;
 }
 
 /**
@@ -267,7 +272,8 @@ export class MachinePresence {
     // A record from before this process registered has come back with a restored store.
     const restored = known !== null && known.modRevision < this.#registeredAt;
     const twin = which === "again" && other !== undefined && other.bootId !== bootId;
-    const isCopy = twin || (other !== undefined && mayBeOriginal(other, this.#record));
+    const isShared = this.#options.isOnlyMember?.() !== true;
+    const isCopy = twin || (isShared && other !== undefined && mayBeOriginal(other, this.#record));
     if (other !== undefined && (foreign || (isCopy && !restored))) {
       throw new NodeError(
         "duplicate-machine",

@@ -198,6 +198,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     ttlSeconds: config["machine-ttl"],
     log,
     follows: (signal) => store.follows(signal),
+    isOnlyMember: () => store.member?.status().members.length === 1,
     record: { ...record, ...(isWorker && { worker: true }) },
   });
   if (brake) presence.onBeat(() => brake.beat());
