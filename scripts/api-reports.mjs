@@ -8,12 +8,12 @@ import { CompilerState, Extractor, ExtractorConfig } from "@microsoft/api-extrac
 const root = fileURLToPath(new URL("..", import.meta.url));
 const update = process.argv.includes("--update");
 
-/** Every subpath of a published package that has declarations. */
+/** Every public subpath of a published package that has declarations. */
 function entriesOf(folder) {
   const manifest = JSON.parse(readFileSync(join(folder, "package.json"), "utf8"));
   if (manifest.private) return [];
   return Object.entries(manifest.exports)
-    .filter(([, target]) => target.types)
+    .filter(([subpath, target]) => target.types && subpath !== "./internal")
     .map(([subpath, { types }]) => ({
       folder,
       name: `${basename(folder)}${subpath.slice(1).replaceAll("/", "-")}`,

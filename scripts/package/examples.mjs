@@ -12,7 +12,10 @@ import { ROOT } from "./stage.mjs";
 const node = process.execPath;
 
 /** The other packages in the README's install line. */
-const COMPANIONS = { container: ["@flotilla/image"], discovery: ["@flotilla/kv", "undici@7"] };
+const COMPANIONS = {
+  container: ["@flotilla/image"],
+  discovery: ["@flotilla/kv-client", "undici@7"],
+};
 
 async function startEtcd(project) {
   const [url, peer] = (await freePorts(2)).map((port) => `http://127.0.0.1:${port}`);
@@ -137,6 +140,10 @@ const CHECKS = {
   },
 
   async kv(project) {
+    assert.match(await project.succeed([node, await project.example("embed")]), /^\[ 'ahoy' \]/);
+  },
+
+  async "kv-client"(project) {
     const url = await startEtcd(project);
     const registration = project.start([node, await project.example("register"), url]);
     await registration.printed(/registered/);

@@ -1,5 +1,6 @@
 // Packs the libraries of a built checkout, and installs each in a project of its own, as a user would.
 import { execFile } from "node:child_process";
+import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -13,6 +14,7 @@ export const LIBRARIES = [
   "discovery",
   "image",
   "kv",
+  "kv-client",
   "raft",
   "scheduler",
   "units",
@@ -26,7 +28,10 @@ function npm(args, cwd) {
 /** Returns the tarball and the manifest of each library and of its siblings, by package name. */
 export async function packLibraries(checkout, directory) {
   await mkdir(directory, { recursive: true });
-  const folders = [...LIBRARIES, "runtime-api"].map((name) => `--workspace=packages/${name}`);
+  // An older checkout lacks the newer libraries.
+  const folders = [...LIBRARIES, "runtime-api"]
+    .filter((name) => existsSync(join(checkout, "packages", name)))
+    .map((name) => `--workspace=packages/${name}`);
   const flags = ["--json", "--ignore-scripts", `--pack-destination=${directory}`];
   const { stdout } = await npm(["pack", ...flags, ...folders], checkout);
   const packed = new Map();

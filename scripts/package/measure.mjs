@@ -53,10 +53,12 @@ try {
   for (const library of LIBRARIES) {
     const name = `@flotilla/${library}`;
     const subpaths = Object.keys(packs.at(-1).get(name).manifest.exports).filter(
-      (subpath) => !subpath.endsWith(".json") && ONLY.test(name + subpath.slice(1)),
+      (subpath) => !/\.json$|internal$/.test(subpath) && ONLY.test(name + subpath.slice(1)),
     );
     if (subpaths.length === 0) continue;
-    const sides = packs.map((packed, i) => ({ packed, project: join(work, `${i}`, library) }));
+    const sides = packs
+      .map((packed, i) => ({ packed, project: join(work, `${i}`, library) }))
+      .filter(({ packed }) => packed.has(name));
     for (const { packed, project } of sides) await installProject(packed, [name], project);
     print(
       `${name} installed`,

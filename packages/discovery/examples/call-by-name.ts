@@ -3,9 +3,9 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { register } from "@flotilla/discovery";
 import { createServiceDispatcher } from "@flotilla/discovery/undici";
-import { connect } from "@flotilla/kv/client";
+import { connect } from "@flotilla/kv-client";
 
-await using store = connect({ endpoints: process.argv.slice(2) }); // such as http://10.0.0.1:2379
+const store = connect({ endpoints: process.argv.slice(2) }); // such as http://10.0.0.1:2379
 
 // The service:
 const server = createServer((_, response) => response.end("no orders")).listen(0, "127.0.0.1");
@@ -20,4 +20,5 @@ console.log(await response.text());
 
 await dispatcher.close();
 await web.deregister();
+await store.close();
 server.close();

@@ -1,13 +1,58 @@
+export type {
+  AlarmAction,
+  AlarmType,
+  AuthAction,
+  Author,
+  Bytes,
+  BytesLike,
+  CallOptions,
+  Command,
+  CommandResult,
+  Compare,
+  CompareResult,
+  DeleteRangeRequest,
+  DeleteRangeResult,
+  KeySelector,
+  KeyValue,
+  KeyValuePair,
+  KvErrorCode,
+  LeaseCheckpoint,
+  LeaseGrantOptions,
+  LeaseId,
+  LimitChange,
+  Permission,
+  PermissionType,
+  PlainCommand,
+  PrefixLimiter,
+  PrefixLimits,
+  PrefixUsage,
+  PutOptions,
+  PutRequest,
+  PutResult,
+  RaisedAlarm,
+  RangeOptions,
+  RangeRequest,
+  RangeResult,
+  RequestOp,
+  ResponseHeader,
+  ResponseOp,
+  SortOrder,
+  SortTarget,
+  StatusName,
+  StoreMemberInfo,
+  Transaction,
+  TxnRequest,
+  TxnResult,
+  WatchBatch,
+  WatchEvent,
+  WatchOptions,
+} from "@flotilla/kv-client";
+export { jsonOf, KV_ERRORS, KvError, keyOf, prefixEnd, putJson, textOf } from "@flotilla/kv-client";
 export type * from "./access/types.js";
-export * from "./api/errors.js";
-export type * from "./api/types.js";
 export { API_VERSION } from "./api/version.js";
 export type * from "./audit/types.js";
-export type * from "./client/key-value.js";
-export { prefixEnd } from "./client/keys.js";
-export type { MemberAdmin } from "./client/member-admin.js";
-export type { PrefixLimiter } from "./client/prefix-limiter.js";
 export { type Lineage, readLineage } from "./member/lineage.js";
+export type { MemberAdmin } from "./member/member-admin.js";
 export { type ClusterOptions, type StoreCluster, startCluster } from "./member/start-cluster.js";
 export { startMember, startStore } from "./member/start-member.js";
 export type * from "./member/types.js";

@@ -1,5 +1,5 @@
+import { healthPb as pb } from "@flotilla/kv-client/internal";
 import { expect, test } from "vitest";
-import * as pb from "../src/gen/healthpb/health_pb.js";
 import { startStore } from "../src/index.js";
 import type { Backend } from "../src/server/backend.js";
 import { healthAnswer } from "../src/server/client-port/health.js";

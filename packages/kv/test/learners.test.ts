@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import { fromBinary } from "@bufbuild/protobuf";
+import { rpcPb as pb } from "@flotilla/kv-client/internal";
 import { freePorts } from "@flotilla/test-support";
 import { afterEach, describe, expect, test } from "vitest";
-import * as pb from "../src/gen/etcdserverpb/rpc_pb.js";
 import { type MemberOptions, type StoreMember, startMember } from "../src/index.js";
 import { type Cluster, startCluster } from "./support/cluster.js";
 import { sleepOwnTime } from "./support/own-time.js";

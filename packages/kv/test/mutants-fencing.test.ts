@@ -1,5 +1,5 @@
+import type { Command, CommandResult } from "@flotilla/kv-client";
 import { expect, it } from "vitest";
-import type { Command, CommandResult } from "../src/api/types.js";
 import { MvccStore } from "../src/store/mvcc-store.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);

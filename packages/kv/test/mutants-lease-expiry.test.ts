@@ -1,5 +1,5 @@
+import type { Command } from "@flotilla/kv-client";
 import { expect, it, vi } from "vitest";
-import type { Command } from "../src/api/types.js";
 import { Expiry } from "../src/member/tasks/expiry.js";
 import type { Backend } from "../src/server/backend.js";
 

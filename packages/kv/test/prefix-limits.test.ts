@@ -1,6 +1,6 @@
+import { limitsPb } from "@flotilla/kv-client/internal";
 import { expect, test } from "vitest";
 import { connect } from "../src/client/index.js";
-import { SetRequestSchema } from "../src/gen/limitspb/limits_pb.js";
 import { type PrefixLimiter, startMember } from "../src/index.js";
 import { startCluster } from "./support/cluster.js";
 import { RawGrpc } from "./support/raw-grpc.js";
@@ -114,7 +114,11 @@ test("limits are whole numbers from 0 on, whoever sets them", async () => {
   // Who speaks to the port without this client is held to it, too.
   await using raw = new RawGrpc(cluster.endpoints[0] ?? "");
   const request = { prefix: Buffer.from("a/"), limits: { bytes: -5n } };
-  const { code, message } = await raw.invoke("/limitspb.Limits/Set", SetRequestSchema, request);
+  const { code, message } = await raw.invoke(
+    "/limitspb.Limits/Set",
+    limitsPb.SetRequestSchema,
+    request,
+  );
   expect([code, message]).toEqual([3, expect.stringContaining("bytes")]);
   expect(await kv.limits.list()).toMatchObject([{ limits: before }]);
 });

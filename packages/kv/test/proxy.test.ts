@@ -1,9 +1,9 @@
 import { once } from "node:events";
 import { connect as dial } from "node:net";
 import { connect as dialTls } from "node:tls";
+import { KeyValueClient } from "@flotilla/kv-client";
+import { Caller } from "@flotilla/kv-client/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import { Caller } from "../src/client/caller.js";
-import { KeyValueClient } from "../src/client/connect.js";
 import { connect } from "../src/client/index.js";
 import {
   type StoreMember,

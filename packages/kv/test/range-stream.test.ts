@@ -1,5 +1,6 @@
 import { Buffer } from "node:buffer";
 import { fromBinary } from "@bufbuild/protobuf";
+import { rpcPb as pb } from "@flotilla/kv-client/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import {
   connect,
@@ -7,7 +8,6 @@ import {
   type KeyValuePair,
   type RangePart,
 } from "../src/client/index.js";
-import * as pb from "../src/gen/etcdserverpb/rpc_pb.js";
 import { startStore } from "../src/index.js";
 import { hasEtcd, NO_ETCD, startRealEtcd } from "./support/etcd.js";
 import { RawGrpc } from "./support/raw-grpc.js";

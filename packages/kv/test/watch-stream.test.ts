@@ -1,10 +1,10 @@
 import { Buffer } from "node:buffer";
+import type { WatchCreateRequest, WatchRequest, WatchResponse } from "@flotilla/kv-client/internal";
+import { encode, Reader, readWatchResponse, writeWatchRequest } from "@flotilla/kv-client/internal";
 import type { ClientDuplexStream } from "@grpc/grpc-js";
 import { Client, credentials } from "@grpc/grpc-js";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { connect } from "../src/client/index.js";
-import type { WatchCreateRequest, WatchRequest, WatchResponse } from "../src/codec/index.js";
-import { encode, Reader, readWatchResponse, writeWatchRequest } from "../src/codec/index.js";
 import type { StoreMember } from "../src/index.js";
 import { startStore } from "../src/index.js";
 import { FrameClient } from "./support/frame-client.js";

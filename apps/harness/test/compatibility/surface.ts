@@ -31,6 +31,7 @@ function* exportsOf(root: string): Generator<string> {
       if (isPrivate) continue;
       for (const program of Object.keys(bin)) yield `bin ${name} ${program}`;
       for (const [subpath, { [SOURCE]: source }] of Object.entries(exports)) {
+        if (subpath === "./internal") continue;
         yield `entry ${join(name, subpath)}`;
         if (source) entries.set(join(name, subpath), join(root, folder, workspace, source));
       }

@@ -1,4 +1,3 @@
-import { KV_ERRORS, KvError } from "../api/errors.js";
 import type {
   Bytes,
   DeleteRangeRequest,
@@ -7,7 +6,8 @@ import type {
   PutRequest,
   RangeRequest,
   TxnRequest,
-} from "../api/types.js";
+} from "@flotilla/kv-client";
+import { KV_ERRORS, KvError } from "@flotilla/kv-client";
 import { inRange, type Key, toKey, toRange } from "../store/key-range.js";
 import type { WatchBatch } from "../watch/types.js";
 import type { AccessFeature, AccessPolicy } from "./types.js";

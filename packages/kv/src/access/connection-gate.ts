@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import type { Socket } from "node:net";
-import { prefixEnd } from "../client/keys.js";
+import { prefixEnd } from "@flotilla/kv-client";
 import type { Backend } from "../server/backend.js";
 import { memberInfo } from "../server/member-record.js";
 import type { Access, AccessPolicy, AppliedState, Authorizer } from "./types.js";

@@ -1,4 +1,4 @@
-import type { LeaseId } from "../api/types.js";
+import type { LeaseId } from "@flotilla/kv-client";
 import type { Backend } from "../server/backend.js";
 import { keyBytes } from "../store/key-range.js";
 import { allowUnmasked, denied, ownsKeys } from "./checks.js";

@@ -1,6 +1,5 @@
 import type { Socket } from "node:net";
-import type { KvError } from "../api/errors.js";
-import type { StoreMemberInfo } from "../api/types.js";
+import type { KvError, StoreMemberInfo } from "@flotilla/kv-client";
 import type { KeyRange } from "../store/key-range.js";
 
 export type { KeyRange };

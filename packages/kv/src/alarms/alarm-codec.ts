@@ -1,9 +1,8 @@
 import type { Buffer } from "node:buffer";
-import { KvError } from "../api/errors.js";
-import type { AlarmAction, AlarmType, RaisedAlarm } from "../api/types.js";
-import { Reader } from "../codec/reader.js";
-import type { Writer } from "../codec/writer.js";
-import { encode } from "../codec/writer.js";
+import type { AlarmAction, AlarmType, RaisedAlarm } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import type { Writer } from "@flotilla/kv-client/internal";
+import { encode, Reader } from "@flotilla/kv-client/internal";
 
 /** etcd's numbers (`AlarmType`, `AlarmAction`). */
 const TYPES: readonly AlarmType[] = ["no-space", "corrupt"];

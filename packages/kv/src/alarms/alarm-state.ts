@@ -1,4 +1,3 @@
-import { KvError } from "../api/errors.js";
 import type {
   AlarmAction,
   AlarmType,
@@ -6,7 +5,8 @@ import type {
   RaisedAlarm,
   RequestOp,
   TxnRequest,
-} from "../api/types.js";
+} from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 
 /** Commands that change no keys. */
 const SETTINGS: ReadonlySet<PlainCommand["type"]> = new Set(["alarm", "auth", "limit"]);

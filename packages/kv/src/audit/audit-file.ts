@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { closeSync, fstatSync, openSync, renameSync, rmSync, writeSync } from "node:fs";
 import { messageOf } from "@flotilla/internal";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 import type { AuditEntry, AuditFileOptions } from "./types.js";
 
 /**

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
-import type { KvError } from "../api/errors.js";
+import type { KvError } from "@flotilla/kv-client";
+import { prefixEnd } from "@flotilla/kv-client";
 import type { AuthGuard } from "../auth/auth-guard.js";
-import { prefixEnd } from "../client/keys.js";
 import { toKvError } from "../server/backend.js";
 import type { RpcCall, RpcMethod } from "../server/rpc/rpc.js";
 import { type KeyRange, toRange } from "../store/key-range.js";

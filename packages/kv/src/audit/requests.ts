@@ -1,15 +1,16 @@
 import { Buffer, isUtf8 } from "node:buffer";
 import type { DescMessage, DescMethod } from "@bufbuild/protobuf";
-import { fromBinary } from "@bufbuild/protobuf";
-import { type ReflectMessage, reflect } from "@bufbuild/protobuf/reflect";
-import type { Bytes, TxnRequest } from "../api/types.js";
+import type { Bytes, TxnRequest } from "@flotilla/kv-client";
 import {
+  fromBinary,
   Reader,
+  type ReflectMessage,
   readDeleteRequest,
   readPutRequest,
   readRangeRequest,
   readTxnRequest,
-} from "../codec/index.js";
+  reflect,
+} from "@flotilla/kv-client/internal";
 import { gatewayRoutes } from "../server/gateway/routes.js";
 import type { AuditedKeys } from "./types.js";
 

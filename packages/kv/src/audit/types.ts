@@ -1,4 +1,4 @@
-import type { StatusName } from "../api/errors.js";
+import type { StatusName } from "@flotilla/kv-client";
 
 /** One client request: its user, source, keys, time and outcome. It never contains values. */
 export interface AuditEntry {

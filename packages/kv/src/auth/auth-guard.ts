@@ -1,8 +1,8 @@
+import type { Author, Bytes, TxnRequest } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import { TOKEN } from "@flotilla/kv-client/internal";
 import { denied } from "../access/checks.js";
 import type { AccessPolicy } from "../access/types.js";
-import { KvError } from "../api/errors.js";
-import { TOKEN } from "../api/metadata.js";
-import type { Author, Bytes, TxnRequest } from "../api/types.js";
 import type { AuthState } from "./auth-state.js";
 import {
   ANONYMOUS,

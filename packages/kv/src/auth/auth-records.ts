@@ -1,5 +1,5 @@
-import type { AuthAction } from "../api/types.js";
-import { encode, Reader, readAuthAction, writeAuthAction } from "../codec/index.js";
+import type { AuthAction } from "@flotilla/kv-client";
+import { encode, Reader, readAuthAction, writeAuthAction } from "@flotilla/kv-client/internal";
 import { AuthState } from "./auth-state.js";
 
 /**

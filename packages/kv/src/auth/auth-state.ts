@@ -1,5 +1,5 @@
-import { KvError } from "../api/errors.js";
-import type { AuthAction, Bytes, Permission } from "../api/types.js";
+import type { AuthAction, Bytes, Permission } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { UserPermissions } from "./user-permissions.js";
 
 /** etcd's name for the user and the role with full access. */

@@ -1,7 +1,7 @@
 import { createHmac, generateKeyPairSync, sign } from "node:crypto";
+import type { AuthAction, Author, Command, PlainCommand } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { describe, expect, test, vi } from "vitest";
-import { KvError } from "../api/errors.js";
-import type { AuthAction, Author, Command, PlainCommand } from "../api/types.js";
 import { commandCodec } from "../codec/command.js";
 import { MvccStore } from "../store/mvcc-store.js";
 import { JwtTokens } from "./jwt.js";

@@ -1,4 +1,3 @@
-import { KvError } from "../api/errors.js";
 import type {
   Author,
   Bytes,
@@ -8,7 +7,8 @@ import type {
   PutRequest,
   RequestOp,
   TxnRequest,
-} from "../api/types.js";
+} from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import type { AuthState } from "./auth-state.js";
 
 /** An unauthenticated client. */

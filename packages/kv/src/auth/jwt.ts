@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { createPrivateKey, createPublicKey, createSecretKey, type KeyObject } from "node:crypto";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 import { type JwtLibrary, libraryFor } from "./jwt-libraries.js";
 import type { TokenOwner, TokenProvider } from "./token-provider.js";
 

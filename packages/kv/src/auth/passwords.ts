@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import { createHmac, randomBytes, timingSafeEqual } from "node:crypto";
 import { createRequire } from "node:module";
 import { Worker } from "node:worker_threads";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 
 /** Maximum number of pending hash operations. Further ones are rejected. */
 const PENDING_MAX = 64;

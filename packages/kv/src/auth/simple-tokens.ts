@@ -1,5 +1,5 @@
 import { randomInt } from "node:crypto";
-import type { AuthAction } from "../api/types.js";
+import type { AuthAction } from "@flotilla/kv-client";
 import { type TokenOwner, type TokenProvider, tokenAt } from "./token-provider.js";
 
 const PREFIX_LENGTH = 16;

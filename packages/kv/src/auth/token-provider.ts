@@ -1,4 +1,4 @@
-import type { AuthAction } from "../api/types.js";
+import type { AuthAction } from "@flotilla/kv-client";
 
 /** The user that a token identifies. */
 export interface TokenOwner {

@@ -1,4 +1,4 @@
-import type { Bytes, Permission } from "../api/types.js";
+import type { Bytes, Permission } from "@flotilla/kv-client";
 import { isSingle, toKey, toRange } from "../store/key-range.js";
 import { RangeSet } from "../store/range-set.js";
 

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 
 /**
  * The file format of bbolt, etcd's storage: pages of one size, numbered from 0, all numbers

@@ -2,7 +2,7 @@ import { Buffer } from "node:buffer";
 import type { FileHandle } from "node:fs/promises";
 import { open } from "node:fs/promises";
 import { messageOf } from "@flotilla/internal";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 
 /** Size of each read. Pages are mostly read in sequence. */
 const BLOCK_BYTES = 262_144;

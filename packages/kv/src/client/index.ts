@@ -1,16 +1,1 @@
-export * from "../api/errors.js";
-export type * from "../api/types.js";
-export type { AuthAdmin, PasswordOrHash } from "./auth-admin.js";
-export type { ClusterAdmin } from "./cluster-admin.js";
-export { type ConnectOptions, connect, KeyValueClient, type LeaseLife } from "./connect.js";
-export type { ConnectionTls } from "./connection-tls.js";
-export type * from "./key-value.js";
-export { prefixEnd } from "./keys.js";
-export type { Credentials } from "./login.js";
-export type { Alarm, MaintenanceAdmin } from "./maintenance-admin.js";
-export { withPrefix } from "./namespace.js";
-export type { PrefixLimiter } from "./prefix-limiter.js";
-export { type RangeAllOptions, rangeAll } from "./range-all.js";
-export type { RangePart, RangeStreamOptions } from "./range-stream.js";
-export type { SavedSnapshot } from "./snapshot-file.js";
-export type { EndpointHash, EndpointStatus, Membership } from "./status.js";
+export * from "@flotilla/kv-client";

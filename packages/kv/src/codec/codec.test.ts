@@ -1,13 +1,12 @@
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
 import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import type { Command } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import * as codec from "@flotilla/kv-client/internal";
+import { encode, rpcPb as pb, Reader } from "@flotilla/kv-client/internal";
 import fc from "fast-check";
 import { describe, expect, test } from "vitest";
-import { KvError } from "../api/errors.js";
-import type { Command } from "../api/types.js";
-import * as pb from "../gen/etcdserverpb/rpc_pb.js";
 import { commandCodec } from "./command.js";
-import * as codec from "./index.js";
-import { encode, Reader } from "./index.js";
 
 const NO_BYTES = new Uint8Array(0);
 const bytes = fc.uint8Array({ maxLength: 40 });

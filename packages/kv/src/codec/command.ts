@@ -1,17 +1,26 @@
+import type { Author, Command, LeaseId, PlainCommand } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import type { Writer } from "@flotilla/kv-client/internal";
+import {
+  encode,
+  Reader,
+  readAuthAction,
+  readCompactionRequest,
+  readDeleteRequest,
+  readLeaseGrantRequest,
+  readPutRequest,
+  readTxnRequest,
+  writeAuthAction,
+  writeCompactionRequest,
+  writeDeleteRequest,
+  writeLeaseGrantRequest,
+  writePutRequest,
+  writeTxnRequest,
+} from "@flotilla/kv-client/internal";
 import type { Codec } from "@flotilla/raft/node";
 import { readAlarmAction, writeAlarmAction } from "../alarms/alarm-codec.js";
-import { KvError } from "../api/errors.js";
-import type { Author, Command, LeaseId, PlainCommand } from "../api/types.js";
-import { readAuthAction, writeAuthAction } from "./auth.js";
-import { readCompactionRequest, writeCompactionRequest } from "./compact.js";
-import { readLeaseGrantRequest, writeLeaseGrantRequest } from "./lease.js";
 import { readLeaseCheckpoint, writeLeaseCheckpoint } from "./lease-checkpoint.js";
 import { readLimitChange, writeLimitChange } from "./prefix-limits.js";
-import { readDeleteRequest, readPutRequest, writeDeleteRequest, writePutRequest } from "./put.js";
-import { Reader } from "./reader.js";
-import { readTxnRequest, writeTxnRequest } from "./txn.js";
-import type { Writer } from "./writer.js";
-import { encode } from "./writer.js";
 
 /** The first byte of every command. A member rejects commands of a newer version. */
 const VERSION = 1;

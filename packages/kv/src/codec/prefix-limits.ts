@@ -1,6 +1,5 @@
-import type { LimitChange } from "../api/types.js";
-import type { Reader } from "./reader.js";
-import type { Writer } from "./writer.js";
+import type { LimitChange } from "@flotilla/kv-client";
+import type { Reader, Writer } from "@flotilla/kv-client/internal";
 
 const FIELDS = ["bytes", "keys", "requestsPerSecond", "watches"] as const;
 

@@ -1,4 +1,4 @@
-import type { KeyValuePair } from "../api/types.js";
+import type { KeyValuePair } from "@flotilla/kv-client";
 import { toKey } from "../store/key-range.js";
 import type { Keyspace } from "../store/keyspace.js";
 import { NO_ROW } from "../store/versions/version-table.js";

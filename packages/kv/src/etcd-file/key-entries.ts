@@ -1,6 +1,5 @@
+import { encode, writePairFields } from "@flotilla/kv-client/internal";
 import type { SortedEntries } from "../bbolt/bucket-layout.js";
-import { writePairFields } from "../codec/pair.js";
-import { encode } from "../codec/writer.js";
 import type { Prefetch } from "../store/turns.js";
 import type { Row, VersionTable } from "../store/versions/version-table.js";
 import { encodeRevision, REVISION_BYTES, TOMBSTONE_BYTES } from "./revision-key.js";

@@ -1,11 +1,10 @@
 import type { Buffer } from "node:buffer";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
+import { Reader, readPairFields } from "@flotilla/kv-client/internal";
 import { AuthState } from "../auth/auth-state.js";
 import { BoltReader } from "../bbolt/file-reader.js";
 import { damaged } from "../bbolt/format.js";
 import type { PageSource } from "../bbolt/page-source.js";
-import { readPairFields } from "../codec/pair.js";
-import { Reader } from "../codec/reader.js";
 import { Keyspace } from "../store/keyspace.js";
 import { ChangeLoader } from "./change-loader.js";
 import { decodeLease, decodeRole, decodeUser } from "./records.js";

@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
-import type { LeaseId, Permission, PermissionType } from "../api/types.js";
+import type { LeaseId, Permission, PermissionType } from "@flotilla/kv-client";
+import type { Writer } from "@flotilla/kv-client/internal";
+import { encode, Reader } from "@flotilla/kv-client/internal";
 import type { RoleRecord, UserRecord } from "../auth/auth-state.js";
-import { encode, Reader } from "../codec/index.js";
-import type { Writer } from "../codec/writer.js";
 
 /**
  * etcd's stored messages: `leasepb.Lease`, `authpb.User` and `authpb.Role`. Numbers of fields are

@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import type { StoreMemberInfo } from "../api/types.js";
+import type { StoreMemberInfo } from "@flotilla/kv-client";
 import { loadAuth } from "../auth/auth-records.js";
 import type { SortedEntries } from "../bbolt/bucket-layout.js";
 import type { BucketContent } from "../bbolt/file-writer.js";

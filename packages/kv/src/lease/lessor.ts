@@ -1,5 +1,5 @@
-import { KvError } from "../api/errors.js";
-import type { LeaseId } from "../api/types.js";
+import type { LeaseId } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { MAX_LEASE_TTL } from "../store/apply.js";
 import type { LeaseChange } from "../store/types.js";
 import { ExpiryHeap, type HeapItem } from "./expiry-heap.js";

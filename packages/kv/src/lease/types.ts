@@ -1,4 +1,4 @@
-import type { LeaseId } from "../api/types.js";
+import type { LeaseId } from "@flotilla/kv-client";
 import type { LeaseTtl } from "../store/lease-table.js";
 import type { LeaseChange, LeaseRecord } from "../store/types.js";
 

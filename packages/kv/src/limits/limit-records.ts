@@ -1,4 +1,4 @@
-import { encode, Reader } from "../codec/index.js";
+import { encode, Reader } from "@flotilla/kv-client/internal";
 import { readLimitChange, writeLimitChange } from "../codec/prefix-limits.js";
 import { keyBytes } from "../store/key-range.js";
 import { LimitState } from "./limit-state.js";

@@ -1,7 +1,12 @@
 import { Buffer } from "node:buffer";
-import { KvError } from "../api/errors.js";
-import type { Bytes, LimitChange, PrefixLimits, PrefixUsage, PutRequest } from "../api/types.js";
-import { prefixEnd } from "../client/keys.js";
+import type {
+  Bytes,
+  LimitChange,
+  PrefixLimits,
+  PrefixUsage,
+  PutRequest,
+} from "@flotilla/kv-client";
+import { KvError, prefixEnd } from "@flotilla/kv-client";
 import { isLive } from "../store/index/key-index-node.js";
 import { type Key, type KeyRange, keyBytes, toKey } from "../store/key-range.js";
 import type { Keyspace } from "../store/keyspace.js";

@@ -1,5 +1,5 @@
-import { KvError } from "../api/errors.js";
-import type { TxnRequest } from "../api/types.js";
+import type { TxnRequest } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { toRange } from "../store/key-range.js";
 import type { Limited, LimitState, RequestedKeys } from "./limit-state.js";
 

@@ -1,13 +1,18 @@
 import { Buffer } from "node:buffer";
 import { randomInt } from "node:crypto";
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
+import {
+  type ChannelTls,
+  create,
+  fromBinary,
+  GrpcChannel,
+  rpcPb as pb,
+  readPem,
+  toBinary,
+} from "@flotilla/kv-client/internal";
 import type { Member } from "@flotilla/raft/node";
 import { forceNewCluster, inspectFolder } from "@flotilla/raft/node";
 import { dialAddress, isSecureUrl } from "../api/urls.js";
-import { type ChannelTls, GrpcChannel } from "../client/grpc-channel.js";
-import * as pb from "../gen/etcdserverpb/rpc_pb.js";
 import { attributesOf, clusterIdOf, memberInfo } from "../server/member-record.js";
-import { readPem } from "../tls/server-identity.js";
 import type { ClientTls } from "../tls/types.js";
 import { clusterText, type Identity, saveIdentity } from "./identity.js";
 import type { MemberSettings } from "./options.js";

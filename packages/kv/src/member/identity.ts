@@ -2,8 +2,8 @@ import { randomUUID } from "node:crypto";
 import { mkdir, open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { KvError } from "../api/errors.js";
-import { renameSynced } from "../files/rename-synced.js";
+import { KvError } from "@flotilla/kv-client";
+import { renameSynced } from "@flotilla/kv-client/internal";
 import { clusterIdOf, initialMemberId } from "../server/member-record.js";
 import type { MemberSettings } from "./options.js";
 

@@ -1,7 +1,7 @@
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { CLUSTER_ID } from "@flotilla/kv-client/internal";
 import { expect, onTestFinished, test } from "vitest";
-import { CLUSTER_ID } from "../api/metadata.js";
 import { publicId } from "../server/member-record.js";
 import { joinCluster } from "./join.js";
 import { resolveOptions } from "./options.js";

@@ -1,8 +1,6 @@
+import type { ConnectionTls, StoreMemberInfo } from "@flotilla/kv-client";
+import { connect, KvError } from "@flotilla/kv-client";
 import type { DirectoryStorage, Member, TlsOptions } from "@flotilla/raft/node";
-import { KvError } from "../api/errors.js";
-import type { StoreMemberInfo } from "../api/types.js";
-import { connect } from "../client/connect.js";
-import type { ConnectionTls } from "../client/connection-tls.js";
 import { consensusId, encodeAttributes, peerAddress, publicId } from "../server/member-record.js";
 import type { ClientTls } from "../tls/types.js";
 import type { Identity } from "./identity.js";

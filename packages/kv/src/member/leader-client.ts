@@ -1,12 +1,11 @@
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { LeaseId } from "@flotilla/kv-client";
+import { KvError, type KvErrorCode } from "@flotilla/kv-client";
+import { CLUSTER_ID, unlessAborted, untilAny } from "@flotilla/kv-client/internal";
 import type { TlsOptions } from "@flotilla/raft/node";
-import { KvError, type KvErrorCode } from "../api/errors.js";
-import { CLUSTER_ID } from "../api/metadata.js";
-import type { LeaseId } from "../api/types.js";
 import { isSecureUrl } from "../api/urls.js";
-import { unlessAborted, untilAny } from "../client/abort.js";
 import type { LeaseTime } from "../lease/types.js";
 import type { Backend } from "../server/backend.js";
 import { attributesOf } from "../server/member-record.js";

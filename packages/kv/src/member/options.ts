@@ -1,6 +1,6 @@
+import { KvError } from "@flotilla/kv-client";
+import { TIMER_MS_MAX } from "@flotilla/kv-client/internal";
 import type { Authorizer } from "../access/types.js";
-import { KvError } from "../api/errors.js";
-import { TIMER_MS_MAX } from "../api/timer.js";
 import { API_VERSION } from "../api/version.js";
 import type { AuditOptions } from "../audit/types.js";
 import { JwtTokens } from "../auth/jwt.js";

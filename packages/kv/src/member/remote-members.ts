@@ -1,10 +1,10 @@
 import { Buffer } from "node:buffer";
 import type { IncomingMessage } from "node:http";
 import { messageOf } from "@flotilla/internal";
+import type { StoreMemberInfo } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import { CLUSTER_ID } from "@flotilla/kv-client/internal";
 import type { TlsOptions } from "@flotilla/raft/node";
-import { KvError } from "../api/errors.js";
-import { CLUSTER_ID } from "../api/metadata.js";
-import type { StoreMemberInfo } from "../api/types.js";
 import {
   HASH_PATH,
   MEMBERS_PATH,

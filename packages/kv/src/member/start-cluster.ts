@@ -1,5 +1,5 @@
 import { createServer, type Server } from "node:net";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 import { startMember } from "./start-member.js";
 import type { MemberOptions, StoreMember } from "./types.js";
 

@@ -1,8 +1,8 @@
+import type { Command, CommandResult } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { RaftError } from "@flotilla/raft";
 import { type Member, RaftGroup, type TlsOptions } from "@flotilla/raft/node";
 import { ConnectionGate } from "../access/connection-gate.js";
-import { KvError } from "../api/errors.js";
-import type { Command, CommandResult } from "../api/types.js";
 import { AuditTrail } from "../audit/audit-trail.js";
 import { commandCodec } from "../codec/command.js";
 import { leaseClock } from "../lease/lease-clock.js";

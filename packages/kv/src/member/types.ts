@@ -1,12 +1,10 @@
+import type { KeyValue, PrefixLimiter, RaisedAlarm, StoreMemberInfo } from "@flotilla/kv-client";
 import type { Authorizer } from "../access/types.js";
-import type { RaisedAlarm, StoreMemberInfo } from "../api/types.js";
 import type { AuditOptions } from "../audit/types.js";
 import type { JwtOptions } from "../auth/jwt.js";
-import type { KeyValue } from "../client/key-value.js";
-import type { MemberAdmin } from "../client/member-admin.js";
-import type { PrefixLimiter } from "../client/prefix-limiter.js";
 import type { RestoreOptions } from "../restore/types.js";
 import type { ClientTls, PeerTls } from "../tls/types.js";
+import type { MemberAdmin } from "./member-admin.js";
 
 /**
  * Options of {@link startMember}. Addresses default to free loopback ports.

@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import type { KeyValue } from "../client/key-value.js";
-import * as pb from "../gen/etcdserverpb/rpc_pb.js";
+import type { KeyValue } from "@flotilla/kv-client";
+import { rpcPb as pb } from "@flotilla/kv-client/internal";
 import { unary } from "../server/rpc/messages.js";
 import type { RpcMethod } from "../server/rpc/rpc.js";
 import type { ProxyOptions } from "./types.js";

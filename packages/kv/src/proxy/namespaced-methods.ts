@@ -1,6 +1,6 @@
 import type { Buffer } from "node:buffer";
-import type { ResponseHeader } from "../api/types.js";
-import type { Namespace } from "../client/namespace.js";
+import type { ResponseHeader } from "@flotilla/kv-client";
+import type { Namespace, Writer } from "@flotilla/kv-client/internal";
 import {
   encode,
   Reader,
@@ -23,8 +23,7 @@ import {
   writeTimeToLiveResponse,
   writeTxnRequest,
   writeTxnResponse,
-} from "../codec/index.js";
-import type { Writer } from "../codec/writer.js";
+} from "@flotilla/kv-client/internal";
 import type { UnaryMethod } from "../server/rpc/rpc.js";
 import type { Upstream } from "./upstream.js";
 

@@ -1,10 +1,8 @@
-import { TOKEN } from "../api/metadata.js";
-import type { ResponseHeader } from "../api/types.js";
+import type { ResponseHeader } from "@flotilla/kv-client";
+import { KeyValueClient, withPrefix } from "@flotilla/kv-client";
+import type { Caller } from "@flotilla/kv-client/internal";
+import { Reader, readWatchRequest, TOKEN, type WatchRequest } from "@flotilla/kv-client/internal";
 import { ANONYMOUS } from "../auth/authorize.js";
-import type { Caller } from "../client/caller.js";
-import { KeyValueClient } from "../client/connect.js";
-import { withPrefix } from "../client/namespace.js";
-import { Reader, readWatchRequest, type WatchRequest } from "../codec/index.js";
 import type { Limits } from "../server/backend.js";
 import type { BidiMethod, RpcStream, RpcStreamHandler } from "../server/rpc/rpc.js";
 import { copyCreateRequest, type WatchBackend, WatchStream } from "../server/watch/watch-stream.js";

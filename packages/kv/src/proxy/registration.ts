@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { anySignal } from "@flotilla/internal";
-import type { KeyValue } from "../client/key-value.js";
-import { openSession } from "../recipes/session.js";
+import type { KeyValue } from "@flotilla/kv-client";
+import { openSession } from "@flotilla/kv-client/recipes";
 import { recordOf } from "./member-list.js";
 
 const RETRY_MS = 1000;

@@ -1,7 +1,6 @@
 import { Buffer } from "node:buffer";
-import { KvError } from "../api/errors.js";
-import type { WatchEvent } from "../api/types.js";
-import type { KeyValue, WatchBatch } from "../client/key-value.js";
+import type { KeyValue, WatchBatch, WatchEvent } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import type { WatchEnd, Watcher, WatchRequest, WatchSink } from "../watch/types.js";
 
 /** One watcher of the proxy's clients. */

@@ -1,14 +1,16 @@
 import { X509Certificate } from "node:crypto";
 import type { DescService } from "@bufbuild/protobuf";
-import { KvError } from "../api/errors.js";
-import { TIMER_MS_MAX } from "../api/timer.js";
-import { Caller } from "../client/caller.js";
-import { KeyValueClient } from "../client/connect.js";
-import { Namespace } from "../client/namespace.js";
-import * as pb from "../gen/etcdserverpb/rpc_pb.js";
-import { Limits } from "../gen/limitspb/limits_pb.js";
-import * as election from "../gen/v3electionpb/v3election_pb.js";
-import * as lock from "../gen/v3lockpb/v3lock_pb.js";
+import { KeyValueClient, KvError } from "@flotilla/kv-client";
+import {
+  Caller,
+  electionPb as election,
+  limitsPb,
+  lockPb as lock,
+  Namespace,
+  rpcPb as pb,
+  readPem,
+  TIMER_MS_MAX,
+} from "@flotilla/kv-client/internal";
 import { addressOf, parseListener, resolveKeepAlive, urlOf } from "../member/options.js";
 import { DEFAULT_LIMITS } from "../server/backend.js";
 import { httpRoutes } from "../server/client-port/http-routes.js";
@@ -17,7 +19,7 @@ import { Gateway } from "../server/gateway/gateway.js";
 import { cannotListen, GrpcBinding } from "../server/grpc/binding.js";
 import { RpcCounts } from "../server/metrics/rpc-counts.js";
 import type { RpcMethod } from "../server/rpc/rpc.js";
-import { clientIdentity, readPem } from "../tls/server-identity.js";
+import { clientIdentity } from "../tls/server-identity.js";
 import { memberListMethod } from "./member-list.js";
 import { namespacedMethods } from "./namespaced-methods.js";
 import { ProxyWatches } from "./proxy-watches.js";
@@ -129,7 +131,7 @@ function methodsOf(
 ): readonly RpcMethod[] {
   const { namespace = "", advertiseClientUrl } = options;
   // Prefix limits concern the whole store, so a namespaced proxy does not expose them.
-  const services = namespace === "" ? [...SERVICES, Limits] : SERVICES;
+  const services = namespace === "" ? [...SERVICES, limitsPb.Limits] : SERVICES;
   const passed = services.flatMap((service) =>
     service.methods
       .filter(({ name }) => namespace === "" || name !== "RangeStream")

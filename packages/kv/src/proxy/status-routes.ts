@@ -1,8 +1,8 @@
 import { text } from "node:stream/consumers";
 import { messageOf } from "@flotilla/internal";
-import { KvError } from "../api/errors.js";
-import type { KeyValueClient } from "../client/connect.js";
-import { type ConnectionTls, TlsSource } from "../client/connection-tls.js";
+import type { KeyValueClient } from "@flotilla/kv-client";
+import { type ConnectionTls, KvError } from "@flotilla/kv-client";
+import { TlsSource } from "@flotilla/kv-client/internal";
 import {
   jsonResponse,
   type PlainResponse,

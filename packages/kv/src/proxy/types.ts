@@ -1,4 +1,4 @@
-import type { ConnectionTls } from "../client/connection-tls.js";
+import type { ConnectionTls } from "@flotilla/kv-client";
 import type { ClientKeepAlive } from "../member/types.js";
 import type { ClientTls } from "../tls/types.js";
 

@@ -1,8 +1,6 @@
 import { Buffer } from "node:buffer";
-import { HAS_LEADER, TOKEN } from "../api/metadata.js";
-import { type CallFailure, grpcFailure } from "../client/call-failure.js";
-import type { Caller } from "../client/caller.js";
-import type { GrpcChannel } from "../client/grpc-channel.js";
+import type { Caller, GrpcChannel } from "@flotilla/kv-client/internal";
+import { type CallFailure, grpcFailure, HAS_LEADER, TOKEN } from "@flotilla/kv-client/internal";
 import type { RpcCall, RpcStream, RpcStreamHandler } from "../server/rpc/rpc.js";
 
 /** Client metadata that is forwarded to the cluster. */

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 import { damaged } from "../bbolt/format.js";
 import { PageSource } from "../bbolt/page-source.js";
 

@@ -1,8 +1,8 @@
 import type { Buffer } from "node:buffer";
 import { readdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { Reader } from "@flotilla/kv-client/internal";
 import { damaged } from "../bbolt/format.js";
-import { Reader } from "../codec/reader.js";
 
 /** Record and entry types, from etcd's `wal/wal.go` and `raft.proto`. */
 const RECORD_METADATA = 1;

@@ -1,4 +1,4 @@
-import type { StoreMemberInfo } from "../api/types.js";
+import type { StoreMemberInfo } from "@flotilla/kv-client";
 
 /** The cluster recorded in a directory created by `etcdctl snapshot restore`. */
 export interface RestoredCluster {

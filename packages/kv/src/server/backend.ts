@@ -1,8 +1,14 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "@flotilla/internal";
+import type {
+  Author,
+  Command,
+  CommandResult,
+  PlainCommand,
+  ResponseHeader,
+} from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { RaftError } from "@flotilla/raft";
-import { KvError } from "../api/errors.js";
-import type { Author, Command, CommandResult, PlainCommand, ResponseHeader } from "../api/types.js";
 import { AuthGuard, type Caller } from "../auth/auth-guard.js";
 import { ANONYMOUS, TRUSTED } from "../auth/authorize.js";
 import type { TokenProvider } from "../auth/token-provider.js";

@@ -1,5 +1,5 @@
 import { setMaxListeners } from "node:events";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 
 /** A stream that is ended when its member loses the leader. */
 export interface LeaderBound {

@@ -1,6 +1,6 @@
 import { createHash, randomUUID } from "node:crypto";
+import type { StoreMemberInfo } from "@flotilla/kv-client";
 import type { Member } from "@flotilla/raft/node";
-import type { StoreMemberInfo } from "../api/types.js";
 import { dialAddress, isSecureUrl } from "../api/urls.js";
 
 /** etcd's member attributes, stored in the Raft group with each member's ID. */

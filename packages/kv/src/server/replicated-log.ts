@@ -1,5 +1,5 @@
+import type { Command, CommandResult } from "@flotilla/kv-client";
 import type { GroupStatus, Member, MembershipOptions } from "@flotilla/raft/node";
-import type { Command, CommandResult } from "../api/types.js";
 
 /**
  * The consensus interface that the services use. `RaftGroup` implements it. Methods reject with

@@ -1,4 +1,4 @@
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 
 /** Maximum number of calls waiting for a slot. */
 const WAITING_MAX = 10_000;

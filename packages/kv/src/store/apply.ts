@@ -1,5 +1,5 @@
-import { KvError } from "../api/errors.js";
-import type { CommandResult, LeaseCheckpoint, LeaseId, PlainCommand } from "../api/types.js";
+import type { CommandResult, LeaseCheckpoint, LeaseId, PlainCommand } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import type { LimitState } from "../limits/limit-state.js";
 import { checkCommand } from "./check.js";
 import type { Keyspace } from "./keyspace.js";

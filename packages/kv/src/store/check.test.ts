@@ -1,6 +1,6 @@
+import type { RequestOp } from "@flotilla/kv-client";
 import { describe, expect, it } from "vitest";
 import { codeThrown, del, get, nested, put } from "../../test/store/driven-store.js";
-import type { RequestOp } from "../api/types.js";
 import { commandCodec } from "../codec/command.js";
 import { checkTxn } from "./check.js";
 

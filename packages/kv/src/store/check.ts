@@ -1,4 +1,3 @@
-import { KvError } from "../api/errors.js";
 import type {
   DeleteRangeRequest,
   PlainCommand,
@@ -6,8 +5,9 @@ import type {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from "../api/types.js";
-import { DEPTH_MAX } from "../codec/reader.js";
+} from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import { DEPTH_MAX } from "@flotilla/kv-client/internal";
 import { isSingle, type Key, type KeyRange, toKey, toRange } from "./key-range.js";
 import { RangeSet } from "./range-set.js";
 

@@ -1,4 +1,4 @@
-import type { Compare, CompareResult } from "../api/types.js";
+import type { Compare, CompareResult } from "@flotilla/kv-client";
 import { isLive } from "./index/key-index-node.js";
 import { isSingle, toKey, toRange } from "./key-range.js";
 import type { Keyspace } from "./keyspace.js";

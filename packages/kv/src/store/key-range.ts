@@ -1,4 +1,4 @@
-import type { Bytes } from "../api/types.js";
+import type { Bytes } from "@flotilla/kv-client";
 
 /**
  * A key as a latin1 string with one character per byte. V8 stores such strings compactly, compares

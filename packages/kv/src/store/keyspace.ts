@@ -1,4 +1,4 @@
-import type { Bytes, LeaseId } from "../api/types.js";
+import type { Bytes, LeaseId } from "@flotilla/kv-client";
 import { RevisionLog } from "./history/revision-log.js";
 import { KeyIndex } from "./index/key-index.js";
 import { isLive, rowOf } from "./index/key-index-node.js";

@@ -1,4 +1,4 @@
-import type { LeaseId } from "../api/types.js";
+import type { LeaseId } from "@flotilla/kv-client";
 import type { Key } from "./key-range.js";
 
 interface Lease {

@@ -1,3 +1,4 @@
+import type { Compare, RangeRequest } from "@flotilla/kv-client";
 import { describe, expect, it } from "vitest";
 import {
   bytes,
@@ -12,7 +13,6 @@ import {
   shown,
   text,
 } from "../../test/store/driven-store.js";
-import type { Compare, RangeRequest } from "../api/types.js";
 
 describe("revisions", () => {
   it("start at 1 and grow by one for each command that changes keys", () => {

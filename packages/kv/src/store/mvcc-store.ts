@@ -1,7 +1,3 @@
-import type { AppliedEntry, OpenStoredState, StateChunks } from "@flotilla/raft/node";
-import { decodeAlarm, encodeAlarm } from "../alarms/alarm-codec.js";
-import { AlarmState } from "../alarms/alarm-state.js";
-import { KvError } from "../api/errors.js";
 import type {
   AuthAction,
   Bytes,
@@ -13,7 +9,11 @@ import type {
   RangeResult,
   TxnRequest,
   TxnResult,
-} from "../api/types.js";
+} from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import type { AppliedEntry, OpenStoredState, StateChunks } from "@flotilla/raft/node";
+import { decodeAlarm, encodeAlarm } from "../alarms/alarm-codec.js";
+import { AlarmState } from "../alarms/alarm-state.js";
 import { loadAuth, saveAuth } from "../auth/auth-records.js";
 import { AuthState } from "../auth/auth-state.js";
 import { authorize } from "../auth/authorize.js";

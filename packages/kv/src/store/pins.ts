@@ -1,4 +1,4 @@
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 
 /** Maximum number of concurrent pins. */
 export const PINS_MAX = 10_000;

@@ -1,4 +1,3 @@
-import type { StateMachine } from "@flotilla/raft/node";
 import type {
   Bytes,
   Command,
@@ -7,7 +6,8 @@ import type {
   RangeRequest,
   RangeResult,
   WatchEvent,
-} from "../api/types.js";
+} from "@flotilla/kv-client";
+import type { StateMachine } from "@flotilla/raft/node";
 
 /** The changes of one revision, in write order. */
 export interface RevisionEvents {

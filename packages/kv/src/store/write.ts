@@ -1,4 +1,3 @@
-import { KvError } from "../api/errors.js";
 import type {
   DeleteRangeRequest,
   DeleteRangeResult,
@@ -8,7 +7,8 @@ import type {
   ResponseOp,
   TxnRequest,
   TxnResult,
-} from "../api/types.js";
+} from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { holds } from "./compare.js";
 import { toKey, toRange } from "./key-range.js";
 import type { Keyspace } from "./keyspace.js";

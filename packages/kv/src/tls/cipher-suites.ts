@@ -1,5 +1,5 @@
 import { getCiphers } from "node:tls";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 
 /** Go's older names for two cipher suites, which etcd accepts. */
 const OLD_NAMES = /^(TLS_ECDHE_(?:RSA|ECDSA)_WITH_CHACHA20_POLY1305)$/;

@@ -1,12 +1,7 @@
-import { readFileSync, statSync } from "node:fs";
-import {
-  createSecureContext,
-  type SecureContextOptions,
-  type TLSSocket,
-  type TlsOptions,
-} from "node:tls";
-import { messageOf } from "@flotilla/internal";
-import { KvError } from "../api/errors.js";
+import { statSync } from "node:fs";
+import type { TLSSocket, TlsOptions } from "node:tls";
+import { KvError } from "@flotilla/kv-client";
+import { checkPem, readPem } from "@flotilla/kv-client/internal";
 import { type AllowedNames, refusalOf } from "./allowed-names.js";
 import { selfSigned } from "./certificate.js";
 import { cipherList } from "./cipher-suites.js";
@@ -153,28 +148,6 @@ function readOptions(files: ClientTlsFiles): TlsOptions {
   };
   checkPem(options, files.certFile);
   return options;
-}
-
-/** Throws KvError `invalid-options` for unusable PEM, such as a key that does not match. */
-export function checkPem(options: SecureContextOptions, certFile: string | undefined): void {
-  try {
-    createSecureContext(options);
-  } catch (error) {
-    const why = messageOf(error);
-    const of = certFile === undefined ? "the CA file" : `${certFile} and its key`;
-    throw new KvError("invalid-options", `cannot use ${of}: ${why}`, { cause: error });
-  }
-}
-
-export function readPem(file: string): Buffer {
-  try {
-    return readFileSync(file);
-  } catch (error) {
-    const why = messageOf(error);
-    throw new KvError("invalid-options", `cannot read the TLS file ${file}: ${why}`, {
-      cause: error,
-    });
-  }
 }
 
 function readRevoked({ crlFile }: ClientTlsFiles, x509: X509 | null): ReadonlySet<string> {

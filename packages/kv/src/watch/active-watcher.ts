@@ -1,4 +1,4 @@
-import type { WatchEvent } from "../api/types.js";
+import type { WatchEvent } from "@flotilla/kv-client";
 import type { KeyRange } from "../store/key-range.js";
 import type { WatchRequest, WatchSink } from "./types.js";
 

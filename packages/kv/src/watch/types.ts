@@ -1,5 +1,4 @@
-import type { KvError } from "../api/errors.js";
-import type { Bytes, WatchEvent } from "../api/types.js";
+import type { Bytes, KvError, WatchEvent } from "@flotilla/kv-client";
 import type { RevisionChanges } from "../store/history/revision-changes.js";
 
 /** Which events a watcher does not want. */

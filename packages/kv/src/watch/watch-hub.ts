@@ -1,5 +1,5 @@
 import assert from "node:assert";
-import { KvError } from "../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 import type { RevisionChanges } from "../store/history/revision-changes.js";
 import { toRange } from "../store/key-range.js";
 import { ActiveWatcher } from "./active-watcher.js";

@@ -1,4 +1,4 @@
-import type { WatchEvent } from "../api/types.js";
+import type { WatchEvent } from "@flotilla/kv-client";
 import type { Key, KeyRange } from "../store/key-range.js";
 import { type ActiveWatcher, passes } from "./active-watcher.js";
 import { IntervalTree } from "./interval-tree.js";

@@ -1,7 +1,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { rpcPb as pb } from "@flotilla/kv-client/internal";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import * as pb from "../../src/gen/etcdserverpb/rpc_pb.js";
 import { type StoreMember, startStore } from "../../src/index.js";
 import { authorityOf, type CertificatePair, signedBy } from "../../src/tls/certificate.js";
 import { type RawAnswer, RawGrpc } from "../support/raw-grpc.js";

@@ -1,9 +1,8 @@
 import { Buffer } from "node:buffer";
 import type { DescMessage, MessageInitShape } from "@bufbuild/protobuf";
 import { create, toBinary } from "@bufbuild/protobuf";
+import { authPb as authpb, rpcPb as pb } from "@flotilla/kv-client/internal";
 import { status } from "@grpc/grpc-js";
-import * as authpb from "../../src/gen/authpb/auth_pb.js";
-import * as pb from "../../src/gen/etcdserverpb/rpc_pb.js";
 
 /** One call of the API, as bytes. */
 export interface Call {

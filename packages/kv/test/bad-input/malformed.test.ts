@@ -1,9 +1,7 @@
 import { Buffer } from "node:buffer";
+import { electionPb as election, lockPb as lock, rpcPb as pb } from "@flotilla/kv-client/internal";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
-import * as pb from "../../src/gen/etcdserverpb/rpc_pb.js";
-import * as election from "../../src/gen/v3electionpb/v3election_pb.js";
-import * as lock from "../../src/gen/v3lockpb/v3lock_pb.js";
 import { type StoreMember, startProxy, startStore } from "../../src/index.js";
 import { startCluster } from "../support/cluster.js";
 import { framed, type RawAnswer, RawGrpc } from "../support/raw-grpc.js";

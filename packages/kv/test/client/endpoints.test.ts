@@ -1,8 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { KeyValueClient } from "@flotilla/kv-client";
+import { Caller, type Endpoint, Endpoints } from "@flotilla/kv-client/internal";
 import { expect, test } from "vitest";
-import { Caller } from "../../src/client/caller.js";
-import { KeyValueClient } from "../../src/client/connect.js";
-import { type Endpoint, Endpoints } from "../../src/client/endpoints.js";
 import { startStore } from "../../src/index.js";
 import { startProxies } from "../support/proxy.js";
 

@@ -1,8 +1,8 @@
 import { Buffer } from "node:buffer";
 import { once } from "node:events";
+import { encode, Reader, readLeaseId, writeLeaseTtlResponse } from "@flotilla/kv-client/internal";
 import { expect, test } from "vitest";
 import { connect } from "../../src/client/index.js";
-import { encode, Reader, readLeaseId, writeLeaseTtlResponse } from "../../src/codec/index.js";
 import { startMalformedServer } from "../support/malformed-server.js";
 
 test("an answer to a keep-alive that is no message fails the call, not the process", async () => {

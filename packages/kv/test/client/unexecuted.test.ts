@@ -1,10 +1,9 @@
 import { once } from "node:events";
 import { constants, createServer as createHttp2Server } from "node:http2";
 import { type AddressInfo, createServer } from "node:net";
+import { type CallFailure, GrpcChannel, grpcFailure } from "@flotilla/kv-client/internal";
 import { status } from "@grpc/grpc-js";
 import { expect, it } from "vitest";
-import { type CallFailure, grpcFailure } from "../../src/client/call-failure.js";
-import { GrpcChannel } from "../../src/client/grpc-channel.js";
 
 const PUT = "/etcdserverpb.KV/Put";
 

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { KeyValueClient } from "@flotilla/kv-client";
+import { Caller } from "@flotilla/kv-client/internal";
 import { freePorts } from "@flotilla/test-support";
 import { expect, test } from "vitest";
-import { Caller } from "../../src/client/caller.js";
-import { KeyValueClient } from "../../src/client/connect.js";
 import { connect } from "../../src/client/index.js";
 import { startProxy as startKvProxy, startStore } from "../../src/index.js";
 import { startProxy } from "../support/proxy.js";

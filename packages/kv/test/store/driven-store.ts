@@ -1,4 +1,3 @@
-import { KvError, type KvErrorCode } from "../../src/api/errors.js";
 import type {
   Bytes,
   Command,
@@ -6,7 +5,8 @@ import type {
   RangeRequest,
   RequestOp,
   TxnRequest,
-} from "../../src/api/types.js";
+} from "@flotilla/kv-client";
+import { KvError, type KvErrorCode } from "@flotilla/kv-client";
 import { MvccStore } from "../../src/store/mvcc-store.js";
 
 /** A store with shorthand operations for tests. */

@@ -1,12 +1,6 @@
+import type { Bytes, KeyValuePair, RequestOp, ResponseOp, TxnRequest } from "@flotilla/kv-client";
 import fc from "fast-check";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type {
-  Bytes,
-  KeyValuePair,
-  RequestOp,
-  ResponseOp,
-  TxnRequest,
-} from "../../src/api/types.js";
 import { checkTxn } from "../../src/store/check.js";
 import { hasEtcd, NO_ETCD, type RealEtcd, startRealEtcd } from "../support/etcd.js";
 import { bytes, codeThrown, DrivenStore, interval } from "./driven-store.js";

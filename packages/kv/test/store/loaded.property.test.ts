@@ -1,6 +1,6 @@
+import type { KeyValuePair } from "@flotilla/kv-client";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { KeyValuePair } from "../../src/api/types.js";
 import { DrivenStore, interval, text } from "./driven-store.js";
 
 /** Enough for the index to have many leaves, of which a step touches a few. */

@@ -1,4 +1,4 @@
-import type { Command, CommandResult, RequestOp, TxnRequest } from "../../src/api/types.js";
+import type { Command, CommandResult, RequestOp, TxnRequest } from "@flotilla/kv-client";
 import { text } from "./driven-store.js";
 
 interface ModelVersion {

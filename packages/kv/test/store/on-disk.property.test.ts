@@ -1,8 +1,8 @@
 import { setImmediate } from "node:timers/promises";
+import type { Command, WatchEvent } from "@flotilla/kv-client";
 import type { OpenStoredState, StateChunks } from "@flotilla/raft/node";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Command, WatchEvent } from "../../src/api/types.js";
 import { writeEtcdFile } from "../../src/etcd-file/write-etcd-file.js";
 import { MvccStore } from "../../src/store/mvcc-store.js";
 import type { WatchBatch } from "../../src/watch/types.js";

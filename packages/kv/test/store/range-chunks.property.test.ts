@@ -1,6 +1,6 @@
+import type { RangeRequest } from "@flotilla/kv-client";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { RangeRequest } from "../../src/api/types.js";
 import { MvccStore } from "../../src/store/mvcc-store.js";
 import type { RangeChunk } from "../../src/store/range/chunks.js";
 import { commandAt, someCommand, someKey } from "./commands.js";

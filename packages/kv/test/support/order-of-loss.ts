@@ -1,4 +1,4 @@
-import type { KeyValue } from "../../src/client/key-value.js";
+import type { KeyValue } from "@flotilla/kv-client";
 import type { Session } from "../../src/recipes/index.js";
 import { overdueTimers } from "./own-time.js";
 

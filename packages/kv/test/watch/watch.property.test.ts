@@ -1,6 +1,6 @@
+import type { Command } from "@flotilla/kv-client";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import type { Command } from "../../src/api/types.js";
 import { MvccStore } from "../../src/store/mvcc-store.js";
 import type { WatchFilter } from "../../src/watch/types.js";
 import { WatchHub } from "../../src/watch/watch-hub.js";

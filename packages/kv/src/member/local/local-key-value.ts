@@ -1,34 +1,32 @@
-import { allowUnmasked } from "../../access/checks.js";
-import { KvError } from "../../api/errors.js";
-import type {
-  DeleteRangeResult,
-  KeyValuePair,
-  LeaseId,
-  PutResult,
-  RangeResult,
-  TxnResult,
-} from "../../api/types.js";
-import type { Caller } from "../../auth/auth-guard.js";
 import type {
   BytesLike,
   CallOptions,
+  DeleteRangeResult,
   KeySelector,
   KeyValue,
+  KeyValuePair,
   LeaseGrantOptions,
+  LeaseId,
   PutOptions,
+  PutResult,
   RangeOptions,
+  RangeResult,
   Transaction,
+  TxnResult,
   WatchBatch,
   WatchOptions,
-} from "../../client/key-value.js";
-import { toInterval } from "../../client/keys.js";
+} from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import {
   deleteRequest,
   leaseGrantRequest,
   putRequest,
   rangeRequest,
+  toInterval,
   txnRequest,
-} from "../../client/requests.js";
+} from "@flotilla/kv-client/internal";
+import { allowUnmasked } from "../../access/checks.js";
+import type { Caller } from "../../auth/auth-guard.js";
 import type { Backend } from "../../server/backend.js";
 import type { KvService } from "../../server/services/kv-service.js";
 import type { LeaseService } from "../../server/services/lease-service.js";

@@ -1,7 +1,11 @@
-import type { PrefixLimits, PrefixUsage } from "../../api/types.js";
-import type { BytesLike, CallOptions } from "../../client/key-value.js";
-import { toBytes } from "../../client/keys.js";
-import type { PrefixLimiter } from "../../client/prefix-limiter.js";
+import type {
+  BytesLike,
+  CallOptions,
+  PrefixLimiter,
+  PrefixLimits,
+  PrefixUsage,
+} from "@flotilla/kv-client";
+import { toBytes } from "@flotilla/kv-client/internal";
 import type { LimitService } from "../../server/services/limit-service.js";
 
 /** Manages prefix limits in process. */

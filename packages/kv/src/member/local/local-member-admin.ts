@@ -1,5 +1,5 @@
-import type { MemberAdmin } from "../../client/member-admin.js";
 import type { ClusterService } from "../../server/services/cluster-service.js";
+import type { MemberAdmin } from "../member-admin.js";
 
 /** Exposes a member's Cluster service to its own process. */
 export function localMemberAdmin(service: ClusterService): MemberAdmin {

@@ -1,9 +1,6 @@
-import { KvError } from "../../api/errors.js";
-import type { WatchEvent } from "../../api/types.js";
-import { allowManyListeners } from "../../client/abort.js";
-import type { BytesLike, WatchBatch, WatchOptions } from "../../client/key-value.js";
-import { toInterval } from "../../client/keys.js";
-import { WatchQueue } from "../../client/watch-queue.js";
+import type { BytesLike, WatchBatch, WatchEvent, WatchOptions } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import { allowManyListeners, toInterval, WatchQueue } from "@flotilla/kv-client/internal";
 import type { WatchEnd, Watcher } from "../../watch/types.js";
 import type { WatchHub } from "../../watch/watch-hub.js";
 

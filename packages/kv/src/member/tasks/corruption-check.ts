@@ -1,5 +1,5 @@
+import type { StoreMemberInfo } from "@flotilla/kv-client";
 import type { TlsOptions } from "@flotilla/raft/node";
-import type { StoreMemberInfo } from "../../api/types.js";
 import type { Backend } from "../../server/backend.js";
 import { memberInfo } from "../../server/member-record.js";
 import { fetchRemoteHash } from "../remote-members.js";

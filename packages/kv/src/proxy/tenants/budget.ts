@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { KvError } from "../../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 
 const PER_SECOND = 100;
 const BURST = 200;

@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { createHmac, timingSafeEqual } from "node:crypto";
-import { KvError } from "../../api/errors.js";
-import { TOKEN } from "../../api/metadata.js";
+import { KvError } from "@flotilla/kv-client";
+import { TOKEN } from "@flotilla/kv-client/internal";
 import type { RpcCall } from "../../server/rpc/rpc.js";
 
 /** Returns the password of a tenant, whose name is also its etcd user name. */

@@ -1,5 +1,5 @@
-import { KvError } from "../../api/errors.js";
-import type { Bytes, LeaseId, RequestOp } from "../../api/types.js";
+import type { Bytes, LeaseId, RequestOp } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 
 /** The store keeps old versions by their number, so this bounds the size of a tenant's history. */
 export const REQUEST_BYTES_MAX: number = 16 * 1024;

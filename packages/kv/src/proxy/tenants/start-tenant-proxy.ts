@@ -1,10 +1,8 @@
 import type { Socket } from "node:net";
+import { KeyValueClient, KvError } from "@flotilla/kv-client";
+import { Caller, rpcPb as pb } from "@flotilla/kv-client/internal";
 import { ConnectionGate } from "../../access/connection-gate.js";
-import { KvError } from "../../api/errors.js";
 import { API_VERSION, clusterVersion } from "../../api/version.js";
-import { Caller } from "../../client/caller.js";
-import { KeyValueClient } from "../../client/connect.js";
-import * as pb from "../../gen/etcdserverpb/rpc_pb.js";
 import { parseListener, urlOf } from "../../member/options.js";
 import { DEFAULT_LIMITS } from "../../server/backend.js";
 import { httpRoutes } from "../../server/client-port/http-routes.js";

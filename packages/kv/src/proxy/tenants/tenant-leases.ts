@@ -1,6 +1,5 @@
-import { KvError } from "../../api/errors.js";
-import type { LeaseId } from "../../api/types.js";
-import type { KeyValue } from "../../client/key-value.js";
+import type { KeyValue, LeaseId } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 
 const KNOWN_MAX = 4_096;
 

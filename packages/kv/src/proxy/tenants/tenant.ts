@@ -1,10 +1,9 @@
-import { KvError } from "../../api/errors.js";
-import type { RequestOp, ResponseHeader } from "../../api/types.js";
-import type { Caller } from "../../client/caller.js";
-import { KeyValueClient } from "../../client/connect.js";
-import { Namespace } from "../../client/namespace.js";
+import type { RequestOp, ResponseHeader } from "@flotilla/kv-client";
+import { KeyValueClient, KvError } from "@flotilla/kv-client";
+import type { Caller } from "@flotilla/kv-client/internal";
 import {
   encode,
+  Namespace,
   Reader,
   readDeleteRequest,
   readLeaseGrantRequest,
@@ -17,7 +16,7 @@ import {
   writeLeasesResponse,
   writeLeaseTtlResponse,
   writeTimeToLiveResponse,
-} from "../../codec/index.js";
+} from "@flotilla/kv-client/internal";
 import { type Limits, toKvError } from "../../server/backend.js";
 import type {
   RpcCall,

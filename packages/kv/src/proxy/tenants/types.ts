@@ -1,4 +1,4 @@
-import type { ConnectionTls } from "../../client/connection-tls.js";
+import type { ConnectionTls } from "@flotilla/kv-client";
 
 /** Options of {@link startTenantProxy}. */
 export interface TenantProxyOptions {

@@ -1,9 +1,9 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from "node:http";
 import type { JsonObject, JsonValue } from "@bufbuild/protobuf";
+import type { StatusName } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { policyOf } from "../../access/connection-gate.js";
 import type { AccessPolicy } from "../../access/types.js";
-import type { StatusName } from "../../api/errors.js";
-import { KvError } from "../../api/errors.js";
 import type { Limits } from "../backend.js";
 import { toKvError } from "../backend.js";
 import { callerAddress } from "../client-port/listen.js";

@@ -1,8 +1,7 @@
 import type { DescMessage, JsonObject, JsonValue } from "@bufbuild/protobuf";
-import { fromBinary, fromJson, toBinary, toJson } from "@bufbuild/protobuf";
 import { messageOf } from "@flotilla/internal";
-import { KvError } from "../../api/errors.js";
-import { DEPTH_MAX } from "../../codec/reader.js";
+import { KvError } from "@flotilla/kv-client";
+import { DEPTH_MAX, fromBinary, fromJson, toBinary, toJson } from "@flotilla/kv-client/internal";
 import { parseJson } from "./json-documents.js";
 import type { GatewayRoute } from "./routes.js";
 

@@ -1,8 +1,10 @@
 import type { DescMethod, DescService } from "@bufbuild/protobuf";
-import * as pb from "../../gen/etcdserverpb/rpc_pb.js";
-import * as limits from "../../gen/limitspb/limits_pb.js";
-import * as election from "../../gen/v3electionpb/v3election_pb.js";
-import * as lock from "../../gen/v3lockpb/v3lock_pb.js";
+import {
+  electionPb as election,
+  limitsPb as limits,
+  lockPb as lock,
+  rpcPb as pb,
+} from "@flotilla/kv-client/internal";
 
 /** etcd's paths under `/v3`, by service and method. Extra paths are from older etcd releases. */
 const PATHS: readonly (readonly [DescService, Readonly<Record<string, readonly string[]>>])[] = [

@@ -1,5 +1,5 @@
 import type { Buffer } from "node:buffer";
-import type { KvError } from "../../api/errors.js";
+import type { KvError } from "@flotilla/kv-client";
 import type { ServerStream } from "../http2/server-stream.js";
 import type { BidiMethod, RpcStream, RpcStreamHandler } from "../rpc/rpc.js";
 import { type CallOrigin, GrpcCall } from "./call.js";

@@ -1,8 +1,8 @@
 import type { RequestListener } from "node:http";
 import type { Socket } from "node:net";
 import type { Duplex } from "node:stream";
+import { KvError } from "@flotilla/kv-client";
 import { type ConnectionGate, policyOf } from "../../access/connection-gate.js";
-import { KvError } from "../../api/errors.js";
 import { addressOf } from "../../member/options.js";
 import type { ServerIdentity } from "../../tls/server-identity.js";
 import type { Limits } from "../backend.js";

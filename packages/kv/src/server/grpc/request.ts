@@ -1,4 +1,4 @@
-import { TIMER_MS_MAX } from "../../api/timer.js";
+import { TIMER_MS_MAX } from "@flotilla/kv-client/internal";
 import type { RequestHeaders } from "../http2/request-headers.js";
 import { CallError } from "./status.js";
 

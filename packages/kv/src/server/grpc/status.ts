@@ -1,5 +1,5 @@
 import { Buffer } from "node:buffer";
-import type { StatusName } from "../../api/errors.js";
+import type { StatusName } from "@flotilla/kv-client";
 import { toKvError } from "../backend.js";
 import { encodeHeaders } from "../http2/hpack/encoder.js";
 

@@ -1,5 +1,5 @@
+import type { KvError, StatusName } from "@flotilla/kv-client";
 import type { AccessPolicy } from "../../access/types.js";
-import type { KvError, StatusName } from "../../api/errors.js";
 import { toKvError } from "../backend.js";
 import type { RpcMessage, RpcMethod, RpcStream } from "../rpc/rpc.js";
 import { Histogram } from "./histogram.js";

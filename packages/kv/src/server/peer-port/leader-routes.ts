@@ -1,6 +1,6 @@
 import type { IncomingMessage } from "node:http";
-import { KvError } from "../../api/errors.js";
-import { CLUSTER_ID } from "../../api/metadata.js";
+import { KvError } from "@flotilla/kv-client";
+import { CLUSTER_ID } from "@flotilla/kv-client/internal";
 import type { Backend } from "../backend.js";
 import type { Services } from "../services/services.js";
 

@@ -1,6 +1,6 @@
 import type { RequestListener, ServerResponse } from "node:http";
-import { CLUSTER_ID } from "../../api/metadata.js";
-import type { StoreMemberInfo } from "../../api/types.js";
+import type { StoreMemberInfo } from "@flotilla/kv-client";
+import { CLUSTER_ID } from "@flotilla/kv-client/internal";
 import { clusterVersion } from "../../api/version.js";
 import { type Backend, toKvError } from "../backend.js";
 import { requestUrl } from "../client-port/request-url.js";

@@ -1,8 +1,8 @@
 import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { KvError } from "../../api/errors.js";
-import type { AlarmType, RaisedAlarm, StoreMemberInfo } from "../../api/types.js";
+import type { AlarmType, RaisedAlarm, StoreMemberInfo } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import { rpcPb as pb } from "@flotilla/kv-client/internal";
 import type { Caller } from "../../auth/auth-guard.js";
-import * as pb from "../../gen/etcdserverpb/rpc_pb.js";
 import type { Backend } from "../backend.js";
 import type { ClusterService } from "../services/cluster-service.js";
 import type { MaintenanceService } from "../services/maintenance-service.js";

@@ -1,9 +1,12 @@
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { KvError } from "../../api/errors.js";
-import type { AuthAction, Permission, PermissionType } from "../../api/types.js";
-import { encode, writeHeaderOnly } from "../../codec/index.js";
-import * as authpb from "../../gen/authpb/auth_pb.js";
-import * as pb from "../../gen/etcdserverpb/rpc_pb.js";
+import type { AuthAction, Permission, PermissionType } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import {
+  authPb as authpb,
+  encode,
+  rpcPb as pb,
+  writeHeaderOnly,
+} from "@flotilla/kv-client/internal";
 import { isEmptyRange, toRange } from "../../store/key-range.js";
 import type { Backend } from "../backend.js";
 import type { AuthService, Password } from "../services/auth-service.js";

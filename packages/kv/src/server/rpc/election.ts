@@ -1,10 +1,8 @@
 import { Buffer } from "node:buffer";
 import type { MessageInitShape } from "@bufbuild/protobuf";
-import { KvError } from "../../api/errors.js";
-import type { Bytes, KeyValuePair, TxnRequest } from "../../api/types.js";
-import type { KeyValue, WatchBatch } from "../../client/key-value.js";
-import { prefixEnd } from "../../client/keys.js";
-import * as pb from "../../gen/v3electionpb/v3election_pb.js";
+import type { Bytes, KeyValue, KeyValuePair, TxnRequest, WatchBatch } from "@flotilla/kv-client";
+import { KvError, prefixEnd } from "@flotilla/kv-client";
+import { electionPb as pb } from "@flotilla/kv-client/internal";
 import type { Backend } from "../backend.js";
 import { readMessage, unary, wireHeader, writeMessage } from "./messages.js";
 import { enterQueue, type StoreFor } from "./queue-entry.js";

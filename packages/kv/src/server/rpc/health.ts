@@ -1,6 +1,6 @@
 import { once } from "node:events";
-import { KvError } from "../../api/errors.js";
-import * as pb from "../../gen/healthpb/health_pb.js";
+import { KvError } from "@flotilla/kv-client";
+import { healthPb as pb } from "@flotilla/kv-client/internal";
 import { readMessage, unary, writeMessage } from "./messages.js";
 import type { RpcMethod } from "./rpc.js";
 

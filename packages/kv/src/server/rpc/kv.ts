@@ -1,4 +1,4 @@
-import { KvError } from "../../api/errors.js";
+import { KvError } from "@flotilla/kv-client";
 import {
   encode,
   Reader,
@@ -13,7 +13,7 @@ import {
   writeRangeResponse,
   writeRangeStreamResponse,
   writeTxnResponse,
-} from "../../codec/index.js";
+} from "@flotilla/kv-client/internal";
 import type { RangeChunk } from "../../store/range/chunks.js";
 import type { Backend } from "../backend.js";
 import type { KvService } from "../services/kv-service.js";

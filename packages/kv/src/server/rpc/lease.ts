@@ -4,12 +4,12 @@ import {
   readLeaseGrantRequest,
   readLeaseId,
   readTimeToLiveRequest,
+  rpcPb,
   writeHeaderOnly,
   writeLeasesResponse,
   writeLeaseTtlResponse,
   writeTimeToLiveResponse,
-} from "../../codec/index.js";
-import { LeaseLeasesRequestSchema } from "../../gen/etcdserverpb/rpc_pb.js";
+} from "@flotilla/kv-client/internal";
 import type { Backend } from "../backend.js";
 import type { LeaseService } from "../services/lease-service.js";
 import { readMessage } from "./messages.js";
@@ -48,7 +48,7 @@ export function leaseMethods(backend: Backend, lease: LeaseService): readonly Rp
       kind: "unary",
       path: "/etcdserverpb.Lease/LeaseLeases",
       handle: async (bytes, caller) => {
-        readMessage(LeaseLeasesRequestSchema, bytes);
+        readMessage(rpcPb.LeaseLeasesRequestSchema, bytes);
         return encode(writeLeasesResponse, backend.header(), await lease.leases({ caller }));
       },
     },

@@ -1,5 +1,4 @@
-import * as pb from "../../gen/limitspb/limits_pb.js";
-import { limitsOf, wireLimits } from "../../limits/limits-message.js";
+import { limitsOf, limitsPb as pb, wireLimits } from "@flotilla/kv-client/internal";
 import type { Backend } from "../backend.js";
 import type { LimitService } from "../services/limit-service.js";
 import { unary, wireHeader } from "./messages.js";

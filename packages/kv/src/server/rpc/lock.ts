@@ -1,4 +1,4 @@
-import * as pb from "../../gen/v3lockpb/v3lock_pb.js";
+import { lockPb as pb } from "@flotilla/kv-client/internal";
 import type { Backend } from "../backend.js";
 import { unary, wireHeader } from "./messages.js";
 import { enterQueue, type StoreFor } from "./queue-entry.js";

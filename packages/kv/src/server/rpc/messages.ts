@@ -1,9 +1,8 @@
 import type { DescMessage, MessageInitShape, MessageShape } from "@bufbuild/protobuf";
-import { create, fromBinary, toBinary } from "@bufbuild/protobuf";
 import { messageOf } from "@flotilla/internal";
-import type { ResponseHeader } from "../../api/types.js";
-import { malformed } from "../../codec/index.js";
-import type * as pb from "../../gen/etcdserverpb/rpc_pb.js";
+import type { ResponseHeader } from "@flotilla/kv-client";
+import type { rpcPb as pb } from "@flotilla/kv-client/internal";
+import { create, fromBinary, malformed, toBinary } from "@flotilla/kv-client/internal";
 import type { RpcCall, RpcMethod } from "./rpc.js";
 
 /** Helpers for methods that use generated protobuf code: all those not on a hot path. */

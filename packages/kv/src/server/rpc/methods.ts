@@ -1,7 +1,7 @@
+import { KvError } from "@flotilla/kv-client";
+import { HAS_LEADER } from "@flotilla/kv-client/internal";
 import { methodCheck } from "../../access/methods.js";
 import type { Authorizer } from "../../access/types.js";
-import { KvError } from "../../api/errors.js";
-import { HAS_LEADER } from "../../api/metadata.js";
 import type { AuditTrail } from "../../audit/audit-trail.js";
 import { type Backend, toKvError } from "../backend.js";
 import type { RpcCounts } from "../metrics/rpc-counts.js";

@@ -1,8 +1,7 @@
 import { Buffer } from "node:buffer";
-import { KvError } from "../../api/errors.js";
-import type { Bytes, LeaseId } from "../../api/types.js";
+import type { Bytes, KeyValue, LeaseId } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import type { Caller } from "../../auth/auth-guard.js";
-import type { KeyValue } from "../../client/key-value.js";
 import { waitForTurn } from "./turn.js";
 
 /** Returns the store with a caller's permissions. */

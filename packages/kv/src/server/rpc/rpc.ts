@@ -1,5 +1,5 @@
+import type { KvError } from "@flotilla/kv-client";
 import type { AccessPolicy } from "../../access/types.js";
-import type { KvError } from "../../api/errors.js";
 
 /**
  * One call, independent of its transport. This module is the interface between the services and a

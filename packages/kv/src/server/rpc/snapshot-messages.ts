@@ -1,10 +1,10 @@
 import { Buffer } from "node:buffer";
 import { createHash } from "node:crypto";
 import type { MessageInitShape } from "@bufbuild/protobuf";
+import { rpcPb as pb } from "@flotilla/kv-client/internal";
 import { clusterVersion } from "../../api/version.js";
 import { decodeMeta, PAGE_BYTES } from "../../bbolt/format.js";
 import { writeEtcdFile } from "../../etcd-file/write-etcd-file.js";
-import * as pb from "../../gen/etcdserverpb/rpc_pb.js";
 import type { Backend } from "../backend.js";
 import { memberInfo } from "../member-record.js";
 import { wireHeader, writeMessage } from "./messages.js";

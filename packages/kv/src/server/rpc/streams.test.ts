@@ -1,6 +1,6 @@
 import { setImmediate as turn } from "node:timers/promises";
+import { encode, Reader, readLeaseTtlResponse, writeLeaseId } from "@flotilla/kv-client/internal";
 import { expect, test } from "vitest";
-import { encode, Reader, readLeaseTtlResponse, writeLeaseId } from "../../codec/index.js";
 import type { Backend } from "../backend.js";
 import type { LeaseService } from "../services/lease-service.js";
 import type { RpcStream } from "./rpc.js";

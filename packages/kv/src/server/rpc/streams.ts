@@ -1,13 +1,13 @@
-import { KvError } from "../../api/errors.js";
-import type { LeaseId, ResponseHeader } from "../../api/types.js";
-import type { AuditTrail } from "../../audit/audit-trail.js";
+import type { LeaseId, ResponseHeader } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import {
   encode,
   Reader,
   readLeaseId,
   readWatchRequest,
   writeLeaseTtlResponse,
-} from "../../codec/index.js";
+} from "@flotilla/kv-client/internal";
+import type { AuditTrail } from "../../audit/audit-trail.js";
 import type { Backend } from "../backend.js";
 import { toKvError } from "../backend.js";
 import type { LeaseOptions, LeaseService } from "../services/lease-service.js";

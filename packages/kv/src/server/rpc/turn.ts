@@ -1,7 +1,6 @@
 import { Buffer } from "node:buffer";
-import type { Bytes } from "../../api/types.js";
-import type { KeyValue } from "../../client/key-value.js";
-import { prefixEnd } from "../../client/keys.js";
+import type { Bytes, KeyValue } from "@flotilla/kv-client";
+import { prefixEnd } from "@flotilla/kv-client";
 
 /**
  * Waits until no key with the prefix has a create revision of `maxCreateRevision` or less, as in

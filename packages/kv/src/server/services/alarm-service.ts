@@ -1,5 +1,5 @@
-import { KvError } from "../../api/errors.js";
-import type { AlarmAction, AlarmType, RaisedAlarm } from "../../api/types.js";
+import type { AlarmAction, AlarmType, RaisedAlarm } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import type { Backend } from "../backend.js";
 
 /** etcd's Maintenance.Alarm, free of any RPC library. Methods reject with KvError. */

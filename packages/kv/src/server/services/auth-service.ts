@@ -1,5 +1,5 @@
-import { KvError } from "../../api/errors.js";
-import type { AuthAction, Author, CommandResult, Permission } from "../../api/types.js";
+import type { AuthAction, Author, CommandResult, Permission } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { ROOT } from "../../auth/auth-state.js";
 import { checkAdmin } from "../../auth/authorize.js";
 import { hashPassword, importedHash, matchesPassword } from "../../auth/passwords.js";

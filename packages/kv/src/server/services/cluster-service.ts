@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import type { StoreMemberInfo } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { RaftError, type RaftErrorCode } from "@flotilla/raft";
 import type { Member, MembershipOptions } from "@flotilla/raft/node";
-import { KvError } from "../../api/errors.js";
-import type { StoreMemberInfo } from "../../api/types.js";
 import type { Backend } from "../backend.js";
 import { toKvError } from "../backend.js";
 import {

@@ -1,3 +1,15 @@
+import type {
+  CommandResult,
+  DeleteRangeRequest,
+  KeyValuePair,
+  PutRequest,
+  RangeRequest,
+  RangeResult,
+  RequestOp,
+  TxnRequest,
+} from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import type { CompactionRequest } from "@flotilla/kv-client/internal";
 import {
   allowDelete,
   allowPut,
@@ -9,19 +21,7 @@ import {
 } from "../../access/checks.js";
 import type { AccessPolicy } from "../../access/types.js";
 import { puts } from "../../alarms/alarm-state.js";
-import { KvError } from "../../api/errors.js";
-import type {
-  CommandResult,
-  DeleteRangeRequest,
-  KeyValuePair,
-  PutRequest,
-  RangeRequest,
-  RangeResult,
-  RequestOp,
-  TxnRequest,
-} from "../../api/types.js";
 import type { Caller } from "../../auth/auth-guard.js";
-import type { CompactionRequest } from "../../codec/index.js";
 import { checkDelete, checkPut, checkRange, checkTxn } from "../../store/check.js";
 import type { RangeChunk } from "../../store/range/chunks.js";
 import type { Backend } from "../backend.js";

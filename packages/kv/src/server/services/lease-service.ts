@@ -1,9 +1,9 @@
 import { randomBytes } from "node:crypto";
+import type { Bytes, CommandResult, LeaseId } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import type { LeaseGrantRequest } from "@flotilla/kv-client/internal";
 import { requireFeature } from "../../access/checks.js";
 import { LeaseAccess } from "../../access/lease-access.js";
-import { KvError } from "../../api/errors.js";
-import type { Bytes, CommandResult, LeaseId } from "../../api/types.js";
-import type { LeaseGrantRequest } from "../../codec/index.js";
 import type { LeaseTime } from "../../lease/types.js";
 import type { Backend } from "../backend.js";
 import { toKvError } from "../backend.js";

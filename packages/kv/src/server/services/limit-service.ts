@@ -1,5 +1,5 @@
-import type { LimitChange, PrefixUsage } from "../../api/types.js";
-import { checkLimits } from "../../limits/check-limits.js";
+import type { LimitChange, PrefixUsage } from "@flotilla/kv-client";
+import { checkLimits } from "@flotilla/kv-client/internal";
 import type { Backend } from "../backend.js";
 import type { RequestOptions } from "./kv-service.js";
 

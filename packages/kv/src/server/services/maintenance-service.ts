@@ -1,5 +1,5 @@
+import { KvError } from "@flotilla/kv-client";
 import { ALARM_NAMES } from "../../alarms/alarm-state.js";
-import { KvError } from "../../api/errors.js";
 import type { Backend } from "../backend.js";
 import { toKvError } from "../backend.js";
 import { publicId } from "../member-record.js";

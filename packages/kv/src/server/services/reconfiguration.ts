@@ -1,5 +1,5 @@
+import { KvError } from "@flotilla/kv-client";
 import type { GroupStatus, Member } from "@flotilla/raft/node";
-import { KvError } from "../../api/errors.js";
 import { attributesOf } from "../member-record.js";
 
 /** Fraction of the leader's log that a learner needs before promotion, as in etcd. */

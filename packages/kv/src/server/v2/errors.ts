@@ -1,4 +1,4 @@
-import type { KvError } from "../../api/errors.js";
+import type { KvError } from "@flotilla/kv-client";
 
 /** etcd's v2 errors: code, HTTP status and message (`etcdserver/api/v2error`). */
 const ERRORS = {

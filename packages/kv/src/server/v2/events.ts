@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { posix } from "node:path";
-import type { WatchEvent } from "../../api/types.js";
+import type { WatchEvent } from "@flotilla/kv-client";
 import {
   type Action,
   pathOf,

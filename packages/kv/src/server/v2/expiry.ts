@@ -1,4 +1,4 @@
-import type { Bytes, TxnRequest } from "../../api/types.js";
+import type { Bytes, TxnRequest } from "@flotilla/kv-client";
 import type { Backend } from "../backend.js";
 import { dueBefore, pathOfExpiry } from "./layout.js";
 import { planRemoval } from "./plan.js";

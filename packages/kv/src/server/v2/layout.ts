@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import { posix } from "node:path";
-import type { Bytes, KeyValuePair } from "../../api/types.js";
-import { prefixEnd } from "../../client/keys.js";
+import type { Bytes, KeyValuePair } from "@flotilla/kv-client";
+import { prefixEnd } from "@flotilla/kv-client";
 
 /**
  * The v2 tree is kept in ordinary v3 keys, so it needs no log command or snapshot format of its own.

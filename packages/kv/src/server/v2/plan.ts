@@ -1,6 +1,6 @@
 import { Buffer } from "node:buffer";
 import { posix } from "node:path";
-import type { Compare, RequestOp } from "../../api/types.js";
+import type { Compare, RequestOp } from "@flotilla/kv-client";
 import { V2Error } from "./errors.js";
 import {
   type Action,

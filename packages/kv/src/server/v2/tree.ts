@@ -1,5 +1,5 @@
-import { KvError } from "../../api/errors.js";
-import type { RangeRequest, RangeResult, TxnRequest, TxnResult } from "../../api/types.js";
+import type { RangeRequest, RangeResult, TxnRequest, TxnResult } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { V2Error } from "./errors.js";
 import type { KeyEvent } from "./events.js";
 import {

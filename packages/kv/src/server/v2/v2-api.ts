@@ -1,7 +1,7 @@
 import { Buffer } from "node:buffer";
 import type { IncomingMessage, RequestListener, ServerResponse } from "node:http";
-import * as codec from "../../codec/index.js";
-import { MemberListResponseSchema, StatusResponseSchema } from "../../gen/etcdserverpb/rpc_pb.js";
+import * as codec from "@flotilla/kv-client/internal";
+import { rpcPb } from "@flotilla/kv-client/internal";
 import { type Backend, toKvError } from "../backend.js";
 import { requestUrl } from "../client-port/request-url.js";
 import { HttpCall, readBody } from "../gateway/gateway.js";
@@ -113,13 +113,13 @@ export class V2Api {
 
   async #members(call: HttpCall, url: URL): Promise<void> {
     const bytes = await this.#invoke(call, "Cluster/MemberList", new Uint8Array(0));
-    const members = readMessage(MemberListResponseSchema, bytes).members.map(
+    const members = readMessage(rpcPb.MemberListResponseSchema, bytes).members.map(
       ({ ID, name, peerURLs, clientURLs }) => ({ id: ID.toString(16), name, peerURLs, clientURLs }),
     );
     const { revision } = this.#backend.store;
     if (url.pathname === MEMBERS) return this.#respond(call.response, 200, revision, { members });
     const status = await this.#invoke(call, "Maintenance/Status", new Uint8Array(0));
-    const { leader } = readMessage(StatusResponseSchema, status);
+    const { leader } = readMessage(rpcPb.StatusResponseSchema, status);
     const member = members.find(({ id }) => id === leader.toString(16));
     this.#respond(
       call.response,

@@ -1,5 +1,5 @@
-import { KvError } from "../../api/errors.js";
-import { encode, Reader, readWatchResponse, writeWatchRequest } from "../../codec/index.js";
+import { KvError } from "@flotilla/kv-client";
+import { encode, Reader, readWatchResponse, writeWatchRequest } from "@flotilla/kv-client/internal";
 import type { HttpCall } from "../gateway/gateway.js";
 import type { BidiMethod } from "../rpc/rpc.js";
 import { eventJson, isVisibleTo, type KeyEvent, keyEvents } from "./events.js";

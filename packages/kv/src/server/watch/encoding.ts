@@ -1,7 +1,7 @@
 import type { Buffer } from "node:buffer";
-import type { WatchEvent } from "../../api/types.js";
-import type { WatchResponseHead } from "../../codec/index.js";
-import { encode, encodeEvents, writeWatchResponse } from "../../codec/index.js";
+import type { WatchEvent } from "@flotilla/kv-client";
+import type { WatchResponseHead } from "@flotilla/kv-client/internal";
+import { encode, encodeEvents, writeWatchResponse } from "@flotilla/kv-client/internal";
 import type { WatchBatch } from "../../watch/types.js";
 
 /** The cached encodings of one batch. */

@@ -1,6 +1,10 @@
+import {
+  type WatchRequest as Message,
+  Reader,
+  readWatchResponse,
+} from "@flotilla/kv-client/internal";
 import { beforeEach, describe, expect, it } from "vitest";
 import { bytes, DrivenStore, text } from "../../../test/store/driven-store.js";
-import { type WatchRequest as Message, Reader, readWatchResponse } from "../../codec/index.js";
 import { MvccStore } from "../../store/mvcc-store.js";
 import { WatchHub } from "../../watch/watch-hub.js";
 import { WatchStream } from "./watch-stream.js";

@@ -1,10 +1,10 @@
 import { Buffer } from "node:buffer";
+import type { ResponseHeader } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
+import type { WatchCreateRequest, WatchRequest } from "@flotilla/kv-client/internal";
+import { encode, writeWatchResponse } from "@flotilla/kv-client/internal";
 import { allowRange, maskBatch } from "../../access/checks.js";
-import { KvError } from "../../api/errors.js";
-import type { ResponseHeader } from "../../api/types.js";
 import type { AuthGuard, Caller } from "../../auth/auth-guard.js";
-import type { WatchCreateRequest, WatchRequest } from "../../codec/index.js";
-import { encode, writeWatchResponse } from "../../codec/index.js";
 import type { RequestGate } from "../../limits/request-gate.js";
 import type { WatchBatch, WatchEnd, Watcher } from "../../watch/types.js";
 import type { WatchHub } from "../../watch/watch-hub.js";

@@ -1,4 +1,4 @@
-import type { KeyValuePair, WatchEvent } from "../../api/types.js";
+import type { KeyValuePair, WatchEvent } from "@flotilla/kv-client";
 import type { Key } from "../key-range.js";
 import type { Keyspace } from "../keyspace.js";
 import { NO_ROW } from "../versions/version-table.js";

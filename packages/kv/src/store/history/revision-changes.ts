@@ -1,4 +1,4 @@
-import type { WatchEvent } from "../../api/types.js";
+import type { WatchEvent } from "@flotilla/kv-client";
 import type { Key } from "../key-range.js";
 
 /**

@@ -1,8 +1,8 @@
 import { queryObjects } from "node:v8";
+import { KvError } from "@flotilla/kv-client";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { DrivenStore } from "../../../test/store/driven-store.js";
-import { KvError } from "../../api/errors.js";
 import { Keyspace } from "../keyspace.js";
 import { VERSION_HEAD, versionSize } from "../snapshot/format.js";
 import { VersionLoader } from "../versions/version-loader.js";

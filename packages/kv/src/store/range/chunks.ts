@@ -1,4 +1,4 @@
-import type { KeyValuePair, RangeRequest } from "../../api/types.js";
+import type { KeyValuePair, RangeRequest } from "@flotilla/kv-client";
 import { checkRange } from "../check.js";
 import type { Keyspace } from "../keyspace.js";
 import type { Steps, Turns } from "../turns.js";

@@ -1,5 +1,5 @@
-import { KvError } from "../../api/errors.js";
-import type { Bytes, RangeRequest, RangeResult } from "../../api/types.js";
+import type { Bytes, RangeRequest, RangeResult } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 import { isSingle, toKey, toRange } from "../key-range.js";
 import type { Keyspace } from "../keyspace.js";
 import { finish, type Steps } from "../turns.js";

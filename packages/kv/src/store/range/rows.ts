@@ -1,4 +1,4 @@
-import type { RangeRequest } from "../../api/types.js";
+import type { RangeRequest } from "@flotilla/kv-client";
 import { isLive, rowOf } from "../index/key-index-node.js";
 import { inRange, type Key, type KeyRange } from "../key-range.js";
 import type { Keyspace } from "../keyspace.js";

@@ -1,4 +1,4 @@
-import type { Bytes, SortTarget } from "../../api/types.js";
+import type { Bytes, SortTarget } from "@flotilla/kv-client";
 import type { Steps } from "../turns.js";
 import type { Row, VersionTable } from "../versions/version-table.js";
 

@@ -1,5 +1,5 @@
-import { KvError } from "../../api/errors.js";
-import type { Bytes } from "../../api/types.js";
+import type { Bytes } from "@flotilla/kv-client";
+import { KvError } from "@flotilla/kv-client";
 
 /**
  * A snapshot is a stream of frames, with all numbers little-endian. It has no checksums, because

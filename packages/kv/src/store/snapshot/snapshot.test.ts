@@ -1,6 +1,6 @@
+import { KvError } from "@flotilla/kv-client";
 import { describe, expect, it } from "vitest";
 import { DrivenStore } from "../../../test/store/driven-store.js";
-import { KvError } from "../../api/errors.js";
 import { MvccStore } from "../mvcc-store.js";
 
 const at = { index: 5, term: 2 };

@@ -1,4 +1,4 @@
-import type { LeaseId } from "../../api/types.js";
+import type { LeaseId } from "@flotilla/kv-client";
 import { rowOf } from "../index/key-index-node.js";
 import type { Key } from "../key-range.js";
 import type { Keyspace } from "../keyspace.js";

@@ -1,4 +1,4 @@
-import type { Bytes } from "../../api/types.js";
+import type { Bytes } from "@flotilla/kv-client";
 
 /** Words (4 bytes) of a slab: 1 MiB. */
 const SLAB_WORDS = 262_144;

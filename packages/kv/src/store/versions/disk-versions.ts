@@ -1,5 +1,5 @@
+import type { Bytes } from "@flotilla/kv-client";
 import type { StoredState } from "@flotilla/raft/node";
-import type { Bytes } from "../../api/types.js";
 import { replaced } from "../pins.js";
 import type { Location } from "./byte-arena.js";
 

@@ -1,4 +1,4 @@
-import type { Bytes, KeyValuePair, LeaseId } from "../../api/types.js";
+import type { Bytes, KeyValuePair, LeaseId } from "@flotilla/kv-client";
 import { type Key, keyBytes } from "../key-range.js";
 import type { Prefetch } from "../turns.js";
 import { ByteArena, type Location } from "./byte-arena.js";

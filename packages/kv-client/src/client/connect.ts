@@ -130,12 +130,11 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
   constructor(caller: Caller) {
     this.#caller = caller;
     this.closing = caller.closing;
-    const protobuf = new ProtobufCaller(caller);
-    this.#protobuf = protobuf;
-    this.auth = new AuthAdmin(protobuf);
-    this.cluster = new ClusterAdmin(protobuf);
-    this.limits = new RemoteLimiter(protobuf);
-    this.maintenance = new MaintenanceAdmin(caller, protobuf);
+    this.#protobuf = new ProtobufCaller(caller);
+    this.auth = new AuthAdmin(caller);
+    this.cluster = new ClusterAdmin(caller);
+    this.limits = new RemoteLimiter(caller);
+    this.maintenance = new MaintenanceAdmin(caller);
   }
 
   async range(key: BytesLike, options?: RangeOptions): Promise<WithRevision<RangeResult>> {

@@ -76,7 +76,7 @@ export const KV_ERRORS = {
   "not-elected": ["Unknown", "election: not leader"],
   "no-elected": ["Unknown", "election: no leader"],
   "leader-key-missing": ["Unknown", '"leader" field must be provided'],
-  /** Returned by the JSON gateway. The message describes the problem. */
+  /** Returned by the JSON gateway, `jsonOf` and `putJson`. The message describes the problem. */
   "bad-json": ["InvalidArgument", "invalid JSON"],
   "root-user-missing": ["FailedPrecondition", "etcdserver: root user does not exist"],
   "root-role-missing": ["FailedPrecondition", "etcdserver: root user does not have root role"],
@@ -136,7 +136,7 @@ const OTHER_STATUS = {
 const BRAND = Symbol.for("@flotilla/kv.KvError");
 
 /**
- * The error class of `@flotilla/kv`. `code` identifies the error, `status` is its gRPC status, and
+ * The error class of `@flotilla/kv` and its client. `code` identifies the error, `status` is its gRPC status, and
  * `message` is etcd's text where etcd has one.
  *
  * @example

@@ -1,5 +1,4 @@
-import type { StoreMemberInfo } from "../api/types.js";
-import type { CallOptions } from "./key-value.js";
+import type { CallOptions, StoreMemberInfo } from "@flotilla/kv-client";
 
 /** Membership changes, through a client or a member in this process. Methods reject with KvError. */
 export interface MemberAdmin {

@@ -2,11 +2,13 @@ import { Buffer } from "node:buffer";
 import * as pb from "../gen/etcdserverpb/rpc_pb.js";
 import type { Caller } from "./caller.js";
 import type { CallOptions } from "./key-value.js";
-import { type ProtobufCaller, rpcOf } from "./protobuf-caller.js";
+import { ProtobufCaller, rpcOf } from "./protobuf-caller.js";
 import { type SavedSnapshot, saveSnapshot } from "./snapshot-file.js";
-import { type EndpointHash, type EndpointStatus, fetchHash, fetchStatus } from "./status.js";
+import type { EndpointHash, EndpointStatus } from "./status.js";
 
 const rpc = rpcOf("etcdserverpb.Maintenance");
+const STATUS = rpc("Status", pb.StatusRequestSchema, pb.StatusResponseSchema);
+const HASH_KV = rpc("HashKV", pb.HashKVRequestSchema, pb.HashKVResponseSchema);
 const ALARM = rpc("Alarm", pb.AlarmRequestSchema, pb.AlarmResponseSchema);
 const DEFRAGMENT = "/etcdserverpb.Maintenance/Defragment";
 const MOVE_LEADER = rpc("MoveLeader", pb.MoveLeaderRequestSchema, pb.MoveLeaderResponseSchema);
@@ -33,19 +35,38 @@ export class MaintenanceAdmin {
   readonly #rpc: ProtobufCaller;
 
   /** Use {@link KeyValueClient.maintenance}. */
-  constructor(caller: Caller, protobuf: ProtobufCaller) {
+  constructor(caller: Caller) {
     this.#caller = caller;
-    this.#rpc = protobuf;
+    this.#rpc = new ProtobufCaller(caller);
   }
 
   /** Returns the status of one endpoint. */
   async status(endpoint: string, options?: CallOptions): Promise<EndpointStatus> {
-    return await fetchStatus(this.#rpc, endpoint, options);
+    const status = await this.#rpc.at(endpoint, STATUS, {}, options);
+    return {
+      memberId: status.header?.memberId ?? 0n,
+      clusterId: status.header?.clusterId ?? 0n,
+      version: status.version,
+      leader: status.leader,
+      revision: Number(status.header?.revision ?? 0n),
+      dbSize: Number(status.dbSize),
+      raftTerm: Number(status.raftTerm),
+      raftIndex: Number(status.raftIndex),
+      raftAppliedIndex: Number(status.raftAppliedIndex),
+      learner: status.isLearner,
+      errors: status.errors,
+    };
   }
 
   /** Returns etcd's HashKV of one endpoint. Revision 0 is the newest. */
   async hashKv(endpoint: string, revision = 0, options?: CallOptions): Promise<EndpointHash> {
-    return await fetchHash(this.#rpc, endpoint, revision, options);
+    const asked = { revision: BigInt(revision) };
+    const response = await this.#rpc.at(endpoint, HASH_KV, asked, options);
+    return {
+      hash: response.hash,
+      compactRevision: Number(response.compactRevision),
+      revision: Number(response.header?.revision ?? 0n),
+    };
   }
 
   /** Lists the active alarms of all members. */

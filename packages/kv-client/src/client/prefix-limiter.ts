@@ -2,9 +2,10 @@ import type { PrefixLimits, PrefixUsage } from "../api/types.js";
 import * as pb from "../gen/limitspb/limits_pb.js";
 import { checkLimits } from "../limits/check-limits.js";
 import { limitsOf, wireLimits } from "../limits/limits-message.js";
+import type { Caller } from "./caller.js";
 import type { BytesLike, CallOptions } from "./key-value.js";
 import { toBytes } from "./keys.js";
-import { type ProtobufCaller, rpcOf } from "./protobuf-caller.js";
+import { ProtobufCaller, rpcOf } from "./protobuf-caller.js";
 
 const rpc = rpcOf("limitspb.Limits");
 const SET = rpc("Set", pb.SetRequestSchema, pb.SetResponseSchema);
@@ -38,8 +39,8 @@ export interface PrefixLimiter {
 export class RemoteLimiter implements PrefixLimiter {
   readonly #caller: ProtobufCaller;
 
-  constructor(caller: ProtobufCaller) {
-    this.#caller = caller;
+  constructor(caller: Caller) {
+    this.#caller = new ProtobufCaller(caller);
   }
 
   async set(prefix: BytesLike, limits: PrefixLimits, options?: CallOptions): Promise<void> {

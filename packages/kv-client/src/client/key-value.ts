@@ -113,7 +113,7 @@ export interface KeyValue {
     key: BytesLike,
     options?: CallOptions & KeySelector & { readonly prevKv?: boolean },
   ): Promise<DeleteRangeResult & { readonly revision: number }>;
-  /** Runs a conditional, atomic transaction. `@flotilla/kv/recipes` has a builder. */
+  /** Runs a conditional, atomic transaction. The `recipes` entry point has a builder. */
   txn(
     transaction: Transaction,
     options?: CallOptions,

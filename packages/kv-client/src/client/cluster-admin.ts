@@ -1,11 +1,13 @@
 import type { StoreMemberInfo } from "../api/types.js";
 import * as pb from "../gen/etcdserverpb/rpc_pb.js";
+import type { Caller } from "./caller.js";
 import type { CallOptions } from "./key-value.js";
 import { memberOf } from "./member-of.js";
-import { type ProtobufCaller, rpcOf } from "./protobuf-caller.js";
-import { fetchMembers, type Membership } from "./status.js";
+import { ProtobufCaller, rpcOf } from "./protobuf-caller.js";
+import type { Membership } from "./status.js";
 
 const rpc = rpcOf("etcdserverpb.Cluster");
+const LIST = rpc("MemberList", pb.MemberListRequestSchema, pb.MemberListResponseSchema);
 const ADD = rpc("MemberAdd", pb.MemberAddRequestSchema, pb.MemberAddResponseSchema);
 const REMOVE = rpc("MemberRemove", pb.MemberRemoveRequestSchema, pb.MemberRemoveResponseSchema);
 const UPDATE = rpc("MemberUpdate", pb.MemberUpdateRequestSchema, pb.MemberUpdateResponseSchema);
@@ -25,13 +27,15 @@ export class ClusterAdmin {
   readonly #caller: ProtobufCaller;
 
   /** Use {@link KeyValueClient.cluster}. */
-  constructor(caller: ProtobufCaller) {
-    this.#caller = caller;
+  constructor(caller: Caller) {
+    this.#caller = new ProtobufCaller(caller);
   }
 
   /** Lists the members. With `serializable`, one member responds even without a quorum. */
   async list(options?: CallOptions & { readonly serializable?: boolean }): Promise<Membership> {
-    return await fetchMembers(this.#caller, options?.serializable !== true, options);
+    const linearizable = options?.serializable !== true;
+    const { header, members } = await this.#caller.read(LIST, { linearizable }, options);
+    return { clusterId: header?.clusterId ?? 0n, members: members.map(memberOf) };
   }
 
   /** Adds a voter or a non-voting learner. Start the new member afterwards. */

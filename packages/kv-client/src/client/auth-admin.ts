@@ -1,9 +1,10 @@
 import type { Permission, PermissionType } from "../api/types.js";
 import * as auth from "../gen/authpb/auth_pb.js";
 import * as pb from "../gen/etcdserverpb/rpc_pb.js";
+import type { Caller } from "./caller.js";
 import type { BytesLike, CallOptions, KeySelector } from "./key-value.js";
 import { toInterval } from "./keys.js";
-import { type ProtobufCaller, rpcOf } from "./protobuf-caller.js";
+import { ProtobufCaller, rpcOf } from "./protobuf-caller.js";
 
 const rpc = rpcOf("etcdserverpb.Auth");
 const ENABLE = rpc("AuthEnable", pb.AuthEnableRequestSchema, pb.AuthEnableResponseSchema);
@@ -76,8 +77,8 @@ export class AuthAdmin {
   readonly #caller: ProtobufCaller;
 
   /** Use {@link KeyValueClient.auth}. */
-  constructor(caller: ProtobufCaller) {
-    this.#caller = caller;
+  constructor(caller: Caller) {
+    this.#caller = new ProtobufCaller(caller);
   }
 
   /**

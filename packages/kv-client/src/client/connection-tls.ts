@@ -1,6 +1,6 @@
 import { statSync } from "node:fs";
-import { checkPem, readPem } from "../tls/server-identity.js";
 import type { ChannelTls } from "./grpc-channel.js";
+import { checkPem, readPem } from "./pem.js";
 
 /** Minimum interval between checks of the files for changes. */
 const RELOAD_CHECK_MS = 1000;
