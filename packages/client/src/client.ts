@@ -263,11 +263,20 @@ export class Client {
    * Streams a unit's journal. With `follow`, it continues across machines until the caller stops
    * iterating or the unit is destroyed.
    */
-  journal(
+  async *journal(
     name: string,
     query: JournalQuery = {},
     { signal }: CallOptions = {},
   ): AsyncGenerator<JournalLine> {
+    for await (const batch of readJournal(this.#connection, name, query, signal)) yield* batch;
+  }
+
+  /** Like {@link Client.journal}, in batches that are never empty. It is cheaper for long journals. */
+  journalBatches(
+    name: string,
+    query: JournalQuery = {},
+    { signal }: CallOptions = {},
+  ): AsyncGenerator<JournalLine[]> {
     return readJournal(this.#connection, name, query, signal);
   }
 

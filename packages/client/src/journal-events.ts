@@ -14,6 +14,10 @@ const EVENTS: readonly (readonly [RegExp, JournalEvent])[] = [
   [/^Failed/, "failed"],
   [/^Unhealthy/, "unhealthy"],
   [/^pulling \S+: \d+%$/, "progress"],
+  [
+    /lines are missing here: |^\d+ journal entries were lost|^Suppressed \d+|^The line above /,
+    "gap",
+  ],
 ];
 
 /**

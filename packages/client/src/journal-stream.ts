@@ -3,7 +3,7 @@ import type { JournalLine } from "./api/units.js";
 import type { Connection } from "./connection.js";
 import { ClientError } from "./errors.js";
 import { withJournalEvent } from "./journal-events.js";
-import { readLines } from "./lines.js";
+import { readLineBatches } from "./lines.js";
 import { pathOf } from "./path.js";
 import { resumed, SILENCE_MS } from "./resumed.js";
 
@@ -26,7 +26,7 @@ const AWAY_MS = 60_000;
 const PASSING = ["not-found", "machine-unreachable"];
 
 /**
- * Streams a unit's journal. With `follow`, it resumes after the unit is updated or moved or the
+ * Streams a unit's journal in batches. With `follow`, it resumes after the unit is updated or moved or the
  * connection is lost, and ends when the unit is destroyed.
  */
 export async function* readJournal(
@@ -34,7 +34,7 @@ export async function* readJournal(
   name: string,
   query: JournalQuery,
   signal: AbortSignal | undefined,
-): AsyncGenerator<JournalLine> {
+): AsyncGenerator<JournalLine[]> {
   const follow = query.follow === true;
   /** The last line of each machine. */
   const last = new Map<string, JournalLine>();
@@ -42,24 +42,30 @@ export async function* readJournal(
   let begun: number | undefined;
 
   function rest(): JournalQuery {
-    if (begun === undefined) return query;
+    // A follower's `lines` would cut what the unit has written since.
+    const canRepeat = last.size === 0 && !(follow && query.lines !== undefined);
+    if (begun === undefined || canRepeat) return query;
     const times = [...last.values()].map(({ timestamp }) => timestamp);
     const since = Math.max(query.since ?? 0, readUntil(times, begun));
     return { follow, since, ...(query.machine && { machine: query.machine }) };
   }
 
-  async function* open(): AsyncGenerator<JournalLine | undefined> {
+  async function* open(): AsyncGenerator<JournalLine[] | undefined> {
     const path = pathOf("GET /flotilla/v1/units/:name/journal", { name }, { ...rest() });
     const response = await connection.open({ method: "GET", path, signal });
     begun ??= Date.parse(response.headers.date ?? "") || Date.now();
     yield undefined;
-    for await (const text of readLines(response, { silenceMs: SILENCE_MS })) {
-      // An empty line is a heartbeat.
-      if (text === "") continue;
-      const line = withJournalEvent(JSON.parse(text) as JournalLine);
-      if (!isAfter(line, last.get(line.machine))) continue;
-      last.set(line.machine, line);
-      yield line;
+    for await (const texts of readLineBatches(response, { silenceMs: SILENCE_MS })) {
+      const batch: JournalLine[] = [];
+      for (const text of texts) {
+        // An empty line is a heartbeat.
+        if (text === "") continue;
+        const line = withJournalEvent(JSON.parse(text) as JournalLine);
+        if (!isAfter(line, last.get(line.machine))) continue;
+        last.set(line.machine, line);
+        batch.push(line);
+      }
+      if (batch.length > 0) yield batch;
     }
   }
 

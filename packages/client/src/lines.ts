@@ -17,6 +17,14 @@ export async function* readLines(
   response: IncomingMessage,
   { silenceMs }: { readonly silenceMs?: number } = {},
 ): AsyncGenerator<string> {
+  for await (const lines of readLineBatches(response, { silenceMs })) yield* lines;
+}
+
+/** Like {@link readLines}, but yields the lines that arrive together as one array. */
+export async function* readLineBatches(
+  response: IncomingMessage,
+  { silenceMs }: { readonly silenceMs?: number | undefined } = {},
+): AsyncGenerator<string[]> {
   const startWaiting = (): NodeJS.Timeout | undefined => {
     if (silenceMs === undefined) return undefined;
     const silent = new Error(`no data received for ${silenceMs / 1_000} s`);
@@ -27,9 +35,10 @@ export async function* readLines(
   try {
     for await (const chunk of response.setEncoding("utf8") as AsyncIterable<string>) {
       clearTimeout(idleTimer);
-      const lines = (rest + chunk).split("\n");
+      const lines = chunk.split("\n");
+      lines[0] = rest + lines[0];
       rest = lines.pop() ?? "";
-      yield* lines;
+      if (lines.length > 0) yield lines;
       // Restart the timer only after yielding, so that a slow consumer does not cause a timeout.
       idleTimer = startWaiting();
     }

@@ -48,6 +48,8 @@
 #                                                and the wait for a new daemon ends; SAID: the start of the MS,
 #                                                in ms of CLOCK_MONOTONIC
 #   quit                                         nothing: stop everything when the daemon goes
+#   park    REQ ID                               reply; later output and notifications wait for the next daemon
+#   unread  ID PID STREAM HEX                    nothing: a parked sandbox's output now begins with these bytes
 #   adopt   REQ                                  kept-… messages, then reply
 #   resume  REQ ID CREDIT                        reply (as to sandbox), then its buffered messages
 #
@@ -97,7 +99,7 @@ use Watch;
 use parent 'Exporter';
 
 our @EXPORT = qw(
-  announce attach attached is_reachable congested set_handlers daemon_pid stop_listening failed flush_out
+  attach attached is_reachable congested set_handlers daemon_pid stop_listening failed flush_out
   listen_in ok refuse_client send_frame waiting_writer
 );
 
@@ -105,7 +107,6 @@ use constant {
   FRAME_MAX => 8 << 20,     # argv and environment have 2 MiB at most (ARG_MAX)
   OUT_HIGH  => 1 << 20,     # above this, pipes and notify sockets are not read
   READ_SIZE => 65536,
-  KEPT_NOTIFY => 256,       # notifications buffered per sandbox while no daemon listens to it
   SOCKET    => 'helper',    # its name in the runtime's directory
 };
 
@@ -198,18 +199,6 @@ sub send_frame {
 sub ok { my ($request, @values) = @_; send_frame('reply', $request, 'ok', @values) }
 
 sub failed { my ($request, @reason) = @_; send_frame('reply', $request, 'error', @reason) }
-
-# Sends a sandbox's message, or buffers it while no daemon listens to the sandbox. Returns the message that was
-# dropped to make room, if any.
-sub announce {
-  my ($box, @frame) = @_;
-  if (!$box->{parked}) { send_frame(@frame); return undef }
-  push @{ $box->{held} }, \@frame;
-  return undef unless $frame[0] eq 'notify' && ++$box->{held_notify} > KEPT_NOTIFY;
-  my ($oldest) = grep { $box->{held}[$_][0] eq 'notify' } 0 .. $#{ $box->{held} };
-  $box->{held_notify}--;
-  return splice @{ $box->{held} }, $oldest, 1;
-}
 
 sub congested { return $queued_bytes + length($sending) - $sent >= OUT_HIGH }
 

@@ -31,6 +31,7 @@ use Members;
 use Namespaces;
 use Notes;
 use Notify;
+use Parking;
 use Scheduling;
 use Setup;
 use Spare;
@@ -46,14 +47,13 @@ use constant {
   REMOVE_S     => 0.005,
   REMOVE_MAX_S => 10,
   LATE_S       => 0.1,         # how long an answer may wait for execve
-  KEPT_CREDIT  => 256 << 10,   # output buffered per sandbox while there is no daemon
   FIONREAD     => 0x541B,
   REAP_MAX     => 256,         # children reaped in one turn
   SURVIVORS_S  => 1,           # between checks that survivors still run and can be adopted
   KEPT_ENDED   => 256,         # ended processes that a sandbox remembers
 };
 # What a daemon may not assume of every helper of this VERSION; see src/helper/protocol.ts.
-use constant FEATURES => qw(sigwait notify-credit drain-at-exit fence);
+use constant FEATURES => qw(sigwait notify-credit drain-at-exit fence park);
 
 my (@locks, $lock_wait_ms, $grace_ms);
 my (%sandbox, %process);             # by id; by pid
@@ -159,6 +159,7 @@ my %command = (
   keep         => \&keep_descriptor,
   signal       => \&signal_one,
   'signal-all' => sub { my ($request, $box, $number) = @_; signal_all($box, $number); ok($request) },
+  park         => sub { my ($request, $box) = @_; park_sandbox($box); ok($request) },
   pids         => sub { my ($request, $box) = @_; ok($request, members($box)) },
   remove       => \&remove_sandbox,
   resume       => \&resume_sandbox,
@@ -185,6 +186,7 @@ my %unanswered = (
   note      => \&apply_note,
   'notify-credit' => \&add_notify_credit,
   quit      => sub { $quit = 1 },
+  unread    => \&take_back_output,
 );
 
 sub dispatch {
@@ -352,6 +354,7 @@ sub forget_sandbox {
   clean_terminal($box->{terminal}) if defined $box->{terminal};
   return_account($box, grep { $_ != $box } values %sandbox);
   close_loose($box->{id});
+  unpark($box);
   # Breaks the reference cycle between the sandbox and its exited processes.
   $box->{ended} = [];
   delete $_->{ $box->{id} } for \%sandbox, \%restless, \%leased;
@@ -642,10 +645,7 @@ sub daemon_lost {
     }
     delete $box->{notify_credit};
     resume_watch(fileno $box->{socket}) if $box->{socket};
-    next if $box->{parked};
-    $box->{parked} = 1;
-    $box->{credit} = KEPT_CREDIT;
-    resume_watch($_) for keys %{ $box->{pipes} };
+    park_sandbox($box);
   }
   for my $frame (@unsent) {
     my ($name, $id) = @$frame;
@@ -653,6 +653,17 @@ sub daemon_lost {
     announce($sandbox{$id}, @$frame) if $sandbox{$id};
   }
   close_loose($_->{id}, map { sent_with($_) } @{ $_->{held} }) for values %sandbox;
+}
+
+sub park_sandbox {
+  my ($box) = @_;
+  park($box);
+  add_credit($box->{id}, 0);
+}
+
+sub take_back_output {
+  my ($id, $pid, $stream, $hex) = @_;
+  put_back($sandbox{$id}, $pid, $stream, pack 'H*', $hex) if $sandbox{$id};
 }
 
 sub survives { my ($id) = @_; return has_note("survives $id") && !$leased{$id} }
@@ -687,16 +698,6 @@ sub check_survivors {
   $check_survivors_at = boot_seconds() + SURVIVORS_S;
 }
 
-# A survivor may wait for days, and must not block on its output meanwhile.
-sub drop_old_output {
-  my ($box) = @_;
-  my $held = $box->{held};
-  for (my $at = 0; $box->{credit} <= 0 && $at < @$held;) {
-    if ($held->[$at][0] ne 'output') { $at++; next }
-    $box->{credit} += length((splice @$held, $at, 1)->[4]);
-  }
-}
-
 # Sends the kept state to a new daemon, once no launch or removal is in progress.
 sub answer_adopters {
   return if $launching || grep { $_->{removing} } values %sandbox;
@@ -718,14 +719,12 @@ sub answer_adopters {
 # Resumes the events of an adopted sandbox, starting with the buffered ones.
 sub resume_sandbox {
   my ($request, $box, $credit) = @_;
-  delete $box->{parked};
   $box->{credit} = $credit;
   ok($request, @{ $box->{ignored} });
-  for my $frame (splice @{ $box->{held} }) {
+  for my $frame (unpark($box)) {
     $box->{credit} -= length $frame->[4] if $frame->[0] eq 'output';
     send_frame(@$frame);
   }
-  $box->{held_notify} = 0;
   # Report `empty` again, because the earlier report may have gone to the daemon that died.
   $box->{occupied} = 1;
   $restless{ $box->{id} } = $box;

@@ -61,7 +61,7 @@ export interface LocalRuntime extends Runtime {
   /**
    * Lets the sandbox of this `id` keep running if no other process takes over in time, until one does
    * or the runtime's directory is deleted. Notes whose key ends in a space and `id` stay with it, and
-   * so do its newest 256 KiB of output. Listeners and automounts are closed. It has no effect on a
+   * so does its newest output. Listeners and automounts are closed. It has no effect on a
    * `leased` sandbox, or without `adoptMs` or cgroups.
    */
   setSurvivor(id: string, survives: boolean): void;

@@ -116,6 +116,16 @@ export interface Sandbox {
    * it is free. Repeated calls return the same ID. Absent if dynamic users are not supported.
    */
   lendUser?(name: string, preferred: readonly number[]): Promise<number>;
+  /**
+   * Keeps further output for the client that adopts the sandbox. Resolves when `onOutput` has received
+   * all earlier output. Call it before `Runtime.detach`. Absent if the runtime does not support adoption.
+   */
+  park?(): Promise<void>;
+  /**
+   * After `park`, gives output back, such as the start of a line. The next client receives it first.
+   * Returns false if the runtime cannot take it.
+   */
+  unread?(chunk: OutputChunk): boolean;
   stats(): Promise<ResourceUsage>;
   /** Kills the remaining processes and removes the cgroup, socket and bundle. */
   delete(): Promise<void>;

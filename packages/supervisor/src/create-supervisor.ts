@@ -3,6 +3,8 @@ import { join } from "node:path";
 import { readKeptUnits } from "./adoption/handover-state.js";
 import { systemClock } from "./clock.js";
 import { Journal } from "./journal/journal.js";
+import { defaultBound } from "./journal/machine-bound.js";
+import { DEFAULT_RETENTION } from "./journal/retention.js";
 import type { LocalSupervisor } from "./local-supervisor.js";
 import type { SupervisorOptions } from "./options.js";
 import type { AdoptableState } from "./runtime.js";
@@ -11,9 +13,7 @@ import { UnitSupervisor } from "./supervisor.js";
 import { removeStaleEntries } from "./table/stale-entries.js";
 import { wasUp } from "./table/table-unit.js";
 
-const SEGMENT_BYTES_MAX = 8 * 1024 * 1024;
 const SEGMENT_MS_MAX = 30 * 24 * 3600 * 1000;
-const SEGMENTS_MAX = 2;
 const UNLOADED_JOURNALS_MAX = 256;
 
 /**
@@ -34,10 +34,11 @@ export async function createSupervisor(options: SupervisorOptions): Promise<Loca
   await mkdir(directory, { recursive: true });
   const clock = options.clock ?? systemClock;
   const limits = {
-    segmentBytesMax: options.journal?.segmentBytesMax ?? SEGMENT_BYTES_MAX,
+    segmentBytesMax: options.journal?.segmentBytesMax ?? DEFAULT_RETENTION.segmentBytesMax,
     segmentMsMax: options.journal?.segmentMsMax ?? SEGMENT_MS_MAX,
-    segmentsMax: options.journal?.segmentsMax ?? SEGMENTS_MAX,
+    segmentsMax: options.journal?.segmentsMax ?? DEFAULT_RETENTION.segmentsMax,
     unloadedMax: options.journal?.unloadedMax ?? UNLOADED_JOURNALS_MAX,
+    totalBytesMax: options.journal?.totalBytesMax ?? (await defaultBound(directory)),
   };
   const journal = new Journal(directory, limits, clock, options.onJournalLoss);
   const { remains } = options.runtime;

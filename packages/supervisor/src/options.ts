@@ -6,17 +6,22 @@ import type { Runtime } from "./runtime.js";
 
 /** How much of the units' output is kept on disk. */
 export interface JournalSettings {
-  /** A unit's journal file is closed at this size, in bytes (8 MiB by default). */
+  /** A unit's journal file is closed at this size, in bytes (10 MB by default). */
   readonly segmentBytesMax?: number;
   /** A file is also closed when its first entry is this old. Default 30 days. */
   readonly segmentMsMax?: number;
-  /** Files kept for each unit, the open one included (2 by default). */
+  /** Files kept for each unit, the open one included (11 by default). */
   readonly segmentsMax?: number;
   /**
    * The number of journals kept for unloaded units, newest first. Default 256. It can be exceeded
    * for a minute.
    */
   readonly unloadedMax?: number;
+  /**
+   * The size of all journals together, in bytes. Beyond it, the largest loses its oldest file. Default:
+   * a tenth of their file system.
+   */
+  readonly totalBytesMax?: number;
 }
 
 /** Options for {@link createSupervisor}. */

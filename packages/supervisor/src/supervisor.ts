@@ -7,6 +7,7 @@ import { EmergencyActions } from "./emergency-actions.js";
 import { SupervisorError, stillInUse } from "./errors.js";
 import { STOPPED_WITH } from "./jobs/relations.js";
 import { JobRequests } from "./jobs/requests.js";
+import { WARNING } from "./journal/entry.js";
 import type { Journal } from "./journal/journal.js";
 import { isUp, LoadedUnits } from "./loaded-units.js";
 import type { LocalSupervisor, ServiceControl } from "./local-supervisor.js";
@@ -36,8 +37,6 @@ import { UnitLog } from "./unit-log.js";
 import { UnitMutex } from "./unit-mutex.js";
 import { waitAtMost } from "./wait-at-most.js";
 
-/** syslog's priority. */
-const WARNING = 4;
 const SHUTDOWN_TIMEOUT_MS = 120_000;
 /** How long a shutdown waits for hooks to release what they hold. */
 const RELEASE_TIMEOUT_MS = 5_000;
@@ -135,6 +134,7 @@ export class UnitSupervisor implements LocalSupervisor {
         this.#assertRunning();
         const definition = this.#loader.read(name, content);
         await this.#journal.open(name);
+        this.#journal.retain(name, definition.logRetention);
         this.#assertRunning();
         const before = this.#units.get(name)?.definition.content ?? content;
         this.#hasNewDefinitions ||= before !== content || this.#units.isUpheld(name);
@@ -257,6 +257,11 @@ export class UnitSupervisor implements LocalSupervisor {
     return this.#journal.read(name, options, (ms) => this.#options.runtime.pace?.(ms));
   }
 
+  journalBatches(name: string, options?: JournalOptions): AsyncIterable<readonly JournalEntry[]> {
+    assertUnitName(name);
+    return this.#journal.readBatches(name, options, (ms) => this.#options.runtime.pace?.(ms));
+  }
+
   onChange(listener: (status: UnitStatus) => void): () => void {
     return this.#listeners.add(listener);
   }
@@ -285,6 +290,7 @@ export class UnitSupervisor implements LocalSupervisor {
     for (const [name, kept] of units) {
       const sandbox = sandboxes.get(name);
       this.#loader.adopt(name, kept, sandbox, running.get(name));
+      this.#journal.retain(name, this.#units.get(name)?.definition.logRetention);
       if (sandbox) this.#log.write(name, "Adopted from an earlier supervisor.");
     }
     this.#jobs.restore(jobs);
@@ -300,7 +306,8 @@ export class UnitSupervisor implements LocalSupervisor {
     return {
       runtime: this.#options.runtime,
       clock: this.#clock,
-      log: (line) => this.#log.append(entry, line),
+      log: (line) => this.#log.append(entry, line, [line.message]),
+      logLines: (origin, messages) => this.#log.append(entry, origin, messages),
       roomInLog: () => this.#log.room(entry),
       onChange: (change) => this.#changed(entry, change),
       onBegin: (change) => this.#log.begins(entry, change),

@@ -224,6 +224,11 @@ export interface JournalOptions {
   readonly priority?: number;
   /** Keeps yielding new entries until `signal` aborts. */
   readonly follow?: boolean;
+  /**
+   * Begins with a notice if rotation has removed entries that may have been wanted. Entries that are
+   * missing later, or after `afterCursor`, always get a notice.
+   */
+  readonly reportsRotated?: boolean;
   readonly signal?: AbortSignal;
 }
 
@@ -248,6 +253,8 @@ export interface Supervisor extends AsyncDisposable {
   /** Returns one unit's entry of {@link Supervisor.list} in constant time. Absent over systemd. */
   peek?(name: string): UnitStatus | undefined;
   journal(name: string, options?: JournalOptions): AsyncIterable<JournalEntry>;
+  /** Yields the same entries in batches, which is cheaper for long journals. Absent over systemd. */
+  journalBatches?(name: string, options?: JournalOptions): AsyncIterable<readonly JournalEntry[]>;
   /** Calls the listener on every state change, in order. Returns a function that unsubscribes. */
   onChange(listener: (status: UnitStatus) => void): () => void;
   /** Stops all units in reverse order and releases the runtime. */

@@ -12,6 +12,7 @@ import {
   type UnitName,
 } from "@flotilla/units";
 import { SupervisorError } from "./errors.js";
+import { type Retention, retentionOf } from "./journal/retention.js";
 import { CREDENTIALS } from "./service/credentials.js";
 import { machineSize } from "./settings/machine-size.js";
 import { type ProcessOwner, processSection, processSettings } from "./settings/process-settings.js";
@@ -32,6 +33,8 @@ export interface Definition {
   readonly diagnostics: readonly Diagnostic[];
   /** LogExtraFields=: the fields added to each journal entry. */
   readonly logFields?: Readonly<Record<string, string>>;
+  /** The container's own limits for its journal. */
+  readonly logRetention?: Retention | undefined;
   /** Why the unit cannot be started. */
   readonly refusal: SupervisorError | undefined;
 }
@@ -129,6 +132,7 @@ export function readDefinition(
   return {
     ...{ load: "loaded", model, settings, content, diagnostics, refusal: undefined },
     ...(logFields && { logFields }),
+    logRetention: retentionOf(model.container?.labels ?? {}),
   };
 }
 

@@ -1,4 +1,4 @@
-import { type GivenEntry, INFORMATION } from "./journal/entry.js";
+import { type GivenOrigin, INFORMATION } from "./journal/entry.js";
 import type { Journal } from "./journal/journal.js";
 import type { LoadedUnits } from "./loaded-units.js";
 import type { CoarseChange, UnitChange } from "./unit.js";
@@ -26,13 +26,13 @@ export class UnitLog {
       priority,
       message,
     } as const;
-    if (entry) this.append(entry, line);
+    if (entry) this.append(entry, line, [message]);
     else this.#journal.append(name, line);
   }
 
-  append(entry: UnitEntry, line: GivenEntry): void {
+  append(entry: UnitEntry, origin: GivenOrigin, messages: readonly string[]): void {
     const { logFields: fields } = entry.definition;
-    this.#journal.append(journalOf(entry), fields ? { ...line, fields } : line);
+    this.#journal.appendLines(journalOf(entry), fields ? { ...origin, fields } : origin, messages);
   }
 
   /** Resolves when the unit's journal has room for more. Undefined if it has room now. */

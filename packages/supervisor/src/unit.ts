@@ -1,7 +1,7 @@
 import type { ExecCommand, UnitModel } from "@flotilla/units";
 import type { Clock } from "./clock.js";
 import type { ImageSettings } from "./container/image-settings.js";
-import type { GivenEntry } from "./journal/entry.js";
+import type { GivenEntry, GivenOrigin } from "./journal/entry.js";
 import type { ServiceControl } from "./local-supervisor.js";
 import type { Preparer } from "./preparation/preparer.js";
 import type { ProcessExit, ResourceUsage, Runtime, Sandbox } from "./runtime.js";
@@ -32,6 +32,8 @@ export interface UnitContext {
   readonly environment: Readonly<Record<string, string | undefined>>;
   /** Appends to the unit's journal. */
   readonly log: (entry: GivenEntry) => void;
+  /** Appends several lines of one stream. */
+  readonly logLines: (origin: GivenOrigin, messages: readonly string[]) => void;
   /** Resolves when the unit's journal has room for more. Undefined if it has room now. */
   readonly roomInLog: () => Promise<void> | undefined;
   readonly onChange: (change: UnitChange) => void;

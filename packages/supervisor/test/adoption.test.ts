@@ -82,6 +82,35 @@ describe.skipIf(CANNOT_SHARE)("units outlive their supervisor", () => {
     expect(isAlive(status.mainPid)).toBe(false);
   });
 
+  it("a handover loses no line and divides none, and the unit does not block meanwhile", async () => {
+    const directory = await temporaryDirectory();
+    const [script, go, done] = ["count.pl", "go", "done"].map((name) => join(directory, name));
+    // Each write ends in the middle of a line. After `go`, it writes 2 MB more.
+    await writeFile(
+      script!,
+      `my $n = 0;
+      sub step { syswrite STDOUT, ++$n . "x" x $_[0] . "\\nline " }
+      syswrite STDOUT, "line ";
+      until (-e "${go}") { step(0); select undef, undef, undef, 0.0005 }
+      step(1000) for 1 .. 2000;
+      syswrite STDOUT, "end\\n";
+      open my $file, ">", "${done}";
+      sleep 60;`,
+    );
+    await left(directory, { [A]: `[Service]\nExecStart=/usr/bin/perl ${script}\n` });
+    for (const line of ["line 50", "line 200", "line 400"]) {
+      const { supervisor, logged } = await startSuccessor(directory);
+      await logged(A, line);
+      await supervisor.detach();
+    }
+    await writeFile(go!, "");
+    await expect.poll(() => existsSync(done!), { timeout: 20_000 }).toBe(true);
+    const { logged, output } = await startSuccessor(directory);
+    await logged(A, "line end");
+    const lines = (await output(A)).slice(0, -1).map((line) => line.replace(/x+$/, ""));
+    expect(lines).toEqual(lines.map((_, index) => `line ${index + 1}`));
+  });
+
   it("timers keep their deadline, and a file changed during the handover triggers its unit", async () => {
     const directory = await temporaryDirectory();
     const file = join(directory, "file");

@@ -109,6 +109,25 @@ describe.skipIf(!canRun)("a container unit", () => {
     expect((await journal()).find(({ source }) => source === "stdout")?.identifier).toBe("web@1");
   });
 
+  it("keeps a long line whole, and says where it divides a longer one", async () => {
+    const line = (bytes: number) => `head -c ${bytes} /dev/zero | tr '\\0' x; echo`;
+    const { run, journal } = await open({
+      Cmd: ["sh", "-c", `${line(300_000)}; ${line(1_100_000)}`],
+    });
+    expect((await run("")).map(({ length }) => length)).toEqual([300_000, 1 << 20, 51_424]);
+    expect((await journal()).filter(({ message }) => /longer than/.test(message))).toHaveLength(1);
+  });
+
+  it("keeps as much of its log as its labels say", async () => {
+    const { run, directory } = await open({ Cmd: ["sh", "-c", "yes | head -n 5000; echo last"] });
+    const lines = await run("Label=flotilla.log-max-size=10000 flotilla.log-max-file=3");
+    expect(lines.at(-1)).toBe("last");
+    // An entry takes about 40 bytes.
+    expect(lines.length).toBeGreaterThan(400);
+    expect(lines.length).toBeLessThan(900);
+    expect(readdirSync(join(directory, "state/journal", A))).toHaveLength(3);
+  });
+
   it.each([
     ["Exec=unit %i", "entry unit 1"],
     ["Entrypoint=echo", ""],

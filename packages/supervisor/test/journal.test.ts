@@ -146,6 +146,60 @@ describe("journal", () => {
     await journal.closeAll();
   });
 
+  it.each([false, true])(
+    "reports the lines that rotate away during a read (follow: %s)",
+    async (follow) => {
+      const journal = await openJournal(await temporaryDirectory(), { ...LIMITS, segmentsMax: 5 });
+      const write = async (from: number, to: number): Promise<void> => {
+        for (let i = from; i <= to; i += 1) {
+          say(journal, `${i}`);
+          if (i % 100 === 0) await collect(journal.read(UNIT, { lines: 1 }));
+        }
+      };
+      await write(1, 800);
+      let accounted = 0;
+      let notices = 0;
+      for await (const { source, message } of journal.read(UNIT, { follow })) {
+        if (message === "1") await write(801, 4_000);
+        if (source === "stdout") expect(Number(message)).toBe(++accounted);
+        else {
+          accounted += Number(/^(\d+) lines are missing/.exec(message)?.[1]);
+          notices += 1;
+        }
+        if (accounted === 4_000) break;
+      }
+      await journal.closeAll();
+      expect({ accounted, notices }).toEqual({ accounted: follow ? 4_000 : 800, notices: 1 });
+    },
+  );
+
+  it("reports a rotated beginning only to a reader that wanted it", async () => {
+    const journal = await openJournal(await temporaryDirectory());
+    for (let i = 1; i <= 1_000; i += 1) say(journal, `${i}`);
+    const read = async (options: object) =>
+      numbers(await collect(journal.read(UNIT, { ...options, reportsRotated: true })));
+    const [notice, first] = await read({});
+    expect(notice).toMatch(`${Number(first) - 1} earlier lines are missing`);
+    expect((await read({ afterCursor: 10 }))[0]).toMatch(`${Number(first) - 11} lines are missing`);
+    expect(await read({ lines: 2 })).toEqual(["999", "1000"]);
+    await journal.closeAll();
+  });
+
+  it("keeps the machine's bound at the cost of the largest journal", async () => {
+    const directory = await temporaryDirectory();
+    const limits = { ...LIMITS, segmentsMax: 100, totalBytesMax: 100_000 };
+    const journal = await openJournal(directory, limits);
+    await journal.open("flood.service");
+    for (let i = 1; i <= 500; i += 1) say(journal, `${i}`);
+    const origin = { source: "stdout", identifier: "sh", pid: 7 } as const;
+    journal.appendLines("flood.service", origin, Array(3_000).fill("x".repeat(100)));
+    await journal.closeAll();
+    expect(await collect(journal.read(UNIT))).toHaveLength(500);
+    const { length } = await readdir(join(directory, "flood.service"));
+    expect(length).toBeGreaterThanOrEqual(9);
+    expect(length).toBeLessThanOrEqual(11);
+  });
+
   it("ends a follower when it is closed", async () => {
     const journal = await openJournal(await temporaryDirectory());
     const all = collect(journal.read(UNIT, { follow: true }));

@@ -64,8 +64,14 @@ export class Output {
 
   /** Prints one result of a stream: in JSON as one line, in YAML as one document. */
   async next<T>(value: T, text: (value: T) => string | Promise<string>): Promise<void> {
-    if (this.#format === "json") await this.write(`${JSON.stringify(value)}\n`);
+    if (this.#format === "json") await this.write(jsonLine(value));
     else await this.show(value, text);
+  }
+
+  /** Like {@link next} for several results, in one write. */
+  async nextAll<T>(values: readonly T[], text: (value: T) => string): Promise<void> {
+    if (this.#format === "yaml") for (const value of values) await this.show(value, text);
+    else await this.#write(values.map(this.#format === "json" ? jsonLine : text).join(""));
   }
 
   /** Creates a collector for a command that performs several operations. */
@@ -105,6 +111,10 @@ export class Outcomes<T> implements AsyncDisposable {
 /** Whether a format is machine-readable. */
 export function isDataFormat(format: string): boolean {
   return format === "json" || format === "yaml";
+}
+
+function jsonLine(value: unknown): string {
+  return `${JSON.stringify(value)}\n`;
 }
 
 export function showJson(value: unknown): string {

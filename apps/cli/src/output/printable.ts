@@ -8,6 +8,8 @@ export function printable(text: string): string {
 
 /** Like {@link printable}, for a program's output: keeps lines and tabs, and drops colours. */
 export function printableOutput(text: string): string {
+  // Most lines of a log have nothing to replace, and one scan is cheaper than four.
+  if (!/[^ -~]/.test(text)) return text;
   // biome-ignore lint/suspicious/noControlCharactersInRegex: it matches terminal escape sequences.
   const plain = text.replaceAll(/\x1b\[[0-9;]*[mK]/g, "").replaceAll(/\r\n?/g, "\n");
   return plain.replaceAll(/[^\n\t]+/g, printable);

@@ -17,14 +17,14 @@ export function earlierMachines(
 
 /** Yields the last `count` lines, or all lines if `count` is undefined. */
 export async function* lastLines(
-  lines: AsyncIterable<JournalLine>,
+  batches: AsyncIterable<readonly JournalLine[]>,
   count: number | undefined,
-): AsyncGenerator<JournalLine> {
-  if (count === undefined || count > BUFFERED_LINES_MAX) return yield* lines;
-  const kept: JournalLine[] = [];
-  for await (const line of lines) {
-    kept.push(line);
-    if (kept.length > count) kept.shift();
+): AsyncGenerator<readonly JournalLine[]> {
+  if (count === undefined || count > BUFFERED_LINES_MAX) return yield* batches;
+  let kept: readonly JournalLine[] = [];
+  for await (const batch of batches) {
+    const all = kept.concat(batch);
+    kept = all.slice(Math.max(0, all.length - count));
   }
-  yield* kept;
+  yield kept;
 }

@@ -86,7 +86,7 @@ it("writes no lines from other machines after the journal has ended", async () =
   expect(warnings).toEqual([]);
 });
 
-it("merges past lines from several machines by time, even if one disconnects", async () => {
+it("merges past lines from several machines by time, and reports one that disconnects", async () => {
   const lines = await journal("lines=10");
   journals.get("a")?.write(`${line(1)}\n${line(4)}\n`);
   journals.get("b")?.end(`${line(2)}\n${line(3)}\n${line(5)}\n`);
@@ -95,5 +95,10 @@ it("merges past lines from several machines by time, even if one disconnects", a
     seen.push(each);
     if (seen.length === 4) journals.get("a")?.destroy(new Error("read ECONNRESET"));
   }
+  const [notice = ""] = seen.splice(4, 1);
+  expect(JSON.parse(notice)).toMatchObject({
+    event: "gap",
+    message: expect.stringMatching(/RESET/),
+  });
   expect(seen).toEqual([1, 2, 3, 4, 5].map(line));
 });

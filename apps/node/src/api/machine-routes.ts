@@ -1,15 +1,11 @@
-import { once } from "node:events";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { addAbortSignal } from "node:stream";
 import {
-  ClientError,
-  inOrder,
+  batchesInOrder,
   type JournalLine,
   type RestartResult,
-  readLines,
   readText,
   type UnitStatusReport,
-  withJournalEvent,
 } from "@flotilla/client";
 import { anySignal } from "@flotilla/internal";
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
@@ -23,6 +19,7 @@ import { clusterTimerStatus, refuseClusterTimer } from "./cluster-timer.js";
 import { earlierMachines, lastLines } from "./earlier-journal.js";
 import { awaitedBy } from "./explain-state.js";
 import { sendJson } from "./http-errors.js";
+import { lineOf, localBatches, passLines, peerBatches, sendLines } from "./journal-streams.js";
 import { type MachinesOfUnit, machinesOf } from "./machines-of.js";
 import type { Peers } from "./peers.js";
 import { numberOption } from "./query.js";
@@ -122,7 +119,7 @@ async function localStatus(call: CallOf<PeerRoute>, options: MachineRoutesOption
   if (status === undefined) throw notHereYet(name);
   const lines: JournalLine[] = [];
   for await (const entry of supervisor.journal(name, { lines: STATUS_LINES })) {
-    lines.push(withJournalEvent({ machine: machineId, ...entry }));
+    lines.push(lineOf(machineId, entry));
   }
   const { stateChangedAt, diagnostics: _, healthCheck: _check, address, ...shown } = status;
   const { isSettingUp: _isSettingUp, hasFinished: _hasFinished, ...rest } = shown;
@@ -172,19 +169,23 @@ async function localJournal(call: Call, options: MachineRoutesOptions): Promise<
   const [lines, afterCursor, sinceMs] = ["lines", "after", "since"].map((option) =>
     numberOption(query, option),
   );
-  const entries = options.supervisor.journal(name, {
+  const batches = localBatches(options.supervisor, name, {
     ...(lines === undefined ? {} : { lines }),
     ...(afterCursor === undefined ? {} : { afterCursor }),
     ...(sinceMs === undefined ? {} : { sinceMs }),
     follow: query.get("follow") === "true",
+    reportsRotated: true,
     signal,
   });
   beginJournal(response);
   // Periodic empty lines keep an idle stream from being dropped as dead in transit.
   const sign = setInterval(() => response.write("\n"), KEEPALIVE_MS);
   try {
-    for await (const entry of entries) {
-      await write(response, withJournalEvent({ machine: options.machineId, ...entry }), signal);
+    for await (const batch of batches) {
+      await sendLines(
+        call,
+        batch.map((entry) => lineOf(options.machineId, entry)),
+      );
       if (signal.aborted) break;
     }
     response.end();
@@ -239,7 +240,6 @@ async function history(
   call: Call,
   options: MachineRoutesOptions,
 ): Promise<URLSearchParams> {
-  const { response, signal } = call;
   const count = numberOption(call.query, "lines");
   const past = new URLSearchParams(call.query);
   past.delete("follow");
@@ -252,17 +252,18 @@ async function history(
     machines.length > 0 ? ofEarlier.catch(() => []) : ofEarlier,
   ]);
   const rest = new URLSearchParams(call.query);
-  async function* merged(): AsyncGenerator<JournalLine> {
-    for await (const line of inOrder(bodies.flat().map(linesOf))) {
-      if (machines.length === 1 && line.machine === machines[0]) {
-        rest.set("after", String(line.cursor));
+  async function* merged(): AsyncGenerator<readonly JournalLine[]> {
+    for await (const batch of batchesInOrder(bodies.flat().map(peerBatches))) {
+      const last = batch.findLast(({ machine }) => machine === machines[0]);
+      if (machines.length === 1 && last !== undefined) {
+        rest.set("after", String(last.cursor));
         rest.delete("lines");
       }
-      yield line;
+      yield batch;
     }
   }
-  beginJournal(response);
-  for await (const line of lastLines(merged(), count)) await write(response, line, signal);
+  beginJournal(call.response);
+  for await (const batch of lastLines(merged(), count)) await sendLines(call, batch);
   return rest;
 }
 
@@ -307,28 +308,7 @@ async function newLines(bodies: readonly IncomingMessage[], call: Call): Promise
 async function pastLines(bodies: readonly IncomingMessage[], call: Call): Promise<void> {
   const [first, ...others] = bodies;
   if (first !== undefined && others.length === 0) return passLines(first, call);
-  for await (const line of inOrder(bodies.map(linesOf))) {
-    await write(call.response, line, call.signal);
-  }
-}
-
-/** Whole lines only, so that several machines' lines never mix. */
-async function passLines(body: IncomingMessage, { response, signal }: Call): Promise<void> {
-  for await (const line of readLines(body)) {
-    if (signal.aborted) return;
-    if (!response.write(`${line}\n`)) await once(response, "drain", { signal });
-  }
-}
-
-/** Ignores a broken connection, so that one dead machine does not hide the others' lines. */
-async function* linesOf(body: IncomingMessage): AsyncGenerator<JournalLine> {
-  try {
-    for await (const line of readLines(body)) {
-      if (line !== "") yield JSON.parse(line) as JournalLine;
-    }
-  } catch (error) {
-    if (!ClientError.is(error)) throw error;
-  }
+  for await (const batch of batchesInOrder(bodies.map(peerBatches))) await sendLines(call, batch);
 }
 
 /**
@@ -368,9 +348,4 @@ function notHereYet(name: string): NodeError {
   return new NodeError("not-found", `unit ${name} is not loaded on its machine yet`, {
     hint: "it was just scheduled; try again in a moment",
   });
-}
-
-async function write(response: ServerResponse, line: JournalLine, signal: AbortSignal) {
-  if (response.write(`${JSON.stringify(line)}\n`)) return;
-  await once(response, "drain", { signal }).catch(() => undefined);
 }

@@ -145,7 +145,7 @@ export interface UnitStatusReport {
 /**
  * The meaning of a supervisor's journal line. The main process has `completed` with status 0, was
  * `terminated` by SIGTERM, or has `crashed` in any other way. `start-failed` gives a cause of a failure,
- * and `failed` the unit's result.
+ * and `failed` the unit's result. `gap` says that output is missing or divided at this place.
  */
 export type JournalEvent =
   | "starting"
@@ -159,7 +159,8 @@ export type JournalEvent =
   | "start-failed"
   | "failed"
   | "unhealthy"
-  | "progress";
+  | "progress"
+  | "gap";
 
 /** A journal line from a unit, or from its supervisor. */
 export interface JournalLine {

@@ -16,6 +16,7 @@ import { checkProjectKeys, checkServiceKeys } from "./key-support.js";
 import { writeLabels } from "./labels.js";
 import { keepLegacyUnits, writeFormat } from "./legacy.js";
 import { updatePolicy, writeDependencies, writeHealth, writeRestart } from "./lifecycle.js";
+import { writeLogging } from "./logging.js";
 import { writeMounts } from "./mounts.js";
 import { descriptionOf, unitStem } from "./names.js";
 import { writeNetworks } from "./networks.js";
@@ -125,6 +126,7 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
   }
   unit.plain("Unit.Description", descriptionOf(project, name), []);
   const image = await writeImage(context);
+  writeLogging(context);
   writeProcess(context);
   writeLabels(context);
   writeNetworks(context);

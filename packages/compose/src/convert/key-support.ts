@@ -140,14 +140,6 @@ export function checkServiceKeys({ name, service, pod, report }: ServiceContext)
       checkExtensions(entry, [...path, key, index], report, key === "volumes");
     }
   }
-  const { logging } = service;
-  if (logging === undefined) return;
-  if (/^(json-file|local|journald|none)$/.test(logging.driver ?? "local")) {
-    report.ignore([...path, "logging"], "output goes to the unit's journal");
-  } else {
-    const hint = "remove it; output goes to the unit's journal";
-    report.refuse([...path, "logging", "driver"], `${logging.driver} is not supported`, hint);
-  }
 }
 
 /** Reports the keys of top-level networks and volumes that are not converted. */

@@ -1,6 +1,7 @@
 import { parseUnitFile, podContainerFiles } from "@flotilla/units";
 import type { ProjectContext } from "./context.js";
 import { isSystemPath } from "./host-paths.js";
+import { LOG_LIMITS } from "./logging.js";
 import { withoutContainerName } from "./names.js";
 import type { ConvertedService, ConvertOptions } from "./types.js";
 import type { UnitWriter } from "./unit-writer.js";
@@ -14,6 +15,7 @@ const KEPT_IN_CLEAR =
   "values from env_file and variables stay in clear in the deployed unit, until the service changes or up --force-recreate";
 const UNNAMED =
   "commands find the container by this name once the service changes, or after up --force-recreate";
+const UNLIMITED = "these limits apply once the service changes, or after up --force-recreate";
 
 /** Marks a unit as the work of this converter. */
 export function writeFormat(unit: UnitWriter): void {
@@ -50,8 +52,9 @@ export async function keepLegacyUnits(
 ): Promise<readonly ConvertedService[]> {
   const kept = new Map<string, ConvertedService>();
   const keepUnchanged = (forms: readonly ConvertedService[]): void => {
-    const earlier = forms.map(inFormat2);
-    for (const form of [earlier.map(unnamed), earlier, forms.map(unnamed), forms]) {
+    const unlimited = forms.map(withoutLogLimits);
+    const earlier = unlimited.map(inFormat2);
+    for (const form of [earlier.map(unnamed), earlier, unlimited.map(unnamed), unlimited, forms]) {
       for (const old of unchanged(form, options)) kept.set(old.service, old);
     }
   };
@@ -70,6 +73,8 @@ export async function keepLegacyUnits(
     if (withoutFormat(current) === withoutFormat(old)) return old;
     if (withoutFormat(old) === withoutFormat(unnamed(current)))
       report.ignore([...path, "container_name"], UNNAMED);
+    else if (withoutFormat(old) === withoutFormat(withoutLogLimits(current)))
+      report.ignore([...path, "logging"], UNLIMITED);
     else if (hidesVariables(current) && !hidesVariables(old))
       report.warn([...path, "environment"], KEPT_IN_CLEAR);
     else report.ignore(path, KEPT);
@@ -79,6 +84,10 @@ export async function keepLegacyUnits(
 
 function unnamed(service: ConvertedService): ConvertedService {
   return { ...service, content: withoutContainerName(service.content) };
+}
+
+function withoutLogLimits(service: ConvertedService): ConvertedService {
+  return { ...service, content: service.content.replaceAll(LOG_LIMITS, "") };
 }
 
 function hidesVariables({ files }: ConvertedService): boolean {

@@ -49,6 +49,18 @@ it("adds the container_name to the description, but restarts nothing for that", 
   expect(await over(first, text)).toBe(first);
 });
 
+it("restarts no deployed service for the log limits that its release ignored", async () => {
+  const text = web("logging: { options: { max-size: 1m } }");
+  const limited = await over("", text);
+  const earlier = await over("", web(""));
+  expect(limited).not.toBe(earlier);
+  expect(await over(earlier, text)).toBe(earlier);
+  expect(await over(RELEASED, text)).toBe(RELEASED);
+  expect(await over(earlier, text, { recreates: () => true })).toBe(limited);
+  expect(await over(limited, text.replace("1m", "2m"))).toContain("log-max-size=2000000");
+  expect(await over(limited, web(""))).toBe(earlier);
+});
+
 it("keeps or changes the services of a pod together", async () => {
   const text = (keys: string, side: string) =>
     web(keys, `  side: { image: localhost/side, network_mode: "service:web", ${side} }`);

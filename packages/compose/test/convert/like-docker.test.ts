@@ -131,3 +131,24 @@ it("keeps the unit of format 2 until its service changes or is recreated", async
   expect(current).toMatch(/start-interval-ms=1000.*\/etc\/timezone\n.*Format=3/s);
   expect(await over(current, CORRECTED.replace("1s", "2s"))).toContain("start-interval-ms=2000");
 });
+
+it.each([
+  ["options: { max-size: 100m, max-file: '5' }", 100e6, 5],
+  ["options: { max-size: 1.5kB }", 1_500, 1],
+  ["driver: local, options: { max-size: 1g }", 1e9, 5],
+  ["driver: local, options: { max-file: 2 }", 20e6, 2],
+])("limits the log with %s", async (logging, bytes, files) => {
+  const { model, notices } = await convert(web(`logging: { ${logging} }`));
+  expect(model("web").container.labels).toEqual({
+    "flotilla.log-max-size": `${bytes}`,
+    "flotilla.log-max-file": `${files}`,
+  });
+  expect(notices).toEqual([]);
+});
+
+it("names the logging options that have no effect", async () => {
+  expect(await noticesOf("logging: { options: { max-size: lots, tag: web } }")).toEqual([
+    expect.stringMatching(/^services.web.logging.options.tag: .*journal/),
+    expect.stringMatching(/^services.web.logging.options.max-size: .*such as 10m/),
+  ]);
+});

@@ -1,3 +1,4 @@
+import { finished } from "node:stream/promises";
 import type { LimitWrite } from "../cgroup/sandbox-cgroup.js";
 import { ContainerError } from "../errors.js";
 import { Automounts } from "./automounts.js";
@@ -16,6 +17,9 @@ export const REQUESTS_MAX = 4096;
  * The requests that can be held back. Others concern running processes, and a signal cannot wait.
  */
 const BEGINNINGS: ReadonlySet<string> = new Set(["sandbox", "exec"]);
+
+/** More credit than a sandbox can get back before its daemon has left. */
+const ALL_CREDIT = 2 ** 40;
 
 const EMPTY: Buffer = Buffer.alloc(0);
 
@@ -243,6 +247,22 @@ export class Helper {
     this.#write(encodeFrame(["credit", id, String(bytes)]));
   }
 
+  /** Makes the helper keep a sandbox's output for the next daemon. Earlier output precedes the reply. */
+  async park(id: string): Promise<void> {
+    if (this.has("park")) return void (await this.request("park", id, []));
+    // An older helper stops reading without credit, and starts again when this daemon has left.
+    this.credit(id, -ALL_CREDIT);
+    await this.request("pids", id, []);
+  }
+
+  /** Gives output of a parked sandbox back. Returns false if the helper cannot take it. */
+  unread(id: string, pid: number, stream: 1 | 2, data: Uint8Array): boolean {
+    if (!this.has("park") || this.lost) return false;
+    const hex = Buffer.from(data).toString("hex");
+    this.#write(boundedFrame(["unread", id, String(pid), String(stream), hex]));
+    return true;
+  }
+
   /** Lets the helper send `messages` more of a sandbox's sd_notify messages, if it counts them. */
   notifyCredit(id: string, messages: number): void {
     if (!this.has("notify-credit")) return;
@@ -261,8 +281,10 @@ export class Helper {
     // The socket to an adopted helper now closes, which would count as the loss of all that it runs.
     this.#sandboxes.clear();
     this.#processes.clear();
-    this.#link.input.end();
-    this.#link.output.destroy();
+    // Notes and output that was given back must reach the helper before the socket is destroyed.
+    const { input, output } = this.#link;
+    await finished(input.end(), { readable: false }).catch(() => {});
+    output.destroy();
   }
 
   /** Batches the frames of one tick into one write, so that the helper wakes up once. */

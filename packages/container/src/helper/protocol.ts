@@ -18,9 +18,9 @@ export const OLDEST_HELPER_VERSION = 11;
  * for a signal in sigtimedwait, and does not kill it as one without a handler. `notify-credit`: it
  * reads only as many sd_notify messages as the daemon has allowed. `drain-at-exit`: it sends a
  * process's piped output before its exit, even without credit. `fence`: it kills a sandbox at the
- * deadline in its note.
+ * deadline in its note. `park`: it buffers a sandbox's output on request, and takes unused output back.
  */
-export type HelperFeature = "sigwait" | "notify-credit" | "drain-at-exit" | "fence";
+export type HelperFeature = "sigwait" | "notify-credit" | "drain-at-exit" | "fence" | "park";
 
 /** Whether a daemon can use a helper. */
 export type Compatibility = "compatible" | "too-old" | "too-new";

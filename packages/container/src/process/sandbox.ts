@@ -7,6 +7,7 @@ import type { SandboxEvents } from "../helper/events.js";
 import type { KeptProcess } from "../helper/kept.js";
 import type {
   AdoptedProcess,
+  OutputChunk,
   ProcessExit,
   ProcessSpec,
   ResourceUsage,
@@ -177,6 +178,16 @@ export class HelperSandbox implements Sandbox {
       () => {},
     );
     this.#notifications.open();
+  }
+
+  async park(): Promise<void> {
+    // It fails only if the sandbox or the helper is gone, and then no more output comes either.
+    await this.#helper?.park(this.id).catch(() => {});
+    await this.#output.delivered();
+  }
+
+  unread({ pid, stream, data }: OutputChunk): boolean {
+    return this.#helper?.unread(this.id, pid, stream === "stdout" ? 1 : 2, data) ?? false;
   }
 
   /** Cleans up after a sandbox whose creation failed. */

@@ -29,14 +29,15 @@ it("loses nothing if the writer waits for room", async () => {
 
 it("counts empty lines as a backlog", async () => {
   const journal = await openJournal();
-  for (let i = 0; i < 20_000; i++) journal.append(UNIT, line(""));
+  for (let i = 0; i < 40_000; i++) journal.append(UNIT, line(""));
   expect(journal.room(UNIT)).toBeInstanceOf(Promise);
 });
 
 it("stops holding a unit back if the disk stalls", async () => {
   const clock = new FakeClock(0);
   const writer = new JournalWriter(UNIT, await temporaryDirectory(), LIMITS, clock);
-  const fill = () => writer.append({ ...line("x".repeat(1 << 20)), timestamp: 0, priority: 6 });
+  const fill = () =>
+    writer.append({ ...line(""), timestamp: 0, priority: 6 }, ["x".repeat(1 << 20)]);
   fill();
   await writer.room();
   // Only microtasks run from here on, so the write that has begun cannot end.
@@ -79,13 +80,14 @@ it.each([{}, { lines: 2 }])("ends a read with %o at the entries that it found", 
 
 it("paces long reads, but not a short tail", async () => {
   const journal = await openJournal();
-  for (let i = 0; i < 4 * PACED_ENTRIES; i++) journal.append(UNIT, line("x"));
+  for (let i = 0; i < 8 * PACED_ENTRIES; i++) journal.append(UNIT, line("x".repeat(100)));
   let paces = 0;
   const pace = () => setImmediate().then(() => void paces++);
   await collect(journal.read(UNIT, { lines: 10 }, pace));
   expect(paces).toBe(0);
-  for await (const { cursor } of journal.read(UNIT, {}, pace)) {
-    expect(paces).toBe(Math.floor(cursor / PACED_ENTRIES));
+  let batches = 0;
+  for await (const batch of journal.readBatches(UNIT, {}, pace)) {
+    if (batch.length >= PACED_ENTRIES) expect(paces).toBe(++batches);
   }
-  expect(paces).toBe(4);
+  expect(batches).toBeGreaterThan(2);
 });

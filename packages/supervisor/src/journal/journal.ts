@@ -2,16 +2,23 @@ import { readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Clock } from "../clock.js";
 import type { JournalEntry, JournalOptions } from "../types.js";
-import { type GivenEntry, INFORMATION } from "./entry.js";
+import { type GivenEntry, type GivenOrigin, INFORMATION } from "./entry.js";
+import { trimJournals } from "./machine-bound.js";
 import { type Pace, readJournal } from "./reader.js";
+import type { Retention } from "./retention.js";
 import { type JournalLimits, JournalWriter } from "./writer.js";
 
 /** The delay before pruning. Units are loaded and unloaded in bursts, notably at startup. */
 const REMOVE_AFTER_MS = 60_000;
 
+/** The machine's bound is checked whenever this share of it has been written. */
+const CHECKED_SHARE = 0.02;
+
 export interface MachineJournalLimits extends JournalLimits {
   /** The number of journals kept for units that are not open, newest first. */
   readonly unloadedMax: number;
+  /** The size of all journals together, in bytes. Unbounded if absent. */
+  readonly totalBytesMax?: number;
 }
 
 /** The journals of a machine's units: a folder each below `directory`. */
@@ -24,6 +31,9 @@ export class Journal {
   /** Cancels the scheduled pruning. */
   #cancelRemoval: (() => void) | undefined;
   #removal: Promise<void> = Promise.resolve();
+  #trimming: Promise<void> | undefined;
+  /** Bytes written since the machine's bound was checked. The first write checks it. */
+  #unchecked = Number.POSITIVE_INFINITY;
 
   constructor(
     directory: string,
@@ -42,9 +52,10 @@ export class Journal {
   /** Makes a unit's journal ready for `append`; entries of earlier runs stay. */
   async open(unit: string): Promise<void> {
     if (this.#writers.has(unit)) return;
-    const writer = new JournalWriter(unit, this.#folder(unit), this.#limits, this.#clock, (error) =>
-      this.#onLoss(unit, error),
-    );
+    const writer = new JournalWriter(unit, this.#folder(unit), this.#limits, this.#clock, {
+      onLoss: (error) => this.#onLoss(unit, error),
+      onWritten: (bytes) => this.#keepBound(bytes),
+    });
     this.#writers.set(unit, writer);
     // Pruning now skips this folder, but may already be deleting it.
     await this.#removal;
@@ -52,10 +63,20 @@ export class Journal {
     await writer.open().catch(() => {});
   }
 
+  /** Sets how much an open journal keeps. Undefined selects the machine's default. */
+  retain(unit: string, retention: Retention | undefined): void {
+    const writer = this.#writers.get(unit);
+    if (writer) writer.retention = retention;
+  }
+
   append(unit: string, entry: GivenEntry): void {
+    this.appendLines(unit, entry, [entry.message]);
+  }
+
+  appendLines(unit: string, origin: GivenOrigin, messages: readonly string[]): void {
     this.#writers
       .get(unit)
-      ?.append({ timestamp: this.#clock.now(), priority: INFORMATION, ...entry });
+      ?.append({ timestamp: this.#clock.now(), priority: INFORMATION, ...origin }, messages);
   }
 
   /** See {@link JournalWriter.room}. */
@@ -64,8 +85,17 @@ export class Journal {
   }
 
   /** Reads a unit's journal, even if it is closed. Yields nothing for an unknown unit. */
-  read(unit: string, options: JournalOptions = {}, pace?: Pace): AsyncIterable<JournalEntry> {
+  readBatches(
+    unit: string,
+    options: JournalOptions = {},
+    pace?: Pace,
+  ): AsyncIterable<readonly JournalEntry[]> {
     return readJournal(unit, this.#folder(unit), this.#writers.get(unit), options, pace);
+  }
+
+  /** Like {@link readBatches}, an entry at a time. */
+  read(unit: string, options: JournalOptions = {}, pace?: Pace): AsyncIterable<JournalEntry> {
+    return oneByOne(this.readBatches(unit, options, pace), options.signal);
   }
 
   async close(unit: string): Promise<void> {
@@ -82,6 +112,22 @@ export class Journal {
     const writers = [...this.#writers.values()];
     this.#writers.clear();
     await Promise.all(writers.map((writer) => writer.close()));
+    await this.#trimming;
+  }
+
+  #keepBound(written: number): void {
+    const { totalBytesMax } = this.#limits;
+    this.#unchecked += written;
+    if (totalBytesMax === undefined || this.#trimming) return;
+    if (this.#unchecked < totalBytesMax * CHECKED_SHARE) return;
+    this.#unchecked = 0;
+    this.#trimming = trimJournals(this.#directory, totalBytesMax)
+      // The next check tries again.
+      .catch(() => {})
+      .then(() => {
+        this.#trimming = undefined;
+        this.#keepBound(0);
+      });
   }
 
   #removeSoon(): void {
@@ -113,5 +159,17 @@ export class Journal {
   /** Unit names have no slash and end in a type suffix, so they are safe as file names. */
   #folder(unit: string): string {
     return join(this.#directory, unit);
+  }
+}
+
+async function* oneByOne(
+  batches: AsyncIterable<readonly JournalEntry[]>,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<JournalEntry> {
+  for await (const batch of batches) {
+    for (const entry of batch) {
+      if (signal?.aborted) return;
+      yield entry;
+    }
   }
 }

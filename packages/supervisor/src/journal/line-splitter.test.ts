@@ -3,7 +3,7 @@ import { LINE_BYTES_MAX, LineSplitter } from "./line-splitter.js";
 
 function split(...chunks: readonly (string | Buffer)[]): string[] {
   const lines: string[] = [];
-  const splitter = new LineSplitter((_key, line) => lines.push(line));
+  const splitter = new LineSplitter((_key, batch) => lines.push(...batch));
   for (const chunk of chunks) splitter.push("1 stdout", Buffer.from(chunk));
   splitter.flush();
   return lines;
@@ -12,7 +12,7 @@ function split(...chunks: readonly (string | Buffer)[]): string[] {
 it("joins partial lines and keeps streams separate", () => {
   expect(split("a\nb", "c\n", "\n", "d")).toEqual(["a", "bc", "", "d"]);
   const lines: string[] = [];
-  const splitter = new LineSplitter((key, line) => lines.push(`${key}:${line}`));
+  const splitter = new LineSplitter((key, batch) => lines.push(`${key}:${batch}`));
   splitter.push("1 stdout", Buffer.from("o"));
   splitter.push("1 stderr", Buffer.from("e\n"));
   splitter.push("1 stdout", Buffer.from("k\n"));
@@ -36,7 +36,7 @@ it("cuts lines that are too long, between characters", () => {
 
 it("holds no more than a bounded number of unfinished lines", () => {
   const lines: string[] = [];
-  const splitter = new LineSplitter((_key, line) => lines.push(line));
+  const splitter = new LineSplitter((_key, batch) => lines.push(...batch));
   for (let pid = 0; pid < 1100; pid += 1) splitter.push(`${pid} stdout`, Buffer.from(`p${pid}`));
   expect(lines.length).toBe(76);
   expect(lines[0]).toBe("p0");

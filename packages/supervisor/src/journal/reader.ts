@@ -1,6 +1,6 @@
 import type { JournalEntry, JournalOptions } from "../types.js";
-import { decodeEntry } from "./entry.js";
-import { listSegments, readBackward, readForward, type Segment } from "./segments.js";
+import { decodeEntries, decodeEntry, WARNING } from "./entry.js";
+import { listSegments, readBackward, readBlocks } from "./segments.js";
 import type { JournalWriter } from "./writer.js";
 
 /** A reader's position: a segment, and the byte offset of the first unread line. */
@@ -9,25 +9,41 @@ interface Place {
   readonly offset: number;
 }
 
+/** Where a read begins. */
+interface Start {
+  /** Undefined for the oldest segment. */
+  readonly place?: Place | undefined;
+  /** The cursor of the entry before that place. Undefined if the journal has none. */
+  readonly cursor?: number | undefined;
+}
+
 /** Resolves when a reader may do about `costMs` of work. */
 export type Pace = (costMs: number) => Promise<void> | undefined;
 
-/** Entries that a reader gets between two calls of {@link Pace}. Shorter reads never wait. */
+/** The fewest entries that a reader gets between two calls of {@link Pace}. Shorter reads never wait. */
 export const PACED_ENTRIES = 256;
 
-/** An estimate for decoding them and sending them to a client. */
-const PACED_MS = 2;
+/** An estimate for decoding an entry and sending it to a client. */
+const ENTRY_MS = 0.002;
 
-/** Returns a function to call for each entry. Its result is to be awaited, if there is one. */
-function counter(pace: Pace | undefined): () => Promise<void> | undefined {
-  let entries = 0;
-  return () => (++entries % PACED_ENTRIES === 0 ? pace?.(PACED_MS) : undefined);
+/** Counts entries that were read. Its result is to be awaited, if there is one. */
+type Count = (entries: number) => Promise<void> | undefined;
+
+function counter(pace: Pace | undefined): Count {
+  let unpaid = 0;
+  return (entries) => {
+    unpaid += entries;
+    if (unpaid < PACED_ENTRIES) return undefined;
+    const costMs = unpaid * ENTRY_MS;
+    unpaid = 0;
+    return pace?.(costMs);
+  };
 }
 
 /**
- * Reads a unit's journal from its files. A follower has no queue: it waits for a write and resumes
- * at its last position, so a slow one costs no memory. If it falls behind rotation it misses
- * entries, which shows as a gap in the cursors.
+ * Reads a unit's journal from its files, in batches that are never empty. A follower has no queue: it
+ * waits for a write and resumes at its last position, so a slow one costs no memory. A notice stands
+ * in for entries that are gone when the reader gets to them.
  */
 export async function* readJournal(
   unit: string,
@@ -35,34 +51,70 @@ export async function* readJournal(
   writer: JournalWriter | undefined,
   options: JournalOptions,
   pace?: Pace,
-): AsyncGenerator<JournalEntry> {
+): AsyncGenerator<readonly JournalEntry[]> {
   const count = counter(pace);
-  const { signal, afterCursor = 0 } = options;
+  const { signal, follow } = options;
   await writer?.flush();
-  let place = await findStart(unit, directory, options, count);
-  let last = afterCursor;
+  const start = await findStart(unit, directory, options, count);
   // A reader that does not follow must not chase a unit that keeps writing.
-  const end = (options.follow ? undefined : writer?.lastCursor) ?? Number.POSITIVE_INFINITY;
-  let left = (options.follow ? undefined : options.lines) ?? Number.POSITIVE_INFINITY;
+  const end = (follow ? undefined : writer?.lastCursor) ?? Number.POSITIVE_INFINITY;
+  let left = (follow ? undefined : options.lines) ?? Number.POSITIVE_INFINITY;
+  let { place, cursor: last = options.afterCursor } = start;
+  let timestamp = 0;
+  if (left === 0) return;
   for (;;) {
     // Captured before reading, so that a write or close during the read is not missed.
     const seen = writer?.writes ?? 0;
-    const over = !options.follow || !writer || writer.finished;
-    for await (const read of readFrom(unit, directory, place)) {
-      const turn = count();
-      if (turn) await turn;
-      if (signal?.aborted || left <= 0 || (read.entry?.cursor ?? 0) > end) return;
-      place = read.place;
-      if (read.entry && read.entry.cursor > last && isWanted(read.entry, options)) {
-        last = read.entry.cursor;
-        left -= 1;
-        yield read.entry;
+    const over = !follow || !writer || writer.finished;
+    for await (const block of readFrom(unit, directory, place)) {
+      await count(block.entries.length);
+      if (signal?.aborted) return;
+      place = block.place;
+      const batch: JournalEntry[] = [];
+      for (const entry of block.entries) {
+        timestamp = entry.timestamp;
+        const before = Math.min(entry.cursor - 1, end);
+        if (last === undefined && before > 0 && options.reportsRotated) {
+          batch.push(notice(unit, before, timestamp, rotatedText(before)));
+        } else if (last !== undefined && before > last) {
+          batch.push(notice(unit, before, timestamp, gapText(before - last)));
+        }
+        if (entry.cursor <= end && isWanted(entry, options)) {
+          batch.push(entry);
+          left -= 1;
+        }
+        last = entry.cursor;
+        if (last >= end || left === 0) return yield* nonEmpty(batch);
       }
+      yield* nonEmpty(batch);
     }
-    if (over) return;
-    await writer.nextWrite(seen, signal);
-    if (signal?.aborted) return;
+    if (!over) {
+      await writer.nextWrite(seen, signal);
+      if (signal?.aborted) return;
+      continue;
+    }
+    const newest = Math.min(end, writer?.lastCursor ?? 0);
+    if ((last ?? 0) >= newest) return;
+    // Rotation has removed the segments that this pass had listed.
+    if (writer?.writes !== seen) continue;
+    return yield [notice(unit, newest, timestamp, gapText(newest - (last ?? 0)))];
   }
+}
+
+function nonEmpty(batch: readonly JournalEntry[]): (readonly JournalEntry[])[] {
+  return batch.length > 0 ? [batch] : [];
+}
+
+const gapText = (count: number): string =>
+  `${count} lines are missing here: the log was rotated before they were read, or is damaged.`;
+
+const rotatedText = (count: number): string =>
+  `${count} earlier lines are missing here: log rotation has removed them.`;
+
+/** A notice has the cursor of the last missing entry, so a reader that resumes after it sees it once. */
+function notice(unit: string, cursor: number, timestamp: number, message: string): JournalEntry {
+  const origin = { source: "supervisor", identifier: "supervisor", pid: process.pid } as const;
+  return { cursor, timestamp, unit, ...origin, priority: WARNING, message };
 }
 
 /** Finds the oldest wanted entry by scanning backward, so that a tail reads only what it needs. */
@@ -70,34 +122,33 @@ async function findStart(
   unit: string,
   directory: string,
   options: JournalOptions,
-  count: () => Promise<void> | undefined,
-): Promise<Place | undefined> {
+  count: Count,
+): Promise<Start> {
   const { lines, afterCursor, sinceMs } = options;
-  if (lines === undefined && afterCursor === undefined && sinceMs === undefined) return undefined;
+  if (lines === undefined && afterCursor === undefined && sinceMs === undefined) return {};
   let left = lines ?? Number.POSITIVE_INFINITY;
-  let place: Place | undefined;
-  for (const segment of (await listSegments(directory)).reverse()) {
-    for await (const { line, start, end } of readBackward(segment.path)) {
-      const turn = count();
+  for (const { path, firstCursor } of (await listSegments(directory)).reverse()) {
+    for await (const { line, end } of readBackward(path)) {
+      const turn = count(1);
       if (turn) await turn;
       const entry = decodeEntry(unit, line);
-      const wanted =
-        left > 0 &&
-        (!entry ||
-          (entry.cursor > (afterCursor ?? 0) &&
-            entry.timestamp >= (sinceMs ?? Number.NEGATIVE_INFINITY)));
-      if (!wanted) return place ?? { firstCursor: segment.firstCursor, offset: end };
-      if (entry && isWanted(entry, options)) left -= 1;
-      place = { firstCursor: segment.firstCursor, offset: start };
+      if (!entry) continue;
+      const isBefore =
+        left === 0 ||
+        entry.cursor <= (afterCursor ?? 0) ||
+        entry.timestamp < (sinceMs ?? Number.NEGATIVE_INFINITY);
+      if (isBefore) return { place: { firstCursor, offset: end }, cursor: entry.cursor };
+      if (isWanted(entry, options)) left -= 1;
     }
   }
-  return undefined;
+  return {};
 }
 
-function isWanted(entry: JournalEntry, { sinceMs, priority }: JournalOptions): boolean {
+function isWanted(entry: JournalEntry, options: JournalOptions): boolean {
   return (
-    entry.timestamp >= (sinceMs ?? Number.NEGATIVE_INFINITY) &&
-    entry.priority <= (priority ?? Number.POSITIVE_INFINITY)
+    entry.cursor > (options.afterCursor ?? 0) &&
+    entry.timestamp >= (options.sinceMs ?? Number.NEGATIVE_INFINITY) &&
+    entry.priority <= (options.priority ?? Number.POSITIVE_INFINITY)
   );
 }
 
@@ -105,18 +156,12 @@ async function* readFrom(
   unit: string,
   directory: string,
   place: Place | undefined,
-): AsyncGenerator<{ readonly entry: JournalEntry | undefined; readonly place: Place }> {
-  for (const segment of segmentsFrom(await listSegments(directory), place)) {
-    const offset = segment.firstCursor === place?.firstCursor ? place.offset : 0;
-    for await (const { line, end } of readForward(segment.path, offset)) {
-      yield {
-        entry: decodeEntry(unit, line),
-        place: { firstCursor: segment.firstCursor, offset: end },
-      };
+): AsyncGenerator<{ readonly entries: readonly JournalEntry[]; readonly place: Place }> {
+  for (const { path, firstCursor } of await listSegments(directory)) {
+    if (firstCursor < (place?.firstCursor ?? 0)) continue;
+    const from = firstCursor === place?.firstCursor ? place.offset : 0;
+    for await (const { text, end } of readBlocks(path, from)) {
+      yield { entries: decodeEntries(unit, text), place: { firstCursor, offset: end } };
     }
   }
-}
-
-function segmentsFrom(segments: readonly Segment[], place: Place | undefined): readonly Segment[] {
-  return place ? segments.filter(({ firstCursor }) => firstCursor >= place.firstCursor) : segments;
 }

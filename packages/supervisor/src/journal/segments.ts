@@ -32,30 +32,25 @@ export async function listSegments(directory: string): Promise<Segment[]> {
 }
 
 /**
- * Yields the complete lines from byte `from`, each with its end offset. Skips a last line that has
- * no line feed, because it is torn or still being written.
+ * Yields the complete lines from byte `from` in blocks, each without its last line feed and with its
+ * end offset. Skips a last line that has no line feed, because it is torn or still being written.
  */
-export async function* readForward(
+export async function* readBlocks(
   path: string,
   from: number,
-): AsyncGenerator<{ line: string; end: number }> {
+): AsyncGenerator<{ text: string; end: number }> {
   const file = await openOrGone(path);
   if (!file) return;
   try {
-    let rest: Buffer = Buffer.alloc(0);
-    let restStart = from;
-    for (;;) {
-      const block = Buffer.allocUnsafe(BLOCK_BYTES);
-      const { bytesRead } = await file.read(block, 0, BLOCK_BYTES, restStart + rest.length);
-      if (bytesRead === 0) return;
-      const text = Buffer.concat([rest, block.subarray(0, bytesRead)]);
-      let at = 0;
-      for (let end = text.indexOf(NEWLINE); end >= 0; end = text.indexOf(NEWLINE, at)) {
-        yield { line: text.toString("utf8", at, end), end: restStart + end + 1 };
-        at = end + 1;
-      }
-      rest = text.subarray(at);
-      restStart += at;
+    let buffer = Buffer.allocUnsafe(BLOCK_BYTES);
+    for (let end = from; ; ) {
+      const { bytesRead } = await file.read(buffer, 0, buffer.length, end);
+      const last = buffer.subarray(0, bytesRead).lastIndexOf(NEWLINE);
+      if (last >= 0) {
+        end += last + 1;
+        yield { text: buffer.toString("utf8", 0, last), end };
+      } else if (bytesRead < buffer.length) return;
+      else buffer = Buffer.allocUnsafe(2 * buffer.length);
     }
   } finally {
     await file.close();

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { systemClock } from "../clock.js";
-import { decodeEntry, type NewEntry } from "./entry.js";
-import { listSegments, readForward } from "./segments.js";
+import { decodeEntries } from "./entry.js";
+import { listSegments, readBlocks } from "./segments.js";
 import { JournalWriter } from "./writer.js";
 
 it("reports entries lost while the previous loss report was being written", async () => {
@@ -12,15 +12,13 @@ it("reports entries lost while the previous loss report was being written", asyn
   onTestFinished(() => rm(directory, { recursive: true, force: true }));
   const limits = { segmentBytesMax: 1 << 30, segmentMsMax: 1e9, segmentsMax: 2 };
   const writer = new JournalWriter("a.service", directory, limits, systemClock);
-  const entry = (message: string): NewEntry => {
-    return { timestamp: 0, source: "stdout", identifier: "a", pid: 1, priority: 6, message };
-  };
+  const origin = { timestamp: 0, source: "stdout", identifier: "a", pid: 1, priority: 6 } as const;
   // The first fills what may wait, so that the second is lost.
   const loseOne = (): void => {
-    writer.append(entry("x".repeat(4 << 20)));
-    writer.append(entry("lost"));
+    writer.append(origin, ["x".repeat(4 << 20)]);
+    writer.append(origin, ["lost"]);
   };
-  writer.append(entry("the file is open"));
+  writer.append(origin, ["the file is open"]);
   await writer.flush();
   loseOne();
   const flushed = writer.flush();
@@ -31,8 +29,8 @@ it("reports entries lost while the previous loss report was being written", asyn
   await writer.close();
   const reported: string[] = [];
   for (const { path } of await listSegments(directory)) {
-    for await (const { line } of readForward(path, 0)) {
-      reported.push(decodeEntry("a.service", line)?.message ?? "");
+    for await (const { text } of readBlocks(path, 0)) {
+      reported.push(...decodeEntries("a.service", text).map(({ message }) => message));
     }
   }
   expect(reported.filter((message) => / lost: /.test(message))).toHaveLength(2);

@@ -1,14 +1,19 @@
 import { constants } from "node:fs";
 import { type FileHandle, mkdir, open, rm } from "node:fs/promises";
 import type { Clock } from "../clock.js";
-import { decodeEntry, encodeEntry, type NewEntry, withCursor } from "./entry.js";
-import { listSegments, readBackward, readForward, segmentPath, wholeSize } from "./segments.js";
+import {
+  decodeEntries,
+  decodeEntry,
+  encodeEntries,
+  type Origin,
+  WARNING,
+  withCursor,
+} from "./entry.js";
+import type { Retention } from "./retention.js";
+import { listSegments, readBackward, readBlocks, segmentPath, wholeSize } from "./segments.js";
 
 /** Encoded entries that wait for the disk; beyond this, new ones are dropped and counted. */
 const PENDING_BYTES_MAX = 4 * 1024 * 1024;
-
-/** Overhead counted per entry, so that empty lines are bounded too. */
-const ENTRY_BYTES = 32;
 
 /** From this many characters on, `room` makes the unit wait, well before anything is dropped. */
 const BACKLOG_BYTES = 512 * 1024;
@@ -20,13 +25,16 @@ export const STALL_MS = 10_000;
 const GATHER_MS = 10;
 
 /** Journal rotation limits. */
-export interface JournalLimits {
-  /** A segment is closed when it has reached this size, in bytes. */
-  readonly segmentBytesMax: number;
+export interface JournalLimits extends Retention {
   /** A segment is closed when its first entry is this old, too. */
   readonly segmentMsMax: number;
-  /** Segments kept for a unit, the open one included. */
-  readonly segmentsMax: number;
+}
+
+/** The callbacks of a {@link JournalWriter}. */
+export interface WriterEvents {
+  /** Called for the first failure in a run of failed writes. */
+  readonly onLoss?: (error: unknown) => void;
+  readonly onWritten?: (bytes: number) => void;
 }
 
 /**
@@ -35,11 +43,13 @@ export interface JournalLimits {
  * entry, and the number of lost entries is logged once a write succeeds.
  */
 export class JournalWriter {
+  /** The unit's own limits, in place of the machine's defaults. They apply from the next write on. */
+  retention: Retention | undefined;
   readonly #unit: string;
   readonly #directory: string;
   readonly #limits: JournalLimits;
   readonly #clock: Clock;
-  readonly #onLoss: (error: unknown) => void;
+  readonly #events: WriterEvents;
   #file: FileHandle | undefined;
   #size = 0;
   /** The start time of the open segment. */
@@ -60,15 +70,14 @@ export class JournalWriter {
   #writes = 0;
   readonly #waiting = new Set<() => void>();
 
-  /** `onLoss` is called for the first failure in a run of failed writes. */
   constructor(
     unit: string,
     directory: string,
     limits: JournalLimits,
     clock: Clock,
-    onLoss: (error: unknown) => void = () => {},
+    events: WriterEvents = {},
   ) {
-    this.#onLoss = onLoss;
+    this.#events = events;
     this.#unit = unit;
     this.#directory = directory;
     this.#limits = limits;
@@ -80,7 +89,7 @@ export class JournalWriter {
     return this.#writes;
   }
 
-  /** The cursor of the newest entry that this writer has written, if any. */
+  /** The cursor of the newest entry that is known to be in the files, if any. */
   get lastCursor(): number | undefined {
     return this.#lastCursor;
   }
@@ -94,27 +103,30 @@ export class JournalWriter {
     this.#file = await open(newest.path, constants.O_WRONLY);
     await this.#file.truncate(size);
     this.#size = size;
-    for await (const { line } of readForward(newest.path, 0)) {
-      this.#since = decodeEntry(this.#unit, line)?.timestamp ?? this.#since;
+    for await (const { text } of readBlocks(newest.path, 0)) {
+      this.#since = decodeEntries(this.#unit, text)[0]?.timestamp ?? this.#since;
       break;
     }
     for await (const { line } of readBackward(newest.path)) {
       const entry = decodeEntry(this.#unit, line);
       if (!entry) continue;
       this.#nextCursor = entry.cursor + 1;
+      this.#lastCursor = entry.cursor;
       break;
     }
   }
 
-  /** Queues an entry for writing. Never throws. */
-  append(entry: NewEntry): void {
-    if (this.#closed) return;
+  /** Queues an entry for each message. Never throws. */
+  append(origin: Origin, messages: readonly string[]): void {
+    if (this.#closed || messages.length === 0) return;
     if (this.#pendingBytes >= PENDING_BYTES_MAX) {
-      this.#dropped += 1;
+      this.#dropped += messages.length;
       return;
     }
-    this.#pending.push(encodeEntry(entry));
-    this.#pendingBytes += entry.message.length + ENTRY_BYTES;
+    for (const entry of encodeEntries(origin, messages)) {
+      this.#pending.push(entry);
+      this.#pendingBytes += entry.length;
+    }
     this.#work ??= this.#drain();
   }
 
@@ -192,15 +204,7 @@ export class JournalWriter {
       this.#pendingBytes = 0;
       this.#room?.make();
       this.#room = undefined;
-      try {
-        await this.#write(batch);
-        this.#isFailing = false;
-      } catch (error) {
-        if (!this.#isFailing) this.#onLoss(error);
-        this.#isFailing = true;
-        this.#dropped += batch.length;
-        await this.#file?.truncate(this.#size).catch(() => {});
-      }
+      await this.#write(batch);
       this.#writes += 1;
       this.#notifyReaders();
     }
@@ -208,37 +212,56 @@ export class JournalWriter {
   }
 
   async #write(batch: readonly string[]): Promise<void> {
-    const file = await this.#segment();
     const lost = this.#dropped;
-    const entries = lost > 0 ? [encodeEntry(this.#lossNote(lost)), ...batch] : batch;
-    const lines = entries.map((entry, index) => withCursor(this.#nextCursor + index, entry));
-    const text = Buffer.from(lines.join(""));
+    const notes = lost > 0 ? this.#lossNote(lost) : [];
+    const entries = notes.concat(batch);
+    let written = 0;
+    try {
+      while (written < entries.length) written += await this.#fillSegment(entries, written);
+      this.#isFailing = false;
+    } catch (error) {
+      if (!this.#isFailing) this.#events.onLoss?.(error);
+      this.#isFailing = true;
+      this.#dropped += Math.min(batch.length, entries.length - written);
+      await this.#file?.truncate(this.#size).catch(() => {});
+    }
+    // More may have been lost while this was written.
+    if (written > 0) this.#dropped -= lost;
+  }
+
+  /** Writes the entries from index `from` on until the open segment is full. Returns their number. */
+  async #fillSegment(entries: readonly string[], from: number): Promise<number> {
+    const file = await this.#segment();
+    const room = (this.retention ?? this.#limits).segmentBytesMax - this.#size;
+    let lines = "";
+    let count = 0;
+    do {
+      lines += withCursor(this.#nextCursor + count, entries[from + count] as string);
+      count += 1;
+    } while (from + count < entries.length && lines.length < room);
+    const text = Buffer.from(lines);
     for (let done = 0; done < text.length; ) {
       const { bytesWritten } = await file.write(text, done, undefined, this.#size + done);
       done += bytesWritten;
     }
     this.#size += text.length;
-    this.#nextCursor += entries.length;
+    this.#nextCursor += count;
     this.#lastCursor = this.#nextCursor - 1;
-    // More may have been lost while this was written.
-    this.#dropped -= lost;
+    this.#events.onWritten?.(text.length);
+    return count;
   }
 
-  #lossNote(lost: number): NewEntry {
-    return {
-      timestamp: this.#clock.now(),
-      source: "supervisor",
-      identifier: "supervisor",
-      pid: process.pid,
-      priority: 4,
-      message: `${lost} journal entries were lost: they could not be written.`,
-    };
+  #lossNote(lost: number): string[] {
+    const origin = { source: "supervisor", identifier: "supervisor", pid: process.pid } as const;
+    return encodeEntries({ ...origin, timestamp: this.#clock.now(), priority: WARNING }, [
+      `${lost} journal entries were lost: they could not be written.`,
+    ]);
   }
 
   async #segment(): Promise<FileHandle> {
     const now = this.#clock.now();
-    const { segmentBytesMax, segmentMsMax } = this.#limits;
-    const isFull = this.#size >= segmentBytesMax || now - this.#since >= segmentMsMax;
+    const isOld = now - this.#since >= this.#limits.segmentMsMax;
+    const isFull = isOld || this.#size >= (this.retention ?? this.#limits).segmentBytesMax;
     if (this.#file && !isFull) return this.#file;
     await mkdir(this.#directory, { recursive: true });
     const next = await open(
@@ -251,7 +274,6 @@ export class JournalWriter {
     this.#size = 0;
     this.#since = now;
     if (!full) return next;
-    await full.datasync().catch(() => {});
     await full.close().catch(() => {});
     await this.#removeOld();
     return next;
@@ -259,7 +281,7 @@ export class JournalWriter {
 
   async #removeOld(): Promise<void> {
     const segments = await listSegments(this.#directory);
-    const excess = Math.max(0, segments.length - this.#limits.segmentsMax);
+    const excess = Math.max(0, segments.length - (this.retention ?? this.#limits).segmentsMax);
     for (const { path } of segments.slice(0, excess)) await rm(path, { force: true });
   }
 

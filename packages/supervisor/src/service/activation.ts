@@ -32,6 +32,7 @@ export interface ActivationOptions extends CommandSources {
   readonly groups: NamespaceGroups;
   readonly clock: Clock;
   readonly log: UnitContext["log"];
+  readonly logLines: UnitContext["logLines"];
   readonly roomInLog: UnitContext["roomInLog"];
   readonly post: (event: ServiceEvent) => void;
   /** The slices that it runs in, outermost first. */
@@ -220,10 +221,12 @@ export class Activation {
     return this.#sandbox?.stats().catch(() => undefined);
   }
 
-  /** Detaches and leaves the processes running. */
+  /** Detaches and leaves the processes running. The successor gets all output that is not in the journal. */
   async abandon(): Promise<void> {
     this.#processes?.close();
-    this.#output.flush();
+    const sandbox = this.#sandbox;
+    await sandbox?.park?.();
+    this.#output.flush((chunk) => sandbox?.unread?.(chunk) ?? false);
   }
 
   /** Kills the remaining processes, flushes partial lines and removes the sandbox. */

@@ -49,7 +49,12 @@ export class OutputCopies {
     this.#log = log;
   }
 
-  write(line: CopiedLine): void {
+  write(origin: Omit<CopiedLine, "message">, messages: readonly string[]): void {
+    if (this.#places[origin.stream].length === 0) return;
+    for (const message of messages) this.#copy({ ...origin, message });
+  }
+
+  #copy(line: CopiedLine): void {
     for (const place of this.#places[line.stream]) {
       if (line.priority > place.priorityMax || this.#missing.has(place)) continue;
       try {

@@ -14,9 +14,10 @@ const LEVELS = "emerg alert crit err warning notice info debug".split(" ");
 const LEVEL_PREFIX = /^<[0-7]>/;
 /** The number of processes whose journal identifier is remembered. */
 const IDENTIFIERS_MAX = 64;
+/** Docker shows a line of any length whole, and applications log large JSON documents as one line. */
+const CONTAINER_LINE_BYTES_MAX = 1024 * 1024;
 
 interface Stream {
-  readonly key: string;
   readonly pid: number;
   readonly source: OutputChunk["stream"];
 }
@@ -28,6 +29,7 @@ interface OutputLogOptions {
   /** Present for a container unit. Docker keeps its lines as they are, so `<3>` is only text. */
   readonly container?: object | undefined;
   readonly log: UnitContext["log"];
+  readonly logLines: UnitContext["logLines"];
   readonly clock: Clock;
 }
 
@@ -40,18 +42,23 @@ export class OutputLog {
   readonly #defaultPriority: number;
   readonly #priorityMax: number;
   readonly #readsPrefix: boolean;
-  /** The stream of the latest line: most lines have the same as the one before. */
-  #stream: Stream = { key: "", pid: 0, source: "stdout" };
   readonly #identifiers = new Map<number, string>();
   /** The identifier of the command being started, whose output may arrive before its PID. */
   #starting: string | undefined;
 
   constructor(options: OutputLogOptions) {
     this.#options = options;
-    this.#lines = new LineSplitter((key, message) => this.#line(key, message));
     const report = (message: string): void => {
       options.log({ source: "supervisor", identifier: "supervisor", pid: process.pid, message });
     };
+    const containerLimit = {
+      bytesMax: CONTAINER_LINE_BYTES_MAX,
+      onCut: () => report("The line above is longer than 1 MiB, and continues below."),
+    };
+    this.#lines = new LineSplitter(
+      (key, lines) => this.#write(streamOf(key), lines),
+      options.container && containerLimit,
+    );
     this.#copies = new OutputCopies(standardSettings(options.settings), report);
     this.#limit = RateLimit.of(options.settings, report);
     this.#defaultPriority = this.#levelOf("SyslogLevel", "info");
@@ -68,9 +75,13 @@ export class OutputLog {
     this.#lines.push(`${pid} ${stream}`, data);
   }
 
-  /** Flushes partial lines. */
-  flush(): void {
-    this.#lines.flush();
+  /** Writes the partial lines, except those that `giveBack` accepts, and reports suppressed lines. */
+  flush(giveBack?: (chunk: OutputChunk) => boolean): void {
+    this.#lines.flush((key, data) => {
+      const { pid, source } = streamOf(key);
+      return giveBack?.({ pid, stream: source, data }) ?? false;
+    });
+    this.#limit?.flush();
   }
 
   /** Runs `start` and attributes its process's output to the command, from the first line on. */
@@ -98,25 +109,28 @@ export class OutputLog {
     }
   }
 
-  #line(key: string, line: string): void {
-    // SyslogLevel=, unless the line begins with a level of its own, `<4>` (sd-daemon(3)).
-    const hasPrefix = this.#readsPrefix && LEVEL_PREFIX.test(line);
-    const priority = hasPrefix ? Number(line[1]) : this.#defaultPriority;
-    if (priority > this.#priorityMax) return;
-    if (this.#limit?.admit(priority, this.#options.clock.steady()) === false) return;
-    const message = hasPrefix ? line.slice(3) : line;
-    const { pid, source } = this.#streamOf(key);
+  #write({ pid, source }: Stream, lines: readonly string[]): void {
     const identifier = this.#identifiers.get(pid) ?? this.#starting ?? this.#options.name;
-    this.#options.log({ source, identifier, pid, priority, message });
-    this.#copies.write({ stream: source, identifier, pid, priority, message });
+    for (const { priority, messages } of this.#byPriority(lines)) {
+      if (priority > this.#priorityMax) continue;
+      const count = this.#limit?.admit(priority, this.#options.clock.steady(), messages.length);
+      const admitted = messages.slice(0, count);
+      this.#options.logLines({ source, identifier, pid, priority }, admitted);
+      this.#copies.write({ stream: source, identifier, pid, priority }, admitted);
+    }
   }
 
-  #streamOf(key: string): Stream {
-    if (key !== this.#stream.key) {
-      const [pid, stream] = key.split(" ");
-      this.#stream = { key, pid: Number(pid), source: stream === "stderr" ? "stderr" : "stdout" };
+  /** Groups consecutive lines. Their level is SyslogLevel=, or a prefix such as `<4>` (sd-daemon(3)). */
+  #byPriority(lines: readonly string[]): { priority: number; messages: readonly string[] }[] {
+    if (!this.#readsPrefix) return [{ priority: this.#defaultPriority, messages: lines }];
+    const groups: { priority: number; messages: string[] }[] = [];
+    for (const line of lines) {
+      const hasPrefix = LEVEL_PREFIX.test(line);
+      const priority = hasPrefix ? Number(line[1]) : this.#defaultPriority;
+      if (groups.at(-1)?.priority !== priority) groups.push({ priority, messages: [] });
+      groups.at(-1)?.messages.push(hasPrefix ? line.slice(3) : line);
     }
-    return this.#stream;
+    return groups;
   }
 
   /** Returns a level's number. The key's parser turns both numbers and names into names. */
@@ -124,4 +138,9 @@ export class OutputLog {
     const word = this.#options.settings.typed<string>("Service", [key]).at(-1) ?? otherwise;
     return LEVELS.indexOf(word);
   }
+}
+
+function streamOf(key: string): Stream {
+  const [pid, stream] = key.split(" ");
+  return { pid: Number(pid), source: stream === "stderr" ? "stderr" : "stdout" };
 }

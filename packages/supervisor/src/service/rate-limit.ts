@@ -36,17 +36,28 @@ export class RateLimit {
     return new RateLimit(interval ?? INTERVAL_MS, burst ?? BURST, report);
   }
 
-  /** Returns false if the line exceeds the limit. `now` is monotonic, in milliseconds. */
-  admit(priority: number, now: number): boolean {
+  /** Returns how many of `lines` are within the limit. `now` is monotonic, in milliseconds. */
+  admit(priority: number, now: number, lines: number): number {
     const key = CLASSES[priority] ?? 0;
     let count = this.#counts.get(key);
     if (!count || now - count.since > this.#intervalMs) {
-      if (count && count.dropped > 0) this.#report(`Suppressed ${count.dropped} messages.`);
+      if (count) this.#reportDropped(count);
       count = { since: now, admitted: 0, dropped: 0 };
       this.#counts.set(key, count);
     }
-    if (count.admitted < this.#burst) count.admitted += 1;
-    else count.dropped += 1;
-    return count.dropped === 0;
+    const admitted = Math.min(lines, this.#burst - count.admitted);
+    count.admitted += admitted;
+    count.dropped += lines - admitted;
+    return admitted;
+  }
+
+  /** Reports the dropped lines now, because no more output may come. */
+  flush(): void {
+    for (const count of this.#counts.values()) this.#reportDropped(count);
+  }
+
+  #reportDropped(count: Count): void {
+    if (count.dropped > 0) this.#report(`Suppressed ${count.dropped} messages.`);
+    count.dropped = 0;
   }
 }

@@ -445,6 +445,7 @@ export class ServiceUnit implements ManagedUnit {
       groups: this.#options.groups,
       clock: this.#options.clock,
       log: this.#options.log,
+      logLines: this.#options.logLines,
       roomInLog: this.#options.roomInLog,
       environment: this.#options.environment,
       machineEnvironment: this.#options.machineEnvironment,

@@ -57,6 +57,7 @@ export class SocketCommands {
     this.#activation = new Activation({
       ...{ name, service: model.service, settings, clock, environment },
       log: context.log,
+      logLines: context.logLines,
       roomInLog: context.roomInLog,
       invocationId: randomUUID().replaceAll("-", ""),
       credentials: new Credentials(settings, false),

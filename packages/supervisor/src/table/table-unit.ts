@@ -293,6 +293,7 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
       groups,
       clock,
       log,
+      logLines: this.context.logLines,
       roomInLog: this.context.roomInLog,
       environment,
       cause: () => ({}),

@@ -19,14 +19,14 @@ export function isRoutine({ event }: JournalLine): boolean {
 
 /** Yields the lines of one container that are not routine: all of them, or the last `count`. */
 export async function* shownLines(
-  lines: AsyncIterable<JournalLine>,
+  batches: AsyncIterable<readonly JournalLine[]>,
   count: number | undefined,
-): AsyncGenerator<JournalLine> {
-  const last: JournalLine[] = [];
-  for await (const line of lines) {
-    if (isRoutine(line)) continue;
-    if (count === undefined) yield line;
-    else last.push(line);
+): AsyncGenerator<readonly JournalLine[]> {
+  const all: JournalLine[][] = [];
+  for await (const batch of batches) {
+    const shown = batch.filter((line) => !isRoutine(line));
+    if (count === undefined) yield shown;
+    else all.push(shown);
   }
-  yield* last.slice(Math.max(0, last.length - (count ?? 0)));
+  if (count) yield all.flat().slice(-count);
 }

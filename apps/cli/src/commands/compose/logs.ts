@@ -1,4 +1,4 @@
-import { inOrder, type JournalLine } from "@flotilla/client";
+import { batchesInOrder, type JournalLine } from "@flotilla/client";
 import { CliError } from "../../errors.js";
 import { printableOutput } from "../../output/printable.js";
 import { Selection } from "../../units/selection.js";
@@ -34,25 +34,31 @@ export async function logs(
     containerName(unit.slice(project.length + 1).replace(/(@.*)?\.service$/, ""), unit);
   const instances = services.flatMap((service) => service.instances);
   const width = Math.max(...instances.map(({ name }) => nameOf(name).length));
-  const show = (line: JournalLine): Promise<void> =>
-    context.output.next(line, () => {
-      const name = logPrefix ? `${nameOf(line.unit).padEnd(width)} | ` : "";
-      const time = timestamps ? `${new Date(line.timestamp).toISOString()} ` : "";
-      const origin = line.source === "supervisor" ? "flotilla: " : "";
-      const parts = printableOutput(line.message).replace(/\n$/, "").split("\n");
-      return parts.map((part) => `${name}${time}${origin}${part}\n`).join("");
-    });
+  const prefixes = new Map<string, string>();
+  function textOf({ unit, timestamp, source, message }: JournalLine): string {
+    if (!prefixes.has(unit))
+      prefixes.set(unit, logPrefix ? `${nameOf(unit).padEnd(width)} | ` : "");
+    const time = timestamps ? `${new Date(timestamp).toISOString()} ` : "";
+    const prefix = `${prefixes.get(unit)}${time}${source === "supervisor" ? "flotilla: " : ""}`;
+    const text = printableOutput(message);
+    const parts = text.includes("\n")
+      ? text.replace(/\n$/, "").split("\n").join(`\n${prefix}`)
+      : text;
+    return `${prefix}${parts}\n`;
+  }
+  const show = (batch: readonly JournalLine[]): Promise<void> =>
+    context.output.nextAll(batch, textOf);
   if (follow) {
     const roots = services.flatMap(({ units }) =>
       units.map(({ name }) => name.replace(/@.*/, "@")),
     );
-    return followUnits(context, new Selection([...new Set(roots)]), query, async (line) => {
-      if (!isRoutine(line)) await show(line);
-    });
+    return followUnits(context, new Selection([...new Set(roots)]), query, (batch) =>
+      show(batch.filter((line) => !isRoutine(line))),
+    );
   }
   const { lines } = query;
   const wider = lines === undefined ? query : { ...query, lines: lines + TAIL_MARGIN };
   // A container without a machine, such as a finished job, may have lines on an earlier one.
   const readers = instances.map(({ name }) => shownLines(linesOf(context, name, wider), lines));
-  for await (const line of inOrder(readers)) await show(line);
+  for await (const batch of batchesInOrder(readers)) await show(batch);
 }

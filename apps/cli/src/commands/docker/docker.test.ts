@@ -231,6 +231,12 @@ describe("the unit of run", () => {
       ...{ variables: { A: "$B%i" }, networks: ["default"], plan: { volumes, copies: [] } },
     });
 
+  it("has the log's limits", async () => {
+    expect(await unitOf({ logOpt: ["max-size=2m", "max-file=3"] })).toContain(
+      "Label=flotilla.log-max-size=2000000\nLabel=flotilla.log-max-file=3\n",
+    );
+  });
+
   it("has the options, keeps text literal, and belongs to no project", async () => {
     const options = {
       name: "side",

@@ -96,7 +96,7 @@ it("does not stop a container whose machine cannot restart it", async () => {
 it("prints an empty log for a container without a machine, unless it has had one", async () => {
   const departures = [];
   const { invocation } = cluster([replica("web", { target: undefined })], [], {
-    journal() {
+    journalBatches() {
       throw new ClientError("not-found", "unit is not scheduled to a machine");
     },
     explain: async () => ({ departures }),

@@ -11,7 +11,7 @@ type LogsOptions = { follow?: boolean; tail?: string; since?: string; timestamps
 
 const ENDING = /^(completed|terminated|crashed|stopped|failed)$/;
 
-/** `flotilla docker logs`. It prints only the container's own lines, each to its own stream. */
+/** `flotilla docker logs`. It prints the container's own lines, each to its own stream, and notices of gaps. */
 export const logs: Verb<LogsOptions> = async ({ context: { api } }, [name = ""], options) => {
   const { lines, since } = queryOf({ tail: "all", ...options, follow: false, output: "cat" });
   const container = getContainer(await listContainers(api), name);
@@ -20,26 +20,25 @@ export const logs: Verb<LogsOptions> = async ({ context: { api } }, [name = ""],
   let hasEnded = false;
 
   /** Yields the lines that earlier calls have not. Following ends when the container does. */
-  async function* read(query: JournalQuery): AsyncGenerator<JournalLine> {
+  async function* read(query: JournalQuery): AsyncGenerator<JournalLine[]> {
     const seen = last;
     const from = seen?.timestamp ?? since;
     const whole = { ...query, ...machine, ...(from && { since: from }) };
-    for await (const line of api.journal(container.unit.name, whole)) {
-      if (seen && line.timestamp <= seen.timestamp && line.cursor <= seen.cursor) continue;
-      last = line;
-      if (line.source !== "supervisor") yield line;
-      else if (line.event !== undefined) hasEnded = ENDING.test(line.event);
-      if (hasEnded && query.follow) return;
+    for await (const batch of api.journalBatches(container.unit.name, whole)) {
+      const wanted: JournalLine[] = [];
+      for (const line of batch) {
+        if (seen && line.timestamp <= seen.timestamp && line.cursor <= seen.cursor) continue;
+        last = line;
+        if (line.source !== "supervisor" || line.event === "gap") wanted.push(line);
+        else if (line.event !== undefined) hasEnded = ENDING.test(line.event);
+        if (hasEnded && query.follow) return yield wanted;
+      }
+      yield wanted;
     }
   }
 
-  async function print(all: AsyncIterable<JournalLine>): Promise<void> {
-    for await (const { source, message, timestamp } of all) {
-      const stream = source === "stderr" ? process.stderr : process.stdout;
-      const time = options.timestamps ? `${new Date(timestamp).toISOString()} ` : "";
-      const text = (stream.isTTY ? printableOutput(message) : message).replace(/\n$/, "");
-      if (!stream.write(`${time}${text}\n`)) await once(stream, "drain");
-    }
+  async function print(batches: AsyncIterable<readonly JournalLine[]>): Promise<void> {
+    for await (const batch of batches) await printLines(batch, options);
   }
 
   try {
@@ -55,6 +54,23 @@ export const logs: Verb<LogsOptions> = async ({ context: { api } }, [name = ""],
   // The last lines may be written after the report of the exit.
   await print(read({}));
 };
+
+/** Writes consecutive lines of one stream together. */
+async function printLines(
+  lines: readonly JournalLine[],
+  { timestamps }: LogsOptions,
+): Promise<void> {
+  let pending = "";
+  for (const [index, { source, message, timestamp }] of lines.entries()) {
+    const stream = source === "stdout" ? process.stdout : process.stderr;
+    const time = timestamps ? `${new Date(timestamp).toISOString()} ` : "";
+    const text = (stream.isTTY ? printableOutput(message) : message).replace(/\n$/, "");
+    pending += `${time}${source === "supervisor" ? "flotilla: " : ""}${text}\n`;
+    if (lines[index + 1]?.source === source) continue;
+    if (!stream.write(pending)) await once(stream, "drain");
+    pending = "";
+  }
+}
 
 async function hasLeftMachine(api: Client, unit: string): Promise<boolean> {
   const { departures = [] } = await api.explain(unit);

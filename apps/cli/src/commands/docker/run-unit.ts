@@ -23,6 +23,8 @@ export interface RunOptions extends ProcessOptions {
   readonly link?: readonly string[];
   readonly entrypoint?: string;
   readonly ulimit?: readonly string[];
+  readonly logDriver?: string;
+  readonly logOpt?: readonly string[];
   readonly pull?: string;
   readonly restart?: string;
   readonly quiet?: boolean;
@@ -114,6 +116,10 @@ function serviceOf({ image, command, options, isAttached, variables, networks }:
   for (const [name = "", soft, hard = soft] of options.ulimit?.map((one) => one.split(/[=:]/)) ??
     []) {
     service["ulimits"] = { ...(service["ulimits"] as object), [name]: { soft, hard } };
+  }
+  const logOptions = options.logOpt?.map((one) => one.split("=", 2)) ?? [];
+  if (logOptions.length > 0) {
+    service["logging"] = { driver: options.logDriver, options: Object.fromEntries(logOptions) };
   }
   const mode = networks.find((one) => one === "host" || one === "none");
   return {

@@ -73,8 +73,9 @@ const RUN = {
   "--network-alias <name>": "another name on its networks; repeatable",
   "--link <container[:alias]>": "reach a container by another name; repeatable",
   "--entrypoint <program>": "replace the image's entrypoint",
-  // The journal keeps and rotates the log of every container.
-  ...{ "--log-driver <json-file|local|journald>": "", "--log-opt <name=value>": "" },
+  // The journal keeps the log of every container.
+  "--log-driver <json-file|local|journald>": "",
+  "--log-opt <name=value>": "max-size or max-file of the log; repeatable",
   "--ulimit <name=soft[:hard]>": "resource limit; repeatable",
   "--pull <always|missing|never>": "when to pull the image",
   ...QUIET,

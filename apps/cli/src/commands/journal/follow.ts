@@ -10,7 +10,7 @@ import type { Selection } from "../../units/selection.js";
 
 /** How long lines are buffered so that those of several units can be sorted by time. */
 const GATHER_MS = 250;
-/** The maximum number of buffered lines. Beyond it, reading the journals pauses. */
+/** The maximum number of buffered lines. Beyond it, they are shown at once. */
 const WAITING_MAX = 10_000;
 /** How long before its state event a unit may have logged its first lines, including clock skew. */
 const EARLIER_MS = 5_000;
@@ -25,7 +25,7 @@ export async function followUnits(
   { api, warn }: Context,
   selection: Selection,
   query: JournalQuery,
-  show: (line: JournalLine) => Promise<void>,
+  show: (batch: readonly JournalLine[]) => Promise<void>,
 ): Promise<void> {
   const over = new AbortController();
   const { signal } = over;
@@ -34,17 +34,26 @@ export async function followUnits(
   const destroyed = new Set<string>();
   const lastTimes = new Map<string, number>();
   let waiting: JournalLine[] = [];
+  let shown = Promise.resolve();
   let named: readonly string[] | undefined;
   const began = Date.now();
+
+  /** Resolves when the buffered lines have been shown, after those of earlier calls. */
+  function flush(): Promise<void> {
+    const batch = waiting.sort((a, b) => a.timestamp - b.timestamp);
+    waiting = [];
+    shown = shown.then(() => show(batch));
+    return shown;
+  }
 
   async function read(unit: string, which: JournalQuery): Promise<void> {
     reading.add(unit);
     destroyed.delete(unit);
     try {
-      for await (const line of api.journal(unit, { ...which, follow: true }, { signal })) {
-        while (waiting.length >= WAITING_MAX) await pause();
-        waiting.push(line);
-        lastTimes.set(unit, line.timestamp);
+      for await (const batch of api.journalBatches(unit, { ...which, follow: true }, { signal })) {
+        for (const line of batch) waiting.push(line);
+        lastTimes.set(unit, batch.at(-1)?.timestamp ?? 0);
+        if (waiting.length >= WAITING_MAX) await flush();
       }
       destroyed.add(unit);
     } catch (error) {
@@ -104,9 +113,7 @@ export async function followUnits(
   try {
     while (!isOver() || waiting.length > 0) {
       await pause();
-      const now = waiting.sort((a, b) => a.timestamp - b.timestamp);
-      waiting = [];
-      for (const line of now) await show(line);
+      await flush();
     }
   } catch (error) {
     // An aborted sleep has a generic error; the abort reason is the real one.

@@ -1,6 +1,6 @@
 import {
+  batchesInOrder,
   ClientError,
-  inOrder,
   type JournalLine,
   type JournalQuery,
   type UnitInfo,
@@ -50,20 +50,25 @@ export async function journal(
   const [only, ...others] = units;
   const isOne = others.length === 0 && (!selection.isOpen || serving.length > 0);
   const hostOf = hostNames(context);
-  const show = (line: JournalLine): Promise<void> =>
-    output.next(line, async () => {
-      // Never called for JSON or YAML; the check only narrows the type.
-      const text = format === "json" || format === "yaml" ? "short" : format;
-      const names = { host: await hostOf(line.machine), unit: isOne ? undefined : line.unit };
-      return `${journalText(line, text, names)}\n`;
+  const hosts = new Map<string, string>();
+  // JSON and YAML need no text; the check only narrows the type.
+  const textFormat = format === "json" || format === "yaml" ? "short" : format;
+  async function show(batch: readonly JournalLine[]): Promise<void> {
+    for (const machine of new Set(output.isData ? [] : batch.map((line) => line.machine))) {
+      hosts.set(machine, await hostOf(machine));
+    }
+    await output.nextAll(batch, (line) => {
+      const host = hosts.get(line.machine) ?? line.machine;
+      return `${journalText(line, textFormat, { host, unit: isOne ? undefined : line.unit })}\n`;
     });
+  }
   if (follow && !isOne) return followUnits(context, selection, query, show);
   if (only === undefined) throw selection.nothing();
   if (isOne) await warnOfDownMachines(context, only);
   const readers = units.map((unit) =>
-    isOne ? api.journal(unit, query) : linesOf(context, unit, query),
+    isOne ? api.journalBatches(unit, query) : linesOf(context, unit, query),
   );
-  for await (const line of inOrder(readers)) await show(line);
+  for await (const batch of batchesInOrder(readers)) await show(batch);
 }
 
 /**
@@ -112,16 +117,16 @@ export function queryOf({
 }
 
 /**
- * Yields a unit's journal. An API error, as for a unit without a reachable machine, is only a
+ * Yields a unit's journal in batches. An API error, as for a unit without a reachable machine, is only a
  * warning, so that other units are still shown.
  */
 export async function* linesOf(
   { api, warn }: Context,
   unit: string,
   query: JournalQuery,
-): AsyncGenerator<JournalLine> {
+): AsyncGenerator<JournalLine[]> {
   try {
-    yield* api.journal(unit, query);
+    yield* api.journalBatches(unit, query);
   } catch (error) {
     if (!ClientError.is(error)) throw error;
     warn(`WARNING: ${error.message}`);

@@ -28,8 +28,8 @@ const api = {
   machines: async () => MACHINES,
   downMachines: async () => [],
   units: async () => ["web@.service", ...Object.keys(LINES)].map((name) => ({ name })),
-  async *journal(unit: string): AsyncGenerator<JournalLine> {
-    for (const timestamp of LINES[unit] ?? []) yield lineOf(unit, timestamp);
+  async *journalBatches(unit: string): AsyncGenerator<JournalLine[]> {
+    for (const timestamp of LINES[unit] ?? []) yield [lineOf(unit, timestamp)];
   },
   async *events(): AsyncGenerator<ClusterEvent> {
     yield { type: "ready", revision: 1 };
@@ -45,7 +45,7 @@ async function shown(
 ): Promise<string[]> {
   const { context, printed } = contextOf(api, format);
   await journal(context, args, { ...OPTIONS, follow });
-  return printed.map((line) => line.replace(/^.* n1 /, ""));
+  return printed.flatMap((text) => text.split("\n")).map((line) => line.replace(/^.* n1 /, ""));
 }
 
 it("shows one unit's lines as journalctl does", async () => {
@@ -70,7 +70,9 @@ it("merges lines when following, until all named units are destroyed", async () 
 it("prints one JSON line or YAML document per entry", async () => {
   const [first = ""] = await shown(["web@"], { format: "json" });
   expect(JSON.parse(first)).toEqual(lineOf("web@1.service", 1));
-  expect((await shown(["web@"], { format: "yaml" }))[0]).toMatch(/^---\nmachine: 113f16a7cafe\n/);
+  expect((await shown(["web@"], { format: "yaml" })).join("\n")).toMatch(
+    /^---\nmachine: 113f16a7cafe\n/,
+  );
 });
 
 it("follows instances that come later, and one as soon as it has a machine", async () => {
@@ -79,11 +81,11 @@ it("follows instances that come later, and one as soon as it has a machine", asy
   const waits = "web@2.service";
   const { context, printed } = contextOf({
     ...api,
-    async *journal(unit: string, query: JournalQuery): AsyncGenerator<JournalLine> {
+    async *journalBatches(unit: string, query: JournalQuery): AsyncGenerator<JournalLine[]> {
       const isFirst = !asked.some(([name]) => name === unit);
       asked.push([unit, query]);
       if (unit === waits && isFirst) throw new ClientError("not-found", `${unit} has no machine`);
-      yield lineOf(unit, 50_000 + asked.length);
+      yield [lineOf(unit, 50_000 + asked.length)];
       await new Promise(() => undefined);
     },
     async *events(): AsyncGenerator<ClusterEvent> {
@@ -104,7 +106,8 @@ it("follows instances that come later, and one as soon as it has a machine", asy
     [waits, { since: 55_000, follow: true }],
     ["web@3.service", { since: 55_000, follow: true }],
   ]);
-  expect(printed.map((line) => line.replace(/^.* n1 | sh.*$/g, ""))).toEqual([
+  const lines = printed.flatMap((text) => text.split("\n"));
+  expect(lines.map((line) => line.replace(/^.* n1 | sh.*$/g, ""))).toEqual([
     `WARNING: ${waits} has no machine`,
     ...["web@1.service", waits, "web@3.service"],
   ]);
@@ -118,9 +121,9 @@ it("keeps existing streams and picks up new units when the event stream reconnec
   const { context } = contextOf({
     ...api,
     units: async () => names.map((name) => ({ name })),
-    async *journal(unit: string, query: JournalQuery): AsyncGenerator<JournalLine> {
+    async *journalBatches(unit: string, query: JournalQuery): AsyncGenerator<JournalLine[]> {
       asked.push([unit, query]);
-      yield lineOf(unit, 50_000);
+      yield [lineOf(unit, 50_000)];
       await new Promise(() => undefined);
     },
     async *events(): AsyncGenerator<ClusterEvent> {
@@ -142,15 +145,15 @@ it("applies backpressure to units that log faster than the output drains", async
   let written = 0;
   const { context } = contextOf({
     ...api,
-    async *journal(unit: string): AsyncGenerator<JournalLine> {
+    async *journalBatches(unit: string): AsyncGenerator<JournalLine[]> {
       for (let cursor = 1; cursor <= 50_000; cursor++) {
         written++;
-        yield { ...lineOf(unit, 0), cursor };
+        yield [{ ...lineOf(unit, 0), cursor }];
       }
     },
   });
   const stop = new Error("seen enough");
-  context.output.next = () => Promise.reject(stop);
+  context.output.nextAll = () => Promise.reject(stop);
   await expect(journal(context, ["a", "b"], { ...OPTIONS, follow: true })).rejects.toBe(stop);
   expect(written).toBeLessThan(11_000);
 });
@@ -159,9 +162,9 @@ it("--since returns all later lines unless a count is given", async () => {
   const asked: JournalQuery[] = [];
   const { context } = contextOf({
     ...api,
-    async *journal(_: string, query: JournalQuery): AsyncGenerator<JournalLine> {
+    async *journalBatches(_: string, query: JournalQuery): AsyncGenerator<JournalLine[]> {
       asked.push(query);
-      yield lineOf("web@1.service", 1);
+      yield [lineOf("web@1.service", 1)];
     },
   });
   const ask = (options: object) => journal(context, ["web@1"], { ...OPTIONS, ...options });

@@ -1,0 +1,81 @@
+import { once } from "node:events";
+import type { IncomingMessage } from "node:http";
+import { ClientError, type JournalLine, readLineBatches, withJournalEvent } from "@flotilla/client";
+import type { JournalEntry, JournalOptions, Supervisor } from "@flotilla/supervisor";
+import type { Call } from "./router.js";
+
+type Target = Pick<Call, "response" | "signal">;
+
+/** syslog's priority. */
+const WARNING = 4;
+
+/** Reads a unit's journal on this machine, in batches. The journal is chosen before this returns. */
+export function localBatches(
+  supervisor: Supervisor,
+  unit: string,
+  options: JournalOptions,
+): AsyncIterable<readonly JournalEntry[]> {
+  return supervisor.journalBatches?.(unit, options) ?? singly(supervisor.journal(unit, options));
+}
+
+async function* singly(entries: AsyncIterable<JournalEntry>): AsyncGenerator<JournalEntry[]> {
+  for await (const entry of entries) yield [entry];
+}
+
+/** Converts an entry of this machine to the API's form. It names each field, because a spread is slower. */
+export function lineOf(machine: string, entry: JournalEntry): JournalLine {
+  const { cursor, timestamp, unit, source, identifier, pid, priority, message, fields } = entry;
+  const line = { machine, cursor, timestamp, unit, source, identifier, pid, priority, message };
+  return withJournalEvent(fields ? { ...line, fields } : line);
+}
+
+/** Sends lines as JSON Lines, in one write. */
+export async function sendLines(target: Target, lines: readonly JournalLine[]): Promise<void> {
+  const texts = lines.map((line) => JSON.stringify(line));
+  await sendTexts(target, texts).catch(() => undefined);
+}
+
+/** Forwards whole lines only, so that several machines' lines never mix. */
+export async function passLines(body: IncomingMessage, target: Target): Promise<void> {
+  for await (const texts of readLineBatches(body)) {
+    if (target.signal.aborted) return;
+    await sendTexts(target, texts);
+  }
+}
+
+async function sendTexts({ response, signal }: Target, texts: readonly string[]): Promise<void> {
+  if (!response.write(`${texts.join("\n")}\n`)) await once(response, "drain", { signal });
+}
+
+/**
+ * Reads another machine's journal in batches. A broken connection ends it with a notice and no error,
+ * so that one dead machine does not hide the others' lines.
+ */
+export async function* peerBatches(body: IncomingMessage): AsyncGenerator<JournalLine[]> {
+  let last: JournalLine | undefined;
+  try {
+    for await (const texts of readLineBatches(body)) {
+      const batch = texts
+        .filter((text) => text !== "")
+        .map((text): JournalLine => JSON.parse(text));
+      last = batch.at(-1) ?? last;
+      yield batch;
+    }
+  } catch (error) {
+    if (!ClientError.is(error)) throw error;
+    if (last !== undefined) yield [brokenAfter(last, error.message)];
+  }
+}
+
+function brokenAfter(last: JournalLine, reason: string): JournalLine {
+  return {
+    ...last,
+    // Clients drop a line that is not newer than its machine's last one.
+    timestamp: last.timestamp + 1,
+    source: "supervisor",
+    identifier: "supervisor",
+    priority: WARNING,
+    event: "gap",
+    message: `This machine's later lines are missing here: ${reason}`,
+  };
+}

@@ -1,0 +1,48 @@
+import type { ServiceContext } from "./context.js";
+
+const JOURNAL = "output goes to the unit's journal";
+const OPTIONS = ["logging", "options"];
+
+/** The defaults of Docker's `local` driver. `json-file` has one file, and no default size. */
+const LOCAL = { size: "20m", files: "5" };
+
+/** Matches the lines that {@link writeLogging} writes. */
+export const LOG_LIMITS: RegExp = /^Label=flotilla\.log-max-(?:size|file)=\d+\n/gm;
+
+/** Converts `logging`. */
+export function writeLogging({ service: { logging }, unit }: ServiceContext): void {
+  if (logging === undefined) return;
+  const { driver = "json-file" } = logging;
+  if (!/^(json-file|local|journald|none)$/.test(driver)) {
+    unit.refuse(["logging", "driver"], `${driver} is not supported`, `remove it; ${JOURNAL}`);
+    return;
+  }
+  const { "max-size": givenSize, "max-file": givenFiles, ...others } = logging.options ?? {};
+  if ((givenSize ?? givenFiles ?? undefined) === undefined) {
+    unit.ignore(["logging"], JOURNAL);
+    return;
+  }
+  for (const name of Object.keys(others)) unit.ignore([...OPTIONS, name], JOURNAL);
+  const bytes = bytesOf(`${givenSize ?? LOCAL.size}`);
+  const files = Number(givenFiles ?? (driver === "local" ? LOCAL.files : 1));
+  // Earlier releases deployed a file with any value here, so a bad one is not refused.
+  if (!isPositive(bytes)) {
+    unit.warn([...OPTIONS, "max-size"], "the default applies: write a positive size, such as 10m");
+  } else if (!isPositive(files)) {
+    unit.warn([...OPTIONS, "max-file"], "the default applies: write a positive number, such as 3");
+  } else {
+    // Earlier machines refuse LogOpt=, and earlier managers refuse unknown keys from limited callers.
+    unit.raw("Container.Label", `flotilla.log-max-size=${bytes}`, [...OPTIONS, "max-size"]);
+    unit.raw("Container.Label", `flotilla.log-max-file=${files}`, [...OPTIONS, "max-file"]);
+  }
+}
+
+function isPositive(value: number): boolean {
+  return Number.isSafeInteger(value) && value > 0;
+}
+
+/** Unlike its other sizes, Docker reads this one in powers of 1000. Returns NaN if it is no size. */
+function bytesOf(text: string): number {
+  const [, number, prefix = " "] = /^(\d+(?:\.\d+)?) ?([kmgtp])?i?b?$/i.exec(text) ?? [];
+  return Math.round(Number(number) * 1000 ** " kmgtp".indexOf(prefix.toLowerCase()));
+}
