@@ -3,9 +3,10 @@ import type { JobResult, UnitStatus } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { RegistryKeys } from "../state/keys.js";
-import { isBatch, isFinished, launchOf } from "../state/launch.js";
+import { isBatch, launchOf } from "../state/launch.js";
 import { encodeRecord } from "../state/records.js";
 import { putOp, unchanged } from "../state/registry.js";
+import { isCompletedJob, runOf } from "../state/run.js";
 import type { UnitModels } from "../state/unit-models.js";
 import type { LoadedUnit } from "./unit-worker.js";
 
@@ -88,7 +89,11 @@ export function completionOf(
   const unit = view.units.get(name)?.value;
   const model = succeeded && unit !== undefined ? models.get(name, unit).model : undefined;
   if (model === undefined || !isBatch(model)) return undefined;
-  if (launch === undefined || launch !== launchOf(view, name) || isFinished(view, name)) {
+  if (
+    launch === undefined ||
+    launch !== launchOf(view, name) ||
+    isCompletedJob(runOf(view, name))
+  ) {
     return undefined;
   }
   return {

@@ -3,8 +3,9 @@ import type { ClusterPlanner } from "../state/cluster-planner.js";
 import { runnableModel } from "../state/cluster-state.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { fileOn } from "../state/file-on.js";
-import { hasExited, isBatch, isFinished, launchOf } from "../state/launch.js";
+import { launchOf } from "../state/launch.js";
 import { isLeftOver } from "../state/pods.js";
+import { holdsNothing, runOf } from "../state/run.js";
 import { isTrial } from "../state/trial.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { unreadableOfUnit } from "../state/unreadable.js";
@@ -42,8 +43,7 @@ export function unitTargets(
     const { hash, content } = file;
     const launch = model.timer && isTrial(view) ? undefined : launchOf(view, name, hash);
     const exit = launch && options.runs?.exitOf(name, launch, models.get(name, file));
-    const hasSucceeded = isBatch(model) ? isFinished(view, name) : hasExited(view, name);
-    const finished = hasSucceeded || !!exit;
+    const finished = holdsNothing(runOf(view, name)) || !!exit;
     targets.set(name, { hash, content, launch, finished, ...(exit && { exit }) });
   }
   for (const [name, { loaded }] of workers) {

@@ -5,7 +5,8 @@ import { pastOf } from "../engine/timers/timer-past.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { heldBackBy } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
-import { isBatch, isClusterTimer, isFinished, launchOf } from "../state/launch.js";
+import { isClusterTimer, launchOf } from "../state/launch.js";
+import { isCompletedJob, runOf } from "../state/run.js";
 import { describeConditions, unmetConditions } from "../state/start-conditions.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { describeUnreadable, unreadableOfUnit } from "../state/unreadable.js";
@@ -25,10 +26,8 @@ export function explainState(
   const unit = view.units.get(name)?.value;
   const model = unit && models.get(name, unit).model;
   if (launch === undefined || model === undefined) return undefined;
-  const finished = view.finished.get(name)?.value;
-  if (finished !== undefined && isBatch(model) && isFinished(view, name)) {
-    return `it completed on ${finished.machine} at ${time(finished.at)}`;
-  }
+  const run = runOf(view, name);
+  if (isCompletedJob(run)) return `it completed on ${run.machine} at ${time(run.at)}`;
   const failure = view.failures.get(name)?.value;
   if (failure?.launch === launch) {
     const times = failure.count === 1 ? "once" : `${failure.count} times in a row`;

@@ -8,9 +8,9 @@ import { NodeError } from "../errors.js";
 import { clusterState, jobFrom, machineOf } from "../state/cluster-state.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { instancesOf } from "../state/instances.js";
-import { isDown } from "../state/launch.js";
 import type { Desired } from "../state/records.js";
 import { notLaunched, unitHash, unknownUnit } from "../state/registry.js";
+import { runOf, startsAgain } from "../state/run.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
 import type { Caller } from "./auth/caller.js";
 import { visibleContent } from "./auth/credentials.js";
@@ -143,7 +143,7 @@ function planUnit(
   if (!parseUnitName(name).isTemplate) {
     jobs.set(name, jobFrom(name, desired, parseUnit(name, content), view));
   }
-  const again = goal.desired === "launched" && isDown(view, name);
+  const again = goal.desired === "launched" && startsAgain(runOf(view, name));
   const same = before?.hash === after.hash && before.desired === desired && !again;
   const runs = before?.desired === "launched" && desired === "launched";
   return {

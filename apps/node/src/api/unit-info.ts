@@ -1,7 +1,8 @@
 import type { DesiredState, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
 import type { ClusterView } from "../state/cluster-view.js";
-import { hasExited, hashOfLaunch, isFinished, launchOf } from "../state/launch.js";
+import { hashOfLaunch, launchOf } from "../state/launch.js";
+import { holdsNothing, isCompletedJob, runOf, type UnitRun } from "../state/run.js";
 import type { UnitModels } from "../state/unit-models.js";
 
 /** Builds the API's unit information from the view. */
@@ -28,18 +29,18 @@ export class UnitReader {
     const target = this.#targetOf(name);
     const unplaced = desired === "inactive" ? undefined : this.#unplaced.reason(name);
     const global = model?.fleet.global ?? false;
-    const finished = isFinished(this.#view, name) && this.#view.finished.get(name);
+    const run = runOf(this.#view, name);
     return {
       name,
       hash: unit.hash,
       desired,
-      ...(global ? {} : { current: this.#current(name, target) }),
+      ...(global ? {} : { current: this.#current(name, run, target) }),
       description: model?.unit.description ?? "",
       global,
       ...(target === undefined ? {} : { target }),
       ...(unplaced === undefined ? {} : { unplaced }),
-      ...(finished && { finished: true, finishedAt: finished.value.at }),
-      ...(hasExited(this.#view, name) && { exited: true }),
+      ...(isCompletedJob(run) && { finished: true, finishedAt: run.at }),
+      ...(run.type === "succeeded" && run.as === "container" && { exited: true }),
       ...(compose && { compose }),
       ...(model?.container?.image && { image: model.container.image }),
       ...(model?.container?.pod && { pod: model.container.pod.unit }),
@@ -111,9 +112,8 @@ export class UnitReader {
   }
 
   /** fleet's current state: inactive until the target reports the unit, launched once started there. */
-  #current(name: string, target: string | undefined): DesiredState {
-    if (isFinished(this.#view, name) || this.timer(name) !== undefined) return "launched";
-    if (hasExited(this.#view, name)) return "launched";
+  #current(name: string, run: UnitRun, target: string | undefined): DesiredState {
+    if (holdsNothing(run) || this.timer(name) !== undefined) return "launched";
     const state = target && this.#view.states.get(name)?.get(target)?.value;
     // The machine may still be running the previous content.
     if (!state || state.hash !== this.#view.units.get(name)?.value.hash) return "inactive";

@@ -4,10 +4,11 @@ import { isValidUnitName, parseUnitName, type UnitModel } from "@flotilla/units"
 import type { ClusterView } from "./cluster-view.js";
 import { initFacts, withInitNeed } from "./container-init.js";
 import { engineFacts, withEngineNeeds } from "./docker-engine.js";
-import { hasExited, isBatch, isClusterTimer, isFinished, launchOf, triggeredBy } from "./launch.js";
+import { isClusterTimer, launchOf, triggeredBy } from "./launch.js";
 import { withFacts } from "./machine-facts.js";
 import { portClaimsOf } from "./port-claims.js";
 import type { Desired, MachineRecord } from "./records.js";
+import { holdsNothing, runOf } from "./run.js";
 import { tieOf } from "./ties.js";
 import type { ParsedUnit, UnitModels } from "./unit-models.js";
 
@@ -72,8 +73,7 @@ export function jobOf(name: string, view: ClusterView, models: UnitModels): Unit
   if (job === undefined) return undefined;
   const failure = view.failures.get(name)?.value;
   const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
-  const isJob = parsed.model !== undefined && isBatch(parsed.model);
-  const finished = isJob ? isFinished(view, name) : hasExited(view, name);
+  const finished = holdsNothing(runOf(view, name));
   const pod = parsed.model?.container?.pod?.unit;
   const podFile = pod && view.units.get(pod)?.value;
   const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;

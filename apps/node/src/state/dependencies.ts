@@ -1,8 +1,9 @@
 import { NEEDS, namedBy, STOPS_WITH, type UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
 import { fileOn } from "./file-on.js";
-import { isFinished, launchOf, triggeredBy } from "./launch.js";
+import { launchOf, triggeredBy } from "./launch.js";
 import type { StateRecord } from "./records.js";
+import { isCompletedJob, runOf } from "./run.js";
 import type { UnitModels } from "./unit-models.js";
 
 /** The units on other machines that a unit waits for before it starts. */
@@ -137,7 +138,7 @@ function isUp(unit: string, machine: string, view: ClusterView): boolean {
   const isTimer = launch !== undefined && view.timers.get(unit)?.value.launch === launch;
   return (
     isTimer ||
-    isFinished(view, unit) ||
+    isCompletedJob(runOf(view, unit)) ||
     statesElsewhere(unit, machine, view).some(
       ({ active, done }) => active === "active" || active === "reloading" || done === true,
     )

@@ -1,9 +1,10 @@
 import type { Compare, RequestOp } from "@flotilla/kv";
 import type { ClusterView } from "./cluster-view.js";
 import type { RegistryKeys } from "./keys.js";
-import { hasExited, isFinished, launchOf } from "./launch.js";
+import { launchOf } from "./launch.js";
 import { encodeRecord } from "./records.js";
 import { putOp, unchanged, unitHash } from "./registry.js";
+import { holdsNothing, isCompletedJob, runOf } from "./run.js";
 import { parseUnit } from "./unit-models.js";
 
 /**
@@ -16,18 +17,18 @@ export function rewriteFinished(
   content: string,
 ): { readonly compare: Compare[]; readonly success: RequestOp[] } | undefined {
   const [unit, desired] = [view.units.get(name), view.desired.get(name)];
-  const finished = isFinished(view, name) ? view.finished.get(name)?.value : undefined;
+  const run = runOf(view, name);
+  const finished = isCompletedJob(run) ? view.finished.get(name)?.value : undefined;
   const { lastRun } = desired?.value ?? {};
   const exit = lastRun?.launch === launchOf(view, name) ? lastRun?.exit : undefined;
   const hash = unitHash(content);
   const launch = launchOf(view, name, hash);
-  if (!unit || !desired || !launch || !(finished || exit || hasExited(view, name)))
-    return undefined;
+  if (!unit || !desired || !launch || !(holdsNothing(run) || exit)) return undefined;
   const { compose, isOneOff } = parseUnit(name, content);
   if (!compose && !isOneOff) return undefined;
   const record = {
     ...desired.value,
-    ...(hasExited(view, name) && { exited: launch }),
+    ...(run.type === "succeeded" && run.as === "container" && { exited: launch }),
     ...(exit && { lastRun: { launch, exit } }),
   };
   return {

@@ -45,45 +45,6 @@ export function isClusterTimer({ timer, fleet }: UnitModel): boolean {
   return timer !== undefined && !fleet.global;
 }
 
-/** Whether the unit's current launch has completed, so that it must not run again. */
-export function isFinished(view: ClusterView, unit: string): boolean {
-  const finished = view.finished.get(unit)?.value.launch;
-  return finished !== undefined && finished === launchOf(view, unit);
-}
-
-/** A Compose container that is no job has exited successfully. Only another launch starts it again. */
-export function hasExited(view: ClusterView, unit: string): boolean {
-  const exited = view.desired.get(unit)?.value.exited;
-  return exited !== undefined && exited === launchOf(view, unit);
-}
-
-/**
- * Whether a job has completed or a container has exited successfully. The scheduler leaves such a
- * unit where it is, so no operation may wait for it to leave its machine.
- */
-export function hasSucceeded(view: ClusterView, unit: string): boolean {
-  return isFinished(view, unit) || hasExited(view, unit);
-}
-
-/** Whether the current launch of a container of `compose` or `run` has failed permanently. */
-export function hasFailed(view: ClusterView, unit: string): boolean {
-  const { launch, exit } = view.desired.get(unit)?.value.lastRun ?? {};
-  return exit?.failed === true && launch === launchOf(view, unit);
-}
-
-/**
- * Whether the current launch has ended on a machine: the unit failed, exited, or was stopped with a
- * dependency. Completed work does not count.
- */
-export function isDown(view: ClusterView, unit: string): boolean {
-  const launch = launchOf(view, unit);
-  if (launch === undefined || isFinished(view, unit)) return false;
-  const { lastRun } = view.desired.get(unit)?.value ?? {};
-  if (hasExited(view, unit) || (lastRun?.launch === launch && lastRun.exit)) return true;
-  const states = [...(view.states.get(unit)?.values() ?? [])];
-  return states.some(({ value }) => value.ended === launch && value.done !== true);
-}
-
 /**
  * Returns the unit that a socket, path or automount activates. Both must be on the same machine.
  */

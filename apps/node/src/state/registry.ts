@@ -4,7 +4,6 @@ import { NodeError } from "../errors.js";
 import { deletionsMax } from "../store/txn-limit.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { RegistryKeys } from "./keys.js";
-import { isDown } from "./launch.js";
 import { checkPodChange, refusePodContainer } from "./pods.js";
 import {
   type Availability,
@@ -14,6 +13,7 @@ import {
   type RolloutRecord,
   type TokenRecord,
 } from "./records.js";
+import { runOf, startsAgain } from "./run.js";
 import { refuseUnreadable, unreadableOfMachine, unreadableOfUnit } from "./unreadable.js";
 
 /** Attempts for a unit change that may conflict with concurrent ones. */
@@ -287,7 +287,8 @@ export function desireOp(
   state: Desired,
 ): RequestOp {
   const known = view.desired.get(name)?.value;
-  const again = state === "launched" && (known?.state !== "launched" || isDown(view, name));
+  const again =
+    state === "launched" && (known?.state !== "launched" || startsAgain(runOf(view, name)));
   const record = again ? { ...known, state, run: randomUUID() } : { ...known, state };
   return putOp(keys.desired(name), encodeRecord("desired", record));
 }

@@ -1,8 +1,9 @@
 import type { StartCondition, UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
-import { hasExited, hasFailed, isFinished, launchOf } from "./launch.js";
+import { launchOf } from "./launch.js";
 import { withContainers } from "./pods.js";
 import type { StateRecord } from "./records.js";
+import { isCompletedJob, runOf, type UnitRun } from "./run.js";
 
 /**
  * Returns the WaitFor= conditions of a unit that are not met. States of other machines that were
@@ -35,13 +36,10 @@ export function conditionsOf(model: UnitModel | undefined): StartCondition[] {
 /** Tells whether an unmet condition stays so until a command starts its unit. */
 export function isHopeless({ unit, state }: StartCondition, view: ClusterView): boolean {
   const launched = namesOf(unit, view).filter((name) => launchOf(view, name) !== undefined);
-  // The cluster tries a unit again that a machine has given up on, or could not prepare.
-  const isFinal = ({ active, ended, gaveUp, unprepared }: StateRecord, name: string): boolean =>
-    active === "failed" && ended === launchOf(view, name) && !gaveUp && !unprepared;
-  const isOver = (name: string): boolean =>
-    hasExited(view, name) ||
-    hasFailed(view, name) ||
-    [...(view.states.get(name)?.values() ?? [])].some(({ value }) => isFinal(value, name));
+  const isOver = (name: string): boolean => {
+    const run = runOf(view, name);
+    return hasEnded(run) || (run.type === "failed" && run.repeats === "if-moved");
+  };
   return launched.every(isOver) || (state === "completed" && launched.some(isOver));
 }
 
@@ -62,19 +60,26 @@ function isMet(
     [...(view.states.get(name)?.values() ?? [])]
       .filter(({ modRevision }) => modRevision >= sinceRevision)
       .map(({ value }) => value);
-  const hasEnded = (name: string): boolean => hasExited(view, name) || hasFailed(view, name);
-  if (optional && launched.every((name) => hasEnded(name) || statesOf(name).some(isFailing)))
-    return true;
+  const isLost = (name: string): boolean =>
+    hasEnded(runOf(view, name)) || statesOf(name).some(isFailing);
+  if (optional && launched.every(isLost)) return true;
   if (state === "completed") {
     const isDone = (name: string): boolean =>
-      isFinished(view, name) ||
+      isCompletedJob(runOf(view, name)) ||
       statesOf(name).some(({ done, ended }) => done === true && ended === launchOf(view, name));
     return launched.length > 0 && launched.every(isDone);
   }
   if (state === "healthy") return launched.some((name) => statesOf(name).some(isHealthy));
-  return launched.some(
-    (name) => isFinished(view, name) || hasEnded(name) || statesOf(name).some(hasStarted),
-  );
+  return launched.some((name) => {
+    const run = runOf(view, name);
+    return isCompletedJob(run) || hasEnded(run) || statesOf(name).some(hasStarted);
+  });
+}
+
+/** Tells whether a run is over on every machine that it may move to, and is no completed job. */
+function hasEnded(run: UnitRun): boolean {
+  if (run.type === "succeeded") return run.as === "container";
+  return run.type === "failed" && run.repeats === "never";
 }
 
 /**

@@ -1,8 +1,8 @@
 import type { Tie } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
-import { isFinished } from "./launch.js";
 import { nameOfMachine } from "./roster.js";
+import { isCompletedJob, runOf } from "./run.js";
 import type { UnitModels } from "./unit-models.js";
 
 /** Returns the names of a unit's named volumes, each once. A pod's include those of its containers. */
@@ -69,7 +69,8 @@ export function tieOf(model: UnitModel, view: ClusterView): Tie | undefined {
 export function waitsFor(model: UnitModel, machine: string, view: ClusterView): boolean {
   const { name, fleet, flotilla } = model;
   const isWanted = (view.desired.get(name.name)?.value.state ?? "inactive") !== "inactive";
-  if (!isWanted || fleet.global || !staysPut(model) || isFinished(view, name.name)) return false;
+  if (!isWanted || fleet.global || !staysPut(model) || isCompletedJob(runOf(view, name.name)))
+    return false;
   const tie = tieOf(model, view);
   if (tie !== undefined && tie.machine !== machine) return false;
   const hasName = flotilla.machines?.includes(nameOfMachine(view, machine)) ?? true;

@@ -15,7 +15,8 @@ import { ProjectWriter } from "../../src/features/projects/project-writer.js";
 import { RevisionLog } from "../../src/features/projects/revisions/revision-log.js";
 import { RestartController } from "../../src/features/restarts/controller/restart-controller.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
-import { hasExited, isFinished, launchOf } from "../../src/state/launch.js";
+import { launchOf } from "../../src/state/launch.js";
+import { holdsNothing, runOf } from "../../src/state/run.js";
 import { digestOf, startImageState } from "./image-state.js";
 
 export const ADMIN = { kind: "user", role: "admin", name: "admin" };
@@ -127,7 +128,7 @@ export async function startWorld() {
     if (launch === undefined) return { ...down, launched: false, changedAt: 0 };
     const { content } = view.units.get(name).value;
     const [, version, kind] = /V=(\d+) ACT=(\w+)/.exec(content);
-    if (!runs.has(name) && (isFinished(view, name) || hasExited(view, name))) {
+    if (!runs.has(name) && holdsNothing(runOf(view, name))) {
       return { ...down, launched: true, changedAt: 0, ended: launch, done: true };
     }
     if (!runs.has(name)) {

@@ -2,7 +2,7 @@ import { withPodContainers } from "@flotilla/units";
 import { pino } from "pino";
 import { expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
-import { hasExited, isDown } from "../../state/launch.js";
+import { runOf, startsAgain } from "../../state/run.js";
 import { ExitController } from "./exit-controller.js";
 
 const UNIT = "shop-app@1.service";
@@ -35,7 +35,7 @@ it("keeps the failure of a service until another version is deployed", async () 
   );
   const run = { launch, exit: FAILED };
   expect(await report({ active: "failed", ended: launch, run })).toEqual(run);
-  expect([isDown(view, UNIT), hasExited(view, UNIT)]).toEqual([true, false]);
+  expect(runOf(view, UNIT)).toEqual({ type: "failed", launch, repeats: "never" });
   await put("unit", UNIT, { content, hash: "earlier" });
   expect(await report({ hash: "earlier", active: "active" })).toEqual({ launch });
 });
@@ -60,7 +60,7 @@ it("lets a one-off that has succeeded be started again", async () => {
   const { view, report } = await withContainer("Label=flotilla.one-off=yes");
   const run = { launch, exit: { code: 0, failed: false } };
   await report({ active: "inactive", ended: launch, done: true, run });
-  expect(isDown(view, UNIT)).toBe(true);
+  expect(startsAgain(runOf(view, UNIT))).toBe(true);
 });
 
 it("keeps the end of a one-off on a machine of an earlier release", async () => {

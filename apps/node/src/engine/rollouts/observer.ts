@@ -1,9 +1,10 @@
 import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { fileOn } from "../../state/file-on.js";
-import { hasExited, isClusterTimer, isFinished, launchOf } from "../../state/launch.js";
+import { isClusterTimer, launchOf } from "../../state/launch.js";
 import { hasStoppedContainers } from "../../state/pods.js";
 import type { RolloutRecord, StateRecord, UnitRecord } from "../../state/records.js";
+import { holdsNothing, isCompletedJob, runOf, type UnitRun } from "../../state/run.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { mustRecover, type UnitLook } from "./next-step.js";
 
@@ -120,7 +121,8 @@ export class Observer {
       this.#observations.delete(unit);
       return { hash, condition: "idle", serving: false };
     }
-    if (isFinished(view, unit)) return { hash, condition: "good", serving: true };
+    const run = runOf(view, unit);
+    if (isCompletedJob(run)) return { hash, condition: "good", serving: true };
     const now = this.#now();
     const state = this.#stateOf(unit, file, place);
     const current = typeof state === "object" && state.hash === hash ? state : undefined;
@@ -134,11 +136,11 @@ export class Observer {
     const isOver = !serving && current !== undefined && isExit(current, launchOf(view, unit, hash));
     const problem =
       (current && problemOf(current, entry.restarts)) ??
-      ((isOver || hasExited(view, unit)) && "exited");
+      ((isOver || holdsNothing(run)) && "exited");
     // A Compose service may run once without being a job. Its exit fails only a unit that was in service,
     // or the extra instance, which must serve in such a unit's place.
     const mayExit = rollout.excused?.includes(unit) && unit !== rollout.surge?.unit;
-    if (problem === "exited" && mayExit && hasSucceeded(view, unit, current)) {
+    if (problem === "exited" && mayExit && isSuccess(run, current, launchOf(view, unit))) {
       return { hash, condition: "good", serving: false };
     }
     // Stopping a container that migrates its data could leave data that neither version can read.
@@ -237,10 +239,13 @@ function isExit({ ended, notStarted }: StateRecord, launch: string | undefined):
   return ended !== undefined && ended === launch && notStarted === undefined;
 }
 
-/** Tells whether the current launch of a Compose container has finished with success. */
-function hasSucceeded(view: ClusterView, unit: string, state: StateRecord | undefined): boolean {
-  const { launch, exit } = state?.run ?? {};
-  return hasExited(view, unit) || (exit?.failed === false && launch === launchOf(view, unit));
+/** The machine reports the exit of a Compose container before the leader records it. */
+function isSuccess(
+  run: UnitRun,
+  state: StateRecord | undefined,
+  launch: string | undefined,
+): boolean {
+  return holdsNothing(run) || (state?.run?.exit?.failed === false && state.run.launch === launch);
 }
 
 function problemOf(

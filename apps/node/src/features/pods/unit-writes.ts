@@ -1,8 +1,8 @@
 import type { ClusterView } from "../../state/cluster-view.js";
-import { isDown } from "../../state/launch.js";
 import { podOf } from "../../state/pods.js";
 import type { Desired } from "../../state/records.js";
 import type { Registry } from "../../state/registry.js";
+import { runOf, startsAgain } from "../../state/run.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { containerChanges } from "./controller/container-records.js";
 
@@ -27,7 +27,9 @@ export async function bringPodUp(
   if (pod === undefined || desired === "inactive") return;
   const state = view.desired.get(pod)?.value.state ?? "inactive";
   const isBehind =
-    desired === "loaded" ? state === "inactive" : state !== "launched" || isDown(view, pod);
+    desired === "loaded"
+      ? state === "inactive"
+      : state !== "launched" || startsAgain(runOf(view, pod));
   if (!isBehind) return;
   await registry.setDesired(pod, desired);
   await untilContainersFollow(pod, options);

@@ -1,10 +1,11 @@
 import { requestsOf } from "@flotilla/scheduler";
 import { claimsOn } from "../../state/claims.js";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { hasSucceeded, isBatch, launchOf } from "../../state/launch.js";
+import { isBatch, launchOf } from "../../state/launch.js";
 import { MachineData } from "../../state/machine-data.js";
 import { MANAGER_CAPABILITY } from "../../state/member-table.js";
 import type { MachineRecord } from "../../state/records.js";
+import { holdsNothing, runOf } from "../../state/run.js";
 import { isSticky, modelOf } from "../../state/ties.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { neededImages } from "../images/index.js";
@@ -156,7 +157,7 @@ class Usage {
     this.#view = view;
     this.#models = models;
     for (const [unit, { value }] of view.schedule) {
-      if (hasSucceeded(view, unit)) continue;
+      if (holdsNothing(runOf(view, unit))) continue;
       if (!this.placed.get(value.machine)?.push(unit)) this.placed.set(value.machine, [unit]);
       const template = modelOf(unit, view, models)?.name.template;
       if (template !== undefined && this.#isActive(unit, value.machine)) {

@@ -7,9 +7,10 @@ import { type Router, readJson } from "../../api/router.js";
 import { unitName } from "../../api/unit-routes.js";
 import { NodeError } from "../../errors.js";
 import { instancesOf } from "../../state/instances.js";
-import { isFinished, launchOf } from "../../state/launch.js";
+import { launchOf } from "../../state/launch.js";
 import { encodeRecord } from "../../state/records.js";
 import { putOp, unchanged, unknownUnit } from "../../state/registry.js";
+import { isCompletedJob, runOf } from "../../state/run.js";
 import { holdingConditions } from "../../state/start-conditions.js";
 import type { FeatureContext } from "../feature.js";
 import { RESTARTS_CAPABILITY, type RestartPart, type RestartRecord } from "./records.js";
@@ -79,7 +80,7 @@ function partsOf(
   }
   const parts = all.flatMap((unit): RestartPart[] => {
     const file = view.units.get(unit)?.value;
-    const runs = launchOf(view, unit) !== undefined && !isFinished(view, unit);
+    const runs = launchOf(view, unit) !== undefined && !isCompletedJob(runOf(view, unit));
     if (file === undefined || !runs || !wanted.has(unit)) return [];
     const { model } = models.get(unit, file);
     const machines = [...(view.states.get(unit)?.keys() ?? [])]

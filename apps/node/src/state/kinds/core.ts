@@ -39,7 +39,7 @@ const schemas = {
     state: DesiredSchema,
     /** Changes each time that the unit is launched: see `launchOf`. */
     run: v.exactOptional(v.string()),
-    /** The launch of a Compose container that has exited successfully: see `hasExited`. */
+    /** The launch of a Compose container that has exited successfully: see `runOf`. */
     exited: v.exactOptional(v.string()),
     /** The leader's copy of the latest `run` in the unit's state. It outlives the machine. */
     lastRun: v.exactOptional(RunSchema),

@@ -5,9 +5,9 @@ import { toJobError } from "../../../job-error.js";
 import { operationsOf } from "../../../state/claims.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { nested, transactions } from "../../../state/guarded-writes.js";
-import { hasSucceeded } from "../../../state/launch.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp, unchanged } from "../../../state/registry.js";
+import { holdsNothing, runOf } from "../../../state/run.js";
 import { REQUEST_BYTES } from "../../../store/node-store.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
 import type { FeatureContext } from "../../feature.js";
@@ -180,7 +180,7 @@ async function prepareAndCommit(
 }
 
 function isPlaced(view: ClusterView, unit: string): boolean {
-  return (view.schedule.has(unit) || view.states.has(unit)) && !hasSucceeded(view, unit);
+  return (view.schedule.has(unit) || view.states.has(unit)) && !holdsNothing(runOf(view, unit));
 }
 
 async function untilStopped(

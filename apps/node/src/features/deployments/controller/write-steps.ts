@@ -3,12 +3,13 @@ import { parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsByName } from "../../../state/claims.js";
 import { instancesOf } from "../../../state/instances.js";
-import { isBatch, isDown } from "../../../state/launch.js";
+import { isBatch } from "../../../state/launch.js";
 import { newRollout } from "../../../state/new-rollout.js";
 import { checkPodChange } from "../../../state/pods.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
 import { deleteOp, destroyOps, putOp, unchanged, unitHash } from "../../../state/registry.js";
 import { newRollback } from "../../../state/rollback.js";
+import { runOf, startsAgain } from "../../../state/run.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
 import { dropWrites } from "../../data/index.js";
@@ -83,7 +84,8 @@ export function putOps(
     return isJob ? [...ops, putOp(keys.finished(unit), finished)] : ops;
   }
   const isNewRun =
-    state === "launched" && (again || wanted?.state !== "launched" || isDown(view, unit));
+    state === "launched" &&
+    (again || wanted?.state !== "launched" || startsAgain(runOf(view, unit)));
   // The run is named after the step, so repeating the step does not run a job twice.
   const record = {
     ...wanted,

@@ -7,8 +7,9 @@ import { RolloutController } from "../../../engine/rollouts/rollout-controller.j
 import { ClusterPlanner } from "../../../state/cluster-planner.js";
 import { ClusterView } from "../../../state/cluster-view.js";
 import { registryKeys } from "../../../state/keys.js";
-import { isFinished, launchOf } from "../../../state/launch.js";
+import { launchOf } from "../../../state/launch.js";
 import { Registry } from "../../../state/registry.js";
+import { isCompletedJob, runOf } from "../../../state/run.js";
 import { UnitModels } from "../../../state/unit-models.js";
 import { resolveUnit } from "../../../state/unit-resolver.js";
 import { secretResolver } from "../references.js";
@@ -93,7 +94,7 @@ it("gives a completed Compose job the new version without running it again", asy
   await cluster.set("db", "two");
   await cluster.settle();
   expect([cluster.pinned("shop-job@.service"), cluster.pinned(job)]).toEqual([2, 2]);
-  expect(isFinished(view, job)).toBe(true);
+  expect(isCompletedJob(runOf(view, job))).toBe(true);
 });
 
 it("does not retry a version that was rolled back until something changes", async () => {

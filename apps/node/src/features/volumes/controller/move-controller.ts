@@ -1,10 +1,10 @@
 import type { RequestOp } from "@flotilla/kv";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
-import { hasSucceeded } from "../../../state/launch.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import { downMachines } from "../../../state/roster.js";
+import { holdsNothing, runOf } from "../../../state/run.js";
 import { modelOf, volumesOf } from "../../../state/ties.js";
 import { copyKey } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
@@ -79,7 +79,7 @@ export class MoveController implements Controller {
     return [...view.schedule.keys(), ...view.states.keys()].every((unit) => {
       const model = modelOf(unit, view, models);
       const uses = model !== undefined && volumesOf(model).some((name) => names.has(name));
-      return !(uses || units.includes(unit)) || hasSucceeded(view, unit);
+      return !(uses || units.includes(unit)) || holdsNothing(runOf(view, unit));
     });
   }
 }

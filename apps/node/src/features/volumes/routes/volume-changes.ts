@@ -9,11 +9,11 @@ import type {
 import type { Compare, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsOn } from "../../../state/claims.js";
-import { isFinished } from "../../../state/launch.js";
 import { isFromCompose } from "../../../state/local-data.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, noneUnder, putOp, unchanged, unknownUnit } from "../../../state/registry.js";
 import { nameOfMachine } from "../../../state/roster.js";
+import { isCompletedJob, runOf } from "../../../state/run.js";
 import { hasHome, modelOf, volumesOf } from "../../../state/ties.js";
 import { refuseUnreadable } from "../../../state/unreadable.js";
 import {
@@ -300,7 +300,7 @@ function refuseInUse({ view }: VolumeContext, volume: VolumeInfo, force: boolean
     const isWanted = (view.desired.get(unit)?.value.state ?? "inactive") !== "inactive";
     const isRunning = active === "active" || active === "reloading" || active === "deactivating";
     const mayStart = anonymous ? active !== undefined : isWanted || active !== undefined;
-    if (isFinished(view, unit) || !(isRunning || (mayStart && !force))) continue;
+    if (isCompletedJob(runOf(view, unit)) || !(isRunning || (mayStart && !force))) continue;
     const hint = `unload or destroy the unit first${isRunning ? "" : ", or use --force to let it start empty"}`;
     throw conflict(`cannot remove volume ${name}: ${unit} uses it`, hint);
   }

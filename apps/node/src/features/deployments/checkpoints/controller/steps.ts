@@ -1,9 +1,9 @@
 import type { DeploymentFailure, VolumeInfo } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import { transactions } from "../../../../state/guarded-writes.js";
-import { isFinished } from "../../../../state/launch.js";
 import { encodeRecord } from "../../../../state/records.js";
 import { noneUnder, putOp, unchanged } from "../../../../state/registry.js";
+import { isCompletedJob, runOf } from "../../../../state/run.js";
 import { isSticky, modelOf } from "../../../../state/ties.js";
 import { REQUEST_BYTES } from "../../../../store/node-store.js";
 import { txnOpsMax } from "../../../../store/txn-limit.js";
@@ -165,10 +165,10 @@ function finalResults(
   const units = { ...planned };
   const jobEnds: Record<string, number> = {};
   for (const name of Object.keys(planned)) {
-    const end = isFinished(view, name) ? view.finished.get(name)?.value.at : undefined;
-    if (end === undefined || end > at) continue;
+    const run = runOf(view, name);
+    if (!isCompletedJob(run) || run.at > at) continue;
     units[name] = "completed";
-    jobEnds[name] = end;
+    jobEnds[name] = run.at;
   }
   return { units, jobEnds };
 }
@@ -176,6 +176,6 @@ function finalResults(
 function startedUnit({ reader, project, view }: StepRun): string | undefined {
   const started = reader
     .units(project)
-    .find(({ name, desired }) => desired === "launched" && !isFinished(view, name));
+    .find(({ name, desired }) => desired === "launched" && !isCompletedJob(runOf(view, name)));
   return started && `${started.shown} was started meanwhile`;
 }

@@ -1,7 +1,7 @@
 import type { DeploymentPlan, OmittedData, ServicePlan } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
-import { isFinished } from "../../../../state/launch.js";
 import { nameOfMachine } from "../../../../state/roster.js";
+import { isCompletedJob, runOf } from "../../../../state/run.js";
 import { volumesOf } from "../../../../state/ties.js";
 import {
   type Checkpoint,
@@ -164,7 +164,7 @@ function switchSteps(
 ): { data: Step[]; undo: Step[] } {
   const namesOf = (some: readonly ProjectUnit[]): string[] => some.map(({ name }) => name);
   const live = units.filter(
-    ({ name, desired }) => desired === "launched" && !isFinished(view, name),
+    ({ name, desired }) => desired === "launched" && !isCompletedJob(runOf(view, name)),
   );
   const whole = live.filter(({ pod }) => pod === undefined);
   const extra = whole.filter(({ role }) => role === "extra");

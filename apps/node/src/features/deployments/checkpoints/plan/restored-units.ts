@@ -1,7 +1,8 @@
 import type { UnitModel } from "@flotilla/units";
-import { hasExited, isBatch, isFinished, launchOf } from "../../../../state/launch.js";
+import { isBatch, launchOf } from "../../../../state/launch.js";
 import { withContainers } from "../../../../state/pods.js";
 import type { Desired } from "../../../../state/records.js";
+import { holdsNothing, runOf } from "../../../../state/run.js";
 import { parseUnit } from "../../../../state/unit-models.js";
 import type { Checkpoint } from "../../../data/index.js";
 import type { StoredRevision } from "../../../projects/index.js";
@@ -27,7 +28,7 @@ export function unitResults({ units }: ProjectState, { view }: PlanOptions): Uni
     ({ desired, role }) => desired === "launched" && role !== "one-off",
   );
   const hasCompleted = ({ name, pod, containers: [container] }: ProjectUnit): boolean => {
-    if (pod === undefined) return isFinished(view, name) || hasExited(view, name);
+    if (pod === undefined) return holdsNothing(runOf(view, name));
     // Only its machine keeps the exit of a pod's container.
     const { launch, exit } = container?.state?.run ?? {};
     return exit?.failed === false && launch === launchOf(view, name);

@@ -1,0 +1,141 @@
+// The one answer to "does this unit run, and why not?". Only this file knows which record has a result.
+import type { ClusterView } from "./cluster-view.js";
+import { fileOn } from "./file-on.js";
+import { launchOf } from "./launch.js";
+import type { Records, StateRecord } from "./records.js";
+
+/** The current run of a unit. `launch` identifies it: see `launchOf`. */
+export type UnitRun =
+  /** The cluster has no such unit, or this version cannot read a record that has the answer. */
+  | { readonly type: "unknown" }
+  /** It has never been launched. */
+  | { readonly type: "created" }
+  /** It is launched, and waits for a machine, for other units or for its start. */
+  | { readonly type: "waiting"; readonly launch: string }
+  /** A machine has started it. That includes its preparation and the delay before a restart. */
+  | { readonly type: "running"; readonly launch: string }
+  | Stopped
+  | Succeeded
+  | Failed;
+
+interface Stopped {
+  readonly type: "stopped";
+  /**
+   * A command, an automatic update, or its machine. In the last case it is still launched: it stopped
+   * with a dependency, or its program exited and is not meant to complete any work.
+   */
+  readonly by: "request" | "update" | "machine";
+  /** No machine reports it as up. */
+  readonly isConfirmed: boolean;
+}
+
+type Succeeded = { readonly type: "succeeded"; readonly launch: string } & (
+  | { readonly as: "job"; readonly machine: string; readonly at: number }
+  /**
+   * `container`: it has exited, and only another launch starts it again. `command`: likewise, but it is a
+   * one-off or part of a pod, and keeps its place. `local`: it runs again wherever it is placed.
+   */
+  | { readonly as: "container" | "command" | "local" }
+);
+
+interface Failed {
+  readonly type: "failed";
+  readonly launch: string;
+  /** `never`: the failure is recorded. `if-moved`: only its machine knows. `soon`: it is being retried. */
+  readonly repeats: "never" | "if-moved" | "soon";
+}
+
+/**
+ * Returns a unit's current run. A global unit has that of its worst machine, unless `machine` selects
+ * one. A recorded result comes before the machines' states, because it outlives them.
+ */
+export function runOf(view: ClusterView, unit: string, machine?: string): UnitRun {
+  const desired = view.desired.get(unit)?.value;
+  const hash = view.units.get(unit)?.value.hash;
+  if (hash === undefined || isUnreadable(view, "desired", unit)) return { type: "unknown" };
+  const launch = launchOf(view, unit, machine ? fileOn(view, unit, machine)?.hash : hash);
+  if (desired === undefined) return { type: "created" };
+  if (launch === undefined) return notLaunched(desired, statesOf(view, unit, machine));
+  const finished = view.finished.get(unit)?.value;
+  if (finished?.launch === launch) {
+    return { type: "succeeded", launch, as: "job", machine: finished.machine, at: finished.at };
+  }
+  if (isUnreadable(view, "finished", unit)) return { type: "unknown" };
+  return recordedExit(desired, launch) ?? reported(statesOf(view, unit, machine), launch);
+}
+
+/** Tells whether a run is that of a batch job that has done its work. Not even `start` repeats it. */
+export function isCompletedJob(run: UnitRun): run is Extract<UnitRun, { as: "job" }> {
+  return run.type === "succeeded" && run.as === "job";
+}
+
+/**
+ * Tells whether a run has given up its place. The scheduler leaves such a unit where it is, and counts
+ * none of its rules, so no operation may wait for it to leave its machine.
+ */
+export function holdsNothing(run: UnitRun): boolean {
+  return run.type === "succeeded" && (run.as === "job" || run.as === "container");
+}
+
+/** Tells whether a request to start a unit that is launched already begins another run. */
+export function startsAgain(run: UnitRun): boolean {
+  switch (run.type) {
+    case "failed":
+      return true;
+    case "stopped":
+      return run.by === "machine";
+    case "succeeded":
+      return run.as === "container" || run.as === "command";
+    case "unknown":
+    case "created":
+    case "waiting":
+    case "running":
+      return false;
+  }
+}
+
+function notLaunched({ run, updateStop }: Records["desired"], states: StateRecord[]): UnitRun {
+  // The first release names no runs.
+  if (run === undefined && !states.some(({ launched }) => launched)) return { type: "created" };
+  const by = updateStop?.run === (run ?? "") ? "update" : "request";
+  return { type: "stopped", by, isConfirmed: !states.some(isUp) };
+}
+
+function recordedExit(
+  { exited, lastRun }: Records["desired"],
+  launch: string,
+): UnitRun | undefined {
+  if (exited === launch) return { type: "succeeded", launch, as: "container" };
+  if (lastRun?.exit === undefined || lastRun.launch !== launch) return undefined;
+  if (lastRun.exit.failed) return { type: "failed", launch, repeats: "never" };
+  return { type: "succeeded", launch, as: "command" };
+}
+
+function reported(states: StateRecord[], launch: string): UnitRun {
+  const ended = states.filter((state) => state.ended === launch);
+  const down = ended.filter(({ done }) => done !== true);
+  const failed = down.filter(({ active, notStarted }) => active === "failed" || notStarted);
+  if (failed.length > 0) {
+    const isRetried = failed.every(({ gaveUp, unprepared }) => gaveUp || unprepared);
+    return { type: "failed", launch, repeats: isRetried ? "soon" : "if-moved" };
+  }
+  if (down.length > 0) return { type: "stopped", by: "machine", isConfirmed: true };
+  const isRunning = (state: StateRecord): boolean =>
+    state.launched && launch.startsWith(state.hash) && isUp(state);
+  if (states.some(isRunning)) return { type: "running", launch };
+  const isDone = ended.length > 0 && ended.length === states.length;
+  return isDone ? { type: "succeeded", launch, as: "local" } : { type: "waiting", launch };
+}
+
+function statesOf(view: ClusterView, unit: string, machine: string | undefined): StateRecord[] {
+  const all = [...(view.states.get(unit) ?? [])];
+  return all.flatMap(([id, { value }]) => (id === (machine ?? id) ? value : []));
+}
+
+function isUp({ active }: StateRecord): boolean {
+  return active !== "inactive" && active !== "failed";
+}
+
+function isUnreadable({ unreadable }: ClusterView, folder: string, unit: string): boolean {
+  return unreadable.size > 0 && unreadable.has(`${folder}/${unit}`);
+}
