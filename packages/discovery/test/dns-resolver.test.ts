@@ -47,7 +47,10 @@ async function serve(options: DnsServerOptions = {}) {
 }
 
 /** A resolver on loopback. It stays silent if `respond` returns undefined. */
-async function upstream(respond: (name: string, transport: string) => Packet | undefined) {
+async function upstream(
+  respond: (name: string, transport: string) => Packet | undefined,
+  delayMs = 0,
+) {
   const { udp, tcp, port } = await listen("127.0.0.1", 0);
   onTestFinished(() => {
     udp.close();
@@ -62,7 +65,7 @@ async function upstream(respond: (name: string, transport: string) => Packet | u
   };
   udp.on("message", (message, from) => {
     const response = handle(message, "udp");
-    if (response) udp.send(response, from.port, from.address);
+    if (response) setTimeout(() => udp.send(response, from.port, from.address), delayMs);
   });
   tcp.on("connection", (socket) =>
     serveConnection(socket, 60_000, async (message) => handle(message, "tcp")),
@@ -179,6 +182,21 @@ describe("forwarding", () => {
     await forwarder.ask(query("3.test"), "udp");
     expect(first.asked).toEqual(["1.test", "3.test"]);
     expect(second.asked).toEqual(["1.test", "2.test"]);
+  });
+
+  it("takes a slow resolver's answer although it has asked the next", async () => {
+    const slow = await upstream((name) => found(name), 2_100);
+    const silent = await upstream(() => undefined);
+    const ask = await serve({ forward: [slow.address, silent.address] });
+    expect(lines((await ask("site.test")).answers)).toEqual(["site.test A 192.0.2.1"]);
+  });
+
+  it("ignores a response to another question", async () => {
+    const questions = [{ name: "other.test", type: "A" } as const];
+    const wrong = await upstream((name) => ({ ...found(name, "192.0.2.66"), questions }));
+    const right = await upstream((name) => found(name));
+    const ask = await serve({ forward: [wrong.address, right.address] });
+    expect(lines((await ask("site.test")).answers)).toEqual(["site.test A 192.0.2.1"]);
   });
 
   it("adds the addresses of an alias that leaves the domain", async () => {

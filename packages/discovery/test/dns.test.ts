@@ -240,11 +240,14 @@ describe("size", () => {
   );
 
   it("truncates to the client's UDP payload size, but not over TCP", async () => {
-    await start(many);
+    const more = Array.from({ length: 40 }, (_, i) => [`web/m${i}`, { host: `10.0.2.${i}` }]);
+    await start({ ...many, ...Object.fromEntries(more) });
     const plain = await ask(`web.${DOMAIN}`, "A");
     const edns = await ask(`web.${DOMAIN}`, "A", { edns: 4_096 });
     expect(plain.flag_tc && edns.flag_tc).toBe(true);
-    expect(plain.answers!.length).toBeGreaterThan(5);
+    // Older versions of musl use a truncated answer, so it holds as many as compression allows.
+    expect(plain.answers).toHaveLength(29);
+    expect(plain.answers![28]).toMatchObject({ type: "A", name: `web.${DOMAIN}` });
     expect(edns.answers!.length).toBeGreaterThan(plain.answers!.length);
     expect(edns.additionals?.[0]).toMatchObject({ type: "OPT", udpPayloadSize: 1_232 });
     const [whole] = await queryTcp([question(`web.${DOMAIN}`, "SRV")]);

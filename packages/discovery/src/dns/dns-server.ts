@@ -15,7 +15,7 @@ import { serveConnection } from "./tcp-connection.js";
 import { Zone } from "./zone.js";
 
 const NEGATIVE_TTL_SECONDS = 5;
-const CONNECTIONS_MAX = 128;
+const CONNECTIONS_MAX = 1_024;
 const IDLE_MS = 10_000;
 /**
  * How long startup waits for the records. After that, the server answers SERVFAIL until they load.
@@ -38,7 +38,7 @@ export interface DnsServerOptions {
   /** TTL of negative answers in seconds; 5 by default. */
   readonly negativeTtlSeconds?: number;
   /**
-   * Maximum number of open TCP connections; 128 by default. Further ones are closed immediately.
+   * Maximum number of open TCP connections; 1,024 by default. Further ones are closed immediately.
    */
   readonly connectionsMax?: number;
   /** Idle timeout of TCP connections in milliseconds; 10,000 by default. */
@@ -52,6 +52,8 @@ export interface DnsServer extends AsyncDisposable {
   readonly domain: string;
   /** False while the store is unavailable and the last known records are served. */
   readonly current: boolean;
+  /** The number of TCP connections and forwarded queries that a limit has turned away. */
+  readonly dropped: number;
   close(): Promise<void>;
 }
 
@@ -101,6 +103,7 @@ class CachedDnsServer implements DnsServer {
   readonly #started = new AbortController();
   #zone: Zone | undefined;
   #rotation = 0;
+  #droppedConnections = 0;
   #closing: Promise<void> | undefined;
 
   constructor(
@@ -127,6 +130,10 @@ class CachedDnsServer implements DnsServer {
 
   get current(): boolean {
     return this.#cache.current;
+  }
+
+  get dropped(): number {
+    return this.#droppedConnections + this.#forwarder.dropped;
   }
 
   async firstList(): Promise<void> {
@@ -173,6 +180,7 @@ class CachedDnsServer implements DnsServer {
   #serveTcp(connectionsMax: number, idleMs: number): void {
     const { tcp } = this.#listeners;
     tcp.maxConnections = connectionsMax;
+    tcp.on("drop", () => this.#droppedConnections++);
     tcp.on("connection", (socket) => {
       this.#connections.add(socket);
       socket.on("close", () => this.#connections.delete(socket));

@@ -1,23 +1,18 @@
-import { randomInt } from "node:crypto";
-import { createSocket } from "node:dgram";
-import { once } from "node:events";
-import { BlockList, connect, isIP, isIPv6 } from "node:net";
+import { BlockList, isIP, isIPv6 } from "node:net";
 import { DiscoveryError } from "../errors.js";
-import { withTimeout } from "../store/deadline.js";
 import { NOTIMP, REFUSED, rcodeOf, SERVFAIL } from "./rcode.js";
-import { readMessages, writeMessage } from "./tcp-connection.js";
+import { Upstream } from "./upstream.js";
+import { ID_BYTES, withIdOf } from "./wire.js";
 
 const DNS_PORT = 53;
-const TIMEOUT_MS = 2_000;
+/** If a resolver is silent for this long, the next is asked too. */
+const NEXT_MS = 2_000;
 /** How long a resolver that did not answer is tried last. */
 const DEMOTION_MS = 30_000;
 /** These response codes say nothing about the name, so the next resolver is tried. */
 const FAILURES: ReadonlySet<number> = new Set([SERVFAIL, NOTIMP, REFUSED]);
-const HEADER_BYTES = 12;
-/** The size of the transaction ID at the start of a message. */
-const ID_BYTES = 2;
 /** The most queries in flight. Further ones are not forwarded. */
-const WAITING_MAX = 1_000;
+const WAITING_MAX = 8_192;
 
 /** The clients whose queries are forwarded. An open resolver could be abused for attacks. */
 const PRIVATE = new BlockList();
@@ -36,14 +31,15 @@ for (const [network, prefix, family] of [
 }
 
 interface Server {
-  readonly host: string;
-  readonly port: number;
+  readonly upstream: Upstream;
   /** The resolver is tried last until this time. A firewall may block only one transport. */
   readonly demotedUntilMs: Record<"udp" | "tcp", number>;
 }
 
 /** Forwards queries to upstream resolvers, trying each in turn until one answers. */
 export class Forwarder {
+  /** The number of queries that were not forwarded, because too many were in flight. */
+  dropped = 0;
   readonly #servers: readonly Server[];
   readonly #nowMs: () => number;
   /**
@@ -76,86 +72,72 @@ export class Forwarder {
     const question = `${transport} ${message.toString("latin1", ID_BYTES)}`;
     let pending = this.#inFlight.get(question);
     if (pending === undefined) {
-      if (this.#inFlight.size >= WAITING_MAX) return undefined;
+      if (this.#inFlight.size >= WAITING_MAX) {
+        this.dropped++;
+        return undefined;
+      }
       pending = this.#queryAll(message, transport).finally(() => this.#inFlight.delete(question));
       this.#inFlight.set(question, pending);
     }
     const answer = await pending;
-    return answer === undefined
-      ? undefined
-      : Buffer.concat([message.subarray(0, ID_BYTES), answer.subarray(ID_BYTES)]);
+    return answer && withIdOf(message, answer);
   }
 
-  async #queryAll(message: Buffer, transport: "udp" | "tcp"): Promise<Buffer | undefined> {
-    const ask = transport === "udp" ? queryUdp : queryTcp;
+  #queryAll(message: Buffer, transport: "udp" | "tcp"): Promise<Buffer | undefined> {
     const nowMs = this.#nowMs();
     const rank = (server: Server): number => Number(server.demotedUntilMs[transport] > nowMs);
-    let failure: Buffer | undefined;
-    for (const server of this.#servers.toSorted((a, b) => rank(a) - rank(b))) {
-      const pending = withTimeout(TIMEOUT_MS, undefined, (signal) => ask(message, server, signal));
-      const answer = await pending.catch(() => undefined);
-      server.demotedUntilMs[transport] = answer === undefined ? this.#nowMs() + DEMOTION_MS : 0;
-      if (answer === undefined) continue;
-      if (!FAILURES.has(rcodeOf(answer))) return answer;
-      // SERVFAIL says more than another resolver's refusal: the client should retry later.
-      if (failure === undefined || rcodeOf(answer) === SERVFAIL) failure = answer;
-    }
-    return failure;
+    return this.#queryInTurn(
+      this.#servers.toSorted((a, b) => rank(a) - rank(b)),
+      message,
+      transport,
+    );
   }
+
+  /** Asks the first server, and the others if it fails or is slow. A slow one may still answer first. */
+  async #queryInTurn(
+    [server, ...others]: readonly Server[],
+    message: Buffer,
+    transport: "udp" | "tcp",
+  ): Promise<Buffer | undefined> {
+    if (server === undefined) return undefined;
+    const first = server.upstream.ask(message, transport);
+    const timely = await (others.length === 0 ? first : within(NEXT_MS, first));
+    server.demotedUntilMs[transport] = timely === undefined ? this.#nowMs() + DEMOTION_MS : 0;
+    if (isUseful(timely)) return timely;
+    return await bestOf(first, this.#queryInTurn(others, message, transport));
+  }
+}
+
+function isUseful(response: Buffer | undefined): boolean {
+  return response !== undefined && !FAILURES.has(rcodeOf(response));
+}
+
+/** Returns the useful response that arrives first, or else one of the failures. */
+async function bestOf(...pending: Promise<Buffer | undefined>[]): Promise<Buffer | undefined> {
+  const earliest = await Promise.race(pending);
+  if (isUseful(earliest)) return earliest;
+  const all = (await Promise.all(pending)).filter((response) => response !== undefined);
+  // SERVFAIL says more than another resolver's refusal: the client should retry later.
+  return all.find(isUseful) ?? all.find((response) => rcodeOf(response) === SERVFAIL) ?? all[0];
+}
+
+/** Resolves with undefined if `pending`, which must not reject, takes longer. */
+function within<T>(ms: number, pending: Promise<T>): Promise<T | undefined> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, ms, undefined);
+    void pending.then((value) => {
+      clearTimeout(timer);
+      resolve(value);
+    });
+  });
 }
 
 function parseServer(text: string): Server {
   const [, host = text, port = String(DNS_PORT)] =
     /^\[?([^\]]*?)\]?:(\d+)$/.exec(isIP(text) === 0 ? text : "") ?? [];
   if (isIP(host) !== 0 && Number(port) > 0 && Number(port) < 65_536) {
-    return { host, port: Number(port), demotedUntilMs: { udp: 0, tcp: 0 } };
+    return { upstream: new Upstream(host, Number(port)), demotedUntilMs: { udp: 0, tcp: 0 } };
   }
   const what = `Invalid upstream resolver "${text}": expected IP or IP:PORT.`;
   throw new DiscoveryError("invalid-argument", what);
-}
-
-function isResponseTo(query: Buffer, message: Buffer): boolean {
-  if (message.length < HEADER_BYTES) return false;
-  const isResponse = message.readUInt8(ID_BYTES) >= 0x80;
-  return isResponse && message.readUInt16BE() === query.readUInt16BE();
-}
-
-/** Uses a random source port and transaction ID, so that responses are hard to spoof. */
-async function queryUdp(
-  message: Buffer,
-  { host, port }: Server,
-  signal: AbortSignal,
-): Promise<Buffer> {
-  const socket = createSocket(isIPv6(host) ? "udp6" : "udp4");
-  try {
-    socket.connect(port, host);
-    await once(socket, "connect", { signal });
-    const asked = Buffer.from(message);
-    asked.writeUInt16BE(randomInt(65_536));
-    socket.send(asked);
-    for (;;) {
-      const [answer] = (await once(socket, "message", { signal })) as [Buffer];
-      if (isResponseTo(asked, answer)) return answer;
-    }
-  } finally {
-    socket.close();
-  }
-}
-
-async function queryTcp(
-  message: Buffer,
-  { host, port }: Server,
-  signal: AbortSignal,
-): Promise<Buffer> {
-  const socket = connect({ host, port, signal });
-  try {
-    await once(socket, "connect", { signal });
-    writeMessage(socket, message);
-    for await (const answer of readMessages(socket)) {
-      if (isResponseTo(message, answer)) return answer;
-    }
-    throw new Error("the resolver closed the connection");
-  } finally {
-    socket.destroy();
-  }
 }

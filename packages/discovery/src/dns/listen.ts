@@ -7,6 +7,9 @@ import { codeOf } from "../store/deadline.js";
 /** With port 0, the number of attempts to find a port that is free for both UDP and TCP. */
 const FREE_PORT_TRIES = 20;
 
+/** Room for a burst of thousands of queries. Linux grants at most `net.core.rmem_max`. */
+const RECEIVE_BYTES = 4 * 2 ** 20;
+
 export interface Listeners {
   readonly udp: UdpSocket;
   readonly tcp: Server;
@@ -32,11 +35,21 @@ export async function listen(host: string, port: number): Promise<Listeners> {
   }
 }
 
+/** Lets a bound socket hold a burst of queries, as far as the system allows. */
+export function enlargeBuffer(socket: UdpSocket): void {
+  try {
+    socket.setRecvBufferSize(RECEIVE_BYTES);
+  } catch {
+    // BSD refuses a size above its limit, and keeps the default.
+  }
+}
+
 async function listenUdp(host: string, port: number): Promise<UdpSocket> {
   const socket = createSocket(isIPv6(host) ? "udp6" : "udp4");
   try {
     socket.bind(port, host);
     await once(socket, "listening");
+    enlargeBuffer(socket);
     return socket;
   } catch (error) {
     socket.close();
@@ -45,7 +58,7 @@ async function listenUdp(host: string, port: number): Promise<UdpSocket> {
 }
 
 async function listenTcp(host: string, port: number): Promise<Server> {
-  const server = createServer();
+  const server = createServer({ allowHalfOpen: true });
   try {
     server.listen(port, host);
     await once(server, "listening");

@@ -17,8 +17,7 @@ import {
   type Request,
   type ResponderState,
 } from "./respond.js";
-
-const ANSWER_COUNT_OFFSET = 6;
+import { ANSWER_COUNT_OFFSET } from "./wire.js";
 
 /**
  * Answers a client that uses this server as its resolver: from the zone if possible, and with the

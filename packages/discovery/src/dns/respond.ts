@@ -4,13 +4,11 @@ import {
   type DecodedPacket,
   decode,
   encode,
-  encodingLength,
   type OptAnswer,
   type Packet,
   type Question,
   RECURSION_AVAILABLE,
   RECURSION_DESIRED,
-  TRUNCATED_RESPONSE,
 } from "dns-packet";
 import {
   type AnswerSource,
@@ -21,6 +19,7 @@ import {
   services,
   texts,
 } from "./answers.js";
+import { fit } from "./fit.js";
 import { BADVERS, FORMERR, NOERROR, NOTIMP, NXDOMAIN, REFUSED, SERVFAIL } from "./rcode.js";
 import type { Zone, ZoneRecord } from "./zone.js";
 
@@ -68,7 +67,7 @@ export function decodeQuery(message: Buffer): DecodedPacket | undefined {
 export function encodeReply(request: Request, reply: Reply, rotation = 0): Buffer {
   rotate(reply.answers, rotation);
   try {
-    return fit(request, reply);
+    return fit(packetOf(request, reply), sizeLimit(request));
   } catch {
     // A decoded name cannot be encoded again, or a record is too large for any packet.
     return encode(packetOf(request, failure()));
@@ -245,33 +244,11 @@ function rotate(answers: Answer[], by: number): void {
   answers.push(...answers.splice(0, by % answers.length));
 }
 
-/**
- * Encodes the reply within the size limit. It drops the additional section first, and then
- * truncates the answers and sets TC.
- */
-function fit(request: Request, reply: Reply): Buffer {
-  const { query, transport } = request;
-  const opt = optOf(query);
-  const asked = Math.max(UDP_BYTES_MIN, opt?.udpPayloadSize ?? UDP_BYTES_MIN);
-  const limit = transport === "tcp" ? TCP_BYTES_MAX : Math.min(asked, UDP_BYTES_MAX);
-  let packet = packetOf(request, reply);
-  if (encodingLength(packet) <= limit) return encode(packet);
-  packet = packetOf(request, { ...reply, additionals: [] });
-  if (encodingLength(packet) <= limit) return encode(packet);
-  const { answers } = reply;
-  let room = limit - encodingLength(packetOf(request, { ...reply, answers: [], additionals: [] }));
-  let count = 0;
-  for (const each of answers) {
-    room -= encodingLength({ answers: [each] }) - HEADER_BYTES;
-    if (room < 0) break;
-    count += 1;
-  }
-  const some = { ...reply, answers: answers.slice(0, count), additionals: [] };
-  const cut = packetOf(request, some);
-  return encode({ ...cut, flags: (cut.flags ?? 0) | TRUNCATED_RESPONSE });
+function sizeLimit({ query, transport }: Request): number {
+  if (transport === "tcp") return TCP_BYTES_MAX;
+  const asked = Math.max(UDP_BYTES_MIN, optOf(query)?.udpPayloadSize ?? UDP_BYTES_MIN);
+  return Math.min(asked, UDP_BYTES_MAX);
 }
-
-const HEADER_BYTES = 12;
 
 function packetOf({ query, recursionAvailable }: Request, reply: Reply): Packet {
   const opt = optOf(query);
