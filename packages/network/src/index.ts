@@ -12,12 +12,13 @@ export {
 export { NetworkError, type NetworkErrorCode, type NetworkErrorOptions } from "./errors.js";
 export { commandRunner, type Run } from "./host/commands.js";
 export { HostNetwork, type HostNetworkOptions } from "./host/host-network.js";
+export { HostWatch } from "./host/host-watch.js";
 export { observeHost } from "./host/observe.js";
 export { tablesBlockingInput } from "./host/other-firewalls.js";
 export { probePacketSize, probePeer } from "./host/probe.js";
 export { removeNetwork } from "./host/remove-network.js";
 export { detectWireguard, generateWireguardKey, wireguardPublicKey } from "./host/wireguard.js";
-export { DNS_PORT, STORE_PORT, TUNNEL_PORTS, vethName } from "./names.js";
+export { DNS_OVERFLOW_PORT, DNS_PORT, STORE_PORT, TUNNEL_PORTS, vethName } from "./names.js";
 export type { ConnectOptions } from "./plan/connect.js";
 export { planFirewall } from "./plan/firewall.js";
 export { planStaleFlows } from "./plan/flows.js";

@@ -24,6 +24,12 @@ export const PROBE_PORT = 9;
 /** Queries from containers to port 53 of the gateway go to this port, which leaves 53 to the host. */
 export const DNS_PORT = 553;
 
+/**
+ * A container's UDP queries above its share arrive at this port instead. The name server answers them
+ * too, from {@link DNS_PORT}. A flood thus fills a socket that the other containers do not need.
+ */
+export const DNS_OVERFLOW_PORT = 552;
+
 /** The port of the gateway at which containers reach their keys in the store. */
 export const STORE_PORT = 579;
 

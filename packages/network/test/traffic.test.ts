@@ -5,7 +5,15 @@ import { text } from "node:stream/consumers";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { removeForwarding } from "../src/host/other-firewalls.js";
-import { commandRunner, DNS_PORT, HostNetwork, type Run, removeNetwork } from "../src/index.js";
+import {
+  commandRunner,
+  DNS_OVERFLOW_PORT,
+  DNS_PORT,
+  HostNetwork,
+  HostWatch,
+  type Run,
+  removeNetwork,
+} from "../src/index.js";
 import { parseListing } from "../src/plan/table.js";
 import { ask, canRun, has, type Machine, type Place, Site, STORE_PORT } from "./site.js";
 
@@ -196,17 +204,18 @@ describe.skipIf(!canRun)("containers on two machines", () => {
     expect([await isHosts(web), await isHosts(other)]).toEqual([true, true]);
   });
 
-  it("cannot flood the DNS server", async () => {
-    const arrived = async () => {
-      const counters = /^Udp: (\d+) \d+ (\d+)/m.exec(await n1.run(["cat", "/proc/net/snmp"]))!;
-      return Number(counters[1]) + Number(counters[2]);
-    };
+  it("send DNS queries above their share to the server's other port", async () => {
+    const script = `$| = 1; $s = IO::Socket::INET->new(Proto => "udp", LocalPort => ${DNS_OVERFLOW_PORT});
+      print "\\n"; $s->recv($data, 9); print $s->peerhost`;
+    const [file, ...args] = [...n1.enter, "perl", "-MIO::Socket::INET", "-e", script];
+    const { stdout } = spawn(file, args);
+    await once(stdout, "data");
+    const overflowed = text(stdout);
     const flood = `$s = IO::Socket::INET->new(Proto => "udp", PeerAddr => "10.210.0.1:53");
       $s->send("?") for 1 .. 20000`;
-    const [before, began] = [await arrived(), performance.now()];
+    expect(await ask(hidden, "10.210.0.1:53", UDP)).toBe("dns 10.210.0.4");
     await commandRunner(other.enter)(["perl", "-MIO::Socket::INET", "-e", flood]);
-    // Two packets for each millisecond, and the burst.
-    expect((await arrived()) - before).toBeLessThan(2 * (performance.now() - began) + 250);
+    expect(await overflowed).toBe("10.210.0.3");
     expect(await ask(hidden, "10.210.0.1:53")).toBe("dns 10.210.0.4");
   });
 
@@ -306,6 +315,23 @@ describe.skipIf(!canRun)("containers on two machines", () => {
     expect(await rulesOf(n1)).not.toEqual(before);
     await site.apply({ repair: true }, [n1]);
     expect(await rulesOf(n1)).toEqual(before);
+  });
+
+  it.each([
+    "nft flush ruleset",
+    "ip link delete flotilla-vx",
+    "ip route flush proto 210",
+    "ip address flush dev flotilla0",
+    "echo 0 > /proc/sys/net/ipv4/ip_forward",
+  ])("have a watch that notices %s", async (damage) => {
+    using watch = new HostWatch(n1.enter);
+    // The first call starts the watch, which reports one change when it listens.
+    expect(watch.takeChange()).toBe(true);
+    await waitFor("the watch to listen", () => watch.takeChange());
+    await n1.run(["sh", "-c", damage]);
+    await waitFor("the event", () => watch.takeChange());
+    await site.apply({ repair: true }, [n1]);
+    expect(await ask(web, `${SERVICE}:80`)).toBe("db 10.210.0.2");
   });
 
   it("start and stop together with a few programs, and one that fails holds up no other", async () => {

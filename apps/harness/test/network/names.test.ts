@@ -17,6 +17,18 @@ const UPSTREAM = `
     socket.send([reply, record], port, "127.0.0.1");
   });`;
 
+/** Sends queries for `web` at once, and exits when as many as it is to await are answered. */
+const BURST = `
+  const [gateway, count, awaited] = process.argv.slice(1);
+  const query = Buffer.from("000701000001000000000000037765620000010001", "hex");
+  const socket = require("dgram").createSocket({ type: "udp4", recvBufferSize: 2 ** 20 });
+  let answers = 0;
+  socket.on("message", () => ++answers == awaited && process.exit(0));
+  socket.connect(53, gateway, () => {
+    for (let i = 0; i < count; i++) socket.send(query);
+    setTimeout(() => process.exit(Number(answers < awaited)), awaited > 0 ? 30000 : 0);
+  });`;
+
 const IDLE = "Exec=sleep 3600\nStopSignal=KILL";
 
 /** The server is not ready for the first second, and answers with its version and host name. */
@@ -110,6 +122,27 @@ describe.skipIf(!canRunNetworkCluster)("containers on two machines", () => {
     expect(await lookUp("client", "n2.machines.flotilla.internal")).toEqual(["10.77.0.2"]);
     expect(await lookUp("client", "example.test")).toEqual(["192.0.2.7"]);
     expect(await lookUp("sealed", "example.test")).toBe("NXDOMAIN");
+  });
+
+  it("get every answer to a burst of queries, and doctor names one that floods", async () => {
+    const [first] = cluster.machines;
+    const address = await addressOf("client");
+    const node = [...enterOf(first, address), process.execPath, "-e", BURST];
+    const send = async (count: number, awaited: number) =>
+      (await first.exec(...node, address.replace(/\d+$/, "1"), `${count}`, `${awaited}`)).code;
+    const findings = async () =>
+      (await cluster.api.doctor()).findings.filter(({ code }) => code === "container-dns-dropped");
+    expect(await send(400, 400)).toBe(0);
+    expect(await findings()).toEqual([]);
+
+    const server = readFileSync(join(first.data, "names.pid"), "utf8").trim();
+    await first.exec("kill", "-STOP", server);
+    await send(40_000, 0);
+    await first.exec("kill", "-CONT", server);
+    expect(await waitFor("the finding", async () => (await findings())[0])).toMatchObject({
+      where: "n1",
+      what: expect.stringMatching(/^\d+ DNS queries .* most came from client\.service$/),
+    });
   });
 
   it("show their health and address, and publish their settings", async () => {

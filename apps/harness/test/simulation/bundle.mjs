@@ -25,6 +25,7 @@ const EDGES = {
     "hasUserNamespaces",
   ],
   "packages/network/src/host/host-network.ts": ["HostNetwork"],
+  "packages/network/src/host/host-watch.ts": ["HostWatch"],
   "packages/network/src/host/observe.ts": ["observeHost"],
   "packages/network/src/host/probe.ts": ["probePeer", "probePacketSize"],
 };

@@ -1,10 +1,8 @@
 import { hostname } from "node:os";
 import type { Finding, Health } from "@flotilla/client";
-import { startDnsServer } from "@flotilla/discovery";
 import { anySignal, messageOf, sleep } from "@flotilla/internal";
-import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
-import { formatAddress, parseAddress } from "../address.js";
+import { parseAddress } from "../address.js";
 import { LastStateWriter } from "../agent/last-state.js";
 import { publishMachineName } from "../agent/machine-name.js";
 import { MachinePresence } from "../agent/machine-presence.js";
@@ -48,6 +46,7 @@ import {
   FEATURES,
   FOLLOWER_RULES,
 } from "./features.js";
+import { startDns } from "./listen-dns.js";
 import { startsOffline } from "./offline-start.js";
 import { openFeatures } from "./open-features.js";
 import { startRollCall } from "./roll-call.js";
@@ -167,7 +166,11 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     peers,
     misspelt,
     resolvers,
-    checks: [{ machine: coreFindings }, ...features.flatMap(({ checks }) => checks ?? [])],
+    checks: [
+      { machine: coreFindings },
+      { machine: () => dns?.findings() ?? [] },
+      ...features.flatMap(({ checks }) => checks ?? []),
+    ],
     metrics: features.flatMap(({ metrics }) => metrics ?? []),
     events: Object.assign({}, ...features.map(({ events }) => events)),
     extensions: features.flatMap(({ unitRoutes }) => unitRoutes ?? []),
@@ -348,17 +351,4 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
       return false;
     }
   }
-}
-
-async function startDns(
-  config: Config,
-  store: KeyValue,
-  closers: Closer[],
-): Promise<{ readonly address: string } | undefined> {
-  if (config["listen-dns"] === "off") return undefined;
-  const { host, port } = parseAddress(config["listen-dns"]);
-  const { domain, "dns-forward": forward } = config;
-  const server = await startDnsServer(store, { host, port, domain, forward });
-  closers.push({ what: "dns", close: () => server.close() });
-  return { address: formatAddress({ host, port: server.port }) };
 }

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { gatewayAddress } from "../addresses.js";
 import {
+  DNS_OVERFLOW_PORT,
   DNS_PORT,
   PREFIX,
   PROBE_PORT,
@@ -23,8 +24,8 @@ const ANY_LINK = `"${PREFIX}*"`;
 const VETH = `"${VETH_PREFIX}*"`;
 const TUNNEL = `"${PREFIX}-*"`;
 
-/** For each container. A flood would otherwise fill the socket of the name server that all share. */
-const DNS_LIMIT = "limit rate over 2000/second burst 200 packets";
+/** A container's share of the name server's main socket, which all containers need. */
+const DNS_SHARE = `limit rate over 2000/second burst 200 packets udp dport set ${DNS_OVERFLOW_PORT}`;
 
 type Entry = readonly [id: string, object: Chain | NamedSet];
 
@@ -91,7 +92,7 @@ function containerSets({ local, containers }: Facts): Entry[] {
     set("sources", "ifname . ipv4_addr", sources),
     set("hairpins", "ipv4_addr . ipv4_addr", hairpins),
     verdictMap("dns_limits", "ipv4_addr", limits),
-    ...addresses.map((address) => chain(`dns_${address}`, [`${DNS_LIMIT} drop`])),
+    ...addresses.map((address) => chain(`dns_${address}`, [DNS_SHARE])),
   ];
 }
 
@@ -223,6 +224,10 @@ function filterChains({ range, subnet, gateway, backend, peers }: Facts): Entry[
       `iifname ${ANY_LINK} goto to_host`,
       ...ifVxlan(`${tunnel} ct direction reply accept`, `${tunnel} drop`),
     ]),
+    // It runs after NAT and other firewalls, which so know only the usual port.
+    baseChain("dns_shares", "filter hook input priority 200", [
+      `udp dport ${DNS_PORT} ip daddr ${gateway} ip saddr vmap @dns_limits`,
+    ]),
     baseChain("forward", "filter hook forward priority filter - 10", [
       "ct state established,related accept",
       `iifname != ${ANY_LINK} oifname != ${ANY_LINK} accept`,
@@ -237,7 +242,9 @@ function filterChains({ range, subnet, gateway, backend, peers }: Facts): Entry[
       ...ifVxlan(`${tunnel} ip daddr @vxlan_peers notrack accept`),
       // While the DNS server restarts, a resolver retries after silence but gives up after a refusal.
       // Bit 240 is the destination port of the datagram that the ICMP message quotes.
-      `ip saddr ${gateway} icmp type destination-unreachable @th,240,16 ${DNS_PORT} drop`,
+      ...[DNS_PORT, DNS_OVERFLOW_PORT].map(
+        (port) => `ip saddr ${gateway} icmp type destination-unreachable @th,240,16 ${port} drop`,
+      ),
     ]),
   ];
 }
@@ -301,7 +308,6 @@ function toHostRules({ gateway }: Facts): string[] {
   const tunnels = Object.values(TUNNEL_PORTS).join(", ");
   return [
     `udp dport { ${tunnels} } ct direction original goto refuse`,
-    `udp dport ${DNS_PORT} ip saddr vmap @dns_limits`,
     "ct state established,related accept",
     `iifname ${TUNNEL} tcp dport ${PROBE_PORT} goto refuse`,
     `iifname ${TUNNEL} udp dport ${PROBE_PORT} goto refuse`,

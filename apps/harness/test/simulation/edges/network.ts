@@ -19,9 +19,15 @@ export function networkEdge(daemon: Process) {
     }
   }
 
+  class HostWatch {
+    takeChange = () => false;
+    [Symbol.dispose]() {}
+  }
+
   class NameService {
     changed() {}
     async flush() {}
+    async counts() {}
     async close() {}
   }
 
@@ -34,5 +40,12 @@ export function networkEdge(daemon: Process) {
   }
 
   const succeed = async () => true;
-  return { HostNetwork, NameService, observeHost, probePeer: succeed, probePacketSize: succeed };
+  return {
+    HostNetwork,
+    HostWatch,
+    NameService,
+    observeHost,
+    probePeer: succeed,
+    probePacketSize: succeed,
+  };
 }

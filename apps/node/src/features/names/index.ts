@@ -1,7 +1,7 @@
 import { existsSync, writeFile } from "node:fs";
 import { join } from "node:path";
 import { domainPrefix, RecordCache } from "@flotilla/discovery/dns";
-import { DNS_PORT } from "@flotilla/network";
+import { DNS_OVERFLOW_PORT, DNS_PORT } from "@flotilla/network";
 import type { PreparationHook, UnitStatus } from "@flotilla/supervisor";
 import { attachmentOf } from "@flotilla/units";
 import type { ServingUnits } from "../../agent/serving-units.js";
@@ -15,6 +15,7 @@ import {
   networkRevision,
   reachableResolvers,
 } from "../network/index.js";
+import { DroppedQueries } from "./dropped-queries.js";
 import { NameService } from "./name-service.js";
 import { networkCheckRoutes } from "./network-check.js";
 import type { Update } from "./protocol.js";
@@ -22,7 +23,7 @@ import { nameTable } from "./table.js";
 
 export { NETWORK_CHECK_ROUTE, type PathCheck } from "./network-check.js";
 
-const HINT = `check --dns-forward, and that no other program uses UDP port ${DNS_PORT}`;
+const HINT = `check --dns-forward, and that no other program uses UDP port ${DNS_OVERFLOW_PORT} or ${DNS_PORT}`;
 
 interface Needs {
   readonly network: Network;
@@ -50,6 +51,7 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
   const pids = new Map<string, number>();
   let records: RecordCache | undefined;
   let service: NameService | undefined;
+  let dropped: DroppedQueries | undefined;
   const changed = (): void => service?.changed();
   // A worker follows the whole cluster's endpoints only once a container of its own has asked for one.
   const usedFile = join(directory.path, "network", "uses-discovery");
@@ -67,7 +69,9 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
     if (!context.member.isWorker || existsSync(usedFile)) followRecords();
     const [forward, pidFile] = [config["dns-forward"], join(directory.path, "names.pid")];
     const state = (): Update => stateOf(context, network, records, [...pids.values()]);
-    const settings = { address, port: DNS_PORT, domain, forward, pidFile };
+    const listen = { address, port: DNS_PORT, overflowPort: DNS_OVERFLOW_PORT };
+    const settings = { ...listen, domain, forward, pidFile };
+    dropped = new DroppedQueries(listen, config.name);
     service = new NameService(settings, state, onWantsRecords, log);
     changed();
   });
@@ -96,8 +100,11 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
     flush: async () => service?.flush(),
     hooks: [hook],
     checks: {
-      machine() {
-        if (service?.problem === undefined) return [];
+      async machine() {
+        if (service?.problem === undefined) {
+          const counts = await service?.counts();
+          return (counts && dropped?.findings(counts, network.local())) ?? [];
+        }
         const what = `containers cannot look up names: ${service.problem}`;
         return [
           { severity: "error", code: "container-dns-failed", where: config.name, what, hint: HINT },

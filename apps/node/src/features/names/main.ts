@@ -7,6 +7,7 @@ import { messageOf } from "@flotilla/internal";
 import { type Listeners, listen } from "./listeners.js";
 import {
   type Acknowledgement,
+  type Counts,
   type ServerSettings,
   type Update,
   WANTS_RECORDS,
@@ -32,7 +33,7 @@ async function apply({ table, cluster, pids: running = pids }: Update): Promise<
   if (cluster) responder.setClusterRecords(cluster);
   pids = running;
   if (listeners !== undefined) return;
-  listeners = await listen(responder, settings.address, settings.port);
+  listeners = await listen(responder, settings);
   try {
     writeFileSync(`${settings.pidFile}.new`, `${process.pid}\n`);
     renameSync(`${settings.pidFile}.new`, settings.pidFile);
@@ -56,6 +57,14 @@ function exitWhenUnneeded(): void {
   setTimeout(() => process.exit(0), FINISH_MS);
 }
 
+function counts(): Counts {
+  const refused = Object.fromEntries(responder?.refused ?? []);
+  for (const [source, count] of listeners?.refused ?? []) {
+    refused[source] = (refused[source] ?? 0) + count;
+  }
+  return { overflowed: Object.fromEntries(listeners?.overflowed ?? []), refused };
+}
+
 function acknowledge(message: Acknowledgement): void {
   process.send?.(message, undefined, {}, () => message.error !== undefined && process.exit(1));
 }
@@ -65,7 +74,7 @@ setFlagsFromString("--semi-space-growth-factor=1");
 process.title = "flotilla-dns";
 process.on("message", (update: Update) => {
   apply(update).then(
-    () => acknowledge({}),
+    () => acknowledge({ counts: counts() }),
     (error: unknown) => acknowledge({ error: messageOf(error) }),
   );
 });

@@ -1,6 +1,6 @@
 import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
-import type { ServerSettings, Update } from "./protocol.js";
+import type { Counts, ServerSettings, Update } from "./protocol.js";
 import { ServerProcess } from "./server-process.js";
 
 /** Changes within this time are sent together, in milliseconds. */
@@ -21,6 +21,7 @@ export class NameService {
   #next: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
   #retryMs = RETRY_MS_MIN;
+  #wantsCounts = false;
   #isClosed = false;
 
   constructor(
@@ -50,6 +51,14 @@ export class NameService {
     return this.#next;
   }
 
+  /** Returns the server's present counts, or undefined if none runs. */
+  async counts(): Promise<Counts | undefined> {
+    if (this.#server === undefined) return undefined;
+    this.#wantsCounts = true;
+    await this.flush();
+    return this.#server?.counts;
+  }
+
   /** Sends the state a last time, and leaves the server to the containers that still run. */
   async close(): Promise<void> {
     if (this.#server !== undefined) await this.flush();
@@ -65,7 +74,9 @@ export class NameService {
       // A machine that has never run a container needs no server.
       if (this.#server !== undefined || state.table?.clients.length) {
         this.#server ??= this.#start();
-        await this.#server.update(state);
+        const wantsCounts = this.#wantsCounts;
+        this.#wantsCounts = false;
+        await this.#server.update(state, { wantsCounts });
       }
       this.problem = undefined;
       this.#retryMs = RETRY_MS_MIN;

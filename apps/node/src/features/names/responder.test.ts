@@ -2,6 +2,7 @@ import { createSocket } from "node:dgram";
 import { Resolver } from "node:dns/promises";
 import { once } from "node:events";
 import { register, startDnsServer } from "@flotilla/discovery";
+import { NOERROR, rcodeOf } from "@flotilla/discovery/dns";
 import { MemoryStore } from "@flotilla/discovery/testing";
 import { freePorts } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
@@ -51,8 +52,8 @@ async function start(table = TABLE, askForRecords = undefined) {
     askForRecords && (() => askForRecords(responder)),
   );
   responder.setTable(table);
-  const [port] = await freePorts(1);
-  const listeners = await listen(responder, "127.0.0.1", port);
+  const [port, overflowPort] = await freePorts(2);
+  const listeners = await listen(responder, { address: "127.0.0.1", port, overflowPort });
   onTestFinished(() => listeners.close());
   const from = (source) => {
     const resolver = new Resolver();
@@ -64,7 +65,7 @@ async function start(table = TABLE, askForRecords = undefined) {
         ({ code }) => code,
       );
   };
-  return { from, port };
+  return { from, port, responder };
 }
 
 it("gives a container its own address and its peers' for the name of its service", async () => {
@@ -106,6 +107,31 @@ it("forwards other names, to the container's own DNS= if it has one", async () =
   socket.close();
   expect(await from("127.0.0.2")("www.test")).toEqual(["192.0.2.1"]);
   expect(await from("127.0.0.3")("www.test")).toEqual(["192.0.2.2"]);
+});
+
+it("answers a repeated query from the present names", async () => {
+  const { from, responder } = await start();
+  const ask = from("127.0.0.2");
+  expect([await ask("db"), await ask("db")]).toEqual([["10.210.250.3"], ["10.210.250.3"]]);
+  expect(await from("127.0.0.3")("db")).toBe("ENOTFOUND");
+  responder.setTable({ ...TABLE, services: [["back/db", "10.210.250.9"]] });
+  expect(await ask("db")).toEqual(["10.210.250.9"]);
+});
+
+it("forwards 4,096 queries of a container at once, and then still those of others", async () => {
+  const responder = new Responder({
+    ...{ address: "127.0.0.1", domain: "flotilla.local" },
+    forward: [await upstream("192.0.2.1")],
+  });
+  responder.setTable(TABLE);
+  const query = Buffer.from("0007010000010000000000000377777704746573740000010001", "hex");
+  const ask = async (source) => rcodeOf(await responder.respond(query, "udp", source));
+  const flood = Array.from({ length: 4_100 }, () => ask("127.0.0.2"));
+  const other = Array.from({ length: 1_024 }, () => ask("127.0.0.3"));
+  expect((await Promise.all(flood)).filter((rcode) => rcode !== NOERROR)).toHaveLength(4);
+  expect(new Set(await Promise.all(other))).toEqual(new Set([NOERROR]));
+  expect([...responder.refused]).toEqual([["127.0.0.2", 4]]);
+  expect(await ask("127.0.0.2")).toBe(NOERROR);
 });
 
 it("reads the name servers of a resolv.conf", () => {

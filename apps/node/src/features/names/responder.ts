@@ -14,17 +14,19 @@ import {
   type Reply,
   type Request,
   type ResponderState,
+  ResponseCache,
   rcodeOf,
   Zone,
 } from "@flotilla/discovery/dns";
+import { FairShare } from "./fair-share.js";
 import { Names } from "./names.js";
 import { Resolvers } from "./resolvers.js";
 import type { Client, ClusterRecords, NameTable } from "./table.js";
 
 /** Short, because a container's address changes when it restarts. */
 const TTL_SECONDS = 5;
-/** One container's queries that wait for other resolvers. More fail, so that others still get theirs. */
-const WAITING_MAX = 128;
+/** The queries that wait for other resolvers. A container alone gets half; Docker gives each 1,024. */
+const WAITING_MAX = 8_192;
 
 /** How long the first queries for the cluster's domain wait for its records, in milliseconds. */
 const RECORDS_WAIT_MS = 2_000;
@@ -56,7 +58,9 @@ function isMissingService({ query }: Request, reply: Reply | Buffer): boolean {
 /** Answers the DNS queries of containers: from their networks, then discovery, then other resolvers. */
 export class Responder {
   readonly #resolvers: Resolvers;
-  readonly #waiting = new Map<string, number>();
+  readonly #waiting = new FairShare(WAITING_MAX);
+  /** Replaced when the names change. */
+  #cache = new ResponseCache();
   #names = new Names({ clients: [], instances: [], services: [], range: undefined });
   #cluster: ResponderState;
   /** The cluster as a confined container sees it. Its project cannot declare a service. */
@@ -77,14 +81,26 @@ export class Responder {
     this.#hidden = { ...this.#cluster, zone: new Zone(domainPrefix(domain), []) };
   }
 
+  /** The number of queries that failed because too many were waiting, by source address. */
+  get refused(): ReadonlyMap<string, number> {
+    return this.#waiting.refused;
+  }
+
   setTable(table: NameTable): void {
+    this.#cache = new ResponseCache();
     this.#names = new Names(table);
   }
 
   setClusterRecords({ records, revision }: ClusterRecords): void {
     const zone = new Zone(domainPrefix(this.#cluster.domain), records);
     this.#cluster = { ...this.#cluster, zone, revision };
+    this.#cache = new ResponseCache();
     this.#arrived.abort();
+  }
+
+  /** Returns the response to a datagram from the address `source`, if it is known already. */
+  cached(message: Buffer, source: string): Buffer | undefined {
+    return this.#cache.get(source, message);
   }
 
   /** Returns the response to a message from the address `source`, or undefined if it gets none. */
@@ -97,22 +113,44 @@ export class Responder {
     if (query === undefined) return undefined;
     const client = this.#names.client(source);
     const request = { query, transport, recursionAvailable: client !== undefined };
-    const reply = client ? await this.#reply(message, request, client) : replyOf(REFUSED);
-    this.#rotation = (this.#rotation + 1) % 2 ** 31;
-    return Buffer.isBuffer(reply) ? reply : encodeReply(request, reply, this.#rotation);
-  }
-
-  async #reply(message: Buffer, request: Request, client: Client): Promise<Reply | Buffer> {
+    if (client === undefined) return this.#encode(request, replyOf(REFUSED));
     const cluster = (): ResponderState => (client.outsideOnly ? this.#hidden : this.#cluster);
-    let fromCluster = answer(request.query, cluster());
+    let fromCluster = answer(query, cluster());
     if (fromCluster.rcode === failure().rcode && cluster().zone === undefined) {
       await this.#untilRecords();
-      fromCluster = answer(request.query, cluster());
+      fromCluster = answer(query, cluster());
     }
+    const cache = transport === "udp" ? this.#cache : undefined;
     // Other codes than these two concern the form of the query, or a name in the cluster's domain.
     const isOpen = fromCluster.rcode === REFUSED || fromCluster.rcode === NOERROR;
     const own = isOpen ? this.#fromNetworks(request, client) : undefined;
-    if (own !== undefined) return own;
+    if (own !== undefined) {
+      const response = this.#encode(request, own);
+      // Several answers change their order with each query.
+      if (own.answers.length <= 1) cache?.keep(source, message, response);
+      return response;
+    }
+    const reply = await this.#forward(message, request, client, {
+      cluster: cluster(),
+      fromCluster,
+    });
+    if (!Buffer.isBuffer(reply)) return this.#encode(request, reply);
+    cache?.keepWithinTtl(source, message, reply);
+    return reply;
+  }
+
+  #encode(request: Request, reply: Reply): Buffer {
+    this.#rotation = (this.#rotation + 1) % 2 ** 31;
+    return encodeReply(request, reply, this.#rotation);
+  }
+
+  /** Completes the cluster's reply with other resolvers, if the client may use any. */
+  async #forward(
+    message: Buffer,
+    request: Request,
+    client: Client,
+    { cluster, fromCluster }: { readonly cluster: ResponderState; readonly fromCluster: Reply },
+  ): Promise<Reply | Buffer> {
     // Queries would carry data out of an internal network.
     const { networks, address } = client;
     const isInternal = networks.length > 0 && networks.every(({ internal }) => internal);
@@ -120,16 +158,13 @@ export class Responder {
     if (forwarder === undefined) {
       return fromCluster.rcode === REFUSED ? replyOf(NXDOMAIN) : fromCluster;
     }
-    const waiting = this.#waiting.get(address) ?? 0;
-    if (waiting >= WAITING_MAX) return fromCluster.rcode === REFUSED ? failure() : fromCluster;
-    this.#waiting.set(address, waiting + 1);
+    if (!this.#waiting.take(address))
+      return fromCluster.rcode === REFUSED ? failure() : fromCluster;
     try {
-      const reply = await answerRecursively(message, request, cluster(), forwarder);
+      const reply = await answerRecursively(message, request, cluster, forwarder);
       return isMissingService(request, reply) ? replyOf(NXDOMAIN) : reply;
     } finally {
-      const left = (this.#waiting.get(address) ?? 1) - 1;
-      if (left > 0) this.#waiting.set(address, left);
-      else this.#waiting.delete(address);
+      this.#waiting.release(address);
     }
   }
 

@@ -4,6 +4,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import {
   type Acknowledgement,
+  type Counts,
   type ServerSettings,
   type Update,
   WANTS_RECORDS,
@@ -16,6 +17,8 @@ const ANSWER_MS = 30_000;
 export class ServerProcess {
   /** Resolves with the reason when the process has exited. */
   readonly exited: Promise<string>;
+  /** The server's counts at its last answer. */
+  counts: Counts | undefined;
   readonly #child: ChildProcess;
   readonly #answers = new EventEmitter();
   readonly #gone = new AbortController();
@@ -48,18 +51,19 @@ export class ServerProcess {
   }
 
   /** Resolves when the server answers with this state. Do not call it again before that. */
-  async update(state: Update): Promise<void> {
+  async update(state: Update, { wantsCounts = false } = {}): Promise<void> {
     const changed = Object.entries(state).filter(([part, value]) => {
       const json = JSON.stringify(value);
       return json !== this.#sent.get(part) && this.#sent.set(part, json);
     });
-    if (changed.length === 0) return;
+    if (changed.length === 0 && !wantsCounts) return;
     const { signal } = this.#gone;
     const late = setTimeout(() => this.#child.kill("SIGKILL"), ANSWER_MS).unref();
     try {
       this.#child.send(Object.fromEntries(changed), () => {});
-      const [{ error }] = (await once(this.#answers, "answer", { signal })) as [Acknowledgement];
-      if (error !== undefined) throw new Error(error);
+      const [answer] = (await once(this.#answers, "answer", { signal })) as [Acknowledgement];
+      if (answer.error !== undefined) throw new Error(answer.error);
+      this.counts = answer.counts;
     } catch (error) {
       throw signal.aborted ? signal.reason : error;
     } finally {

@@ -12,6 +12,7 @@ import {
 import { isReachable } from "../../api/is-reachable.js";
 import type { NetworkView } from "./attachments.js";
 import { hasProgram } from "./availability.js";
+import type { FullTables } from "./full-tables.js";
 import { explained, type MachineNetwork } from "./machine-network.js";
 import { networkSettings } from "./settings.js";
 
@@ -29,6 +30,7 @@ export function errorFinding(
 /** Checks this machine's part of the container network. */
 export async function machineFindings(
   network: MachineNetwork,
+  tables: FullTables,
   view: NetworkView,
   where: string,
 ): Promise<Finding[]> {
@@ -42,6 +44,7 @@ export async function machineFindings(
   const silent = [...network.unreachable].flatMap((id) => view.machines.get(id)?.value ?? []);
   findings.push(...(await Promise.all(silent.map((peer) => unreachable(peer, applied, where)))));
   findings.push(...pathFindings(applied, view, where));
+  findings.push(...(await tables.findings(where)));
   const clash = findClash(applied.range, await observeHost());
   if (clash !== undefined) findings.push(errorFinding("error", "network-clash", where, clash));
   if (!hasProgram("conntrack")) {

@@ -1,5 +1,6 @@
 import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { commandRunner } from "@flotilla/network";
 import type { PreparationHook } from "@flotilla/supervisor";
 import { attachmentOf } from "@flotilla/units";
 import { unitStatus } from "../../agent/unit-status.js";
@@ -10,6 +11,7 @@ import { acquireHost } from "./availability.js";
 import { NetworkController } from "./controller/network-controller.js";
 import { clusterFindings, errorFinding, machineFindings } from "./findings.js";
 import { NETWORK_FOLLOWERS } from "./followers.js";
+import { FullTables } from "./full-tables.js";
 import { MachineNetwork } from "./machine-network.js";
 import { NETWORK_KINDS } from "./records.js";
 import { loopbackResolver } from "./resolvers.js";
@@ -57,6 +59,7 @@ async function openNetwork(context: FeatureContext): Promise<Network> {
   }
   const stateDirectory = join(directory.path, "network");
   const network = lock && new MachineNetwork({ ...context, stateDirectory, log });
+  const tables = network && new FullTables(commandRunner());
 
   return {
     machine: network,
@@ -65,7 +68,7 @@ async function openNetwork(context: FeatureContext): Promise<Network> {
     checks: {
       cluster: () => clusterFindings(view),
       machine() {
-        if (network !== undefined) return machineFindings(network, view, config.name);
+        if (network && tables) return machineFindings(network, tables, view, config.name);
         if (unavailable === undefined || process.getuid?.() !== 0) return [];
         return [errorFinding("warning", "network-unavailable", config.name, unavailable)];
       },

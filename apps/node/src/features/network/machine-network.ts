@@ -5,6 +5,7 @@ import {
   gatewayAddress,
   HostNetwork,
   type HostState,
+  HostWatch,
   NetworkError,
   observeHost,
   probePacketSize,
@@ -62,7 +63,7 @@ export interface AttachRequest
   readonly progress?: (text: string) => void;
 }
 
-/** How often the host is checked for changes by other programs. */
+/** The longest time until a change by another program is repaired. Changes within it share one repair. */
 const REPAIR_MS = 15_000;
 /** The pause before a failed write or pass is repeated. */
 const RETRY_MS = 500;
@@ -83,6 +84,7 @@ export class MachineNetwork {
   readonly #publishing = new SingleFlight(() => this.#publish());
   readonly #monitor: PeerMonitor;
   readonly #paths: PathMtuMonitor;
+  readonly #watch = new HostWatch();
   readonly #listeners = new Set<() => void>();
   readonly #gatewayListeners: ((gateway: string) => Promise<void>)[] = [];
   /** The names that this process attached or adopted. */
@@ -104,6 +106,7 @@ export class MachineNetwork {
   #reserving: Promise<unknown> = Promise.resolve();
   #startFailure: unknown;
   #wasFailing = false;
+  #needsRepair = false;
   #needsSubnet = false;
   #isUp: (unit: string) => boolean = () => true;
 
@@ -115,6 +118,7 @@ export class MachineNetwork {
       probe: probePeer,
       onChange: (machine, isReachable) => {
         if (!isReachable) options.log.warn({ machine }, "no answer through the tunnel");
+        this.#paths.refresh();
         this.#wake();
         this.#notify();
       },
@@ -183,7 +187,9 @@ export class MachineNetwork {
   up(facts: { readonly apiPort: number; readonly isUp: (unit: string) => boolean }): void {
     this.#boundPorts = [facts.apiPort];
     this.#isUp = facts.isUp;
-    void this.#started.then(() => this.#check(false)).catch(() => undefined);
+    void this.#started
+      .then(() => this.#releaseEnded().then(() => this.#observe({ repair: false })))
+      .catch(() => undefined);
   }
 
   /** Creates a container's network namespace, and resolves once its traffic can flow. */
@@ -265,6 +271,7 @@ export class MachineNetwork {
     await this.#started.catch(() => undefined);
     clearTimeout(this.#retry);
     clearInterval(this.#repair);
+    this.#watch[Symbol.dispose]();
     await Promise.all([this.#kernel?.idle(), this.#publishing.idle()]);
     this.#save();
   }
@@ -300,7 +307,7 @@ export class MachineNetwork {
       if (revision !== this.#revision) this.#wake();
       this.#revision = revision;
     });
-    this.#repair = setInterval(() => void this.#check(true).catch(() => undefined), REPAIR_MS);
+    this.#repair = setInterval(() => void this.#check().catch(() => undefined), REPAIR_MS);
     this.#wake();
     this.#notify();
     return { host, kernel };
@@ -324,6 +331,8 @@ export class MachineNetwork {
     const others = liveAttachments(view).filter(({ machine }) => machine !== machineId);
     const subnetOf = (machine: string): string => view.records.subnet.get(machine)!.value.subnet;
     this.#probeTargets = new Map(others.map(({ machine }) => [machine, subnetOf(machine)]));
+    this.#monitor.refresh();
+    this.#paths.refresh();
     const gateway = gatewayAddress(state.subnet);
     if (gateway === this.#gateway) return;
     for (const listener of this.#gatewayListeners) await listener(gateway);
@@ -362,12 +371,26 @@ export class MachineNetwork {
     }
   }
 
-  /** Releases the attachments of units that ended while no daemon ran, and looks at the host again. */
-  async #check(repair: boolean): Promise<void> {
-    const { config } = this.#options;
+  /** Runs no program unless the host has changed, or the last attempt has failed. */
+  async #check(): Promise<void> {
+    if (this.#watch.takeChange() || this.failure !== undefined) this.#needsRepair = true;
+    await this.#releaseEnded();
+    // The names of an external store may have new addresses.
+    if (!this.#needsRepair && this.#options.config.store === "embedded") return;
+    await this.#observe({ repair: this.#needsRepair });
+    this.#needsRepair = false;
+  }
+
+  /** Releases the attachments of units that ended while no daemon ran. */
+  async #releaseEnded(): Promise<void> {
     for (const unit of [...this.#attachments.all.keys()]) {
       if (!this.#claimed.has(unit) && !this.#isUp(unit)) await this.detach(unit);
     }
+  }
+
+  /** Looks at the host again, and applies the state that follows. */
+  async #observe({ repair }: { readonly repair: boolean }): Promise<void> {
+    const { config } = this.#options;
     this.#peer = peerRecord(config, await observeHost(), this.#wireguard, this.#boundPorts);
     this.#storeEndpoints = await storeEndpoints(config).catch(() => this.#storeEndpoints);
     if (this.#abort.signal.aborted) return;

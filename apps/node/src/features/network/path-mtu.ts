@@ -54,12 +54,17 @@ export class PathMtuMonitor implements Disposable {
   readonly #options: PathMtuMonitorOptions;
   /** When each path is measured next; never while its measurement is in progress. */
   readonly #dueAt = new Map<string, number>();
-  readonly #timer: NodeJS.Timeout;
+  #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
   constructor(options: PathMtuMonitorOptions) {
     this.#options = options;
-    this.#timer = setInterval(() => this.#measureDue(), TICK_MS).unref();
+    this.refresh();
+  }
+
+  /** Call this when there may be new targets. The timer stops while there are none. */
+  refresh(): void {
+    if (!this.#isClosed) this.#timer ??= setInterval(() => this.#measureDue(), TICK_MS).unref();
   }
 
   [Symbol.dispose](): void {
@@ -68,9 +73,14 @@ export class PathMtuMonitor implements Disposable {
   }
 
   #measureDue(): void {
+    const targets = this.#options.targets();
+    if (targets.length === 0) {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    }
     const max = this.#options.tunnelMtu();
     if (max === undefined || max < MTU_MIN) return;
-    for (const subnet of this.#options.targets()) {
+    for (const subnet of targets) {
       if (performance.now() < (this.#dueAt.get(subnet) ?? 0)) continue;
       this.#dueAt.set(subnet, Number.POSITIVE_INFINITY);
       void this.#measure(subnet, max);

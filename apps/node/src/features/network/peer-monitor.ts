@@ -18,22 +18,36 @@ export class PeerMonitor implements Disposable {
   readonly unreachable: Set<string> = new Set();
   readonly #options: PeerMonitorOptions;
   readonly #misses = new Map<string, number>();
-  readonly #timer: NodeJS.Timeout;
+  #timer: NodeJS.Timeout | undefined;
+  #probing = 0;
+  #isClosed = false;
 
   constructor(options: PeerMonitorOptions) {
     this.#options = options;
-    this.#timer = setInterval(() => this.#probeAll(), INTERVAL_MS).unref();
+    this.refresh();
+  }
+
+  /** Call this when there may be new targets. The timer stops while there are none. */
+  refresh(): void {
+    if (!this.#isClosed) this.#timer ??= setInterval(() => this.#probeAll(), INTERVAL_MS).unref();
   }
 
   [Symbol.dispose](): void {
+    this.#isClosed = true;
     clearInterval(this.#timer);
   }
 
   #probeAll(): void {
     const targets = this.#options.targets();
     for (const machine of this.#misses.keys()) if (!targets.has(machine)) this.#count(machine, 0);
+    if (targets.size === 0 && this.#probing === 0) {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    }
     for (const [machine, subnet] of targets) {
+      this.#probing++;
       void this.#options.probe(subnet, INTERVAL_MS).then((isUp) => {
+        this.#probing--;
         this.#count(machine, isUp ? 0 : (this.#misses.get(machine) ?? 0) + 1);
       });
     }
