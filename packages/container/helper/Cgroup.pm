@@ -51,13 +51,13 @@ sub sum_up {
   my ($path) = @_;
   my ($directory, $file) = $path =~ m{^(.*)/(.*)};
   opendir(my $handle, $directory) or return 0;
-  my $sum = 0;
+  my ($sum, $infinity) = (0, 9**9**9);
   for (grep { !/^\./ } readdir $handle) {
     my $value = slurp("$directory/$_/$file") // next;
-    $sum += $value =~ /^max/ ? 'inf' : $value;
+    $sum += $value =~ /^max/ ? $infinity : $value;
   }
   delete $summed{$path} unless $sum;
-  return spew($path, $sum == 'inf' ? 'max' : $sum);
+  return spew($path, $sum == $infinity ? 'max' : $sum);
 }
 
 sub above { return $_[0] =~ s{/[^/]*$}{}r }

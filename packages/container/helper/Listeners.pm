@@ -113,7 +113,7 @@ sub ends_of {
   my @ends = map { $domain == AF_INET ? unpack_sockaddr_in($_) : unpack_sockaddr_in6($_) }
     getpeername $connection, getsockname $connection;
   my ($port, $host, $own_port, $own_host) = @ends;
-  return ($domain == AF_INET ? 'inet' : 'inet6', map { inet_ntop($domain, $_->[0]), $_->[1] }
+  return ($domain == AF_INET ? 'inet' : 'inet6', map { (inet_ntop($domain, $_->[0]), $_->[1]) }
     [$host, $port], [$own_host, $own_port]);
 }
 

@@ -41,8 +41,8 @@ sub enter_namespaces {
   syscall($SYS->{unshare}, $flags) == 0 or $fail->('NAMESPACE', 226, "unshare: $!");
   return unless $flags & $NAMESPACE{mounts};
   my $propagate = sub {
-    my ($none, $root) = ('none', '/');
-    syscall($SYS->{mount}, $none, $root, 0, MS_REC | $propagation{ $_[0] }, 0) == 0
+    my ($none, $top) = ('none', '/');
+    syscall($SYS->{mount}, $none, $top, 0, MS_REC | $propagation{ $_[0] }, 0) == 0
       or $fail->('NAMESPACE', 226, "mount: $!");
   };
   # The following mounts must not propagate to the host.

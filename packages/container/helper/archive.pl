@@ -6,6 +6,7 @@
 # Arguments: CALLS PID pack PATH [follow], or CALLS PID unpack PATH [rename]. CALLS is
 # `name=number,...`. The archive passes through standard output or input.
 use strict;
+## no critic (RequireUseWarnings) - loading the module would slow each start
 
 my ($calls, $pid, $action, $path, $option) = @ARGV;
 my %call = split /[=,]/, $calls;

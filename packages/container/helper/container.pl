@@ -8,6 +8,7 @@
 # Arguments: ERROR-FILE CALLS STEP... CALLS is `name=number,...` for the system calls used here.
 # Each step is a name from %step followed by its arguments; src/oci/steps.ts builds them.
 use strict;
+## no critic (RequireUseWarnings) - loading the module would slow each start
 
 my ($error_file, $calls, @steps) = @ARGV;
 my %call = split /[=,]/, $calls;

@@ -72,12 +72,12 @@ sub report_withheld_keys {
   my ($flags, @signal_keys) = (unpack 'L4 C C2', $modes)[3, 5, 6];
   return unless $flags & KEYS_SIGNAL;
   for my $signal ([POSIX::SIGINT(), 'SIGINT'], [POSIX::SIGQUIT(), 'SIGQUIT']) {
-    my ($number, $name) = @$signal;
+    my ($signal_number, $name) = @$signal;
     my $key = shift @signal_keys;
     next if $key == 0 || index($keys, chr $key) < 0;
     my $group = pack 'i', 0;
     my $first = ioctl($master, TIOCGPGRP, $group) ? unpack 'i', $group : 0;
-    syswrite $control, "$name\n" if $first > 1 && Members::unhandled($first, $number);
+    syswrite $control, "$name\n" if $first > 1 && Members::unhandled($first, $signal_number);
   }
 }
 

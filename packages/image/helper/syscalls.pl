@@ -1,3 +1,4 @@
+#!/usr/bin/perl
 # The file system calls that Node.js lacks. Needs only perl-base. See src/system/syscalls.ts.
 #
 # Standard input is a list of commands and standard output a list of results. Both are sequences of
