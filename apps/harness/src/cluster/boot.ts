@@ -1,12 +1,13 @@
-import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { type ChildProcess, execFile, spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
-import { existsSync, readdirSync, readFileSync, rmdirSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { type TestHost, waitFor } from "@flotilla/test-support";
 
 /** The shell stays as process 1, and reaps orphans while it waits for `cat`. */
 const INIT = `set -e
 mount -t tmpfs -o mode=755 run /run
+for name in cache log; do mkdir -p "$0/$name" && mount --bind "$0/$name" "/var/$name"; done
 cat /proc/sys/kernel/random/uuid > /run/boot_id
 mount --bind /run/boot_id /proc/sys/kernel/random/boot_id
 # A container with a user namespace can mount /proc only if one is fully visible.
@@ -41,9 +42,10 @@ export class Boot {
     this.proc = `/proc/${init}/root/proc`;
   }
 
-  static async start(host: TestHost): Promise<Boot> {
+  /** `varDirectory` holds the host's /var/cache and /var/log, which outlast a boot. */
+  static async start(host: TestHost, varDirectory: string): Promise<Boot> {
     const [command = "", ...args] = host.enter;
-    const unshare = ["unshare", "--pid", "--fork", "--mount-proc", "sh", "-c", INIT];
+    const unshare = ["unshare", "--pid", "--fork", "--mount-proc", "sh", "-c", INIT, varDirectory];
     const holder = spawn(command, [...args, ...unshare], { stdio: ["pipe", "pipe", "inherit"] });
     const [first] = await Promise.race([once(holder.stdout, "data"), once(holder, "exit")]);
     if (!Buffer.isBuffer(first)) throw new Error(`cannot boot ${host.name}`);
@@ -53,8 +55,18 @@ export class Boot {
   /** The kernel kills every process of the boot when its process 1 exits. */
   async end(): Promise<void> {
     if (this.#holder.exitCode !== null || this.#holder.signalCode !== null) return;
+    const leftovers = this.#privateTmpDirectories();
     this.#holder.stdin!.end();
     await once(this.#holder, "exit");
+    for (const path of leftovers) rmSync(path, { recursive: true, force: true });
+  }
+
+  /** The directories of its units with `PrivateTmp=`. All boots share the real /tmp and /var/tmp. */
+  #privateTmpDirectories(): string[] {
+    const script = 'grep -sho "flotilla-private-[^/ ]*" "$0"/[0-9]*/mountinfo';
+    const { stdout } = spawnSync("sh", ["-c", script, this.proc], { encoding: "utf8" });
+    const names = new Set(stdout.split("\n").filter(Boolean));
+    return [...names].flatMap((name) => [join("/tmp", name), join("/var/tmp", name)]);
   }
 }
 

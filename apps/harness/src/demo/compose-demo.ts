@@ -16,13 +16,10 @@ import { FLOTILLA, REPOSITORY } from "../cluster/executables.js";
 import { IsolatedMachine } from "./isolated-machine.js";
 import { relayPort } from "./port-relay.js";
 import { bold, dim, relative, say, step } from "./progress.js";
+import type { Site } from "./site.js";
 import type { Scenario } from "./usage.js";
 
-/** The loopback port that leads to the application's published ports. */
-export const WEB_PORT = 18_090;
-
 const STANDBY = "    x-flotilla: { standby: true }";
-const WEB_URL = `http://127.0.0.1:${WEB_PORT}/`;
 
 /** Deploys examples/compose on three machines in network namespaces, and powers one of them off. */
 export class ComposeDemo implements Scenario {
@@ -30,12 +27,16 @@ export class ComposeDemo implements Scenario {
   readonly endpoints: readonly string[];
   readonly #busybox: string;
   readonly #file: string;
+  /** The loopback address that leads to the application's published ports. */
+  readonly #url: URL;
   readonly #machines: readonly IsolatedMachine[];
   readonly #hosts = new Map<IsolatedMachine, TestHost>();
   #network: TestNetwork | undefined;
   #stopRelay: (() => void) | undefined;
 
-  constructor(directory: string, busybox: string) {
+  constructor(site: Site, busybox: string) {
+    const directory = join(site.directory, "compose");
+    this.#url = new URL(`http://127.0.0.1:${site.webPort}/`);
     this.directory = directory;
     this.#busybox = busybox;
     this.#file = join(directory, "app/compose.yaml");
@@ -58,10 +59,10 @@ export class ComposeDemo implements Scenario {
     const text = readFileSync(this.#file, "utf8");
     if (hasBtrfs) writeFileSync(this.#file, text.replace(/^ {2}visits:\n/m, `$&${STANDBY}\n`));
     await this.#compose("up", "--build");
-    await visit(3);
+    await visit(this.#url, 3);
     await this.#upgrade();
     await this.#failOver();
-    await visit(3);
+    await visit(this.#url, 3);
     if (hasBtrfs) await this.#failOverData();
     else say(dim("\nThese machines have no btrfs, so the demo skips the failover of the volume."));
   }
@@ -74,7 +75,7 @@ ${bold("The cluster is running.")} In another terminal, in this folder:
 
   export FLOTILLA_ENDPOINT=${this.endpoints.join(",")}
   export COMPOSE_FILE=${this.#file}
-  curl ${WEB_URL}
+  curl ${this.#url}
   ${flotilla} compose ps
   ${flotilla} compose logs -f
   ${flotilla} compose exec web nslookup counter
@@ -105,7 +106,8 @@ ${bold("To stop: Ctrl-C here")}, or kill ${process.pid}.
     this.#network = await TestNetwork.create();
     for (const one of this.#machines) this.#hosts.set(one, await this.#network.addHost(one.name));
     const targets = [...this.#hosts.values()].flatMap(({ ip }) => `${ip}:8080`);
-    this.#stopRelay = await relayPort(WEB_PORT, await this.#network.addHost("client"), targets);
+    const client = await this.#network.addHost("client");
+    this.#stopRelay = await relayPort(Number(this.#url.port), client, targets);
     const first = this.#machines[0]!;
     for (const [machine, host] of this.#hosts) {
       if (isFormed) await machine.powerOn(host);
@@ -132,13 +134,13 @@ ${bold("To stop: Ctrl-C here")}, or kill ${process.pid}.
     await this.#compose(...copy, ...upgrade, "up", "--from", "hello", "counter");
     await this.#compose(...copy, ...count);
     await this.#compose(...copy, "down", "-v");
-    await visit(1);
+    await visit(this.#url, 1);
     say();
     say(bold("Running it in production anyway, and undoing it with its data"));
     await this.#compose(...upgrade, "up", "--checkpoint", "counter");
-    await visit(1);
+    await visit(this.#url, 1);
     await this.#compose("rollback", "--data", "--yes");
-    await visit(1);
+    await visit(this.#url, 1);
   }
 
   async #failOver(): Promise<void> {
@@ -186,7 +188,7 @@ ${bold("To stop: Ctrl-C here")}, or kill ${process.pid}.
     });
     const seconds = `${((performance.now() - start) / 1_000).toFixed(1)} s`;
     say(`    counter continues on the standby ${standby?.machineName}: ${bold(seconds)} later`);
-    await visit(1);
+    await visit(this.#url, 1);
     await step(`starting ${victim.name} again`, async () => {
       await victim.powerOn(this.#hosts.get(victim)!);
       await victim.ready();
@@ -221,11 +223,11 @@ ${bold("To stop: Ctrl-C here")}, or kill ${process.pid}.
   }
 }
 
-async function visit(times: number): Promise<void> {
-  say(`${dim("$")} curl ${WEB_URL}`);
+async function visit(url: URL, times: number): Promise<void> {
+  say(`${dim("$")} curl ${url}`);
   for (let i = 0; i < times; i++) {
     const answer = await waitFor("the application to answer", async () => {
-      const response = await fetch(WEB_URL, { signal: AbortSignal.timeout(5_000) });
+      const response = await fetch(url, { signal: AbortSignal.timeout(5_000) });
       return response.ok && (await response.text()).trim();
     });
     say(`    ${answer}`);

@@ -1,38 +1,47 @@
 import { execFile } from "node:child_process";
-import { copyFileSync, cpSync, rmSync } from "node:fs";
+import { copyFileSync, cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { waitFor } from "@flotilla/test-support";
 import { FLOTILLA, REPOSITORY } from "../cluster/executables.js";
 import type { FlotillaCluster, Member } from "../cluster/flotilla-cluster.js";
 import { bold, say, step } from "./progress.js";
+import { type Site, withSitePorts } from "./site.js";
 import type { Application } from "./usage.js";
 
 const IMAGE = "localhost/hello";
-const INSTANCES = [1, 2, 3].map((i) => ({ unit: `hello@${i}.service`, port: 18_090 + i }));
+const TEMPLATE = "hello@.container";
+
+interface Instance {
+  readonly unit: string;
+  readonly port: number;
+}
 
 /** Builds an image on n1, runs it on all machines, kills n1, and waits for its container to move. */
 export async function containerDemo(
   cluster: FlotillaCluster,
-  directory: string,
+  site: Site,
   busybox: string,
 ): Promise<Application> {
   const [builder, witness] = cluster.members as [Member, Member];
-  const context = join(directory, "image");
+  const instances = [1, 2, 3].map((i) => ({ unit: `hello@${i}.service`, port: site.webPort + i }));
+  const context = join(site.directory, "image");
   rmSync(context, { recursive: true, force: true });
   cpSync(join(REPOSITORY, "examples/image"), context, { recursive: true });
   copyFileSync(busybox, join(context, "busybox"));
+  const template = join(context, TEMPLATE);
+  writeFileSync(template, withSitePorts(readFileSync(template, "utf8"), site));
   await removeEarlierUnits(builder);
 
   say();
   say(bold("Building examples/image on n1, without a network or a registry, and running it"));
   await flotilla(builder, context, "image", "build", "-t", IMAGE, ".");
-  await flotilla(builder, context, "submit", "hello@.container");
+  await flotilla(builder, context, "submit", TEMPLATE);
   await flotilla(builder, context, "scale", "hello@", "3");
-  await showInstances(witness);
+  await showInstances(witness, instances);
 
   const builderId = await builder.machineId();
-  const { unit, port } = await instanceOn(witness, builderId);
+  const { unit, port } = await instanceOn(witness, builderId, instances);
   say();
   say(bold(`Killing (SIGKILL) ${builder.name}, which built the image and runs ${unit}`));
   const start = performance.now();
@@ -50,9 +59,9 @@ export async function containerDemo(
     builder.start();
     await builder.ready();
   });
-  await showInstances(witness);
+  await showInstances(witness, instances);
   const commands = ["image ls", "exec hello@1 ps", `run --rm ${IMAGE} uname -a`];
-  return { name: "hello", port: INSTANCES[0]!.port, commands };
+  return { name: "hello", port: instances[0]!.port, commands };
 }
 
 /** Runs the command line as a user would, and prints the command. */
@@ -70,15 +79,19 @@ async function removeEarlierUnits({ api }: Member): Promise<void> {
   await waitFor("earlier instances to stop", async () => !(await api.states()).some(isOurs));
 }
 
-async function instanceOn(witness: Member, machine: string): Promise<(typeof INSTANCES)[number]> {
-  for (const instance of INSTANCES) {
+async function instanceOn(
+  witness: Member,
+  machine: string,
+  instances: readonly Instance[],
+): Promise<Instance> {
+  for (const instance of instances) {
     if ((await machineOf(witness, instance.unit)) === machine) return instance;
   }
   throw new Error("n1 got no instance, because other units run there. Try npm start -- --fresh");
 }
 
-async function showInstances(member: Member): Promise<void> {
-  for (const { unit, port } of INSTANCES) {
+async function showInstances(member: Member, instances: readonly Instance[]): Promise<void> {
+  for (const { unit, port } of instances) {
     const id = await waitFor(`${unit} to run`, () => machineOf(member, unit));
     const answer = await waitFor(`${unit} to answer`, () => ask(port));
     const name = (await member.api.machines()).find((machine) => machine.id === id)?.name;

@@ -5,6 +5,7 @@ import { type TestHost, waitFor } from "@flotilla/test-support";
 import { Boot, childOf, removeCgroups } from "../cluster/boot.js";
 import { FLOTILLAD } from "../cluster/executables.js";
 import { RealProcess } from "../process/real-process.js";
+import { VolumeDisk } from "./volume-disk.js";
 
 /** A machine with its own network, processes and mounts, so that it changes nothing on the host. */
 export class IsolatedMachine {
@@ -12,6 +13,7 @@ export class IsolatedMachine {
   readonly socket: string;
   readonly api: Client;
   readonly #data: string;
+  readonly #disk: VolumeDisk;
   #host: TestHost | undefined;
   #boot: Boot | undefined;
   #daemon: RealProcess | undefined;
@@ -19,6 +21,7 @@ export class IsolatedMachine {
   constructor(directory: string, name: string) {
     this.name = name;
     this.#data = join(directory, name);
+    this.#disk = new VolumeDisk(`${this.#data}-volumes.img`, join(this.#data, "volumes"));
     this.socket = `unix://${this.#data}/api.sock`;
     this.api = createClient({ endpoints: [this.socket] });
   }
@@ -36,7 +39,9 @@ export class IsolatedMachine {
   async powerOn(host: TestHost, setUp: readonly string[] = []): Promise<void> {
     if (this.#host !== undefined) await host.reset();
     this.#host = host;
-    this.#boot = await Boot.start(host);
+    this.#boot = await Boot.start(host, `${this.#data}-var`);
+    if (setUp.length > 0) await this.#disk.create();
+    await this.#disk.mount(this.#boot);
     const [command = "", ...enter] = this.#boot.enter;
     // The machine has no route to the host's resolver, and Caddy is not needed.
     const first = [...setUp, "--foreground", "--dns-forward=127.0.0.1:5300", "--ingress=false"];

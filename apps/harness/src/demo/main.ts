@@ -1,28 +1,16 @@
 import { mkdirSync, rmSync } from "node:fs";
-import { join } from "node:path";
 import { isFree } from "@flotilla/test-support";
-import { REPOSITORY } from "../cluster/executables.js";
 import { FlotillaCluster } from "../cluster/flotilla-cluster.js";
 import type { RealProcess } from "../process/real-process.js";
-import { ComposeDemo, WEB_PORT } from "./compose-demo.js";
+import { ComposeDemo } from "./compose-demo.js";
 import { containerDemo } from "./container-demo.js";
 import { startDashboard } from "./dashboard.js";
-import { prepareContainers, prepareNetworks, prepareStandby } from "./prerequisites.js";
+import { canRunCompose, containerBusybox } from "./prerequisites.js";
 import { processDemo } from "./process-demo.js";
 import { bold, dim, relative, say, step } from "./progress.js";
+import { CHECKOUT_SITE, portsOf, type Site } from "./site.js";
 import { type Application, printUsage, type Scenario } from "./usage.js";
 
-/**
- * The ports are fixed, so that a second start can reuse the data and the printed commands stay
- * valid. They are below Linux's ephemeral range (32768 and above), so no outgoing connection takes
- * them.
- */
-const PORTS = [1, 2, 3].map((i) => ({
-  client: 23_790 + i,
-  peer: 23_800 + i,
-  api: 23_810 + i,
-  dns: 23_530 + i,
-}));
 const HELP = `npm start [-- OPTIONS]
 
   --once        stop the cluster after the demo instead of leaving it running
@@ -35,23 +23,23 @@ const HELP = `npm start [-- OPTIONS]
  * Runs the demo: a cluster that runs a real unit and survives the loss of a member. Resolves to the
  * exit code.
  */
-export async function demo(args: readonly string[]): Promise<number> {
+export async function demo(args: readonly string[], site: Site = CHECKOUT_SITE): Promise<number> {
   const known = ["--once", "--fresh", "--loopback", "--processes"];
   const unknown = args.find((arg) => !known.includes(arg));
   if (unknown !== undefined) {
     process.stdout.write(HELP);
     return unknown === "--help" ? 0 : 2;
   }
-  const directory = join(REPOSITORY, ".flotilla/demo");
+  const { directory } = site;
+  // A running demo holds the ports, and its data must stay.
+  if (!(await portsAreFree(site))) return 1;
   if (args.includes("--fresh")) rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
-  if (!(await portsAreFree())) return 1;
-  const busybox = args.includes("--processes") ? undefined : await prepareContainers();
-  const isolated = busybox !== undefined && !args.includes("--loopback") && prepareNetworks();
-  if (isolated) prepareStandby();
-  const scenario = isolated
-    ? new ComposeDemo(join(directory, "compose"), busybox)
-    : await loopbackDemo(directory, busybox);
+  // Keeps the code cache of the demo's commands out of the user's home.
+  process.env["XDG_CACHE_HOME"] = directory;
+  const busybox = args.includes("--processes") ? undefined : await containerBusybox();
+  const isolated = busybox !== undefined && !args.includes("--loopback") && canRunCompose();
+  const scenario = isolated ? new ComposeDemo(site, busybox) : await loopbackDemo(site, busybox);
   const stopping = stopOnSignal();
   let dashboard: RealProcess | undefined;
   const work = async (): Promise<void> => {
@@ -79,8 +67,9 @@ export async function demo(args: readonly string[]): Promise<number> {
 }
 
 /** Three machines that share this host's network, with containers if there is a busybox. */
-async function loopbackDemo(directory: string, busybox: string | undefined): Promise<Scenario> {
-  const cluster = await FlotillaCluster.create({ directory, ports: PORTS, clusterId: "demo" });
+async function loopbackDemo(site: Site, busybox: string | undefined): Promise<Scenario> {
+  const { directory, members } = site;
+  const cluster = await FlotillaCluster.create({ directory, ports: members, clusterId: "demo" });
   let application: Application;
   return {
     directory,
@@ -89,16 +78,16 @@ async function loopbackDemo(directory: string, busybox: string | undefined): Pro
       say(bold("Three flotillad processes, each a machine with a data directory"));
       await step("starting n1, n2, n3 and waiting for a leader", () => cluster.startAll());
       application = await (busybox === undefined
-        ? processDemo(cluster, directory)
-        : containerDemo(cluster, directory, busybox));
+        ? processDemo(cluster, site)
+        : containerDemo(cluster, site, busybox));
     },
     printUsage: () => printUsage(cluster, directory, application),
     stop: () => cluster.stopAll(),
   };
 }
 
-async function portsAreFree(): Promise<boolean> {
-  for (const port of [WEB_PORT, ...PORTS.flatMap((each) => Object.values(each))]) {
+async function portsAreFree(site: Site): Promise<boolean> {
+  for (const port of portsOf(site)) {
     if (await isFree(port)) continue;
     say(`Port ${port} of 127.0.0.1 is in use: is the demo running already, in another terminal?`);
     say("Stop it there with Ctrl-C, or stop what listens on that port, then try again.");

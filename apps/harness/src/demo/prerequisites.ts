@@ -3,19 +3,10 @@ import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { checkContainerSupport } from "@flotilla/container";
 import { canCreateNetworks } from "@flotilla/test-support";
-import { REPOSITORY } from "../cluster/executables.js";
 import { bold, say } from "./progress.js";
 
-/**
- * Installs the Debian packages that the container demo needs, if this is root on Debian. Returns the
- * path of a static busybox, or undefined after printing why containers cannot run.
- */
-export async function prepareContainers(): Promise<string | undefined> {
-  const packages = [
-    ...((onPath("crun") ?? onPath("runc")) === undefined ? ["crun"] : []),
-    ...(staticBusybox() === undefined ? ["busybox-static"] : []),
-  ];
-  install("containers", packages);
+/** Returns the path of a static busybox, or undefined after printing why containers cannot run. */
+export async function containerBusybox(): Promise<string | undefined> {
   const busybox = staticBusybox();
   const missing = [
     ...(await checkContainerSupport()).missing,
@@ -28,22 +19,18 @@ export async function prepareContainers(): Promise<string | undefined> {
   return undefined;
 }
 
-/** Like {@link prepareContainers}, for machines in network namespaces. Returns whether they can run. */
-export function prepareNetworks(): boolean {
+/** Returns whether machines can run in network namespaces, and prints the reason if not. */
+export function canRunCompose(): boolean {
   const programs = { ip: "iproute2", nft: "nftables", conntrack: "conntrack" };
-  const missing = (): string[] =>
-    Object.entries(programs).flatMap(([program, name]) => (onPath(program) ? [] : name));
-  install("networks", missing());
+  const missing = Object.entries(programs).flatMap(([program, name]) =>
+    onPath(program) ? [] : name,
+  );
   const probe = "ip link add name v0 type vxlan id 1 dstport 4789 && nft add table ip probe";
   const isolated = ["--net", "--pid", "--fork", "--mount-proc", "sh", "-c", probe];
-  if (
-    missing().length === 0 &&
-    canCreateNetworks() &&
-    spawnSync("unshare", isolated).status === 0
-  ) {
+  if (missing.length === 0 && canCreateNetworks() && spawnSync("unshare", isolated).status === 0) {
     return true;
   }
-  const needed = missing().join(", ") || "network namespaces, VXLAN or nftables in the kernel";
+  const needed = missing.join(", ") || "network namespaces, VXLAN or nftables in the kernel";
   say(
     bold(
       `The Compose demo cannot run here, so the demo runs single containers. Missing: ${needed}`,
@@ -51,17 +38,6 @@ export function prepareNetworks(): boolean {
   );
   say();
   return false;
-}
-
-/** Installs btrfs-progs, with which the demo's volume gets a standby if the kernel has btrfs. */
-export function prepareStandby(): void {
-  if (onPath("btrfs") === undefined) install("standby volumes", ["btrfs-progs"]);
-}
-
-function install(purpose: string, packages: readonly string[]): void {
-  if (packages.length === 0 || process.geteuid?.() !== 0 || onPath("apt-get") === undefined) return;
-  say(`Installing with apt-get what ${purpose} need: ${packages.join(", ")}`);
-  spawnSync("sh", [join(REPOSITORY, "scripts/apt-install.sh"), ...packages], { stdio: "inherit" });
 }
 
 /** The image has no libraries, so its busybox must not need any. */

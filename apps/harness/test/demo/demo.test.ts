@@ -1,23 +1,55 @@
-import { expect, it } from "vitest";
-import { canRunNetworkCluster } from "../network/cluster.js";
-import { canRunStandby } from "../standby/support.js";
-import { npmStart } from "./npm-start.js";
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
+import { readdirSync, writeFileSync } from "node:fs";
+import { createServer } from "node:net";
+import { join } from "node:path";
+import { expect, it, onTestFinished } from "vitest";
+import { canRunCompose, containerBusybox } from "../../src/demo/prerequisites.js";
+import { DEMO_LIMIT_MS, runDemo, testSite } from "./run-demo.js";
 
-it.runIf(canRunNetworkCluster)(
-  "npm start deploys a Compose application, which survives a machine",
-  { timeout: 300_000 },
+const isLinux = process.platform === "linux";
+const hasCompose = isLinux && (await containerBusybox()) !== undefined && canRunCompose();
+
+function expectComposeScenario(stdout: string): void {
+  expect(stdout).toContain("Project hello is up.");
+  expect(stdout).toMatch(/Hello from hello-web-\d, visit 1\n/);
+  // The copy and the upgrade lose the visits, and the rollback brings them back.
+  expect(stdout).toMatch(/ 0 \/data\/visits\n.*visit 4\n.*visit 1\n.*--data --yes.*?visit 5\n/s);
+  expect(stdout).toMatch(/web-\d moved from n\d to n\d and is healthy again: [\d.]+ s.*visit \d/s);
+  if (stdout.includes("These machines have no btrfs") && !hasBtrfs()) return;
+  const [, before, after] =
+    /visit (\d+)\n\nPowering off n\d, which has the volume.*visit (\d+)/s.exec(stdout);
+  expect(Number(after)).toBeGreaterThan(Number(before));
+}
+
+function hasBtrfs(): boolean {
+  const probe = "grep -qw btrfs /proc/filesystems && [ -e /dev/loop-control ] && command -v btrfs";
+  return execFileSync("sh", ["-c", `${probe} || true`]).length > 0;
+}
+
+it.runIf(isLinux)(
+  "the demo's application survives a machine, in the form that this machine allows",
+  { timeout: DEMO_LIMIT_MS },
   async () => {
-    const stdout = await npmStart();
-    expect(stdout).toContain("Project hello is up.");
-    expect(stdout).toMatch(/Hello from hello-web-\d, visit 1\n/);
-    // The copy and the upgrade lose the visits, and the rollback brings them back.
-    expect(stdout).toMatch(/ 0 \/data\/visits\n.*visit 4\n.*visit 1\n.*--data --yes.*?visit 5\n/s);
-    expect(stdout).toMatch(
-      /web-\d moved from n\d to n\d and is healthy again: [\d.]+ s.*visit \d/s,
-    );
-    if (!canRunStandby) return;
-    const [, before, after] =
-      /visit (\d+)\n\nPowering off n\d, which has the volume.*visit (\d+)/s.exec(stdout);
-    expect(Number(after)).toBeGreaterThan(Number(before));
+    const site = await testSite();
+    const { code, stdout, stderr } = await runDemo(site);
+    expect(code, stdout + stderr).toBe(0);
+    if (hasCompose) expectComposeScenario(stdout);
+    else expect(stdout).toMatch(/@\d\.service moved from n\d to n\d and answers again: [\d.]+ s/);
+    expect(stdout).toMatch(/^Dashboard: http:\/\/\S+$/m);
+    const usedMegabytes = execFileSync("du", ["-sm", site.directory], { encoding: "utf8" });
+    expect(Number.parseInt(usedMegabytes, 10)).toBeLessThan(500);
   },
 );
+
+it("--fresh deletes nothing while another demo has the ports", async () => {
+  const site = await testSite();
+  writeFileSync(join(site.directory, "data"), "");
+  const server = createServer().listen(site.webPort, "127.0.0.1");
+  await once(server, "listening");
+  onTestFinished(() => void server.close());
+  const { code, stdout } = await runDemo(site, ["--fresh"]);
+  expect(code).toBe(1);
+  expect(stdout).toContain("is the demo running already");
+  expect(readdirSync(site.directory)).toEqual(["data"]);
+});

@@ -1,11 +1,12 @@
 import { checkContainerSupport } from "@flotilla/container";
 import { expect, it } from "vitest";
-import { npmStart } from "./npm-start.js";
+import { runDemo, testSite } from "./run-demo.js";
 
 const { available } = await checkContainerSupport();
 
 it.runIf(available)("with --loopback, a container survives its builder", async () => {
-  const stdout = await npmStart("--loopback");
+  const { code, stdout, stderr } = await runDemo(await testSite(), ["--loopback"]);
+  expect(code, stdout + stderr).toBe(0);
   const before = stdout.slice(0, stdout.indexOf("Killing"));
   const answers = [
     ...before.matchAll(/hello@(\d)\.service {2}(n\d) .* Hello from container hello-\1/g),

@@ -1,5 +1,5 @@
 import { X509Certificate } from "node:crypto";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Client, createClient } from "@flotilla/client";
@@ -161,6 +161,14 @@ export class Machine {
   }
 }
 
+/** A machine without mounts of its own writes its access log to this host's /var/log. */
+function removeAccessLog(machine: Machine): void {
+  if (!existsSync(join(machine.data, "machine-id"))) return;
+  const link = `/var/log/flotilla-caddy-${machine.id}`;
+  if (!existsSync(link)) return;
+  for (const path of [realpathSync(link), link]) rmSync(path, { recursive: true, force: true });
+}
+
 /** The machines of one test file. */
 export class Site implements AsyncDisposable {
   readonly root = mkdtempSync(join(tmpdir(), "flotilla-e2e-"));
@@ -190,6 +198,7 @@ export class Site implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.stopAll();
+    for (const machine of this.machines) removeAccessLog(machine);
     if (process.env["KEEP"]) console.log(`kept ${this.root}`);
     else rmSync(this.root, { recursive: true, force: true, maxRetries: 10 });
   }

@@ -135,7 +135,7 @@ export class NetworkMachine extends Machine {
 
   /** Boots without starting flotillad. */
   async boot(): Promise<void> {
-    this.#power.boot = await Boot.start(this.host);
+    this.#power.boot = await Boot.start(this.host, join(this.home, "var"));
     await this.disk?.mount(this.#power.boot);
   }
 }

@@ -29,7 +29,7 @@ export class Machine {
 
   static async boot(host: TestHost, directory: string): Promise<Machine> {
     mkdirSync(directory, { recursive: true });
-    return new Machine(host, await Boot.start(host), directory);
+    return new Machine(host, await Boot.start(host, join(directory, "var")), directory);
   }
 
   /** Runs a command and returns its output. Rejects if it fails. */
