@@ -13,7 +13,7 @@ import { pathToFileURL } from "node:url";
 import { parseArgs, promisify } from "node:util";
 import { freePorts, waitFor } from "../../packages/test-support/dist/index.js";
 import { buildArchive } from "./archives.mjs";
-import { installCommands, pathWithNpm } from "./documented-commands.mjs";
+import { pathWithNpm } from "./documented-commands.mjs";
 import { checkExamples } from "./examples.mjs";
 import { installPackage, withoutNpmSettings } from "./install.mjs";
 import { LIBRARIES } from "./libraries.mjs";
@@ -49,8 +49,8 @@ const WAYS = {
     return [join(directory, "node_modules/.bin"), env.PATH];
   },
   async "git-global"(directory) {
-    const [command] = installCommands("README.md", url);
-    await run("npm", [...command, "--prefix", directory], { cwd: directory, env });
+    const [command] = /^npm install -g .*/m.exec(await readFile(join(ROOT, "README.md"), "utf8"));
+    await run("sh", ["-c", command], { cwd: ROOT, env: { ...env, npm_config_prefix: directory } });
     return [join(directory, "bin"), env.PATH];
   },
   /** The README's first two commands, with one package's tests in place of all. */
