@@ -14,6 +14,7 @@ import {
 } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
+import { originFields } from "./origin.mjs";
 
 /** The checkout. */
 export const ROOT = realpathSync(fileURLToPath(new URL("../..", import.meta.url)));
@@ -54,7 +55,16 @@ export function stagePackage(directory) {
   for (const file of ["LICENSE", "NOTICE", "README.md", ...Object.values(bin)]) {
     copyFile(join(ROOT, file), join(directory, file));
   }
-  const manifest = { name, version, description, license, type, engines, bin };
+  const manifest = {
+    name,
+    version,
+    description,
+    license,
+    type,
+    engines,
+    bin,
+    ...originFields(ROOT),
+  };
   writeFileSync(join(directory, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
   stageModules(directory);
 }
