@@ -1,6 +1,10 @@
+import { mkdirSync } from "node:fs";
+import { basename, join } from "node:path";
 import { parseArgs } from "node:util";
 import { defaultExclude, defineConfig, type ViteUserConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { root } from "./scripts/run.mjs";
+import { SUFFIXES, tiersToRun } from "./scripts/test/tiers.mjs";
 
 export type TestOptions = NonNullable<ViteUserConfig["test"]>;
 
@@ -13,19 +17,24 @@ for (const name of Object.keys(process.env)) {
   if (SETTINGS.test(name)) Reflect.deleteProperty(process.env, name);
 }
 
-/**
- * Returns patterns for the files that this run leaves out. A file's name gives its tier:
- * `*.test.ts` always runs, and `*.full.test.ts` runs with `--mode=full`. `*.vm.test.ts` and
- * `*.manual.ts` (benchmarks and fixture recorders) run only if the command line names them.
- */
-function otherTiers(): string[] {
+// Keeps the caches of the programs under test out of the user's home.
+const CACHES = join(root, "node_modules/.cache/tests");
+mkdirSync(CACHES, { recursive: true });
+Object.assign(process.env, { XDG_CACHE_HOME: CACHES });
+
+/** Each workspace has its own, because vitest may empty it at its start, while turbo runs others. */
+const MODULE_CACHE = join(root, "node_modules/.cache/vitest", basename(process.cwd()));
+
+/** Returns patterns for the files of the tiers that `--mode` and the named files select, and for the others. */
+function patternsOfTiers(): { include: string[]; exclude: string[] } {
   const options = { mode: { type: "string" } } as const;
   const { values, positionals } = parseArgs({ options, strict: false });
-  const suffixes = [".vm.test.ts", ".manual.ts"];
-  if (values.mode !== "full") suffixes.push(".full.test.ts");
-  return suffixes
-    .filter((suffix) => !positionals.some((argument) => argument.includes(suffix)))
-    .map((suffix) => `**/*${suffix}`);
+  const tiers = tiersToRun(values.mode, positionals);
+  const others = Object.keys(SUFFIXES).filter((tier) => !tiers.includes(tier));
+  return {
+    include: tiers.map((tier) => `{src,test}/**/*${SUFFIXES[tier] ?? ".test.ts"}`),
+    exclude: [...defaultExclude, ...others.map((tier) => `**/*${SUFFIXES[tier]}`)],
+  };
 }
 
 /** Returns the configuration of one package's tests. Siblings resolve to their sources. */
@@ -34,10 +43,14 @@ export function tests(overrides: TestOptions = {}): ViteUserConfig {
     resolve: { conditions: ["@flotilla/source"] },
     ssr: { resolve: { conditions: ["@flotilla/source", "module", "node", "import", "default"] } },
     test: {
-      include: ["src/**/*.test.ts", "test/**/*.test.ts", "test/**/*.manual.ts"],
-      exclude: [...defaultExclude, ...otherTiers()],
+      ...patternsOfTiers(),
+      setupFiles: [join(root, "scripts/test/setup.mjs")],
+      // turbo sets this variable for its tasks. `npm test` makes its summary from their reports.
+      ...("TURBO_HASH" in process.env && {
+        reporters: ["minimal", join(root, "scripts/test/reporter.mjs")],
+      }),
       // Transforming the sources takes longer than most files' tests, so the results are kept between runs.
-      experimental: { fsModuleCache: true },
+      experimental: { fsModuleCache: true, fsModuleCachePath: MODULE_CACHE },
       // They end what hangs: on a busy machine it must not be what is slow. So no test has a shorter one.
       testTimeout: 120_000,
       hookTimeout: 120_000,

@@ -1,4 +1,4 @@
-// The tests of all workspaces in one run, as `npm test` starts it.
+// The tests of all workspaces in one run, for the tiers that turbo does not run and for a selection of files.
 import { join } from "node:path";
 import type { ViteUserConfig } from "vitest/config";
 import { root, workspaces } from "./scripts/run.mjs";
@@ -19,7 +19,6 @@ function project(name: string, folder: string, { exclude = [], ...options }: Tes
     dir,
     // The root's number applies, which --maxWorkers overrides.
     maxWorkers: 0,
-    setupFiles: ["scripts/test-setup.mjs"],
     provide: { workspace: dir },
     ...options,
   });

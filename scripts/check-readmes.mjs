@@ -1,5 +1,5 @@
 // Type-checks the first `ts` block of each README against the built declarations, as a user's strict compiler
-// would. apps/harness/test/readme.test.ts runs these blocks.
+// would. apps/harness/test/readme.integration.test.ts runs these blocks.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";

@@ -1,18 +1,42 @@
-// `npm run check`: every check that runs none of the product's code. Each covers all packages in one process,
-// which takes a fraction of the CPU time of one process each.
+// `npm run check [-- NAME…]`: every check that runs none of the product's code, or the named ones. Each covers all
+// packages in one process, which takes a fraction of the CPU time of one process each.
 import { failedSteps, step, turbo } from "./steps.mjs";
 
-const script = (name) => [process.execPath, `scripts/${name}`];
+const script = (name) => [name.endsWith(".sh") ? "/bin/sh" : process.execPath, `scripts/${name}`];
 
-await step("lint", ["biome", "check", "."]);
-await step("workflows", ["/bin/sh", "scripts/lint-workflows.sh"]);
-await step("unused files, exports and dependencies", ["knip"]);
-await step("types", ["tsc", "-p", "tsconfig.check.json"]);
-await step("types of the dashboard", ["tsc", "-p", "apps/dashboard/tsconfig.check.json"]);
-if (await step("build", turbo("build:js", "build:types"))) {
-  await step("API reports", script("api-reports.mjs"));
-  await step("package lint", script("lint-packages.mjs"));
-  await step("types of the READMEs' examples", script("check-readmes.mjs"));
+/** The steps of each check that reads only sources. */
+const SOURCE_CHECKS = {
+  lint: {
+    lint: ["biome", "check", "."],
+    "lint of the Perl helper": script("lint-perl.sh"),
+    "lint of the workflows": script("lint-workflows.sh"),
+  },
+  unused: { "unused files, exports and dependencies": ["knip"] },
+  types: {
+    types: ["tsc", "-p", "tsconfig.check.json"],
+    "types of the dashboard": ["tsc", "-p", "apps/dashboard/tsconfig.check.json"],
+  },
+};
+/** The steps of each check that reads the build. */
+const BUILD_CHECKS = {
+  api: { "API reports": script("api-reports.mjs") },
+  packages: { "package lint": script("lint-packages.mjs") },
+  readmes: { "types of the READMEs' examples": script("check-readmes.mjs") },
+};
+
+const known = Object.keys({ ...SOURCE_CHECKS, ...BUILD_CHECKS });
+const names = process.argv.length > 2 ? process.argv.slice(2) : known;
+const unknown = names.find((name) => !known.includes(name));
+if (unknown !== undefined) {
+  console.error(`error: there is no check "${unknown}"\nhint: choose from ${known.join(", ")}`);
+  process.exit(1);
+}
+
+const stepsOf = (checks) => names.flatMap((name) => Object.entries(checks[name] ?? {}));
+for (const [what, command] of stepsOf(SOURCE_CHECKS)) await step(what, command);
+const afterBuild = stepsOf(BUILD_CHECKS);
+if (afterBuild.length > 0 && (await step("build", turbo("build:js", "build:types")))) {
+  for (const [what, command] of afterBuild) await step(what, command);
 }
 
 console.log(

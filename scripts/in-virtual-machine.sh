@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs a shell command, here, on Debian's own kernel with systemd as PID 1:
-#   scripts/in-virtual-machine.sh 'npx vitest run test/limits.test.ts'
+#   scripts/in-virtual-machine.sh 'npx vitest run test/limits.integration.test.ts'
 # Not every machine has a kernel with all controllers of cgroup v2. The virtual one sees this machine's files,
 # and what it writes is gone with it. It has an empty disk, /dev/vda, and no network. Needs
 # root on Debian 12, and installs the packages of install-vm-tools.sh.

@@ -1,5 +1,5 @@
 #!/bin/sh
-# Installs the Debian programs that tests compare with, where that can be done: as root, with apt-get.
+# Installs the Debian programs of the integration and cluster tiers, where that can be done: as root, with apt-get.
 # Elsewhere the tests that need them say so and are skipped. --list only prints the missing packages.
 # --full adds the programs of `npm run test:full`: Docker, a Debian server, OpenStack, Patroni, kube-apiserver
 # and the images of real applications.
@@ -67,7 +67,7 @@ need git git
 [ -x /usr/sbin/sshd ] || missing="$missing openssh-server"
 
 repository=$(cd "$(dirname "$0")/.." && pwd)
-tested() { node "$repository/scripts/install-tested-programs.mjs" "$@" quick ${full:+full}; }
+tested() { node "$repository/scripts/install-tested-programs.mjs" "$@" middle ${full:+full}; }
 # Prints the packages that this release of Debian has. Without an index, apt cannot tell.
 offered() {
   for package; do

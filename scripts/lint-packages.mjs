@@ -1,5 +1,4 @@
-// Runs publint and "Are the types wrong?" on every published package, as each package's `lint` script does,
-// and checks the documentation in its tarball.
+// Runs publint and "Are the types wrong?" on every published package, and checks the documentation in its tarball.
 // One process for all packages takes a fraction of the CPU time. It needs `npm run build`.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
@@ -48,7 +47,6 @@ try {
     );
     if (problems.length === 0) continue;
     for (const problem of problems) console.error(`${name}: ${problem}`);
-    console.error(`  hint: npm run lint -w ${name}`);
     process.exitCode = 1;
   }
 } finally {

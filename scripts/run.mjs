@@ -16,7 +16,7 @@ export async function run(what, [tool, ...args], { optional = false } = {}) {
   const child = spawn(resolvePath(root, "node_modules/.bin", tool), args, {
     cwd: root,
     stdio: "inherit",
-    env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1", TURBO_NO_UPDATE_NOTIFIER: "1" },
+    env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1" },
   });
   const status = await new Promise((resolve) => {
     child.once("exit", resolve);

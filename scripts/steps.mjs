@@ -19,13 +19,7 @@ export async function step(what, command) {
 }
 
 /** The command that runs turbo's tasks in all workspaces. */
-export const turbo = (...tasks) => [
-  "turbo",
-  "run",
-  ...tasks,
-  "--concurrency=2",
-  "--output-logs=errors-only",
-];
+export const turbo = (...args) => ["turbo", "run", ...args];
 
 async function call(what, action) {
   console.log(`… ${what}`);

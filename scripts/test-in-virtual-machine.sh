@@ -1,6 +1,6 @@
 #!/bin/sh
 # Runs a package's test files in the machine of in-virtual-machine.sh, after a shell command that prepares it:
-#   test-in-virtual-machine.sh 'mkfs.ext4 -q /dev/vda && mount /dev/vda /mnt' test/limits.test.ts
+#   test-in-virtual-machine.sh 'mkfs.ext4 -q /dev/vda && mount /dev/vda /mnt' test/limits.integration.test.ts
 set -eu
 prepare=$1
 shift

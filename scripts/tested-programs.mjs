@@ -46,8 +46,8 @@ export const PROGRAMS = {
     packageName: "etcd-server",
     builds: [debian12("3.4.23")],
   },
-  "docker-compose": { builds: [forky("2.40.3"), conda("5.5.1", "quick")], note: COMPARED },
-  cosign: { builds: [conda("3.0.4", "quick")], note: COMPARED },
+  "docker-compose": { builds: [forky("2.40.3"), conda("5.5.1", "middle")], note: COMPARED },
+  cosign: { builds: [conda("3.0.4", "middle")], note: COMPARED },
   "oauth2-proxy": { builds: [conda("7.15.1", "full")], note: COMPARED },
   rclone: { builds: [conda("1.73.3", "full")], note: COMPARED },
   "kube-apiserver": {

@@ -23,14 +23,11 @@ jobs:
       matrix:
         node: [20, 24]
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 240
     # The tests compare with Debian's programs, and need root for namespaces, mounts and cgroups.
     container:
       image: node:${{ matrix.node }}-bookworm
       options: --privileged --init --cgroupns=host --volume /tmp
-    env:
-      # Scheduled and manual runs add the full tier.
-      SCRIPT: ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'test:full' || 'test' }}
     steps:
       - uses: actions/checkout@v4
         with:
@@ -45,9 +42,22 @@ jobs:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
           generate-run-shell: false
-      - run: npm install
-      - run: npm run check
-      - run: npm run "$SCRIPT"
+      - run: npm run conformance:fetch
+      - run: bash .ci/run
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: npm run test:full
+
+  # The README's test command as a newcomer runs it: without root, the git history or third-party data.
+  quick:
+    name: npm test without root
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 24
+      - run: npm install && npm test
 
   package:
     runs-on: ubuntu-24.04

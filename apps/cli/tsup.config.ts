@@ -6,7 +6,7 @@ import { esm, toAscii } from "../../tsup.base.js";
 
 /** Third-party packages in the bundle. Their licences open it. */
 const LIBRARIES = ["commander", "valibot", "yaml"];
-/** The imports of everyday commands. turbo.json lists their sources. */
+/** The imports of everyday commands. */
 const BUNDLED =
   /^(commander|yaml|@flotilla\/(client(\/context|\/ssh)?|internal(\/node)?|compose(\/convert)?|units(\/node)?|image\/(reference|build\/context)|raft))$/;
 

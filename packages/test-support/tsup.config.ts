@@ -4,6 +4,8 @@ import { esm } from "../../tsup.base.js";
 export default defineConfig(
   esm({
     index: "src/index.ts",
+    abilities: "src/abilities.ts",
+    conformance: "src/conformance.ts",
     "openstack/index": "src/openstack/index.ts",
   }),
 );

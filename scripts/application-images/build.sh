@@ -2,13 +2,13 @@
 # Builds the images of apps/harness/test/applications from Debian's packages. It needs root.
 # In .cache/application-images, `registry` is the storage of an image registry that has each image as NAME:1 and NAME:2.
 # The two differ only in the variable IMAGE_VERSION. `layout` keeps the layers, so a changed NAME.sh rebuilds only that image.
-# Images with an official start script are left out if ../shared/conformance/entrypoints lacks it.
+# Images with an official start script are left out until `npm run conformance:fetch` has fetched it.
 set -eu
 umask 022
 recipes=$(cd "$(dirname "$0")" && pwd)
 scripts=$(dirname "$recipes")
 repository=$(dirname "$scripts")
-entrypoints=$repository/../shared/conformance/entrypoints
+entrypoints=$(sh "$scripts/fetch-conformance.sh" --path)/entrypoints
 target=$repository/.cache/application-images
 keyring=/usr/share/keyrings/debian-archive-keyring.gpg
 path=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
@@ -98,7 +98,7 @@ official() {
   name=$1
   shift
   if [ ! -e "$entrypoints/$name/docker-entrypoint.sh" ]; then
-    echo "left out the image $name: ../shared/conformance/entrypoints/$name has no docker-entrypoint.sh"
+    echo "left out the image $name: run npm run conformance:fetch for its start script"
     return
   fi
   for file in "$entrypoints/$name"/*; do

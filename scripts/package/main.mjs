@@ -18,7 +18,7 @@ try {
     },
   });
   if (values.arch && values.node) throw new Error("--arch cannot be used with --node");
-  await run("building", ["turbo", "run", "build:js", "--output-logs=errors-only"]);
+  await run("building", ["turbo", "run", "build:js"]);
   report(await buildTarball(values.out));
   if (values.node !== undefined) report(await buildArchive(values.out, values.node));
   else if (values["with-node"] || values.arch) {

@@ -15,7 +15,7 @@ if (isNestedInstall) markClone();
 else if (isPacking) {
   restoreGlobalDirectory();
   if (!existsSync(join(ROOT, "node_modules/.bin/turbo"))) installBuildTools();
-  await run("building", ["turbo", "run", "build:js", "--output-logs=errors-only"]);
+  await run("building", ["turbo", "run", "build:js"]);
   stageModules(ROOT);
 }
 

@@ -2,20 +2,18 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { chmod, copyFile, mkdir, mkdtemp, rm, symlink, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { readLayout } from "../src/cgroup/layout.js";
+import { canCreateCgroups, canMount } from "@flotilla/test-support/abilities";
 import { findOciRuntime } from "../src/oci/detect.js";
 import { exists, temporaryDirectory } from "./support.js";
 
 const BUSYBOX = "/bin/busybox";
-const isRoot = process.geteuid?.() === 0;
 const hasBusybox = await exists(BUSYBOX);
-const hasCgroups = readLayout().mode !== "none";
 
 /** Each container runtime that is installed, with and without cgroups; empty where no container can be made. */
 export const CONTAINER_CASES: { oci: string; cgroups: "auto" | "none" }[] = [];
 for (const oci of process.env["OCI_RUNTIMES"]?.split(",") ?? ["crun", "runc"]) {
   const found = await findOciRuntime(oci).catch(() => undefined);
-  if (isRoot && hasCgroups && hasBusybox && found !== undefined) {
+  if (canMount && canCreateCgroups && hasBusybox && found !== undefined) {
     CONTAINER_CASES.push({ oci, cgroups: "auto" }, { oci, cgroups: "none" });
   } else
     console.warn(`skipped: needs root, cgroups, and the Debian packages ${oci} and busybox-static`);

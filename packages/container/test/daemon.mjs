@@ -1,4 +1,4 @@
-// A daemon to be killed by test/daemon.test.ts: starts units and says where they are.
+// A daemon to be killed by test/daemon.integration.test.ts: starts units and says where they are.
 const options = JSON.parse(process.argv[2]);
 const { createRuntime } = await import(options.module);
 const runtime = await createRuntime(options);

@@ -12,8 +12,9 @@ import { cpus, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type ImageStore, openImageStore } from "@flotilla/image";
 import { createRegistryClient } from "@flotilla/image/registry";
+import { canMount } from "@flotilla/test-support/abilities";
 import { encodeEnd, encodeHeader, encodePadding } from "../src/tar/writer.js";
-import { installed, isRoot } from "../test/support/host.js";
+import { installed } from "../test/support/host.js";
 import { podmanCommand, startRegistry } from "../test/support/peers.js";
 
 const MB = 1e6;
@@ -112,7 +113,7 @@ async function main(work: string, host: string): Promise<void> {
   console.log(`2 GB pull, longest stall of the calling thread: ${Math.round(longestStallMs)} ms`);
 }
 
-if (isRoot && installed("podman", "docker-registry")) {
+if (canMount && installed("podman", "docker-registry")) {
   console.log(`${cpus().length} x ${cpus()[0]?.model}, Node.js ${process.version}`);
   const work = mkdtempSync(join(tmpdir(), "flotilla-bench-"));
   const registry = await startRegistry(join(work, "registry"));

@@ -76,9 +76,9 @@ test("a failed rotation deletes no rotated file and leaks no descriptors", async
   const store = await startStore({ audit: { to: { file, maxBytes: 500, keep: 1 } } });
   await using kv = connect({ endpoints: store.clientUrls });
   for (let n = 0; n < 10; n++) await kv.put(`a/${n}`, "");
-  const open = (await readdir("/proc/self/fd")).length;
+  const open = (await readdir("/dev/fd")).length;
   for (let n = 0; n < 20; n++) await kv.put(`b/${n}`, "");
-  expect((await readdir("/proc/self/fd")).length).toBeLessThan(open + 10);
+  expect((await readdir("/dev/fd")).length).toBeLessThan(open + 10);
   await store.stop();
   expect(await readFile(`${file}.1`, "utf8")).toBe("old\n");
 });

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PATIENCE, TestDocker, type TestHost } from "@flotilla/test-support";
@@ -108,10 +108,7 @@ export class FlotillaEngine implements Engine {
   }
 }
 
-/** Gives a machine its own /var/cache, and makes its mounts shared, as systemd does. */
+/** Makes a machine's mounts shared, as systemd does. */
 async function mountSystem(machine: NetworkMachine): Promise<void> {
-  const cache = join(machine.home, "cache");
-  mkdirSync(cache, { recursive: true });
-  const script = 'mount --bind "$0" /var/cache; mount --make-rshared /';
-  expect(await machine.exec("sh", "-ec", script, cache)).toMatchObject({ code: 0 });
+  expect(await machine.exec("mount", "--make-rshared", "/")).toMatchObject({ code: 0 });
 }

@@ -21,8 +21,8 @@ export function isInstalled({ name, images, programs = [] }: Application, ...mor
   ];
   if (missing.length === 0) return true;
   console.warn(
-    `skipped: ${name} needs ${missing.join(", ")}; run scripts/install-test-tools.sh --full, ` +
-      "with the official start scripts in ../shared/conformance/entrypoints",
+    `skipped: ${name} needs ${missing.join(", ")}; ` +
+      "run `npm run conformance:fetch` and scripts/install-test-tools.sh --full",
   );
   return false;
 }

@@ -169,8 +169,6 @@ describe.runIf(hasRelease && canRunNetworkCluster && canRunIngress)(
         machines: 2,
         workers: 1,
         bin,
-        // Each machine needs its own directory for uploads.
-        prepare: (machine) => machine.exec("mount", "-t", "tmpfs", "cache", "/var/cache"),
       });
 
       await flotilla("machine", ["image", "build", "-t", BUSYBOX, busyboxContext(cluster.root)]);

@@ -2,7 +2,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import ts from "typescript";
 
-/** The export condition of a package's sources, which spares `npm test` the build of declarations. */
+/** The export condition of a package's sources, which spares the cluster tier the build of declarations. */
 const SOURCE = "@flotilla/source";
 
 const readJson = (path: string) => JSON.parse(readFileSync(path, "utf8"));

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { canMount } from "@flotilla/test-support/abilities";
 import { unitNameOfPath } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
 import { DEBIAN_ETCD, EtcdCluster, FlotillaCluster, waitFor } from "../../src/index.js";
@@ -8,7 +9,7 @@ import { killAndWait, restartAndCheck } from "./machine-failure.js";
 import { activeOn, FLAGS, startFenced } from "./support.js";
 
 describe("machine failure", () => {
-  it.skipIf(process.getuid?.() !== 0)("moves its mount to another machine", async () => {
+  it.skipIf(!canMount)("moves its mount to another machine", async () => {
     const directory = temporaryDirectory();
     const cluster = untilFinished(await FlotillaCluster.start({ directory, flags: FLAGS }));
     const where = join(directory, "mounted");

@@ -5,13 +5,13 @@ import { connect } from "node:net";
 import { basename, join } from "node:path";
 import { text } from "node:stream/consumers";
 import { promisify } from "node:util";
+import { canMount } from "@flotilla/test-support/abilities";
 import { unitNameOfPath } from "@flotilla/units";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { freePorts, PATIENCE, waitFor } from "../../src/index.js";
 import { FLEETCTL, Fleet } from "./fleet.js";
 
 const fleet = Fleet.forThisFile({ ttlSeconds: 30 * PATIENCE });
-const isRoot = process.getuid?.() === 0;
 
 /** Containers rarely have autofs; scripts/in-virtual-machine.sh provides it. */
 const HAS_AUTOFS = readFileSync("/proc/filesystems", "utf8").includes("autofs");
@@ -47,7 +47,7 @@ describe("every type of unit that fleet took", () => {
     await live(fleet.file("web.slice", "[Slice]\nMemoryMax=100M\n"), "active");
   });
 
-  it.skipIf(!isRoot)(
+  it.skipIf(!canMount)(
     "a slice with Global=yes has the units of every machine that name it",
     async () => {
       const members = await fleet.machines(2);
@@ -68,7 +68,7 @@ describe("every type of unit that fleet took", () => {
     },
   );
 
-  it.skipIf(!isRoot)("mounts and swaps", async () => {
+  it.skipIf(!canMount)("mounts and swaps", async () => {
     await fleet.machines(1);
     const where = join(fleet.directory, "mounted");
     const mount = unitNameOfPath(where, "mount");
@@ -81,7 +81,7 @@ describe("every type of unit that fleet took", () => {
     expect(readFileSync("/proc/swaps", "utf8")).not.toContain(what);
   });
 
-  it.skipIf(!isRoot)("automounts, which go where their mounts are", async () => {
+  it.skipIf(!canMount)("automounts, which go where their mounts are", async () => {
     const members = await fleet.machines(3);
     const names = ["a", "b", "c", "d"].map((name) => {
       const where = join(fleet.directory, "automounted", name);
@@ -102,7 +102,7 @@ describe("every type of unit that fleet took", () => {
     expect(stderr).toContain("kernel does not support automounts");
   });
 
-  it.skipIf(!isRoot || !HAS_AUTOFS)("an automount mounts on first access", async () => {
+  it.skipIf(!canMount || !HAS_AUTOFS)("an automount mounts on first access", async () => {
     await fleet.machines(1);
     const where = join(fleet.directory, "looked");
     const [mount, auto] = [unitNameOfPath(where, "mount"), unitNameOfPath(where, "automount")];

@@ -1,12 +1,13 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { canChangeUser } from "@flotilla/test-support/abilities";
 import { expect } from "vitest";
 import { freePorts, RealProcess, waitFor } from "../../src/index.js";
 import { run } from "../run.js";
 
 const SSHD = "/usr/sbin/sshd";
 /** Debian's package openssh-server, and the right to let users in. */
-export const canSsh: boolean = existsSync(SSHD) && process.getuid?.() === 0;
+export const canSsh: boolean = existsSync(SSHD) && canChangeUser;
 
 /** OpenSSH's server on a loopback port, and an agent that has the key to it. */
 export class SshServer {

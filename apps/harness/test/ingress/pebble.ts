@@ -2,14 +2,14 @@ import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts, waitFor } from "@flotilla/test-support";
+import { canMount } from "@flotilla/test-support/abilities";
 import { RealProcess } from "../../src/index.js";
 import { run } from "../run.js";
 
 export const isInstalled = (program: string): boolean =>
   spawnSync("sh", ["-c", `command -v ${program}`]).status === 0;
 
-export const canRunIngress =
-  process.getuid?.() === 0 && ["caddy", "pebble", "curl", "openssl"].every(isInstalled);
+export const canRunIngress = canMount && ["caddy", "pebble", "curl", "openssl"].every(isInstalled);
 if (!canRunIngress) console.warn("skipped: needs root, caddy, pebble, curl and openssl");
 
 export interface PebbleOptions {

@@ -1,7 +1,7 @@
-import { readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { INGRESS_UNIT } from "@flotilla/client";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
 import { freePorts, RealProcess } from "../../src/index.js";
 import { hasRelease, releasedBuild } from "../compatibility/release.js";
 import { Site } from "../membership/machines.js";
@@ -42,8 +42,6 @@ it.runIf(canRunIngress)(
       const { flags } = await site.local("n1", ...listen);
       const machine = site.add("n1", { bin, flags: flags.slice(1) });
       await machine.init();
-      const log = `/var/log/private/flotilla-caddy-${machine.id}`;
-      onTestFinished(() => rmSync(log, { recursive: true, force: true }));
       if (settings) await machine.api.ingress.setSettings(settings);
       const content = `[Service]\nExecStart=/bin/sleep 1000\n[X-Flotilla]\nIngress=bench.test ${backend} tls=off\n`;
       await machine.api.put("web.service", { content, desired: "launched" });

@@ -1,6 +1,7 @@
 import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { canMount } from "@flotilla/test-support/abilities";
 import { expect } from "vitest";
 import { REPOSITORY } from "../../src/cluster/executables.js";
 import { waitFor } from "../../src/index.js";
@@ -12,7 +13,7 @@ const TOOL = join(REPOSITORY, "scripts/systemd-pid1");
 export const NO_SYSTEMD: string | undefined = whyNot();
 
 function whyNot(): string | undefined {
-  if (process.getuid?.() !== 0) return "needs root";
+  if (!canMount) return "needs the right to mount";
   if (!existsSync("/usr/bin/busctl") || !existsSync("/usr/bin/dbus-daemon")) {
     return "needs the Debian packages systemd and dbus";
   }

@@ -9,14 +9,14 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
+import { canMount } from "@flotilla/test-support/abilities";
 import { has } from "../support.js";
-import { isRoot } from "./abilities.js";
 
 const CRUN = "/usr/bin/crun";
 const BUSYBOX = "/bin/busybox";
 
 /** Whether this machine can run units with a root file system. */
-export const containers: boolean = isRoot && has(CRUN) && has(BUSYBOX);
+export const containers: boolean = canMount && has(CRUN) && has(BUSYBOX);
 if (!containers) console.warn("skipped: needs root and Debian's packages crun and busybox-static");
 
 /** A root file system of busybox alone. */

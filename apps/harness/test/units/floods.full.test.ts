@@ -7,7 +7,7 @@ import { temporaryDirectory, untilFinished } from "../support.js";
 import { busyboxRoot, containers } from "./containers.js";
 import { ImageRegistry } from "./image-registry.js";
 
-// npm run floods -w @flotilla/harness. It measures wall time, so it is no part of `npm test`.
+// npm run floods -w @flotilla/harness. It measures wall time, so only the full tier runs it.
 // FLOOD_SECONDS sets the length of each flood, and FLOOD_DAEMON another flotillad to measure.
 const SECONDS = Number(process.env["FLOOD_SECONDS"] ?? 4);
 const HEALTH_MS_MAX = 1_000;

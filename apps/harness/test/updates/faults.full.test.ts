@@ -1,7 +1,9 @@
 // `npm run updates -w @flotilla/harness`
+
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { canMount } from "@flotilla/test-support/abilities";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { waitFor } from "../../src/index.js";
 import type { Machine } from "../membership/machines.js";
@@ -65,36 +67,33 @@ describe("faults during an update", { timeout: 900_000 }, () => {
     expect(machines.map(committed)).toEqual(["1.0.0", "1.0.0", "1.0.0"]);
   });
 
-  it.runIf(process.getuid?.() === 0)(
-    "stops at a full disk, and raises the format only at the end",
-    async () => {
-      const [n1, n2] = machines;
-      // The slots of n2 move to a small file system.
-      const [slots, copy] = [join(n2.data, "update"), join(n2.home, "slots")];
-      await n2.stop();
-      execFileSync("mv", [slots, copy]);
-      mkdirSync(slots);
-      execFileSync("mount", ["-t", "tmpfs", "-o", "size=40m", "tmpfs", slots]);
-      try {
-        execFileSync("cp", ["-a", `${copy}/.`, slots]);
-        await launch(n2);
-        await site.publish("2.0.0", large("2.0.0"), { format: 2 });
-        await n1.api.updates.start({ version: "2.0.0", ...LIMITS });
-        const stopped = await settled(n1, "2.0.0");
-        expect(stopped.update.reason).toMatch(/^n2: cannot install release 2.0.0: tar: /);
-        expect([stopped.format, committed(n2)]).toEqual([1, "1.0.0"]);
-        await n2.daemon.kill();
-        await launch(n2);
+  it.runIf(canMount)("stops at a full disk, and raises the format only at the end", async () => {
+    const [n1, n2] = machines;
+    // The slots of n2 move to a small file system.
+    const [slots, copy] = [join(n2.data, "update"), join(n2.home, "slots")];
+    await n2.stop();
+    execFileSync("mv", [slots, copy]);
+    mkdirSync(slots);
+    execFileSync("mount", ["-t", "tmpfs", "-o", "size=40m", "tmpfs", slots]);
+    try {
+      execFileSync("cp", ["-a", `${copy}/.`, slots]);
+      await launch(n2);
+      await site.publish("2.0.0", large("2.0.0"), { format: 2 });
+      await n1.api.updates.start({ version: "2.0.0", ...LIMITS });
+      const stopped = await settled(n1, "2.0.0");
+      expect(stopped.update.reason).toMatch(/^n2: cannot install release 2.0.0: tar: /);
+      expect([stopped.format, committed(n2)]).toEqual([1, "1.0.0"]);
+      await n2.daemon.kill();
+      await launch(n2);
 
-        execFileSync("mount", ["-o", "remount,size=100m", slots]);
-        await n1.api.updates.resume();
-        expect((await settled(n1, "2.0.0")).update).toMatchObject({ phase: "done" });
-        await waitFor("format 2", async () => (await n1.api.updates.status()).format === 2);
-        await expect(n1.api.updates.rollback()).rejects.toThrow("cannot read stored format 2");
-      } finally {
-        await n2.stop();
-        execFileSync("umount", ["--lazy", slots]);
-      }
-    },
-  );
+      execFileSync("mount", ["-o", "remount,size=100m", slots]);
+      await n1.api.updates.resume();
+      expect((await settled(n1, "2.0.0")).update).toMatchObject({ phase: "done" });
+      await waitFor("format 2", async () => (await n1.api.updates.status()).format === 2);
+      await expect(n1.api.updates.rollback()).rejects.toThrow("cannot read stored format 2");
+    } finally {
+      await n2.stop();
+      execFileSync("umount", ["--lazy", slots]);
+    }
+  });
 });

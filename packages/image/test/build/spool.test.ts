@@ -19,9 +19,9 @@ it("keeps small and large files apart, and leaves no file open after reading the
   }
   spool.flush();
   spool.close();
-  const open = readdirSync("/proc/self/fd").length;
+  const open = readdirSync("/dev/fd").length;
   const read = listing.map(([, entry]) => Buffer.concat([...readContent(entry)]));
   expect(read.map((bytes, i) => bytes.equals(files[i]))).not.toContain(false);
   for await (const chunk of encodeTar(listing, pacer)) if (chunk.length === 700_000) break;
-  expect(readdirSync("/proc/self/fd")).toHaveLength(open);
+  expect(readdirSync("/dev/fd")).toHaveLength(open);
 });

@@ -8,7 +8,6 @@ import { walk } from "../../src/build/files/tree.js";
 import { type BuildEvent, type BuildOptions, buildImage } from "../../src/build/index.js";
 import { type Image, type ImageStore, openImageStore } from "../../src/index.js";
 
-export const isRoot = process.geteuid?.() === 0;
 export const hasBusybox = existsSync("/bin/busybox");
 
 /** Makes directories from file contents and a shell script, and removes them after the file's tests. */

@@ -4,9 +4,6 @@ import { lstatSync, mkdirSync, readdirSync, readFileSync, readlinkSync } from "n
 import { promisify } from "node:util";
 import { digestOf } from "../../src/index.js";
 
-export const isRoot = process.getuid?.() === 0;
-export const canMount = isRoot && spawnSync("unshare", ["-m", "true"]).status === 0;
-
 export function installed(...programs: string[]) {
   return programs.every((name) => spawnSync("sh", ["-c", 'command -v "$0"', name]).status === 0);
 }

@@ -1,4 +1,4 @@
-// Run by connections.test.ts in a process that may have few files: tells its URL, and after a line of
+// Run by connections.integration.test.ts in a process that may have few files: tells its URL, and after a line of
 // input whether it could go on writing, for which it opens files.
 import { once } from "node:events";
 import { startStore } from "../../src/index.js";

@@ -1,4 +1,4 @@
-// Run by embedding.test.ts in a process of its own, which has to end by itself.
+// Run by embedding.integration.test.ts in a process of its own, which has to end by itself.
 import { createConnection } from "node:net";
 import { connect } from "../../src/client/index.js";
 import { startCluster, startStore } from "../../src/index.js";

@@ -1,4 +1,4 @@
-// Run by localhost.test.ts where localhost is ::1, too: tells where it listens, and ends with its input.
+// Run by localhost.integration.test.ts where localhost is ::1, too: tells where it listens, and ends with its input.
 import { once } from "node:events";
 import { freePorts } from "@flotilla/test-support";
 import { connect } from "../../src/client/index.js";

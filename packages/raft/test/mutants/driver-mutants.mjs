@@ -6,7 +6,7 @@ export const driverMutants = [
     file: "raft/src/node/wal/wal.ts",
     find: "else await file.sync();",
     replace: "",
-    by: "raft/test/node/wal.test.ts",
+    by: "raft/test/node/wal.integration.test.ts",
     test: "acknowledges nothing before the fsync",
   },
   {
@@ -14,7 +14,7 @@ export const driverMutants = [
     file: "raft/src/node/wal/wal.ts",
     find: "this.#poison(error, batch);\n        break;",
     replace: "this.#queue.unshift(...batch);\n        continue;",
-    by: "raft/test/node/wal.test.ts",
+    by: "raft/test/node/wal.integration.test.ts",
     test: "is poisoned by a failed fsync",
   },
   {
@@ -22,7 +22,7 @@ export const driverMutants = [
     file: "raft/src/node/group/driver.ts",
     find: "this.#options.storage.log.append(record).then(",
     replace: "Promise.resolve(void this.#options.storage.log.append(record)).then(",
-    by: "raft/test/node/faults.test.ts",
+    by: "raft/test/node/faults.integration.test.ts",
     test: "alone acknowledges nothing before its own fsync",
   },
   {
@@ -37,7 +37,7 @@ export const driverMutants = [
     file: "raft/src/node/wal/open.ts",
     find: "if (torn) await writeAll(file, new Uint8Array(bytes.length - end), end);",
     replace: "",
-    by: "raft/test/node/wal.test.ts",
+    by: "raft/test/node/wal.integration.test.ts",
     test: "zeroes what a torn batch left behind",
   },
   {
@@ -52,7 +52,7 @@ export const driverMutants = [
     file: "raft/src/node/group/driver.ts",
     find: "return { index, term, confState, members: this.membership.list() };",
     replace: "return { index: index - 1, term, confState, members: this.membership.list() };",
-    by: "raft/test/node/faults.test.ts",
+    by: "raft/test/node/faults.integration.test.ts",
     test: "keeps every acknowledged command, once",
   },
   {
@@ -60,7 +60,7 @@ export const driverMutants = [
     file: "raft/src/node/group/raft-group.ts",
     find: "options.onlyAsLeader ? (options.term ?? 0) : null",
     replace: "null",
-    by: "raft/test/node/memory-group.test.ts",
+    by: "raft/test/node/memory-group.integration.test.ts",
     test: "never forwards what only the leader may propose",
   },
   {

@@ -17,7 +17,7 @@ const packageFolder = fileURLToPath(new URL("../..", import.meta.url));
 const isBuilt = ["index.js", "index.d.ts", "node/index.d.ts", "testing/index.d.ts"].every((file) =>
   existsSync(join(packageFolder, "dist", file)),
 );
-// `npm test` of the repository builds before it tests.
+// `npm run test:full` builds before it tests.
 if (!isBuilt) console.warn("skipped: the packed package; npx turbo build --filter=@flotilla/raft");
 
 /** A consumer program: type-checked, then run with its types stripped. */

@@ -133,7 +133,7 @@ async function removeMounts(): Promise<void> {
   await rm(MOUNTS_DIRECTORY, { recursive: true, force: true });
 }
 
-/** The scenarios of `npm test`. Those of the full tier are the others, so both files can run at once. */
+/** The scenarios of the integration tier. Those of the full tier are the others, so both files can run at once. */
 export const SAMPLE: readonly Scenario[] = SCENARIOS.filter(({ title }) =>
   /^(before|binds-to|condition-unmet|conflicts|exec-fails|forking-fails|upholds|wants-fails)$/.test(
     title,
@@ -178,7 +178,7 @@ export function comparisonTests(scenarios: readonly Scenario[]): void {
   });
 
   it.for(scenarios)("$title", (scenario, { task }) => {
-    // The summary of `npm test` lists these.
+    // The closing summary lists these.
     if (retried.has(scenario)) Object.assign(task.meta, { retries: retried.get(scenario) });
     expect(hasRun, "whether the scenarios ran").toBe(true);
     const difference = wrong.get(scenario);

@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { mkdir, readFile, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { promisify } from "node:util";
+import { canMount } from "@flotilla/test-support/abilities";
 
 const run = promisify(execFile);
 /** Relative to this package's folder, where tests and benchmarks run. */
@@ -21,7 +22,7 @@ const WARM_UP = "warm-up.service";
 export const NO_SYSTEMD: string | undefined = whyNot();
 
 function whyNot(): string | undefined {
-  if (process.getuid?.() !== 0) return "needs root";
+  if (!canMount) return "needs the right to mount";
   const installed = existsSync("/usr/bin/busctl") && existsSync("/usr/bin/dbus-daemon");
   if (!installed) return "needs the Debian packages systemd and dbus";
   const { status } = spawnSync("unshare", [

@@ -1,6 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createRuntime, type LocalRuntime, type RuntimeOptions } from "@flotilla/container";
+import { canCreateCgroups } from "@flotilla/test-support/abilities";
 import {
   type Clock,
   createSupervisor,
@@ -15,7 +16,7 @@ export const CANNOT_RUN: string | undefined = existsSync("/usr/bin/perl")
   : "needs /usr/bin/perl (Debian package perl-base)";
 
 const hasCgroups =
-  process.getuid?.() === 0 && /^\S+ \S+ cgroup2? /m.test(readFileSync("/proc/self/mounts", "utf8"));
+  canCreateCgroups && /^\S+ \S+ cgroup2? /m.test(readFileSync("/proc/self/mounts", "utf8"));
 
 /** Why tests cannot run that need one helper for all units, as for sockets; undefined when they can. */
 export const CANNOT_SHARE: string | undefined =

@@ -7,7 +7,10 @@ import { nodeFileSystem } from "./file-system.js";
 it("reads only regular files, because a pipe could block forever", () => {
   const disk = nodeFileSystem();
   expect(disk.readFile("/dev/null")).toBeUndefined();
-  expect(disk.readFile("/proc/self/status")).toContain("Name:");
+});
+
+it.runIf(process.platform === "linux")("reads a regular file that reports no size", () => {
+  expect(nodeFileSystem().readFile("/proc/self/status")).toContain("Name:");
 });
 
 it("keeps file and folder symlinks inside an alternate root", () => {

@@ -1,6 +1,9 @@
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { forStream } from "../../output/printable.js";
 import type { SuperviseOptions } from "./run.js";
+
+const ROOT_STATE = "/var/lib/flotilla-supervise";
+const USER_STATE = ".flotilla-supervise";
 
 /**
  * Creates `flotilla supervise`, which runs a directory of unit files locally, without a cluster.
@@ -13,7 +16,12 @@ export function superviseCommand(): Command {
       "units to start (default: all enabled by [Install] or .wants directories)",
     )
     .description("run a directory of units on this machine, without a cluster, until SIGTERM")
-    .option("--state <dir>", "directory for journals and runtime state", defaultState())
+    .addOption(
+      new Option("--state <dir>", "directory for journals and runtime state").default(
+        process.getuid?.() === 0 ? ROOT_STATE : USER_STATE,
+        `${ROOT_STATE} for root, otherwise ${USER_STATE}`,
+      ),
+    )
     .option("--until-idle", "exit when no unit is running; exit code 1 if a unit failed", false)
     .option(
       "--keep <span>",
@@ -27,8 +35,4 @@ export function superviseCommand(): Command {
         process.stdout.write(forStream(process.stdout, `${line}\n`)),
       );
     });
-}
-
-function defaultState(): string {
-  return process.getuid?.() === 0 ? "/var/lib/flotilla-supervise" : ".flotilla-supervise";
 }

@@ -73,15 +73,12 @@ export class Target implements AsyncDisposable {
 
   /** Scripts run on the only machine of a cluster, or on another computer that controls three. */
   static async flotilla(place: Place): Promise<Target> {
-    // The machines share this host's files, except for those that they unpack.
-    const prepare = (machine) => machine.exec("mount", "-t", "tmpfs", "cache", "/var/cache");
-    const cluster = await startNetworkCluster({ machines: place === "machine" ? 1 : 3, prepare });
+    const cluster = await startNetworkCluster({ machines: place === "machine" ? 1 : 3 });
     async function reboot(): Promise<void> {
       await cluster.powerOff();
       for (const machine of cluster.machines) {
         await machine.host.reset();
         await machine.boot();
-        await prepare(machine);
         machine.start();
       }
       await Promise.all(cluster.machines.map((machine) => machine.printed(/node is up/)));

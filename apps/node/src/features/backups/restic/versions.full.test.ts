@@ -9,6 +9,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { canChangeUser } from "@flotilla/test-support/abilities";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { installedBuilds } from "../../../../../../scripts/tested-programs.mjs";
 import { Restic } from "./restic.js";
@@ -20,7 +21,7 @@ const PAIRS = RESTICS.flatMap((writer) => RESTICS.map((reader) => ({ writer, rea
 const HOLE_BYTES = 16 << 20;
 const { signal } = new AbortController();
 
-it.runIf(process.getuid() === 0).each(PAIRS)(
+it.runIf(canChangeUser).each(PAIRS)(
   "restores with restic $reader.version what $writer.version has saved",
   { timeout: 300_000 },
   async ({ writer, reader }) => {

@@ -2,10 +2,11 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { canMount } from "@flotilla/test-support/abilities";
 import { expect, it, onTestFinished } from "vitest";
 import { InPlace } from "./in-place.js";
 
-const hasMergerfs = process.getuid() === 0 && ["/usr/bin/mergerfs", "/dev/fuse"].every(existsSync);
+const hasMergerfs = canMount && ["/usr/bin/mergerfs", "/dev/fuse"].every(existsSync);
 
 function setUp() {
   const root = mkdtempSync(join(tmpdir(), "flotilla-mergerfs-"));

@@ -1,0 +1,241 @@
+import { randomBytes } from "node:crypto";
+import { once } from "node:events";
+import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { createServer } from "node:http";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { INGRESS_UNIT } from "@flotilla/client";
+import { freePorts, waitFor } from "@flotilla/test-support";
+import { canWriteToRun } from "@flotilla/test-support/abilities";
+import { pino } from "pino";
+import { expect, it, onTestFinished } from "vitest";
+import { ClusterRoutes } from "../../src/features/ingress/cluster-routes.js";
+import { loginController } from "../../src/features/ingress/controller/login-controller.js";
+import { revocationController } from "../../src/features/ingress/controller/revocation-controller.js";
+import { routeFolder, routeId } from "../../src/features/ingress/proxy/backend-files.js";
+import { proxyPaths } from "../../src/features/ingress/proxy/caddy-unit.js";
+import { MachineProxy } from "../../src/features/ingress/proxy/machine-proxy.js";
+import { ingressResolver } from "../../src/features/ingress/resolver.js";
+import { ingressInfo } from "../../src/features/ingress/status.js";
+import { resolveUnit } from "../../src/state/unit-resolver.js";
+import { startImageState } from "../support/image-state.js";
+import { HTPASSWD } from "./caddy.js";
+
+const file = (...rules: string[]) =>
+  `[Service]\nExecStart=/bin/true\n[X-Flotilla]\n${rules.map((rule) => `Ingress=${rule} tls=off\n`).join("")}`;
+
+async function cluster() {
+  const state = await startImageState("m1");
+  return { ...state, routes: new ClusterRoutes(state.view, state.models) };
+}
+
+it("refuses options while a manager has an older release, and keeps them off older workers", async () => {
+  const { view, routes, put } = await cluster();
+  const submit = (rule) => resolveUnit([ingressResolver(view, routes)], "a.service", file(rule));
+  expect(await submit("a.test 1 allow=::1")).toContain("flotilla.ingress-options=yes");
+  await put("secretManager", "m1", { publicKey: "", embedded: true });
+  await expect(submit("a.test 1 allow=::1")).rejects.toThrow("manager m1 runs an older release");
+  expect(await submit("a.test 1")).toBe(file("a.test 1"));
+});
+
+it("protects a global unit's route as soon as one machine gets the protected file", async () => {
+  const { view, routes, put } = await cluster();
+  await put("unit", "a.service", { content: file("a.test 1"), hash: "old" });
+  expect(routes.table().routes[0].rule.allow).toBeUndefined();
+  await put("rollout", "a.service", {
+    ...{ hash: "new", units: ["a.service"], before: {}, phase: "running", reason: "" },
+    contents: { new: file("a.test 1 allow=::1") },
+    strategy: { atOnce: 1, healthyMs: 0, deadlineMs: 1, canaries: 0, revert: true },
+    given: { over: view.units.get("a.service").modRevision, files: { m1: "new" } },
+  });
+  expect(routes.table().routes[0].rule.allow).toEqual(["::1/128"]);
+});
+
+it.runIf(canWriteToRun)(
+  "takes the backends from a Caddy that does not accept a new protection",
+  async () => {
+    const state = await cluster();
+    const { routes, put } = state;
+    const machineId = randomBytes(16).toString("hex");
+    const paths = proxyPaths(machineId);
+    mkdirSync(paths.home);
+    let accepts = true;
+    const admin = createServer((request, response) => {
+      response.statusCode = accepts ? 200 : 400;
+      request.resume().on("end", () => response.end("null"));
+    });
+    await once(admin.listen(paths.adminSocket), "listening");
+    routes.backends = () => [
+      { unit: "a.service", machine: "m1", address: "127.0.0.1:1", healthy: true },
+    ];
+    const [http] = await freePorts(1);
+    const proxy = new MachineProxy({
+      ...{ ...state, machineId, program: "/bin/true", http: `127.0.0.1:${http}`, https: ":443" },
+      ...{ fetchKey: async () => Buffer.from(HTPASSWD), log: pino({ level: "silent" }) },
+    });
+    onTestFinished(async () => {
+      await proxy.close();
+      admin.close();
+      for (const path of [paths.home, paths.shared]) rmSync(path, { recursive: true });
+    });
+    const deploy = (...rules) =>
+      put("unit", "a.service", { content: file(...rules), hash: `${rules}` });
+    const setUsers = (id) => put("ingressLogin", routeId("b.test"), { secret: "users", id });
+    const served = (...expected: string[]) =>
+      waitFor(`backends for ${expected}`, () => {
+        const all = routes.table().routes.map(({ rule }) => rule);
+        const open = all.filter((rule) => readdirSync(join(paths.backends, routeFolder(rule)))[0]);
+        expect(open.map(({ host, path }) => host + path)).toEqual(expected);
+        return true;
+      });
+    const rules = ["a.test 1", "b.test 1 basic-auth=users", "c.test 1"];
+    await Promise.all([deploy(...rules), setUsers("secret:users/1")]);
+    const loaded = new Promise((resolve) =>
+      admin.on("request", ({ method }) => method === "POST" && resolve()),
+    );
+    const status = { name: INGRESS_UNIT, active: "active", mainPid: 1 };
+    proxy.start({ onChange: () => () => undefined, list: () => [status] }, () => undefined);
+    await loaded;
+    await served("a.test/", "b.test/", "c.test/");
+
+    accepts = false;
+    await Promise.all([deploy(...rules, "a.test/admin 1 allow=::1"), setUsers("secret:users/2")]);
+    await served("a.test/admin", "c.test/");
+    accepts = true;
+    await served("a.test/admin", "a.test/", "b.test/", "c.test/");
+  },
+);
+
+it("reports a closed route once the leader has checked the secret's current value", async () => {
+  const state = await cluster();
+  const { store, keys, view, routes, put } = state;
+  const read = async (id: string) => Buffer.from(id.endsWith("/2") ? "ann:plain" : HTPASSWD);
+  let isGranted = true;
+  const controller = loginController({ ...state, read, mayUse: () => isGranted });
+  const { revision: leadership } = await store.put(keys.engine, "m1");
+  const setVersions = (...versions) =>
+    put("secret", "users", { versions, createdAt: 0, updatedAt: 0 });
+  const route = () => ingressInfo(view, routes, 0).routes[0];
+  const decided = () => controller.run(leadership).then(route);
+  await put("unit", "a.service", { content: file("a.test 1 basic-auth=users"), hash: "h" });
+  expect(await decided()).toMatchObject({
+    closed: "secret users does not exist",
+    users: { checked: true },
+  });
+  await setVersions("1");
+  expect(route().users.checked).toBe(false);
+  expect((await decided()).closed).toBeUndefined();
+  await setVersions("1", "2");
+  expect(await decided()).toMatchObject({
+    closed: expect.stringContaining("line 1"),
+    users: { checked: true },
+  });
+  isGranted = false;
+  expect((await decided()).closed).toBe("secret users is not granted to the project");
+});
+
+it("refuses an uploaded file of users that would close its route", async () => {
+  const { view, routes, put } = await cluster();
+  const read = async (id: string) => Buffer.from(id.includes("bad") ? "ann:$apr1$a$b" : HTPASSWD);
+  const submit = async (secret: string) => {
+    await put("secret", secret, { versions: ["1"], createdAt: 0, updatedAt: 0 });
+    const content = file(`a.test 1 basic-auth=${secret}`);
+    return resolveUnit([ingressResolver(view, routes, read)], "a.service", content);
+  };
+  await submit("compose.shop.good.1");
+  await expect(submit("compose.shop.bad.1")).rejects.toThrow("line 1 has an MD5 hash");
+  // `secret set` can correct this one.
+  await submit("bad");
+});
+
+it("warns if a unit's next file opens a protected path", async () => {
+  const { view, routes, put } = await cluster();
+  await put("unit", "site.service", { content: file("a.test 1"), hash: "site" });
+  await put("unit", "a.service", { content: file("a.test/admin 1 allow=::1"), hash: "a" });
+  const warningsOf = async (...rules: string[]) => {
+    const lines = [];
+    const warn = (line: string) => lines.push(line);
+    await resolveUnit([ingressResolver(view, routes)], "a.service", file(...rules), warn);
+    return lines;
+  };
+  const lost = ["warning: a.test/admin loses its protection (allow)"];
+  expect(await warningsOf("a.test/admin 1")).toEqual(lost);
+  expect(await warningsOf()).toEqual(lost);
+  expect(await warningsOf("a.test/admin 2 allow=::1")).toEqual([]);
+});
+
+/** Starts a machine's proxy with a Caddy that accepts every configuration. */
+async function startProxy(state, more = {}) {
+  const machineId = randomBytes(16).toString("hex");
+  const paths = proxyPaths(machineId);
+  mkdirSync(paths.home);
+  let config = "null";
+  const admin = createServer(async (request, response) => {
+    if (request.method === "POST") config = await text(request);
+    response.end(config);
+  });
+  await once(admin.listen(paths.adminSocket), "listening");
+  const [port] = await freePorts(1);
+  const proxy = new MachineProxy({
+    ...{ ...state, machineId, program: "/bin/true", http: `127.0.0.1:${port}`, https: ":443" },
+    ...{ log: pino({ level: "silent" }), ...more },
+  });
+  onTestFinished(async () => {
+    await proxy.close();
+    admin.close();
+    for (const path of [paths.home, paths.shared]) rmSync(path, { recursive: true });
+  });
+  const status = { name: INGRESS_UNIT, active: "active", mainPid: 1 };
+  proxy.start({ onChange: () => () => undefined, list: () => [status] }, () => 0n);
+  const record = () => state.view.records.ingressProxy.get(machineId)?.value;
+  return { port, record, config: () => config };
+}
+
+it.runIf(canWriteToRun)("reports a container that publishes Caddy's port", async () => {
+  const state = await cluster();
+  await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
+  let ports = [];
+  const local = () => [{ unit: "old-nginx@1.service", ports }];
+  const network = { unreachable: new Set(), onChange: () => () => undefined, local };
+  const { port, record } = await startProxy(state, { network });
+  const mapping = { host: port, container: 80, count: 1, protocol: "tcp" };
+  ports = [
+    { ...mapping, protocol: "udp" },
+    { ...mapping, ip: "127.0.0.2" },
+  ];
+  expect((await waitFor("the proxy's record", record)).problem).toBeUndefined();
+  ports = [mapping];
+  expect(await waitFor("the problem", () => record().problem)).toMatchObject({
+    code: "ingress-port-taken",
+    hint: expect.stringContaining("old-nginx@1.service"),
+  });
+  ports = [];
+  await waitFor("the end of the problem", () => record().problem === undefined);
+});
+
+it.runIf(canWriteToRun)(
+  "ends the redirect and the forward-auth of a revoked host name",
+  async () => {
+    const state = await cluster();
+    const { store, keys, view, routes, put } = state;
+    const rules = [
+      "a.test redirect=https://gone.test",
+      "a.test/app 1 forward-auth=s.service:1/ask",
+    ];
+    const content = file(...rules, "b.test redirect=https://kept.test");
+    await put("unit", "a.service", { content, hash: "a" });
+    let lost = "a.test";
+    const controller = revocationController({ ...state, hasLost: (_, host) => host === lost });
+    const { revision: leadership } = await store.put(keys.engine, "m1");
+    await controller.run(leadership);
+    const { config } = await startProxy(state);
+    await waitFor("the routes", () => config().includes("kept.test"));
+    expect(config()).not.toMatch(/gone\.test|\/ask/);
+    const closed = "host a.test is not granted to the project";
+    const reasons = ingressInfo(view, routes, 0).routes.map((route) => route.closed);
+    expect(reasons).toEqual([closed, closed, undefined]);
+    lost = "";
+    await controller.run(leadership);
+    await waitFor("the redirect", () => config().includes("gone.test"));
+  },
+);

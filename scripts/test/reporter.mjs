@@ -1,0 +1,61 @@
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, relative } from "node:path";
+import { root } from "../run.mjs";
+import { REPORT } from "./reports.mjs";
+
+/**
+ * A vitest reporter that prints each failure when it happens, while the default reporter waits for the end of the
+ * run. It then saves each file's results for the summary.
+ */
+export default class TestReporter {
+  #failures = new Map();
+
+  onTestCaseResult(test) {
+    const { state, errors } = test.result();
+    if (state === "failed") this.#fail(test.module, test.fullName, errors);
+  }
+
+  onTestSuiteResult(suite) {
+    this.#fail(suite.module, suite.fullName, suite.errors());
+  }
+
+  onTestModuleEnd(module) {
+    this.#fail(module, "set-up or clean-up", module.errors());
+  }
+
+  onTestRunEnd(modules, unhandledErrors) {
+    const files = modules.map((module) => {
+      const { collectDuration, duration } = module.diagnostic();
+      const tests = [...module.children.allTests()];
+      const named = (state) =>
+        tests.filter((test) => test.result().state === state).map(({ fullName }) => fullName);
+      return {
+        path: pathOf(module),
+        seconds: (collectDuration + duration) / 1_000,
+        cpuSeconds: module.meta().cpuSeconds ?? 0,
+        passed: named("passed").length,
+        skipped: named("skipped"),
+        failures: this.#failures.get(module.id) ?? [],
+        retried: tests.filter((test) => test.meta().retries).map(({ fullName }) => fullName),
+      };
+    });
+    mkdirSync(dirname(REPORT), { recursive: true });
+    writeFileSync(REPORT, JSON.stringify({ files, unhandled: unhandledErrors.map(describe) }));
+  }
+
+  #fail(module, name, errors) {
+    if (errors.length === 0) return;
+    const failure = `${pathOf(module)} > ${name}\n${errors.map(describe).join("\n")}`;
+    console.log(`FAILED ${failure}`);
+    this.#failures.set(module.id, [...(this.#failures.get(module.id) ?? []), failure]);
+  }
+}
+
+const pathOf = (module) => relative(root, module.moduleId);
+
+function describe({ stack, message, diff, cause }) {
+  // The stack of a timeout lacks its message.
+  const head = stack?.includes(message) ? stack : [message, stack].filter(Boolean).join("\n");
+  const parts = [head, diff, cause && `Caused by: ${cause.message}`].filter(Boolean);
+  return parts.flatMap((part) => part.split("\n").slice(0, 30)).join("\n");
+}
