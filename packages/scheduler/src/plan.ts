@@ -1,3 +1,4 @@
+import { warningsOf } from "./explain/warnings.js";
 import { Scheduler } from "./scheduler.js";
 import type { ExplainedPlan, MachineVerdict, StateInput } from "./types.js";
 
@@ -20,7 +21,12 @@ import type { ExplainedPlan, MachineVerdict, StateInput } from "./types.js";
  */
 export function plan(state: StateInput): ExplainedPlan {
   const scheduler = Scheduler.of(state);
-  return { ...scheduler.plan(), unplaced: scheduler.unplaced() };
+  const warnings = warningsOf(state);
+  return {
+    ...scheduler.plan(),
+    unplaced: scheduler.unplaced(),
+    ...(warnings.length > 0 && { warnings }),
+  };
 }
 
 /**

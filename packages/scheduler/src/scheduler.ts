@@ -61,7 +61,10 @@ export class Scheduler {
     return scheduler;
   }
 
-  /** Applies changes. An unchanged entry costs one comparison. */
+  /**
+   * Applies changes. An entry that equals the known one costs one comparison, but a job object that
+   * was given before is read again. Throws a TypeError for malformed input, and then changes nothing.
+   */
   apply(changes: ChangesInput): void {
     if (this.#base.apply(changes)) this.#plan = undefined;
   }
@@ -126,7 +129,7 @@ export class Scheduler {
     );
   }
 
-  /** Like {@link rebalance}, but returns only moves that spread the instances of a template better. */
+  /** Like {@link rebalance}, but returns only moves that spread the units of a group better. */
   respread(maxMoves: number, mayMove: (unit: string) => boolean): readonly Action[] {
     return this.#voluntary("to spread the instances of its template", () =>
       respread(maxMoves, this.#scheduling, mayMove),

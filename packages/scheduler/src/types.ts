@@ -93,10 +93,20 @@ export interface UnitJob {
   readonly priority?: number;
   readonly affinity?: readonly Affinity[];
   /**
-   * Metadata keys: the instances of one template are spread evenly over the values of the first,
-   * then of the second, and so on.
+   * Metadata keys: the units of one `group` are spread evenly over the values of the first, then
+   * of the second, and so on.
    */
   readonly spread?: readonly string[];
+  /**
+   * Units with the same group are spread together. By default the instances of a template form a
+   * group (`db@` for `db@1`), and any other unit is alone.
+   */
+  readonly group?: string | undefined;
+  /**
+   * The exact ID of the only machine that may run the unit. In contrast, `fleet.machineId` also
+   * matches every ID that starts with its eight characters. It has no effect on a global unit.
+   */
+  readonly machine?: string | undefined;
   /** IDs of machines where the unit failed too often. It is not placed on them. */
   readonly failedOn?: readonly string[];
   /**
@@ -203,6 +213,8 @@ export interface Plan {
 /** A plan with the reason why each pending unit is not placed. */
 export interface ExplainedPlan extends Plan {
   readonly unplaced: readonly Unplaced[];
+  /** Rules that probably do not do what the caller wants. Absent if there are none. */
+  readonly warnings?: readonly string[];
 }
 
 /** The result of `explain` for one machine. */

@@ -1,4 +1,4 @@
-import type { Tie } from "../types.js";
+import type { UnitJob } from "../types.js";
 import type { Filter } from "./filter.js";
 import { NAME_KEY } from "./machine-metadata.js";
 
@@ -7,22 +7,26 @@ const SHORT_ID_LENGTH = 8;
 /** No machine has this ID. */
 const NOWHERE = "\0";
 
-function names(wanted: string | undefined, id: string): boolean {
+/** Returns true if MachineID= allows the machine: by its full ID or the first eight characters. */
+export function names(wanted: string | undefined, id: string): boolean {
   return wanted === undefined || wanted === id || wanted === id.slice(0, SHORT_ID_LENGTH);
 }
 
-/** Returns the one machine that both MachineID= and the tie allow, or undefined if any will do. */
-export function onlyMachine(wanted: string | undefined, tie: Tie | undefined): string | undefined {
-  if (tie === undefined) return wanted;
-  return tie.machine !== undefined && names(wanted, tie.machine) ? tie.machine : NOWHERE;
+/** Returns the one machine that MachineID=, `machine` and the tie allow, or undefined if any will do. */
+export function onlyMachine({ fleet, machine, tie }: UnitJob): string | undefined {
+  const exact = tie === undefined ? machine : (tie.machine ?? NOWHERE);
+  if (exact === undefined) return fleet.machineId;
+  return names(fleet.machineId, exact) && (machine ?? exact) === exact ? exact : NOWHERE;
 }
 
-/** MachineID= and ties: this machine only, by its full ID or the first eight characters. */
+/** MachineID=, `machine` and ties: this machine only. */
 export const machineId: Filter = {
   option: "MachineID",
-  passes: ({ machineId: wanted }, { id }) => names(wanted, id),
-  explain: ({ job: { fleet, tie } }, { id, machine }) => {
+  passes: ({ machineId: wanted, isExactId }, { id }) =>
+    isExactId ? wanted === id : names(wanted, id),
+  explain: ({ job: { fleet, tie, machine: exact } }, { id, machine }) => {
     if (tie !== undefined && tie.machine !== id) return tie.reason;
+    if (exact !== undefined && exact !== id) return `needs the machine ${exact}`;
     const wanted = fleet?.machineId ?? "";
     return machine.metadata[NAME_KEY] === wanted
       ? `MachineID= takes an ID, not a name: use Machine=${wanted} in [X-Flotilla]`

@@ -1,4 +1,5 @@
 import type { Job, UnitJob } from "../types.js";
+import { templateOf } from "./templates.js";
 
 const NONE: readonly never[] = [];
 
@@ -13,6 +14,8 @@ const DEFAULTS: NormalizedJob = {
   priority: 50,
   affinity: NONE,
   spread: NONE,
+  group: undefined,
+  machine: undefined,
   failedOn: NONE,
   finished: false,
   tie: undefined,
@@ -37,7 +40,7 @@ export function normalizeJob(job: Job): NormalizedJob {
     finished = DEFAULTS.finished,
     ports = DEFAULTS.ports,
   } = copy;
-  const { name, fleet, tie } = copy;
+  const { name, fleet, group, machine, tie } = copy;
   return {
     name,
     desired,
@@ -46,11 +49,18 @@ export function normalizeJob(job: Job): NormalizedJob {
     priority,
     affinity,
     spread,
+    group,
+    machine,
     failedOn,
     finished,
     tie,
     ports,
   };
+}
+
+/** Returns the group that a job is spread with, or undefined if it is alone. */
+export function groupOf({ name, group }: Pick<Job, "name" | "group">): string | undefined {
+  return group ?? templateOf(name);
 }
 
 function completeRules(fleet: Job["fleet"] = DEFAULTS.fleet): UnitJob["fleet"] {

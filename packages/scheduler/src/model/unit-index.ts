@@ -24,8 +24,11 @@ export class UnitIndex {
     return template === undefined ? this.#single.get(name) : template.get(name);
   }
 
-  /** The unit must not be in the index yet. */
+  /** Throws if the index has a unit of that name. */
   add(unit: UnitNode): void {
+    if (this.get(unit.name) !== undefined) {
+      throw new TypeError(`two jobs are named ${unit.name}: give each a name of its own`);
+    }
     this.#size++;
     const template = this.#templates.of(unit.name);
     if (template === undefined) this.#single.set(unit.name, unit);

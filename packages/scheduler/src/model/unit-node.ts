@@ -8,7 +8,7 @@ import type { AffinityTiers, Shape } from "./static-fit.js";
 /** A shared empty list, which avoids an allocation per unit. */
 const NONE: readonly never[] = [];
 
-/** Counts the placed instances of a template for each value of one Spread= key. */
+/** Counts the placed units of a group for each value of one Spread= key. */
 export interface SpreadGroup {
   readonly id: string;
   readonly key: string;
@@ -43,6 +43,7 @@ export interface UnitRules {
   readonly priority: number;
   readonly failedOn: readonly string[];
   readonly machineId: string | undefined;
+  readonly isExactId: boolean;
   readonly peers: readonly Peer[];
   readonly conflicts: readonly Glob[];
   readonly replaces: Glob | undefined;
@@ -111,9 +112,14 @@ export class UnitNode {
     return this.#rules.failedOn;
   }
 
-  /** The machine that MachineID= or a tie requires. */
+  /** The machine that MachineID=, `machine` or a tie requires. */
   get machineId(): string | undefined {
     return this.#rules.machineId;
+  }
+
+  /** False if `machineId` may also be one of fleet's short IDs. */
+  get isExactId(): boolean {
+    return this.#rules.isExactId;
   }
 
   /** The targets of MachineOf=. */

@@ -3,10 +3,10 @@ import { onlyMachine } from "../filters/machine-id.js";
 import type { Job, UnitRequests } from "../types.js";
 import { type Glob, GlobIndex } from "./glob-index.js";
 import { Interner } from "./interner.js";
-import { type NormalizedJob, normalizeJob, withoutRules } from "./normalize-job.js";
+import { groupOf, type NormalizedJob, normalizeJob, withoutRules } from "./normalize-job.js";
 import { Requests } from "./requests.js";
 import type { StaticFit } from "./static-fit.js";
-import { Templates, templateOf } from "./templates.js";
+import { Templates } from "./templates.js";
 import { UnitIndex } from "./unit-index.js";
 import {
   byName,
@@ -113,7 +113,8 @@ export class Units {
       finished: false,
       priority: normalized.priority,
       failedOn: normalized.failedOn,
-      machineId: onlyMachine(fleet.machineId, normalized.tie),
+      machineId: onlyMachine(normalized),
+      isExactId: normalized.machine !== undefined || normalized.tie !== undefined,
       peers: fleet.global ? NONE : this.#peersOf(fleet.machineOf),
       conflicts: this.#declareAll(fleet.conflicts, fresh),
       replaces:
@@ -124,7 +125,7 @@ export class Units {
       ports: normalized.ports,
       shape: this.#fit.shape(fleet.machineMetadata),
       affinity: this.#fit.affinity(normalized.affinity),
-      spreads: spread.length === 0 ? NONE : this.#spreadGroups(normalized.name, spread),
+      spreads: spread.length === 0 ? NONE : this.#spreadGroups(normalized),
     };
   }
 
@@ -165,10 +166,10 @@ export class Units {
     return entry(byWeight, cpuWeight, () => new Requests(amounts));
   }
 
-  #spreadGroups(name: string, keys: readonly string[]): SpreadGroup[] {
-    const template = templateOf(name) ?? name;
-    return [...new Set(keys)].map((key) => {
-      const id = `${template}\0${key}`;
+  #spreadGroups(job: NormalizedJob): SpreadGroup[] {
+    const name = groupOf(job) ?? job.name;
+    return [...new Set(job.spread)].map((key) => {
+      const id = `${name}\0${key}`;
       const group = entry(this.#spreads, id, () => ({ id, key, counts: new Map(), members: 0 }));
       group.members++;
       return group;
@@ -256,6 +257,7 @@ function haveSameRules(a: NormalizedJob, b: NormalizedJob): boolean {
     sameList(a.failedOn, b.failedOn) &&
     one.global === other.global &&
     one.machineId === other.machineId &&
+    a.machine === b.machine &&
     a.tie === b.tie &&
     a.ports === b.ports &&
     one.replaces === other.replaces &&
@@ -268,13 +270,13 @@ function haveSameRules(a: NormalizedJob, b: NormalizedJob): boolean {
     asked.cpuWeight === wanted.cpuWeight &&
     a.affinity === b.affinity &&
     sameList(a.spread, b.spread) &&
-    (a.spread.length === 0 || spreadTogether(a.name, b.name))
+    (a.spread.length === 0 || spreadTogether(a, b))
   );
 }
 
-function spreadTogether(a: string, b: string): boolean {
-  const template = templateOf(a);
-  return template !== undefined && template === templateOf(b);
+function spreadTogether(a: NormalizedJob, b: NormalizedJob): boolean {
+  const group = groupOf(a);
+  return group !== undefined && group === groupOf(b);
 }
 
 function sameList(a: readonly string[], b: readonly string[]): boolean {
@@ -295,7 +297,7 @@ function kindKey(unit: UnitNode): string {
   const { cpu, memory, tasks } = requests;
   const ids = (globs: readonly Glob[]): string => globs.map(({ id }) => id).join();
   return (
-    `${shape.id} ${machineId ?? ""} ${unit.failedOn.join()} ${cpu} ${memory} ${tasks} ${priority} ` +
+    `${shape.id} ${unit.isExactId ? "=" : "~"}${machineId ?? ""} ${unit.failedOn.join()} ${cpu} ${memory} ${tasks} ${priority} ` +
     `${ids(conflicts)} ${ids(matches)} ${replaces?.id ?? ""} ${peers.map(({ name }) => name).join()}` +
     (unit.ports.length === 0 ? "" : JSON.stringify([unit.desired, unit.ports]))
   );

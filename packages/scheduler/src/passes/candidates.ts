@@ -1,6 +1,7 @@
 import type { Cluster } from "../cluster/cluster.js";
 import type { MachineSet } from "../cluster/machine-set.js";
 import type { Preference } from "../cluster/preference.js";
+import { machineId } from "../filters/machine-id.js";
 import type { MachineNode } from "../model/machine-node.js";
 import type { Kind, UnitNode } from "../model/unit-node.js";
 
@@ -79,7 +80,10 @@ export class Candidates {
     if (unit.machineId === undefined) set.copyFrom(eligible);
     else {
       set.clear();
-      for (const rank of fit.named(unit.machineId, byId)) if (eligible.has(rank)) set.add(rank);
+      for (const rank of fit.named(unit.machineId, byId)) {
+        const machine = this.#cluster.machines.at(rank);
+        if (eligible.has(rank) && machineId.passes(unit, machine, this.#cluster)) set.add(rank);
+      }
     }
     for (const id of unit.failedOn) {
       const machine = byId.get(id);

@@ -5,6 +5,7 @@ import type { UnitNode } from "../model/unit-node.js";
 import { validAssignedMachine } from "../passes/eviction.js";
 import { Queue, queueOrder } from "../passes/queue.js";
 import type { Job, Machine, MachineInput, StateInput, Strategy } from "../types.js";
+import { checkJob, checkMachine, checkStrategy } from "./check-input.js";
 import { sameJob, sameMachine } from "./same.js";
 
 /** Pairs of a unique unit name and its machine's ID. */
@@ -33,12 +34,15 @@ export class Base {
   readonly dirty: Set<MachineNode> = new Set();
 
   constructor(strategy: Strategy) {
+    checkStrategy(strategy);
     this.cluster = new Cluster(strategy);
     this.queue = new Queue(queueOrder(strategy));
   }
 
   /** Loads a complete state. The instance must be empty. */
   begin({ machines, units, placements = new Map() }: StateInput): void {
+    for (const machine of machines) checkMachine(machine);
+    for (const job of units) checkJob(job.name, job);
     this.#applyMachines(new Map(machines.map((machine) => [machine.id, machine])));
     this.#applyPlacements(placements);
     this.#addUnits(units);
@@ -47,6 +51,9 @@ export class Base {
 
   /** Applies changes, and returns true if the state differs as a result. */
   apply({ machines, units, placements }: BaseChanges): boolean {
+    // Check everything first, so that refused changes leave the session as it was.
+    for (const machine of machines?.values() ?? []) if (machine) checkMachine(machine);
+    for (const [name, job] of units ?? []) if (job) checkJob(name, job);
     const changes = [
       machines !== undefined && this.#applyMachines(machines),
       placements !== undefined && this.#applyPlacements(placements),
@@ -62,7 +69,7 @@ export class Base {
     const added: Machine[] = [];
     let changed = false;
     for (const [id, given] of changes) {
-      const machine = given && withMetadata(given);
+      const machine = given && copyOf(given);
       const known = machines.byId.get(id);
       if (known === undefined) {
         if (machine !== undefined) added.push(machine);
@@ -197,6 +204,8 @@ export class Base {
   }
 }
 
-function withMetadata(machine: MachineInput): Machine {
-  return machine.metadata === undefined ? { ...machine, metadata: {} } : (machine as Machine);
+/** The session compares with its own copy, because the caller may change a machine and apply it again. */
+function copyOf(machine: MachineInput): Machine {
+  const { metadata, capacity } = machine;
+  return { ...machine, metadata: { ...metadata }, ...(capacity && { capacity: { ...capacity } }) };
 }

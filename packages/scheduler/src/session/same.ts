@@ -1,11 +1,12 @@
 import type { Job, Machine } from "../types.js";
 
 export function sameMachine(a: Machine, b: Machine): boolean {
-  return a === b || equal(a, b);
+  return equal(a, b);
 }
 
+/** Jobs are too many to copy. The same object counts as changed, because the caller may have modified it. */
 export function sameJob(a: Job, b: Job): boolean {
-  return a === b || equal(a, b);
+  return a !== b && equal(a, b);
 }
 
 /** Compares plain objects, arrays and maps deeply. The order of a map's entries matters. */

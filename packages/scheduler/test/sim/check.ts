@@ -30,7 +30,7 @@ export function checkCluster(seed: number): void {
 
 function checkPlan(session: Scheduler, state: ClusterState): readonly Action[] {
   const { actions, waiting } = session.plan();
-  const { unplaced, ...fromScratch } = plan(state);
+  const { unplaced, warnings: _, ...fromScratch } = plan(state);
   deepStrictEqual({ actions, waiting }, fromScratch, "not as planned from scratch");
   deepStrictEqual(session.unplaced(), unplaced, "explained otherwise than from scratch");
 
