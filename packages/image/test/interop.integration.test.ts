@@ -50,7 +50,12 @@ describe.runIf(canMount && installed(...tools))("other tools", () => {
   beforeAll(async () => {
     [ours, fresh] = [await scratch.open(), await scratch.open()];
     const layers = await Promise.all(LAYERS.map((layer) => ours.createLayer(stream(layer))));
-    image = await ours.createImage({ layers, config: { Cmd: ["/bin/su"] }, tags: [NAME] });
+    image = await ours.createImage({
+      layers,
+      verbatim: true,
+      config: { Cmd: ["/bin/su"] },
+      tags: [NAME],
+    });
     archive = scratch.path();
     await ours.saveToFile([NAME], archive);
     registry = await startRegistry(scratch.path());

@@ -162,6 +162,7 @@ class Import {
     const created = time > 0 && time < 2 ** 43 ? new Date(time).toISOString() : EPOCH;
     const image = await this.#store.createImage({
       layers,
+      verbatim: true,
       created,
       config: toContainerConfig(archive, app === undefined ? "" : await this.#userOf(app, layers)),
       history: layers.map(() => ({ created, created_by: `ACI ${name}`, comment: id })),

@@ -78,6 +78,15 @@ export interface ImageStore extends AsyncDisposable {
     target: ImageTarget,
     options?: TransferOptions & { readonly tag?: string | undefined },
   ): Promise<Descriptor>;
+  /**
+   * Uploads one image for each platform, and then an index of them under a tag (default: its digest).
+   * Returns the index's descriptor. Rejects with `invalid-argument` if two images have one platform.
+   */
+  pushIndex(
+    images: readonly string[],
+    target: ImageTarget,
+    options?: TransferOptions & { readonly tag?: string | undefined },
+  ): Promise<Descriptor>;
   /** Imports an OCI layout archive or Docker archive, plain or compressed, from a file or stream. */
   load(input: string | AsyncIterable<Uint8Array>, options?: LoadOptions): Promise<Image[]>;
   /** Streams a tar that is both an OCI layout archive and a Docker archive, as Docker 25 writes. */

@@ -95,8 +95,13 @@ export interface DiffOptions extends ChangesOptions, CreateLayerOptions {
 export interface CreateImageOptions extends LeaseOptions {
   /** The image whose layers, history and configuration come first. Default: none (`scratch`). */
   readonly parent?: string | undefined;
-  /** Layers to add, lowest first. */
+  /**
+   * Layers to add, lowest first. If one leaves out parent directories, and Docker would therefore lose
+   * their owner or mode or a symbolic link, the image gets a copy of the layer that lists them.
+   */
   readonly layers?: readonly Layer[] | undefined;
+  /** Adds the layers without reading them, so that their digests never change. Default: false. */
+  readonly verbatim?: boolean | undefined;
   /** Replaces the parent's container configuration as a whole. To keep it, use `extendConfig`. */
   readonly config?: ContainerConfig | undefined;
   /**

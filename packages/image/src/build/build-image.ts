@@ -61,6 +61,8 @@ function createImage(session: Session, state: StageState): Promise<Image> {
   const { store, tags, labels = {}, lease = session.lease } = session.options;
   const Labels = { ...state.config.Labels, ...labels };
   return store.createImage({
+    // Each step lists the parents of what it writes.
+    verbatim: true,
     parent: state.parent?.digest,
     layers: state.layers,
     config: Object.keys(Labels).length > 0 ? { ...state.config, Labels } : state.config,

@@ -15,7 +15,8 @@ const DEFAULT_VARIANTS = new Map([
   ["arm", "v7"],
 ]);
 
-function architectureOf(name: string): string {
+/** Returns Go's name of an architecture, which images use: `amd64` for `x64`. */
+export function architectureOf(name: string): string {
   return ARCHITECTURE_ALIASES.get(name) ?? name;
 }
 

@@ -1,3 +1,4 @@
+import { createReadStream } from "node:fs";
 import type { Image, Layer } from "../api/image.js";
 import type { CreateImageOptions, CreateLayerOptions } from "../api/options.js";
 import { ImageError } from "../errors.js";
@@ -5,7 +6,9 @@ import { digestOf } from "../oci/digest.js";
 import { describeImage, MAX_CONFIG_BYTES } from "../oci/documents.js";
 import { extendConfig } from "../oci/extend-config.js";
 import { MediaType } from "../oci/media-types.js";
+import { architectureOf } from "../oci/platform.js";
 import type { Descriptor, HistoryEntry, ImageConfig, Manifest } from "../oci/types.js";
+import { errorCode } from "../system/failures.js";
 import { publish } from "../system/files.js";
 import { Progress } from "../transfer/progress.js";
 import type { CreateLayerArguments } from "../worker/jobs/create-layer.js";
@@ -55,6 +58,35 @@ export async function holdLayer(op: Operation, layer: Layer): Promise<void> {
   });
 }
 
+/** Returns the layer, or a copy that unpacks in Docker as it does here. */
+function withParents(op: Operation, layer: Layer, below: readonly Layer[]): Promise<Layer> {
+  const { disk, limits, signal, content } = op;
+  return withTemporary(op, async (path) => {
+    const blobs = {
+      blob: content.path(layer.digest),
+      below: below.map(({ digest }) => content.path(digest)),
+    };
+    const args = { disk, limits, path, ...blobs };
+    const differs = await op.slots.pack
+      .run(() => op.workers.run("completeParents", args, { signal }), signal)
+      .catch((error: unknown) => {
+        // Other programs may read what we cannot, such as sparse files.
+        if (errorCode(error) !== "unsupported") throw error;
+      });
+    return differs ? createLayer(op, { input: createReadStream(path) }, {}) : layer;
+  });
+}
+
+/** Docker refuses an image whose time is not in RFC 3339's form. */
+function timeOf(created: string): string {
+  if (/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/.test(created)) return created;
+  // Any other form depends on the time zone, which would change the digest from machine to machine.
+  if (/^\d{4}-\d\d-\d\d$/.test(created)) return `${created}T00:00:00Z`;
+  throw new ImageError("invalid-argument", `invalid time ${JSON.stringify(created)} for created`, {
+    hint: "write it as Date's toISOString() does, such as 2026-01-31T12:00:00Z",
+  });
+}
+
 /** An OCI manifest must not mix in Docker's media types. The blobs are the same in both formats. */
 function ociDescriptor({ mediaType, digest, size }: Descriptor): Descriptor {
   if (mediaType.endsWith("gzip")) return { mediaType: MediaType.ociLayerGzip, digest, size };
@@ -85,18 +117,23 @@ function completeHistory({ config, layers }: Image): HistoryEntry[] {
 
 /** Implements `ImageStore.createImage`. */
 export async function createImage(op: Operation, options: CreateImageOptions): Promise<Image> {
-  const { layers: added = [], tags = [], created = new Date().toISOString() } = options;
+  const { layers: added = [], tags = [], created: given = new Date().toISOString() } = options;
+  const created = typeof given === "string" ? timeOf(given) : given;
   for (const tag of tags) checkTag(tag);
   const parent = options.parent === undefined ? undefined : await holdImage(op, options.parent);
-  const layers = [...(parent?.layers ?? []), ...added];
-  checkLayers(op, layers);
-  for (const layer of added) await holdLayer(op, layer);
+  const layers = [...(parent?.layers ?? [])];
+  checkLayers(op, [...layers, ...added]);
+  for (const layer of added) {
+    await holdLayer(op, layer);
+    const isKept = options.verbatim || layers.length === 0;
+    layers.push(isKept ? layer : await withParents(op, layer, layers));
+  }
 
   const { architecture, os, variant } = options.platform ?? parent?.config ?? op.platform;
   const config: ImageConfig = {
     created,
     author: options.author,
-    architecture,
+    architecture: architectureOf(architecture),
     os,
     variant,
     config: extendConfig(options.config ?? parent?.config.config ?? {}, options.extendConfig),

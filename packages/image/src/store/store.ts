@@ -12,6 +12,7 @@ import { temporaryPath, writeAtomically } from "../system/files.js";
 import { Progress } from "../transfer/progress.js";
 import { pull } from "../transfer/pull.js";
 import { push } from "../transfer/push.js";
+import { pushIndex } from "../transfer/push-index.js";
 import { resolveImage } from "../transfer/resolve.js";
 import { cachedLayer, cacheLayer } from "./build-cache.js";
 import { checkTag } from "./catalog.js";
@@ -96,6 +97,8 @@ export function createStore(context: StoreContext, unlock: () => Promise<void>):
       run(options.signal, (op) => pull(op, source, reference, options)),
     push: (image, target, options = {}) =>
       run(options.signal, (op) => push(op, image, target, options)),
+    pushIndex: (images, target, options = {}) =>
+      run(options.signal, (op) => pushIndex(op, images, target, options)),
     load: (input, options = {}) => run(options.signal, (op) => load(op, input, options)),
     save: (images, { signal } = {}) => operations.stream(signal, (op) => save(op, images)),
     saveToFile: (images, path, { signal } = {}) =>

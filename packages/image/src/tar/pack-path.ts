@@ -1,9 +1,11 @@
 import type { Stats } from "node:fs";
 import { lstat, open, readdir, readlink, realpath } from "node:fs/promises";
+import { relativePath } from "../build/files/glob.js";
 import { ImageError } from "../errors.js";
 import { type ByteString, fsPath, quote, toBytes } from "../system/bytes.js";
 import { permissionsOf } from "../system/windows.js";
 import type { TarHeader } from "./header.js";
+import { isOmitted, parseOmitted } from "./omitted-paths.js";
 import { encodeEnd, encodeHeader, encodePadding } from "./writer.js";
 
 /** Options of {@link packPath}. */
@@ -12,7 +14,10 @@ export interface PackPathOptions {
   readonly name?: string;
   /** Paths relative to the packed directory whose content is left out. */
   readonly skip?: readonly string[];
-  /** Paths relative to the packed directory that get no entry at all. */
+  /**
+   * Paths that get no entry at all, as the patterns of a `.dockerignore` file in the packed directory:
+   * `.env*`, `.git/`, `!.env.example`. A pattern also matches the path with exactly its text.
+   */
   readonly omit?: readonly string[];
   /** Makes the archive depend only on content: root owns everything, all can read it, times are fixed. */
   readonly reproducible?: boolean;
@@ -46,8 +51,8 @@ export async function* packPath(
     if (error.code !== "ENOENT" || create.length === 0) throw error;
   };
   const root = toBytes((follow && (await realpath(path).catch(ifCreated))) || path);
-  const skipped = new Set(skip.map((inner) => `${root}/${toBytes(inner)}`));
-  const omitted = new Set(omit.map((inner) => `${root}/${toBytes(inner)}`));
+  const skipped = new Set(skip.map((inner) => `${root}/${toBytes(relativePath(inner))}`));
+  const omitted = parseOmitted(path, omit);
   const created = create.map((inner) => `${root}/${toBytes(inner)}`);
   async function* packChildren(
     from: ByteString,
@@ -58,7 +63,8 @@ export async function* packPath(
       .filter((one) => one.startsWith(`${from}/`))
       .flatMap((one) => one.slice(from.length + 1).split("/", 1)[0] || []);
     for (const child of [...new Set([...found, ...wanted])].sort()) {
-      if (!omitted.has(`${from}/${child}`)) yield* pack(`${from}/${child}`, `${to}/${child}`);
+      if (omitted.length > 0 && (await isOmitted(omitted, root, `${from}/${child}`))) continue;
+      yield* pack(`${from}/${child}`, `${to}/${child}`);
     }
   }
   async function* pack(from: ByteString, to: ByteString): AsyncGenerator<Uint8Array> {

@@ -28,7 +28,9 @@ export async function copyPathsIn(
     await note(source, paths);
   }
   for (const { source, target, hidden } of copies) {
-    const archive = packPath(source, { name: `.${target}`, omit: hidden });
+    // These are paths, not patterns.
+    const omit = hidden.map((path) => path.replace(/[*?[\\!]/g, "\\$&"));
+    const archive = packPath(source, { name: `.${target}`, omit });
     await api.containers.copyTo(unit, archive, { path: "/" });
   }
   return async () => {

@@ -45,6 +45,12 @@ function reachesInto({ components }: IgnoreRule, directory: string): boolean {
   return true;
 }
 
+/** False if the rules certainly keep nothing below an excluded directory. */
+export function mayKeepInside(rules: readonly IgnoreRule[], directory: ByteString): boolean {
+  const text = toText(directory);
+  return rules.some((rule) => rule.isException && reachesInto(rule, text));
+}
+
 /**
  * Hides the paths below `root` that the rules exclude. An excluded directory stays if
  * an exception keeps something inside it.
@@ -56,8 +62,7 @@ export function withoutIgnored(tree: Tree, rules: readonly IgnoreRule[], root = 
   function isVisible(path: ByteString): boolean {
     if (path === "/" || !path.startsWith(prefix)) return true;
     if (!isIgnored(rules, path.slice(prefix.length))) return true;
-    const relative = toText(path.slice(prefix.length));
-    if (!rules.some((rule) => rule.isException && reachesInto(rule, relative))) return false;
+    if (!mayKeepInside(rules, path.slice(prefix.length))) return false;
     if (!keptDirectories.has(path)) keptDirectories.set(path, list(path).length > 0);
     return keptDirectories.get(path)!;
   }

@@ -1,3 +1,4 @@
+import { completeParents } from "./complete-parents.js";
 import { createLayer, listChanges } from "./create-layer.js";
 import { extractArchive } from "./extract-archive.js";
 import { readRootFile, removePaths } from "./files.js";
@@ -6,6 +7,7 @@ import { unpack } from "./unpack.js";
 
 /** The work that runs on worker threads. Arguments and results are copied between threads. */
 export interface Jobs {
+  readonly completeParents: typeof completeParents;
   readonly createLayer: typeof createLayer;
   readonly extractArchive: typeof extractArchive;
   readonly ingest: typeof ingest;
@@ -20,6 +22,7 @@ export type JobName = keyof Jobs;
 
 /** All jobs by name. */
 export const jobs: Jobs = {
+  completeParents,
   createLayer,
   extractArchive,
   ingest,

@@ -93,7 +93,7 @@ export function writableLayerHandlers(store: ImageStore, root: string): Pick<Han
           { created, created_by: "flotilla image commit", comment: message, author },
         ];
         const options = { parent: parent.digest, layers, history, created, author, lease };
-        const image = await store.createImage(options);
+        const image = await store.createImage({ ...options, verbatim: true });
         await hold(store, image.digest);
         return summarize(image);
       }),
