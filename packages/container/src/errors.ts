@@ -30,6 +30,10 @@ export type ContainerErrorCode =
   | "no-path"
   /** A copy from or to a container failed; the message has the cause. */
   | "copy-failed"
+  /** `run` could not start its program. The `cause` is the `SpawnFailure`. */
+  | "not-started"
+  /** The program of `run` wrote more than `maxOutputBytes`. */
+  | "too-much-output"
   /** The root directory is missing or is not a directory. */
   | "bad-root"
   /** The runtime was disposed of. */

@@ -20,4 +20,6 @@ export {
   type PseudoTerminalOptions,
   type TerminalSize,
 } from "./pseudo-terminal.js";
+export { run } from "./run/run.js";
+export type { RunOptions, RunResult } from "./run/types.js";
 export type * from "./runtime.js";
