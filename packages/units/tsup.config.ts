@@ -9,6 +9,7 @@ export default defineConfig(
     all: "src/index.ts",
     analyze: "src/analyze/index.ts",
     editor: "src/editor/index.ts",
+    lint: "src/lint/main.ts",
     node: "src/node/index.ts",
   }),
 );

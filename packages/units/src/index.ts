@@ -121,6 +121,7 @@ export {
 } from "./values/ingress-options.js";
 export * from "./values/ingress-rule.js";
 export { compilePattern, pathMatch } from "./values/path-match.js";
+export { quoteArgument, quoteCommand, quoteVariable, quoteWord } from "./values/quote.js";
 export { parseBoolean, parseMode, parsePercent, parseSize } from "./values/scalars.js";
 export * from "./values/secret-reference.js";
 export { parseSignal, signalNumber } from "./values/signals.js";

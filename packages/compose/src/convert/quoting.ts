@@ -1,28 +1,13 @@
+import { quoteWord } from "@flotilla/units";
+
 /** Control characters, line separators and noncharacters, which a unit file cannot contain. */
 const UNSAFE = /[\p{Cc}\u2028\u2029\ufeff\p{Noncharacter_Code_Point}]/gu;
-
-/** Quotes one word of a list. Specifiers stay literal. */
-export function quoteWord(word: string): string {
-  const literal = word.replaceAll("%", "%%");
-  if (/^[\w%$@+=:,./-]+$/.test(literal)) return literal;
-  const escaped = literal.replace(/["\\]/g, "\\$&").replace(UNSAFE, (character) => {
-    if (character === "\n") return "\\n";
-    // `\u` refuses noncharacters, so write the bytes.
-    return Buffer.from(character).toString("hex").replace(/../g, "\\x$&");
-  });
-  return `"${escaped}"`;
-}
 
 /** Quotes one word of a key that refuses anything that looks like a variable. */
 export function quotePath(word: string): string {
   const quoted = quoteWord(word);
   if (!quoted.includes("$")) return quoted;
   return (quoted.startsWith('"') ? quoted : `"${quoted}"`).replaceAll("$", "\\x24");
-}
-
-/** Quotes one word of a key that also expands `$VARIABLES`. */
-export function quoteArgument(word: string): string {
-  return quoteWord(word.replaceAll("$", "$$$$"));
 }
 
 /** Writes a command as the JSON array that Entrypoint= and HealthCmd= accept. */

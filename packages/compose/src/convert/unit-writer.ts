@@ -1,6 +1,6 @@
-import { loadUnit, parseUnitFile } from "@flotilla/units";
+import { loadUnit, parseUnitFile, quoteArgument, quoteWord } from "@flotilla/units";
 import type { KeyPath } from "../model/project.js";
-import { isPassable, plainValue, quoteArgument, quoteJson, quoteWord } from "./quoting.js";
+import { isPassable, plainValue, quoteJson } from "./quoting.js";
 import type { Report } from "./report.js";
 
 const SECTIONS = [
@@ -74,12 +74,12 @@ export class UnitWriter {
 
   /** Adds a list of words. */
   words(key: UnitKey, words: readonly string[], from: KeyPath): void {
-    if (this.#check(words, from)) this.raw(key, words.map(quoteWord).join(" "), from);
+    if (this.check(words, from)) this.raw(key, words.map(quoteWord).join(" "), from);
   }
 
   /** Like {@link words}, for a Compose key whose path starts at the project. */
   wordsOfProject(key: UnitKey, words: readonly string[], from: KeyPath): void {
-    if (!this.#check(words, [])) return;
+    if (!this.check(words, [])) return;
     const [section = "", name] = key.split(".");
     const text = `${name}=${words.map(quoteWord).join(" ")}`;
     this.#sections.get(section)?.push({ text, from, isOfProject: true });
@@ -87,12 +87,12 @@ export class UnitWriter {
 
   /** Adds a list of words to a key that expands variables. */
   arguments(key: UnitKey, words: readonly string[], from: KeyPath): void {
-    if (this.#check(words, from)) this.raw(key, words.map(quoteArgument).join(" "), from);
+    if (this.check(words, from)) this.raw(key, words.map(quoteArgument).join(" "), from);
   }
 
   /** Adds a command as a JSON array. */
   json(key: UnitKey, words: readonly string[], from: KeyPath): void {
-    if (this.#check(words, from)) this.raw(key, quoteJson(words), from);
+    if (this.check(words, from)) this.raw(key, quoteJson(words), from);
   }
 
   refuse(from: KeyPath, message: string, hint?: string): void {
@@ -128,7 +128,8 @@ export class UnitWriter {
     return content;
   }
 
-  #check(words: readonly string[], from: KeyPath): boolean {
+  /** Refuses text that no process can receive, and then returns false. */
+  check(words: readonly string[], from: KeyPath): boolean {
     if (words.every(isPassable)) return true;
     this.refuse(from, "the value contains a NUL character or invalid Unicode");
     return false;

@@ -1,12 +1,11 @@
 import { posix } from "node:path";
-import { UPLOAD_SCRIPTS } from "@flotilla/units";
+import { quoteArgument, UPLOAD_SCRIPTS } from "@flotilla/units";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
 import type { ServiceContext } from "./context.js";
 import { absolute } from "./deployed.js";
 import { fromDirectory } from "./local-paths.js";
 import { labelOf } from "./names.js";
-import { quoteArgument } from "./quoting.js";
 import { writeFileMount } from "./secrets.js";
 import type { BindPlan } from "./types.js";
 import { VALUE_BYTES_MAX } from "./uploads.js";

@@ -37,7 +37,8 @@ export function writeVolume(
     .flatMap((field) => (field ? [csvField(field)] : []));
   // The upload's path has specifiers, so it must not be quoted.
   const prefix = upload === undefined ? "" : `source=${upload},`;
-  unit.raw("Container.Mount", `${prefix}${quotePath(fields.join(","))}`, path);
+  const text = fields.join(",");
+  if (unit.check([text], path)) unit.raw("Container.Mount", `${prefix}${quotePath(text)}`, path);
 }
 
 function csvField(text: string): string {

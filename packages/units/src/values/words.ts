@@ -214,6 +214,6 @@ function decodeBytes(word: string): string {
   if (!word.includes("\udbfd")) return word;
   return word.replace(/[\u{10f780}-\u{10f7ff}]+/gu, (run) => {
     const bytes = [...run].map((char) => char.codePointAt(0)! - BYTE_BASE);
-    return new TextDecoder().decode(new Uint8Array(bytes));
+    return new TextDecoder("utf-8", { ignoreBOM: true }).decode(new Uint8Array(bytes));
   });
 }

@@ -1,11 +1,10 @@
-import { readdir, stat } from "node:fs/promises";
-import { basename, join, resolve } from "node:path";
+import { stat } from "node:fs/promises";
+import { basename, resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import { isQuadletName, isValidUnitName, UnitStore } from "@flotilla/units";
-import { decodeUnitFile, nodeFileSystem } from "@flotilla/units/node";
+import { isValidUnitName, UnitStore } from "@flotilla/units";
+import { decodeUnitFile, findUnitFiles, nodeFileSystem, ownerOfDropIn } from "@flotilla/units/node";
 import { CliError } from "../../errors.js";
 import { checkUnitSize, readUnitBytes } from "../../units/unit-file-limit.js";
-import { ownerOf } from "./drop-ins.js";
 import { NO_FOLDER } from "./unit-folder.js";
 
 /** A unit file that was named on the command line. */
@@ -33,7 +32,7 @@ export async function readSources(paths: readonly string[], stdinName: string): 
       sources.push(withOwner({ path, location, name: stdinName, text: await readStdin() }));
       continue;
     }
-    const files = (await isFolder(path)) ? await filesBelow(path) : [path];
+    const files = (await isFolder(path)) ? findUnitFiles(path) : [path];
     if (files.length === 0) {
       const hint =
         "unit file names end in a type suffix, as in web.service; symbolic links are skipped";
@@ -50,7 +49,7 @@ export async function readSources(paths: readonly string[], stdinName: string): 
 
 /** Sets `dropInOf` if the source is a drop-in. */
 function withOwner(source: Source): Source {
-  const owner = ownerOf(source.location);
+  const owner = ownerOfDropIn(source.location);
   return owner === undefined ? source : { ...source, dropInOf: owner };
 }
 
@@ -61,22 +60,6 @@ async function isFolder(path: string): Promise<boolean> {
     // The later read reports the error.
     return false;
   }
-}
-
-/**
- * Lists unit files, Quadlet files and drop-ins recursively. Symbolic links are aliases, and are
- * skipped.
- */
-async function filesBelow(folder: string): Promise<string[]> {
-  const files: string[] = [];
-  const entries = await readdir(folder, { withFileTypes: true });
-  for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
-    const path = join(folder, entry.name);
-    const isUnit = isValidUnitName(entry.name) || isQuadletName(entry.name);
-    if (entry.isDirectory()) files.push(...(await filesBelow(path)));
-    else if (entry.isFile() && (isUnit || ownerOf(path) !== undefined)) files.push(path);
-  }
-  return files;
 }
 
 function read(path: string): string {

@@ -8,7 +8,8 @@ import {
   type UnitFileSystem,
   UnitStore,
 } from "@flotilla/units";
-import { checkDropInOf, ownerOf } from "../drop-ins.js";
+import { ownerOfDropIn } from "@flotilla/units/node";
+import { checkDropInOf } from "../drop-ins.js";
 import { judge } from "../judge.js";
 import { judgeQuadlet } from "../judge-quadlet.js";
 import { checkOrderOf, loadWithNamed } from "../order.js";
@@ -30,7 +31,7 @@ export class UnitDocument {
     const { protocol, pathname } = new URL(uri);
     this.uri = uri;
     this.#location = resolve(NO_FOLDER, decodeURIComponent(pathname));
-    this.#owner = ownerOf(this.#location);
+    this.#owner = ownerOfDropIn(this.#location);
     this.file = parseUnitFile(text, { file: this.#location });
     const name = this.#owner ?? basename(this.#location);
     this.#isUnnamed = protocol === "untitled:" && !isValidUnitName(name) && !isQuadletName(name);

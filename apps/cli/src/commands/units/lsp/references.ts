@@ -9,7 +9,7 @@ import {
   type UnitFileSystem,
 } from "@flotilla/units";
 import { referencesIn } from "@flotilla/units/editor";
-import { ownerOf } from "../drop-ins.js";
+import { ownerOfDropIn } from "@flotilla/units/node";
 
 /** A reference to a unit in a file. */
 export interface FileReference {
@@ -61,7 +61,7 @@ function* filesIn(
     if (isValidUnitName(name) || isQuadletName(name)) yield [name, { path, owner: name }];
     if (!name.endsWith(".d")) continue;
     for (const more of fileSystem.readFolder(path) ?? []) {
-      const owner = ownerOf(join(path, more));
+      const owner = ownerOfDropIn(join(path, more));
       if (owner !== undefined) yield [`${name}/${more}`, { path: join(path, more), owner }];
     }
   }
