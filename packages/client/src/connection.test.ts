@@ -121,3 +121,17 @@ it("lets the response be read while input is always ready", async () => {
   await expect.poll(() => sentInOneTurn).toBeDefined();
   expect(sentInOneTurn).toBeLessThan(100);
 });
+
+it("takes a token as a file has it, and Infinity as no time limit", async () => {
+  const server = createServer(({ headers }, response) => {
+    setTimeout(() => response.end(headers.authorization), 20);
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const endpoints = [`http://127.0.0.1:${(server.address() as AddressInfo).port}`];
+  for (const options of [{ token: "abc\r\n" }, { token: "abc", timeoutMs: Infinity }]) {
+    const response = await new Connection({ endpoints, ...options }).open(PUT);
+    expect(await readText(response)).toBe("Bearer abc");
+  }
+  expect(() => new Connection({ endpoints, timeoutMs: 0 })).toThrow("give Infinity");
+});

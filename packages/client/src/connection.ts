@@ -71,6 +71,8 @@ class NoStore extends Error {}
 /** A kept connection was closed by the node, or by a proxy, before it answered. */
 class Closed extends Error {}
 
+/** A timer with a longer delay fires at once. */
+const TIMER_MS_MAX = 2 ** 31 - 1;
 /** How long an idle connection is kept, in milliseconds. Nodes close it after 5 s. */
 const IDLE_MS = 2_000;
 /** The time limit of a health check. After it, the next endpoint is tried. */
@@ -101,6 +103,9 @@ export class Connection {
   readonly #checks = new Map<Endpoint, Promise<number | undefined>>();
 
   constructor(options: ConnectionOptions) {
+    if ((options.timeoutMs ?? 1) <= 0) {
+      throw new RangeError("timeoutMs must be positive; give Infinity for no limit");
+    }
     this.#options = options;
     this.#endpoints = parseEndpoints(options.endpoints);
   }
@@ -276,7 +281,7 @@ export class Connection {
       ...(signal === undefined ? {} : { signal }),
       headers: {
         ...content,
-        ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+        ...(typeof token !== "string" ? {} : { authorization: `Bearer ${token.trim()}` }),
         ...request.headers,
       },
     };
@@ -312,7 +317,7 @@ export class Connection {
       });
       function write(): void {
         if (call.destroyed) return;
-        timer = setTimeout(() => call.destroy(late), timeoutMs);
+        timer = setTimeout(() => call.destroy(late), Math.min(timeoutMs, TIMER_MS_MAX));
         if (upload && body === undefined) call.flushHeaders();
         else if (following || upload) call.write(`${payload}\n`);
         else call.end(payload);

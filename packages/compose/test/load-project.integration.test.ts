@@ -218,3 +218,11 @@ it.each<[string, (text: string, name: string) => string | Uint8Array]>([
 it("converts durations to milliseconds", () => {
   expect(["1m30s", "1.5h", "250ms", "0"].map(parseDuration)).toEqual([90_000, 5_400_000, 250, 0]);
 });
+
+it("refuses a mistyped directory or list, instead of loading another project", async () => {
+  const cwd = await writeFiles({ "compose.yaml": image("parent"), "prod.yaml": image("prod") });
+  for (const name of ["stagign", "prod.yaml"]) {
+    await expect(loadProject({ cwd: join(cwd, name) })).rejects.toThrow("is not a directory");
+  }
+  await expect(loadProject({ cwd, profiles: "debug" })).rejects.toThrow("profiles is not a list");
+});

@@ -93,6 +93,13 @@ export function serviceRangeOf(state: HostState): string {
 export function checkState(state: HostState): void {
   const { range, subnet, endpoint, peers, containers, services, protectedEndpoints } = state;
   parseCidr(range);
+  check(
+    state.backend === "vxlan" || state.backend === "wireguard",
+    state.backend,
+    "vxlan or wireguard",
+  );
+  for (const { networks } of containers)
+    check(Array.isArray(networks), networks, "a list of networks");
   parseCidr(serviceRangeOf(state));
   for (const peer of [{ subnet, endpoint }, ...peers]) {
     parseAddress(peer.endpoint);

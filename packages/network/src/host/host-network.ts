@@ -27,7 +27,7 @@ export interface HostNetworkOptions {
  * Makes one host's links, routes and firewall match a {@link HostState}. Everything stays in the kernel
  * when the process exits, and a new instance takes it over without interrupting traffic.
  *
- * Calls of {@link apply} must not overlap. {@link connect} may run at any time after the first.
+ * Calls of {@link apply} run one after another. {@link connect} may run at any time after the first.
  */
 export class HostNetwork {
   readonly #options: HostNetworkOptions;
@@ -40,6 +40,8 @@ export class HostNetwork {
   #listed = new Set<string>();
   /** Connected addresses that no state has listed yet. An `apply` in progress must not remove them. */
   readonly #unlisted = new Set<string>();
+  /** The latest call of `apply`, until it ends. */
+  #applying: Promise<void> | undefined;
 
   constructor(options: HostNetworkOptions) {
     if (!/^[A-Za-z0-9]{1,32}$/.test(options.id)) {
@@ -58,6 +60,17 @@ export class HostNetwork {
    * uses a part of that range and has no containers in it.
    */
   async apply(state: HostState, { repair = false }: { repair?: boolean } = {}): Promise<void> {
+    const next = (): Promise<void> => this.#apply(state, repair);
+    const applying = this.#applying?.then(next, next) ?? next();
+    this.#applying = applying;
+    try {
+      await applying;
+    } finally {
+      if (this.#applying === applying) this.#applying = undefined;
+    }
+  }
+
+  async #apply(state: HostState, repair: boolean): Promise<void> {
     const table = planTable(state);
     const local = new Set(localContainers(state).map(({ address }) => address));
     for (const address of local) {

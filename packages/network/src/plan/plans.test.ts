@@ -43,6 +43,8 @@ describe("a state", () => {
     { containers: [{ address: "10.210.0.2 }", networks: [] }] },
     { services: [{ address: "10.210.240.1", backends: ["db"] }] },
     { protectedPorts: [0] },
+    { backend: "WireGuard" },
+    { containers: [{ address: "10.210.1.2", networks: "shop" }] },
     publishing({ host: 65_535, count: 2 }),
     publishing({ protocol: "sctp" }),
     publishing({ ip: "::1" }),

@@ -43,7 +43,10 @@ export async function writeRelease(options: WriteReleaseOptions): Promise<Manife
 /** A release file whose signature is valid. */
 export interface OpenRelease {
   readonly release: Release;
-  /** The payload. It throws at the end if it does not match the manifest, so read it to the end. */
+  /**
+   * The payload. It throws at the end if it does not match the manifest, so read it to the end. It can
+   * be read once, either here or by `saveAs`.
+   */
   readonly payload: AsyncIterable<Uint8Array>;
   /** Reads the payload, and stores the release file atomically and durably if it matches. */
   saveAs(path: string): Promise<void>;
@@ -54,6 +57,11 @@ export async function openRelease(
   source: AsyncIterable<Uint8Array>,
   trusted: readonly PublicKey[],
 ): Promise<OpenRelease> {
+  if (!trusted.every((key) => typeof key?.pem === "string")) {
+    throw new UpdateError("invalid-key", "a trusted key is not a PublicKey", {
+      hint: "pass the text of a PEM file through parsePublicKey",
+    });
+  }
   const chunks = source[Symbol.asyncIterator]();
   let head = Buffer.alloc(0);
   while (!head.includes(0x0a) && head.length <= ENVELOPE_BYTES_MAX) {
@@ -66,7 +74,23 @@ export async function openRelease(
   const envelope = head.toString("utf8", 0, end);
   const release = verifyEnvelope(envelope, trusted);
   const payload = verified(release, head.subarray(end + 1), chunks);
-  return { release, payload, saveAs: (path) => save(path, envelope, payload) };
+  return { release, payload, saveAs: (path) => save(path, envelope, whole(release, payload)) };
+}
+
+/** A payload that was read before is empty or partial, and would be stored as if it were verified. */
+async function* whole(
+  { version, size }: Manifest,
+  payload: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  let seen = 0;
+  for await (const chunk of payload) {
+    seen += chunk.length;
+    yield chunk;
+  }
+  if (seen === size) return;
+  throw new UpdateError("invalid-release", `the payload of release ${version} was read already`, {
+    hint: "save the release first, and then open the saved file",
+  });
 }
 
 async function* verified(

@@ -81,3 +81,21 @@ it("reads a public key with a BOM and CRLF, and refuses a private one", () => {
   expect(() => parsePublicKey(privateKey)).toThrow("this is a private key");
   expect(() => parsePublicKey("ssh-ed25519 AAAA")).toThrow("Ed25519 public key in PEM");
 });
+
+it("stores nothing of a payload that was read before", async () => {
+  const file = await read(readFileSync(await releaseFile("1.2.3")));
+  const directory = scratch();
+  await file.saveAs(join(directory, "first"));
+  await expect(file.saveAs(join(directory, "second"))).rejects.toThrow("was read already");
+  expect(readdirSync(directory)).toEqual(["first"]);
+});
+
+it("says that a key in PEM must be parsed, instead of distrusting its release", async () => {
+  const reading = read(readFileSync(await releaseFile("1.2.3")), [publicKey.pem]);
+  await expect(reading).rejects.toMatchObject({ code: "invalid-key" });
+});
+
+it("takes Node's name of an architecture", () => {
+  const release = { version: "2.0.0", architecture: "amd64", kind: "directory", format: 1 };
+  expect(() => checkRelease(release, { ...release, architecture: "x64" })).not.toThrow();
+});

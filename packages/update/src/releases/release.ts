@@ -106,7 +106,7 @@ export interface Target {
 /** Throws `wrong-architecture`, `wrong-kind`, `downgrade` or `old-format` if a release does not fit. */
 export function checkRelease(release: Omit<Manifest, "sha256" | "size">, target: Target): void {
   const name = `release ${release.version}`;
-  if (release.architecture !== target.architecture) {
+  if (ociArchitecture(release.architecture) !== ociArchitecture(target.architecture)) {
     const message = `${name} is for ${release.architecture}, not ${target.architecture}`;
     throw new UpdateError("wrong-architecture", message);
   }
