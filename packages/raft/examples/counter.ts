@@ -37,8 +37,7 @@ const groups = await Promise.all(
     }),
   ),
 );
-const elected = groups.map((group) => new Promise((resolve) => group.on("leader", resolve)));
-await Promise.all(elected);
+await Promise.all(groups.map((group) => group.waitForLeader()));
 
 console.log(await groups[0]!.propose(40)); // 40
 console.log(await groups[1]!.propose(2)); // 42

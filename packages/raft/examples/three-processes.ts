@@ -32,6 +32,7 @@ const group = await RaftGroup.open<number, number>({
   },
 });
 group.on("leader", (leader, term) => console.log(`member ${leader} leads in term ${term}`));
+group.on("unreachable", (error) => console.warn(error.message));
 group.on("fatal", (error) => {
   console.error(error.message);
   process.exit(1);

@@ -1,3 +1,4 @@
+import type { RaftError } from "../core/errors.js";
 import type { NodeId } from "../core/types.js";
 import type { Disk } from "./disk/disk.js";
 import type { RaftMetrics } from "./metrics/types.js";
@@ -88,6 +89,12 @@ export interface RaftGroupEvents {
   members: [members: readonly Member[]];
   /** A local or received snapshot became durable, and the log before it was compacted. */
   snapshot: [snapshot: SnapshotEvent];
+  /**
+   * This member has had no leader for three election timeouts, and has not heard from these voters
+   * in that time. The error names their addresses. The member keeps trying, and repeats the event
+   * only if the list changes.
+   */
+  unreachable: [error: RaftError, members: readonly Member[]];
   /** The member stopped after a failed fsync or corruption. The process should exit. */
   fatal: [error: Error];
 }

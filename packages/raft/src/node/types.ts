@@ -44,25 +44,32 @@ export interface StoredState {
 /** Opens a snapshot's state for random access. The caller must close it. */
 export type OpenStoredState = () => Promise<StoredState>;
 
-/** A point-in-time state, as chunks. */
+/** A state, as chunks. */
 export interface StateChunks extends AsyncIterable<Uint8Array> {
+  /**
+   * True if later calls of `apply` and `restore` cannot change the chunks. The group then continues
+   * to apply entries while it writes them, which suits a large state.
+   */
+  readonly isolated?: boolean;
   /** Called once all of them are durable in a snapshot file. */
   stored?(open: OpenStoredState): Promise<void>;
 }
 
 /**
  * The replicated state machine. `apply` is synchronous and must be deterministic: the same entries
- * must give the same state and results on every member.
+ * must give the same state and results on every member. It must be empty when the group is opened,
+ * because the group applies the log again.
  */
 export interface StateMachine<Command, Result> {
   /**
-   * Applies entries in order and returns one result per entry. Results of null commands are
+   * Applies entries in order and returns one result per command, or none at all. Any other number
+   * stops the member. Entries with a null command come in calls of their own, whose results are
    * ignored.
    */
   apply(entries: readonly AppliedEntry<Command>[]): readonly Result[];
   /**
-   * Returns the state as of the last applied entry, as chunks. The view must stay fixed while later
-   * `apply` calls continue. At most one snapshot runs at a time. An abandoned snapshot's iterator
+   * Returns the current state as chunks. The group changes nothing until it has read the last one,
+   * unless they are `isolated`. At most one snapshot runs at a time. An abandoned snapshot's iterator
    * is closed with `return`.
    */
   snapshot(): StateChunks;
@@ -168,6 +175,8 @@ export interface GroupStatus {
   readonly diskFull?: boolean;
   /** The error of the last snapshot attempt, or null if it succeeded. */
   readonly snapshotError?: Error | null;
+  /** The voters that the last `unreachable` event named. Empty while there is a leader. */
+  readonly unreachable?: readonly NodeId[];
   /** Each member's replication progress. Empty unless this member is the leader. */
   readonly progress?: ReadonlyMap<NodeId, MemberProgress>;
 }

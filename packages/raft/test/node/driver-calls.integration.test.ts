@@ -288,10 +288,11 @@ describe("a snapshot that becomes due while another is being written", () => {
     });
     let taken = 0;
     const snapshot = machine.snapshot.bind(machine);
-    machine.snapshot = async function* () {
+    async function* chunks() {
       if (++taken === 1) await held;
       yield* snapshot();
-    };
+    }
+    machine.snapshot = () => Object.assign(chunks(), { isolated: true });
     const { groups } = await cluster(1, { stateMachine: machine, snapshotEntries: 10 });
     const [group] = groups as [Group];
     await group.waitForLeader();

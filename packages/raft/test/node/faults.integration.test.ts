@@ -270,11 +270,12 @@ describe("a group on failing disks", () => {
       release = resolve;
     });
     let begun = false;
-    machine.snapshot = async function* () {
+    async function* chunks() {
       begun = true;
       await gate;
       yield Buffer.from("[]");
-    };
+    }
+    machine.snapshot = () => Object.assign(chunks(), { isolated: true });
     for (let n = 0; n < 40; n++) await leader.propose(`a${n}`);
     await until("its own is being written", () => begun);
     cluster.network.isolate(slow.status().id);

@@ -22,6 +22,8 @@ export interface SnapshotSource {
 
 /** A single-use snapshot stream. Its revision stays pinned until it is finished or abandoned. */
 export class SnapshotStream implements AsyncIterableIterator<Uint8Array>, StateChunks {
+  /** It reads a pinned revision, so writes continue meanwhile. */
+  readonly isolated = true;
   readonly #source: SnapshotSource;
   #ahead: Uint8Array[] = [];
   #ended = false;

@@ -8,6 +8,7 @@ import {
 } from "../../index.js";
 import type { AppliedEntry, Codec, StateMachine } from "../types.js";
 import type { SnapshotPoint } from "../wal/types.js";
+import { applyInRuns } from "./apply-in-runs.js";
 import { decodeChangeContext, Membership } from "./membership.js";
 import { type ProposalId, unwrapCommand } from "./proposals.js";
 
@@ -56,10 +57,10 @@ export class Applier<Command, Result> {
       ids.push(id);
     }
     const begun = now();
-    const results = stateMachine.apply(batch);
+    const results = applyInRuns(stateMachine, batch);
     onApplied(batch.length, now() - begun);
     for (const [at, id] of ids.entries()) {
-      if (id) host.settled(id, batch[at]!.command === null ? undefined : results[at]);
+      if (id) host.settled(id, results[at]);
       else host.termBegan(batch[at]!.term);
     }
     return bytes;

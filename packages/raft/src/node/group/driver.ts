@@ -129,6 +129,7 @@ export class Driver<Command, Result> {
           this.#host.snapshotTaken(index, term);
           this.schedule();
         },
+        onRead: () => this.schedule(),
         onNotTaken: () => this.#metrics?.count("snapshots_failed", 1),
         onFailure: (error) => this.fail(error),
       },
@@ -322,6 +323,8 @@ export class Driver<Command, Result> {
     const { index, term } = snapshot.metadata;
     const { log, memory, snapshots } = this.#options.storage;
     const { entries } = message;
+    if (this.snapshotter.reading) await this.snapshotter.reading;
+    if (this.#stopped) return;
     this.#applySome(Number.POSITIVE_INFINITY);
     await log.append({
       snapshot: { index, term },
@@ -356,11 +359,15 @@ export class Driver<Command, Result> {
   }
 
   #applySome(until: number): void {
-    while (this.#toApply.length > 0) {
+    while (this.#canApply) {
       this.#apply(this.#toApply.shift()!);
       if (this.#options.clock.now() >= until) break;
     }
-    if (this.#toApply.length > 0) this.schedule();
+    if (this.#canApply) this.schedule();
+  }
+
+  get #canApply(): boolean {
+    return this.#toApply.length > 0 && this.snapshotter.reading === null;
   }
 
   #apply(message: Message): void {

@@ -9,12 +9,13 @@ import {
   type SoftState,
 } from "../../index.js";
 import type { OpenedStorage } from "../storage/storage.js";
-import type { TransportHandlers } from "../types.js";
+import type { Member, TransportHandlers } from "../types.js";
 import { Driver, type DriverHost } from "./driver.js";
 import { ProposalQueue } from "./proposal-queue.js";
 import { Proposals } from "./proposals.js";
 import { Reads } from "./reads.js";
 import type { Settings } from "./settings.js";
+import { Silence } from "./silence.js";
 import { Succession } from "./succession.js";
 import { Ticker } from "./ticker.js";
 import { Waits } from "./waits.js";
@@ -33,6 +34,7 @@ export class MemberRuntime<Command, Result> {
   readonly proposals: Proposals;
   readonly queue: ProposalQueue;
   readonly reads: Reads;
+  readonly silence: Silence;
   readonly waits: Waits = new Waits();
   readonly events: EventEmitter = new EventEmitter();
   /** Null before start and after stop. */
@@ -95,6 +97,13 @@ export class MemberRuntime<Command, Result> {
       this.driver.schedule();
     });
     this.#succession = new Succession(id, raw);
+    this.silence = new Silence({
+      id,
+      electionTicks: settings.electionTicks,
+      configured: settings.members,
+      peers: () => this.#peers(),
+      report: (error, members) => this.events.emit("unreachable", error, members),
+    });
   }
 
   get leads(): boolean {
@@ -149,6 +158,10 @@ export class MemberRuntime<Command, Result> {
     // Only the leader rejects. A follower still forwards, since others may have space. It stores
     // their entries while they fit, and catches up on the rest later.
     if (this.#diskFull && this.leads) throw new RaftError("disk-full", "no space left for the log");
+    const { explanation } = this.silence;
+    if (explanation !== null && this.leader === NONE) {
+      throw new RaftError("proposal-dropped", `proposal dropped: ${explanation}`);
+    }
     this.proposals.checkRoom(bytes);
   }
 
@@ -234,7 +247,10 @@ export class MemberRuntime<Command, Result> {
   #handlers(): TransportHandlers {
     const { snapshots } = this.storage;
     return {
-      receive: (messages) => this.driver.receive(messages),
+      receive: (messages) => {
+        this.silence.received(messages);
+        this.driver.receive(messages);
+      },
       unreachable: (id) => this.driver.unreachable(id),
       ended: (id) => {
         if (this.#failure) return;
@@ -258,6 +274,7 @@ export class MemberRuntime<Command, Result> {
     try {
       this.driver.raw.tick();
       this.#succession.tick();
+      this.silence.tick();
     } catch (error) {
       this.driver.fail(error);
       return;
@@ -303,6 +320,7 @@ export class MemberRuntime<Command, Result> {
     this.#setPace();
     if (state.lead === before.lead) return;
     if (state.lead !== NONE) this.settings.metrics?.count("leader_changes", 1);
+    this.silence.leaderChanged(state.lead !== NONE);
     this.reads.restart();
     this.#checkWaits();
     const { term } = this.driver.raw.basicStatus();
@@ -311,11 +329,15 @@ export class MemberRuntime<Command, Result> {
   }
 
   #setPeers(): void {
-    const { id, members, transport } = this.settings;
+    this.settings.transport.setPeers(this.#peers());
+  }
+
+  #peers(): Member[] {
+    const { id, members } = this.settings;
     const known = this.driver.membership.list();
     // A joining member has no membership until it receives the log, so use the configured list.
     const all = known.length > 0 ? known : members;
-    transport.setPeers(all.filter((member) => member.id !== id));
+    return all.filter((member) => member.id !== id);
   }
 
   /** Transfers leadership to the best other voter. Called when the leader's disk is full. */

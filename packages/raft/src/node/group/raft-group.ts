@@ -154,7 +154,8 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   }
 
   /**
-   * Resolves with the leader's ID as soon as one is known.
+   * Resolves with the leader's ID as soon as one is known. If that takes long, the `unreachable`
+   * event says why.
    *
    * @throws RaftError `stopped` or a fatal error if this member stops; the signal's reason
    */
@@ -367,7 +368,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
 
   /** Returns this member's status, including replication progress on the leader. */
   status(): GroupStatus {
-    const { settings, storage, driver, proposals, reads, diskFull } = this.#runtime;
+    const { settings, storage, driver, proposals, reads, diskFull, silence } = this.#runtime;
     const { id, clusterId } = settings;
     const { role, lead, term, commit, progress } = driver.raw.status();
     return {
@@ -387,6 +388,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
       pendingReads: reads.size,
       diskFull,
       snapshotError: driver.snapshotter.lastError,
+      unreachable: silence.ids,
       progress,
     };
   }

@@ -4,6 +4,7 @@ import type { Clock, Member, OpenStoredState, StateChunks, StateMachine } from "
 import type { DurableLog, SnapshotPoint } from "../wal/types.js";
 import { intervalFactorFor } from "./interval-factor.js";
 import type { SnapshotStore } from "./snapshot-store.js";
+import { abandon, checkChunk, checkState } from "./state-chunks.js";
 
 /** Snapshots kept: the newest, and the one before in case the newest turns out damaged. */
 const KEPT = 2;
@@ -23,6 +24,8 @@ export interface SnapshotterOptions {
   readonly marks: readonly SnapshotPoint[];
   /** Called when a snapshot and its log marker are durable. `ms` is how long that took. */
   readonly onTaken: (at: SnapshotPoint, ms: number) => void;
+  /** Called when `reading` has become null. */
+  readonly onRead: () => void;
   /** Called when an attempt fails. The member keeps running. */
   readonly onNotTaken: () => void;
   /** Called on a fatal log error. */
@@ -63,6 +66,8 @@ export class Snapshotter {
   #stopped = false;
   /** The error of the last attempt. The next is made after another full snapshot interval. */
   lastError: Error | null = null;
+  #reading: Promise<void> | null = null;
+  #endReading = (): void => {};
 
   constructor(options: SnapshotterOptions, index: number) {
     this.#options = options;
@@ -82,6 +87,11 @@ export class Snapshotter {
   /** The newest snapshot's index, 0 where there is none. */
   get newest(): number {
     return this.#marks.at(-1)?.index ?? 0;
+  }
+
+  /** Pending while a snapshot reads the live state, which must not change meanwhile. Otherwise null. */
+  get reading(): Promise<void> | null {
+    return this.#reading;
   }
 
   /** Requests a new snapshot regardless of the thresholds, for example for a new member. */
@@ -110,13 +120,24 @@ export class Snapshotter {
     const at = place();
     let state: StateChunks;
     try {
-      state = this.#options.stateMachine.snapshot();
+      state = checkState(this.#options.stateMachine.snapshot());
     } catch (error) {
       this.#failed(error);
       return;
     }
+    if (state.isolated !== true) this.#beginReading();
     this.#running = this.#take(at, state, this.#total).finally(() => {
       this.#running = null;
+    });
+  }
+
+  #beginReading(): void {
+    this.#reading = new Promise((resolve) => {
+      this.#endReading = () => {
+        this.#reading = null;
+        resolve();
+        this.#options.onRead();
+      };
     });
   }
 
@@ -146,8 +167,10 @@ export class Snapshotter {
   async *#whileRunning(state: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
     for await (const chunk of state) {
       if (this.#stopped) throw new RaftError("stopped", "the group was closed");
-      yield chunk;
+      yield checkChunk(chunk);
     }
+    // The writer has copied the last chunk, so the state may change while the file is synced.
+    this.#endReading();
   }
 
   async #take(at: SnapshotPlace, state: StateChunks, total: number): Promise<void> {
@@ -165,8 +188,9 @@ export class Snapshotter {
     } catch (error) {
       // Release the state machine's point-in-time view. The write may have failed before it read
       // the first chunk.
-      await state[Symbol.asyncIterator]().return?.();
+      await abandon(state);
       this.#failed(error);
+      this.#endReading();
       return;
     }
     try {

@@ -159,6 +159,11 @@ async function startEmpty(
   if (options.members.length === 0) {
     throw new RaftError("invalid-config", "members is empty; list the initial members or set join");
   }
+  const ids = options.members.map(({ id }) => id);
+  const repeated = ids.find((id, at) => ids.indexOf(id) !== at);
+  if (repeated !== undefined) {
+    throw new RaftError("invalid-config", `members lists ${repeated} twice; give each its own id`);
+  }
   const entries = options.members
     .map(completeMember)
     .sort((a, b) => a.id - b.id)

@@ -1,0 +1,197 @@
+import { text as textOf } from "node:stream/consumers";
+import { describe, expect, it, vi } from "vitest";
+import { MemoryDisk, MemoryNetwork } from "../../src/node/index.js";
+import { leaderOf, member, type Options, openGroup, until, Words } from "./helpers.js";
+
+async function openAlone(stateMachine: Options["stateMachine"], options: Partial<Options> = {}) {
+  const transport = new MemoryNetwork().transport(1);
+  const group = await openGroup({
+    id: 1,
+    members: [member(1)],
+    transport,
+    stateMachine,
+    ...options,
+  });
+  await group.waitForLeader();
+  return group;
+}
+
+/** Its snapshots read the live state, one word at a time, and stop after the first until `resume`. */
+class SlowWords extends Words {
+  isPaused = false;
+  resume = (): void => {};
+
+  override async *snapshot(): AsyncGenerator<Uint8Array> {
+    for (const [at, word] of this.words.entries()) {
+      yield Buffer.from(`${word} `);
+      if (at > 0 || this.isPaused) continue;
+      this.isPaused = true;
+      await new Promise<void>((resolve) => {
+        this.resume = resolve;
+      });
+    }
+  }
+
+  override async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.words = (await textOf(chunks)).split(" ").slice(0, -1);
+  }
+}
+
+describe("a snapshot", () => {
+  it("is the state at its index, although it reads the live state", async () => {
+    const storage = { directory: "data", disk: new MemoryDisk() };
+    const machine = new SlowWords();
+    {
+      await using group = await openAlone(machine, { storage });
+      await group.propose("a");
+      const taken = group.takeSnapshot();
+      await until("the snapshot has begun", () => machine.isPaused);
+      const { commit } = group.status();
+      const later = group.propose("b");
+      await until("the write is committed", () => group.status().commit > commit);
+      machine.resume();
+      await Promise.all([taken, later]);
+    }
+    const restarted = new SlowWords();
+    await using group = await openAlone(restarted, { storage });
+    await group.readBarrier();
+    expect(restarted.words).toEqual(["a", "b"]);
+  });
+
+  it("that is isolated lets writes continue", async () => {
+    const machine = new SlowWords();
+    const live = machine.snapshot.bind(machine);
+    machine.snapshot = () => Object.assign(live(), { isolated: true });
+    await using group = await openAlone(machine);
+    await group.propose("a");
+    const taken = group.takeSnapshot();
+    await until("the snapshot has begun", () => machine.isPaused);
+    expect(await group.propose("b")).toBe(2);
+    machine.resume();
+    await taken;
+  });
+
+  it("is read whole before the leader's snapshot replaces the state", async () => {
+    const network = new MemoryNetwork();
+    const machines = [new SlowWords(), new SlowWords(), new SlowWords()];
+    for (const machine of machines.slice(0, 2)) machine.isPaused = true;
+    const groups = await Promise.all(
+      machines.map((stateMachine, at) =>
+        openGroup({
+          id: at + 1,
+          transport: network.transport(at + 1),
+          stateMachine,
+          keepEntries: 1,
+        }),
+      ),
+    );
+    const [slow, follower] = [machines[2], groups[2]];
+    try {
+      await (await leaderOf(groups)).propose("a");
+      await follower.readBarrier();
+      const restore = vi.spyOn(slow, "restore");
+      follower.takeSnapshot().catch(() => {});
+      await until("the snapshot has begun", () => slow.isPaused);
+      network.isolate(3);
+      const leader = await leaderOf(groups.slice(0, 2));
+      for (const word of "bcde") await leader.propose(word);
+      const index = await leader.takeSnapshot();
+      network.heal();
+      await until("the leader's snapshot has arrived", () => follower.status().commit >= index);
+      expect(restore).not.toHaveBeenCalled();
+      slow.resume();
+      await until("it has caught up", () => slow.words.join("") === "abcde");
+      expect(restore).toHaveBeenCalledOnce();
+    } finally {
+      slow.resume();
+      await Promise.all(groups.map((group) => group.close()));
+    }
+  });
+
+  it.each([
+    ["bytes", () => Buffer.from("state")],
+    ["a promise", async () => Buffer.from("state")],
+    ["array buffers", () => [new ArrayBuffer(4)]],
+  ])("is refused if it gives %s, and the log is kept", async (_, snapshot) => {
+    await using group = await openAlone(Object.assign(new Words(), { snapshot }));
+    await group.propose("a");
+    group.takeSnapshot().catch(() => {});
+    await until(
+      "it has ended",
+      () => !!(group.status().snapshotError ?? group.status().snapshotIndex),
+    );
+    expect(group.status().snapshotError?.message).toContain("yield Uint8Arrays");
+    expect(group.status().snapshotIndex).toBe(0);
+    expect(await group.propose("b")).toBe(2);
+  });
+});
+
+describe("a caller", () => {
+  const withApply = (apply: unknown) => Object.assign(new Words(), { apply });
+
+  it("gets its own result if apply skips the entries without a command", async () => {
+    await using group = await openAlone(
+      withApply((entries) => entries.flatMap(({ command }) => command ?? [])),
+    );
+    await group.propose("first");
+    const calls = [group.addLearner(member(2)), group.propose("ann"), group.propose("bob")];
+    expect(await Promise.all(calls)).toEqual([undefined, "ann", "bob"]);
+  });
+
+  it("gets undefined if apply has no results", async () => {
+    await using group = await openAlone(withApply(() => []));
+    expect(await group.propose("ann")).toBeUndefined();
+  });
+
+  it("gets an error if apply skips a command", async () => {
+    await using group = await openAlone(
+      withApply((entries) => entries.filter(({ command }) => command !== "ann")),
+    );
+    const [ann, bob] = await Promise.allSettled([group.propose("ann"), group.propose("bob")]);
+    expect(ann).toMatchObject({ reason: { code: "invalid-config" } });
+    expect(bob).toMatchObject({ reason: { message: expect.stringContaining("for 2 commands") } });
+  });
+
+  it("cannot open a group with an async apply", async () => {
+    await expect(openAlone(withApply(async () => []))).rejects.toThrow("must not be async");
+  });
+
+  it("cannot list a member twice", async () => {
+    const members = [member(1), member(1)];
+    await expect(openAlone(new Words(), { members })).rejects.toThrow("lists 1 twice");
+  });
+});
+
+describe("a member without a leader", () => {
+  it("names the voters that it does not hear from, until it has a leader", async () => {
+    const network = new MemoryNetwork();
+    const members = [1, 2, 3, 4].map((id) => member(id, `host-${id}`));
+    const open = (id: number) =>
+      openGroup({ id, members, transport: network.transport(id), stateMachine: new Words() });
+    await using _second = await open(2);
+    await using first = await open(1);
+    const reported = vi.fn();
+    first.on("unreachable", reported);
+    await expect.poll(() => first.status().unreachable).toEqual([3, 4]);
+    const named = "hears nothing from member 3 at host-3, member 4 at host-4; check";
+    expect(reported.mock.lastCall[0].message).toContain(named);
+    await expect(first.propose("a")).rejects.toThrow(named);
+    await using _third = await open(3);
+    await first.waitForLeader();
+    expect(first.status().unreachable).toEqual([]);
+  });
+
+  it("says that new addresses in its options are not in use", async () => {
+    const storage = { directory: "data", disk: new MemoryDisk() };
+    const open = (host: string) =>
+      openGroup({
+        ...{ id: 1, storage, stateMachine: new Words() },
+        members: [1, 2].map((id) => member(id, `${host}-${id}`)),
+        transport: new MemoryNetwork().transport(1),
+      });
+    await (await open("old")).close();
+    await using group = await open("new");
+    await expect.poll(() => group.status().unreachable).toEqual([2]);
+    await expect(group.propose("a")).rejects.toThrow(/old-2; these addresses come from the log/);
+  });
+});
