@@ -4,8 +4,10 @@ export type DiscoveryErrorCode =
   | "invalid-argument"
   /** The store timed out or returned an error; see `cause`. A retry may succeed. */
   | "store-unavailable"
-  /** A registration's lease expired, or another client revoked it. */
+  /** A registration's lease expired, or another client revoked it or deleted its key. */
   | "lease-lost"
+  /** Another registration has the same service and ID. This one returns when the other ends. */
+  | "replaced"
   /** A registration's health check failed. Its endpoint is withdrawn until the check passes. */
   | "unhealthy"
   /** A request was made to a service that has no endpoint. */

@@ -84,17 +84,24 @@ export function parseRecord(value: Uint8Array): ServiceRecord | undefined {
   };
 }
 
-/** Converts a service's records to endpoints, sorted by priority and then key. */
+/**
+ * Converts the records below a service's prefix to endpoints, sorted by priority and then key. Deeper
+ * keys belong to other services, such as `staging.api` below `api`.
+ */
 export function endpointsOf(
   service: string,
+  prefix: string,
   pairs: Iterable<readonly [key: string, record: ServiceRecord]>,
 ): Endpoint[] {
   const found: (readonly [string, Endpoint])[] = [];
   for (const [key, { id, host, port, protocol, priority, weight, text, config }] of pairs) {
-    if (host === "") continue;
-    const name = id ?? key.slice(key.lastIndexOf("/") + 1);
-    const endpoint = { service, id: name, host, port, protocol, priority, weight };
-    found.push([key, { ...endpoint, ...(text && { text }), ...(config && { config }) }]);
+    const label = key.slice(prefix.length);
+    if (host === "" || label.includes("/")) continue;
+    const endpoint = { service, id: id ?? label, host, port, protocol, priority, weight };
+    found.push([
+      key,
+      { ...endpoint, ...(text && { text }), ...(config && { config: { ...config } }) },
+    ]);
   }
   return found
     .sort(([a, one], [b, other]) => one.priority - other.priority || (a < b ? -1 : 1))

@@ -44,7 +44,7 @@ export interface RegisterOptions {
   readonly check?: (signal: AbortSignal) => Promise<unknown>;
   /** Called each time the endpoint is published. Exceptions are ignored. */
   readonly onRegistered?: () => void;
-  /** Called if the lease is lost or not renewed in time. Registration is retried automatically. */
+  /** Called if the endpoint is no longer in the store, or may not be. It is published again automatically. */
   readonly onLost?: (reason: DiscoveryError) => void;
   /** Aborting deregisters the endpoint. */
   readonly signal?: AbortSignal;

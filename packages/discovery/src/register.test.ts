@@ -69,6 +69,53 @@ describe("register", () => {
     expect(onRegistered).toHaveBeenCalledTimes(2);
   });
 
+  it("writes a deleted key again, and reports the loss", async () => {
+    const onLost = vi.fn();
+    await using registration = await register(store, { ...web, ttlSeconds: 600, onLost });
+    await store.delete(KEY);
+    await vi.advanceTimersByTimeAsync(200);
+    expect(store.keys()).toEqual([KEY]);
+    expect(registration.registered).toBe(true);
+    expect(onLost.mock.calls).toMatchObject([[{ code: "lease-lost" }]]);
+  });
+
+  it("yields to a newer registration with its ID, and returns when that ends", async () => {
+    const onLost = vi.fn();
+    await using older = await register(store, { ...web, onLost });
+    const newer = await register(store, { ...web, port: 81 });
+    await vi.advanceTimersByTimeAsync(10_000);
+    await older.setConfig({ version: "1" });
+    await vi.advanceTimersByTimeAsync(10_000);
+    expect(store.calls["put"]).toBe(2);
+    expect([older.registered, newer.registered]).toEqual([false, true]);
+    expect(older.problem?.code).toBe("replaced");
+    await newer.deregister();
+    await vi.advanceTimersByTimeAsync(200);
+    expect(store.value(KEY)).toMatchObject({ port: 80, config: { version: "1" } });
+    expect([older.registered, older.problem]).toEqual([true, undefined]);
+    expect(onLost).toHaveBeenCalledOnce();
+  });
+
+  it("notices a deletion that its watch missed", async () => {
+    await using _ = await register(store, web);
+    await vi.advanceTimersByTimeAsync(100);
+    store.breakWatches();
+    await store.delete(KEY);
+    store.compact();
+    await vi.advanceTimersByTimeAsync(500);
+    expect(store.keys()).toEqual([KEY]);
+  });
+
+  it("ignores an ID that begins with its own, and reads nothing while idle", async () => {
+    const onLost = vi.fn();
+    await using _ = await register(store, { ...web, onLost });
+    await (await register(store, { ...web, id: "n10" })).deregister();
+    const { range } = store.calls;
+    await vi.advanceTimersByTimeAsync(60_000);
+    expect(onLost).not.toHaveBeenCalled();
+    expect(store.calls["range"]).toBe(range);
+  });
+
   it("silently survives an outage shorter than its TTL", async () => {
     const onLost = vi.fn();
     await using _ = await register(store, { ...web, onLost });

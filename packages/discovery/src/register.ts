@@ -1,4 +1,4 @@
-import { messageOf, sleep } from "@flotilla/internal";
+import { messageOf } from "@flotilla/internal";
 import { DiscoveryError } from "./errors.js";
 import type { KeyValue } from "./key-value.js";
 import { instanceKey } from "./keys.js";
@@ -7,6 +7,7 @@ import { DEFAULT_TTL_SECONDS, type RegisterOptions, recordOf } from "./register-
 import { Backoff } from "./store/backoff.js";
 import { checkStore } from "./store/check-store.js";
 import { codeOf, withDeadline, withTimeout } from "./store/deadline.js";
+import { KeyWatch } from "./store/key-watch.js";
 
 const CALL_TIMEOUT_MS = 5_000;
 
@@ -15,7 +16,7 @@ export interface Registration extends AsyncDisposable {
   readonly key: string;
   /** True if the endpoint is in the store, as far as this process knows. */
   readonly registered: boolean;
-  /** The error of the last attempt to publish or renew, or undefined if it succeeded. */
+  /** Why the endpoint is not registered, or why the last renewal failed. Otherwise undefined. */
   readonly problem: DiscoveryError | undefined;
   /** Resolves once the endpoint is registered. Rejects if it is deregistered first. */
   ready(): Promise<void>;
@@ -32,9 +33,10 @@ export interface Registration extends AsyncDisposable {
 }
 
 /**
- * Publishes an endpoint under its own lease and keeps it registered. A lost lease is replaced, and
- * failed requests are retried with a backoff of 0.1 to 5 s. Resolves after the first attempt, even
- * if it failed: check `registered` and `problem`, or await `ready()`.
+ * Publishes an endpoint under its own lease and keeps it registered. A lost lease or a deleted key is
+ * replaced, and failed requests are retried with a backoff of 0.1 to 5 s. Of two registrations with
+ * the same ID, the newer is published, and the older returns when that one ends. Resolves after the
+ * first attempt, even if it failed: check `registered` and `problem`, or await `ready()`.
  *
  * @throws DiscoveryError "invalid-argument", before anything is written.
  * @example
@@ -64,6 +66,8 @@ class LeasedRegistration implements Registration {
   readonly #onAbort = (): void => void this.deregister();
   #firstTried: () => void = () => {};
   #lease: bigint | undefined;
+  /** Set from a successful write until the key or the lease is lost. */
+  #watch: KeyWatch | undefined;
   #registered = false;
   #problem: DiscoveryError | undefined;
   /** When the lease expires unless it is renewed, on the clock of `performance.now()`. */
@@ -118,24 +122,25 @@ class LeasedRegistration implements Registration {
     while (!signal.aborted) {
       try {
         await this.#check();
-        if (this.#registered) await this.#renew();
-        else await this.#publish();
-        this.#problem = undefined;
+        if (this.#watch) await this.#renew();
+        else this.#watch = await this.#publish();
+        if (signal.aborted) break;
+        this.#noteOwner(this.#watch.lease);
         backoff.reset();
         this.#firstTried();
-        await sleep(this.#beatMs, signal);
+        await this.#watch.wait(this.#beatMs);
       } catch (error) {
         this.#firstTried();
         if (signal.aborted) break;
         this.#recordFailure(error);
-        // Replace a lost lease immediately. Back off only after a store or health check failure.
-        if (codeOf(error) !== "lease-lost") await backoff.wait(signal);
+        await backoff.wait(signal);
       }
     }
+    this.#watch?.stop();
     this.#firstTried();
   }
 
-  async #publish(): Promise<void> {
+  async #publish(): Promise<KeyWatch> {
     const { ttlSeconds = DEFAULT_TTL_SECONDS } = this.#options;
     // Reuse an unexpired lease after a failed put, because the put may have taken effect.
     if (this.#lease === undefined || performance.now() >= this.#expiresAt) {
@@ -154,6 +159,20 @@ class LeasedRegistration implements Registration {
       if (causeCode(error) === "lease-not-found") this.#lease = undefined;
       throw error;
     }
+    return new KeyWatch(this.#store, this.key, lease);
+  }
+
+  /** Reports whether the key is this registration's, given the lease that it has in the store. */
+  #noteOwner(lease: bigint | undefined): void {
+    if (lease === undefined) throw lost(this.key, "its key was deleted");
+    if (lease !== this.#lease) {
+      // Writing the key again would make two processes take it from each other forever.
+      this.#problem = replaced(this.key);
+      this.#reportLoss(this.#problem);
+      return;
+    }
+    this.#problem = undefined;
+    if (this.#registered) return;
     this.#registered = true;
     this.#notify(() => this.#options.onRegistered?.());
     for (const { resolve } of this.#waiters) resolve();
@@ -166,7 +185,7 @@ class LeasedRegistration implements Registration {
     const remaining = await this.#call((signal) => this.#store.leaseKeepAlive(lease, { signal }));
     if (remaining <= 0) throw lost(this.key, "its lease expired or was revoked");
     this.#expiresAt = started + remaining * 1_000;
-    if (this.#stored !== this.#value) await this.#write(lease);
+    if (this.#watch?.lease === lease && this.#stored !== this.#value) await this.#write(lease);
   }
 
   /** Writes go one at a time, so that an older value never replaces a newer one. */
@@ -188,7 +207,7 @@ class LeasedRegistration implements Registration {
       await withTimeout((ttlSeconds * 1_000) / 3, this.#stop.signal, check);
     } catch (error) {
       const { signal } = this.#stop;
-      if (this.#registered && !signal.aborted) {
+      if (this.#watch && !signal.aborted) {
         const lease = this.#lease!;
         await this.#call((each) => this.#store.leaseRevoke(lease, { signal: each }));
       }
@@ -200,7 +219,7 @@ class LeasedRegistration implements Registration {
   /** Records a failed attempt, and reports the registration as lost if the endpoint is gone. */
   #recordFailure(error: unknown): void {
     this.#problem = DiscoveryError.is(error) ? error : undefined;
-    if (!this.#registered) return;
+    if (!this.#watch) return;
     if (DiscoveryError.is(error) && error.code !== "store-unavailable") this.#forget(error);
     else if (causeCode(error) === "lease-not-found") {
       this.#forget(lost(this.key, "its lease no longer exists", error));
@@ -210,14 +229,22 @@ class LeasedRegistration implements Registration {
   }
 
   #forget(reason: DiscoveryError): void {
-    this.#registered = false;
+    this.#watch?.stop();
+    this.#watch = undefined;
     this.#lease = undefined;
+    this.#reportLoss(reason);
+  }
+
+  #reportLoss(reason: DiscoveryError): void {
+    if (!this.#registered) return;
+    this.#registered = false;
     this.#notify(() => this.#options.onLost?.(reason));
   }
 
   async #end(): Promise<void> {
     this.#options.signal?.removeEventListener("abort", this.#onAbort);
     this.#stop.abort();
+    this.#watch?.stop();
     await this.#done;
     this.#registered = false;
     for (const { reject } of this.#waiters) reject(deregisteredError(this.key));
@@ -249,6 +276,11 @@ class LeasedRegistration implements Registration {
 
 function lost(key: string, why: string, cause?: unknown): DiscoveryError {
   return new DiscoveryError("lease-lost", `The registration ${key} was lost: ${why}.`, { cause });
+}
+
+function replaced(key: string): DiscoveryError {
+  const what = `The registration ${key} was replaced by another with the same ID`;
+  return new DiscoveryError("replaced", `${what}. It returns when the other ends.`);
 }
 
 function deregisteredError(key: string): DiscoveryError {

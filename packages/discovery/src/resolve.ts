@@ -40,5 +40,5 @@ export async function resolve(
     const record = parseRecord(pair.value);
     if (record !== undefined) records.push([keyOf(pair), record]);
   }
-  return endpointsOf(service, records);
+  return endpointsOf(service, prefix, records);
 }

@@ -70,7 +70,7 @@ async function* snapshots(
       changed = new Promise((resolve) => {
         wake = resolve;
       });
-      const next = snapshotOf(service, cache);
+      const next = snapshotOf(service, prefix, cache);
       const now = JSON.stringify([next.endpoints, next.stale]);
       if (!cache.listed || now === last) continue;
       last = now;
@@ -81,10 +81,10 @@ async function* snapshots(
   }
 }
 
-function snapshotOf(service: string, cache: RecordCache): ServiceSnapshot {
+function snapshotOf(service: string, prefix: string, cache: RecordCache): ServiceSnapshot {
   return {
     service,
-    endpoints: endpointsOf(service, cache.records),
+    endpoints: endpointsOf(service, prefix, cache.records),
     revision: cache.revision,
     stale: !cache.current,
     ageMs: cache.ageMs,

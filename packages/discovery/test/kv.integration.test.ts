@@ -3,6 +3,7 @@ import { Resolver } from "node:dns/promises";
 import { type StoreMember, startStore } from "@flotilla/kv";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import {
+  readConfig,
   register,
   resolve,
   type ServiceSnapshot,
@@ -43,6 +44,38 @@ it("registers, watches and resolves on a real store", async () => {
   await until(0);
   expect(await resolve(member.local, "api")).toEqual([]);
   controller.abort();
+});
+
+it("gives a service only its own endpoints and settings", async () => {
+  const store = member.local;
+  const add = (service: string, id: string) =>
+    register(store, {
+      service,
+      id,
+      host: "127.0.0.1",
+      port: 80,
+      ttlSeconds: 60,
+      config: { service },
+    });
+  await using _staging = await add("staging.shop", "a");
+  await using _own = await add("shop", "z");
+  expect(await resolve(store, "shop")).toMatchObject([{ id: "z" }]);
+  expect(await resolve(store, "staging.shop")).toMatchObject([{ id: "a" }]);
+  expect(await readConfig(store, "shop")).toEqual({ service: "shop" });
+  for await (const { endpoints } of watchService(store, "shop")) {
+    expect(endpoints).toMatchObject([{ id: "z" }]);
+    break;
+  }
+});
+
+it("does not show a caller's change of a snapshot in the next one", async () => {
+  const endpoint = { service: "mail", host: "127.0.0.1", port: 25, ttlSeconds: 60 };
+  await using _a = await register(member.local, { ...endpoint, id: "a", config: { tls: "on" } });
+  const seen = watchService(member.local, "mail")[Symbol.asyncIterator]();
+  (await seen.next()).value.endpoints[0].config.tls = "off";
+  await using _b = await register(member.local, { ...endpoint, id: "b" });
+  expect((await seen.next()).value.endpoints[0].config).toEqual({ tls: "on" });
+  await seen.return();
 });
 
 it("registers again after its lease is revoked", async () => {

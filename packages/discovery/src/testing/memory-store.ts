@@ -84,7 +84,7 @@ export class MemoryStore implements KeyValue {
     await this.#called("range");
     const kvs = this.keys()
       .filter((key) => key.startsWith(prefix))
-      .map((key) => this.#pairs.get(key)!);
+      .map((key) => structuredClone(this.#pairs.get(key)!));
     return { revision: this.#revision, kvs };
   }
 
@@ -115,7 +115,7 @@ export class MemoryStore implements KeyValue {
       if (next === undefined) await this.#changed(signal);
       else {
         at = next.revision + 1;
-        yield next.batch;
+        yield structuredClone(next.batch);
       }
     }
   }
@@ -165,8 +165,12 @@ export class MemoryStore implements KeyValue {
 
   #changed(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
-      this.#wakers.add(resolve);
-      signal.addEventListener("abort", () => resolve(), { once: true });
+      const wake = (): void => {
+        signal.removeEventListener("abort", wake);
+        resolve();
+      };
+      this.#wakers.add(wake);
+      signal.addEventListener("abort", wake);
     });
   }
 }
