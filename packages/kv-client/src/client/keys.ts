@@ -34,7 +34,7 @@ export function prefixEnd(prefix: BytesLike): Bytes {
       return end.subarray(0, i + 1);
     }
   }
-  return ALL;
+  return ALL.slice();
 }
 
 /** Converts a key and selector to a request's `key` and `rangeEnd`. */

@@ -1,8 +1,19 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { KvError } from "../api/errors.js";
 import type { Compare, KeyValuePair } from "../api/types.js";
-import type { BytesLike, CallOptions, KeyValue, WatchBatch } from "../client/key-value.js";
+import type {
+  BytesLike,
+  CallOptions,
+  KeyValue,
+  RangeOptions,
+  WatchBatch,
+} from "../client/key-value.js";
 import { toBytes } from "../client/keys.js";
+import { keyOf } from "../client/values.js";
 import { condition } from "./transaction.js";
+
+/** The pause before a holder whose watch has ended reads its key again. */
+const REWATCH_MS = 500;
 
 /**
  * An entry in a lock or election queue: the key `NAME/LEASE-ID`. The oldest key is first. The
@@ -17,6 +28,25 @@ export interface Place {
 
 /** Returns the key prefix of a queue. */
 export const queueOf = (name: string): string => `${name}/`;
+
+/**
+ * Reads the first `limit` entries of a queue. Other keys may share its prefix, such as data or the
+ * entries of `NAME/OTHER`, and do not count.
+ */
+async function entriesOf(
+  kv: KeyValue,
+  name: string,
+  limit: number,
+  options: RangeOptions,
+): Promise<{ readonly kvs: readonly KeyValuePair[]; readonly revision: number }> {
+  const prefix = queueOf(name);
+  const isEntry = (pair: KeyValuePair): boolean =>
+    /^-?[0-9a-f]+$/.test(keyOf(pair).slice(prefix.length));
+  const query = { prefix: true, sortTarget: "create", ...options } as const;
+  const first = await kv.range(prefix, { ...query, limit });
+  const { kvs, revision } = first.kvs.every(isEntry) ? first : await kv.range(prefix, query);
+  return { kvs: kvs.filter(isEntry).slice(0, limit), revision };
+}
 
 /** Returns a comparison that is true while the entry exists, even if its value has changed. */
 export function entryExists({ key, revision }: Place): Compare {
@@ -58,13 +88,10 @@ export async function untilFirst(
   options: CallOptions,
 ): Promise<void> {
   for (;;) {
-    const { kvs, revision } = await kv.range(queueOf(name), {
-      prefix: true,
+    const { kvs, revision } = await entriesOf(kv, name, 2, {
       keysOnly: true,
       maxCreateRevision: place.revision,
-      sortTarget: "create",
       sortOrder: "descend",
-      limit: 2,
       ...options,
     });
     const [own, ahead] = kvs;
@@ -74,18 +101,37 @@ export async function untilFirst(
   }
 }
 
-/** Resolves when the key is deleted, or may have been. */
+/** Resolves with true once the entry is gone, or with false once the signal aborts. Never rejects. */
+export async function untilGone(kv: KeyValue, place: Place, signal: AbortSignal): Promise<boolean> {
+  const key = toBytes(place.key);
+  let { revision } = place;
+  while (!signal.aborted) {
+    try {
+      if (await untilDeleted(kv, key, revision + 1, { signal })) return true;
+      const now = await kv.range(key, { keysOnly: true, signal });
+      if (now.kvs[0]?.createRevision !== place.revision) return true;
+      revision = now.revision;
+    } catch {
+      // If the store stays unreachable, the session is lost, which ends this wait.
+    }
+    await sleep(REWATCH_MS, undefined, { signal, ref: false }).catch(() => {});
+  }
+  return false;
+}
+
+/** Resolves with true when the key is deleted, or with false if the watch ends and it may have been. */
 async function untilDeleted(
   kv: KeyValue,
   key: Uint8Array,
   startRevision: number,
   options: CallOptions,
-): Promise<void> {
+): Promise<boolean> {
   const watch = kv.watch(key, { startRevision, filters: ["no-put"], ...options });
   for await (const batch of untilCompacted(watch)) {
-    if (batch === null || batch.events.length > 0) return;
+    if (batch !== null && batch.events.length > 0) return true;
   }
   options.signal?.throwIfAborted();
+  return false;
 }
 
 /**
@@ -109,13 +155,7 @@ export async function firstOf(
   name: string,
   options: CallOptions,
 ): Promise<{ readonly first: KeyValuePair | null; readonly revision: number }> {
-  const { kvs, revision } = await kv.range(queueOf(name), {
-    prefix: true,
-    sortTarget: "create",
-    sortOrder: "ascend",
-    limit: 1,
-    ...options,
-  });
+  const { kvs, revision } = await entriesOf(kv, name, 1, { sortOrder: "ascend", ...options });
   return { first: kvs[0] ?? null, revision };
 }
 

@@ -43,7 +43,10 @@ export class ConnectionGate {
   /** Gives the authorizer the member's state, and follows the keys on which access depends. */
   attach({ store, log, hub }: Backend): void {
     this.#state = {
-      get: (key) => store.range({ key: Buffer.from(key) }).kvs[0]?.value,
+      get: (key) => {
+        const [pair] = store.range({ key: Buffer.from(key) }).kvs;
+        return pair && new Uint8Array(pair.value);
+      },
       members: () => log.members().map(memberInfo),
     };
     const follow = (key: Uint8Array): void => {

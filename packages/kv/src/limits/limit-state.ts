@@ -120,7 +120,12 @@ export class LimitState {
 /** Returns a prefix's limits and current usage. */
 export function usageOf({ index }: Keyspace, { range, limits }: Limited): PrefixUsage {
   const prefix = keyBytes(range.from);
-  return { prefix, limits, bytes: index.liveBytes(range), keys: index.countLive(range) };
+  return {
+    prefix,
+    limits: { ...limits },
+    bytes: index.liveBytes(range),
+    keys: index.countLive(range),
+  };
 }
 
 /** A key or key range in the form used by requests. */

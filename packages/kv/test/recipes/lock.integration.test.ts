@@ -3,7 +3,14 @@ import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { KvError, type StoreMember, startStore } from "../../src/index.js";
-import { acquireLock, type Lock, openSession, put, transaction } from "../../src/recipes/index.js";
+import {
+  acquireLock,
+  type Lock,
+  leaderOf,
+  openSession,
+  put,
+  transaction,
+} from "../../src/recipes/index.js";
 import { portOf } from "./port-of.js";
 import { untilWaiting, waiting } from "./waiting.js";
 
@@ -84,6 +91,42 @@ describe("a lock", () => {
     await store.local.delete(kvs[1]!.key);
     await held.release();
     await expect(next).rejects.toMatchObject({ code: "session-expired" });
+  });
+
+  test("is lost when its key is deleted, and not when it is released", async () => {
+    const kv = store.local;
+    const deleted = await acquireLock(kv, "watched", { ttl: 600 });
+    await kv.delete("watched/", { prefix: true });
+    await expect.poll(() => deleted.lost.aborted).toBe(true);
+    expect(deleted.lost.reason.message).toMatch(/watched\/\w+ was deleted/);
+    await deleted.release();
+    const released = await acquireLock(kv, "watched");
+    await released.release();
+    await kv.get("watched");
+    expect(released.lost.aborted).toBe(false);
+  });
+
+  test("notices a deletion that its watch missed", async () => {
+    const kv = { ...portOf(store), watch: compacted };
+    await using lock = await acquireLock(kv, "missed", { ttl: 600 });
+    await kv.delete("missed/", { prefix: true });
+    await expect.poll(() => lock.lost.aborted).toBe(true);
+  });
+
+  test("waits only for holders of exactly its name", async () => {
+    const kv = store.local;
+    await kv.put("jobs/last-run", "yesterday");
+    await using _nested = await acquireLock(kv, "jobs/nightly");
+    expect(await leaderOf(kv, "jobs")).toBeNull();
+    const first = await acquireLock(kv, "jobs");
+    await using _between = await acquireLock(kv, "jobs/weekly");
+    const second = acquireLock(kv, "jobs");
+    await untilWaiting(kv, "jobs", 5);
+    expect(await Promise.race([second, leaderOf(kv, "jobs")])).toMatchObject({
+      createRevision: first.token,
+    });
+    await first.release();
+    await (await second).release();
   });
 
   test("that was lost fences its former holder out", async () => {

@@ -30,14 +30,12 @@ import type { Caller } from "../../auth/auth-guard.js";
 import type { Backend } from "../../server/backend.js";
 import type { KvService } from "../../server/services/kv-service.js";
 import type { LeaseService } from "../../server/services/lease-service.js";
+import { copyDelete, copyPut, copyRange, copyTxn } from "./copies.js";
 import { LocalWatch } from "./local-watch.js";
 
 type WithRevision<T> = T & { readonly revision: number };
 
-/**
- * Implements {@link KeyValue} by calling the member's services directly. Results may be views of
- * the store's memory and must not be modified.
- */
+/** Implements {@link KeyValue} by calling the member's services directly. */
 export class LocalKeyValue implements KeyValue {
   readonly #backend: Backend;
   readonly #kv: KvService;
@@ -56,7 +54,7 @@ export class LocalKeyValue implements KeyValue {
     const { result, revision } = await cancellable(options, (signal) =>
       this.#kv.range(rangeRequest(key, options), { signal, caller: this.#caller }),
     );
-    return { ...result, revision };
+    return { ...copyRange(result), revision };
   }
 
   async get(key: BytesLike, options?: CallOptions): Promise<KeyValuePair | null> {
@@ -72,7 +70,7 @@ export class LocalKeyValue implements KeyValue {
     const { result, revision } = await cancellable(options, (signal) =>
       this.#kv.put(putRequest(key, value, options), { signal, caller: this.#caller }),
     );
-    return { ...result, revision };
+    return { ...copyPut(result), revision };
   }
 
   async delete(
@@ -82,14 +80,14 @@ export class LocalKeyValue implements KeyValue {
     const { result, revision } = await cancellable(options, (signal) =>
       this.#kv.deleteRange(deleteRequest(key, options), { signal, caller: this.#caller }),
     );
-    return { ...result, revision };
+    return { ...copyDelete(result), revision };
   }
 
   async txn(transaction: Transaction, options?: CallOptions): Promise<WithRevision<TxnResult>> {
     const { result, revision } = await cancellable(options, (signal) =>
       this.#kv.txn(txnRequest(transaction), { signal, caller: this.#caller }),
     );
-    return { ...result, revision };
+    return { ...copyTxn(result), revision };
   }
 
   watch(key: BytesLike, options: WatchOptions = {}): AsyncIterable<WatchBatch> {

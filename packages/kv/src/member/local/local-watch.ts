@@ -3,6 +3,7 @@ import { KvError } from "@flotilla/kv-client";
 import { allowManyListeners, toInterval, WatchQueue } from "@flotilla/kv-client/internal";
 import type { WatchEnd, Watcher } from "../../watch/types.js";
 import type { WatchHub } from "../../watch/watch-hub.js";
+import { copyPair } from "./copies.js";
 
 /** A hub watch as an async iterator. It starts on construction, which is when `for await` does. */
 export class LocalWatch implements AsyncIterator<WatchBatch, undefined> {
@@ -47,10 +48,14 @@ export class LocalWatch implements AsyncIterator<WatchBatch, undefined> {
   }
 
   #deliver(batch: WatchBatch): boolean {
-    // Copy the event now, because its `prevKv` may be loaded lazily from disk.
-    const shown = (event: WatchEvent) => ({ ...event });
-    const events = batch.events.map(this.#prevKv ? shown : withoutPrevious);
+    const events = batch.events.map((event) => this.#copy(event));
     return this.#queue.deliver({ ...batch, events });
+  }
+
+  #copy(event: WatchEvent): WatchEvent {
+    // `prevKv` is loaded lazily, perhaps from disk, so read it only if it was requested.
+    const previous = this.#prevKv ? event.prevKv : null;
+    return { type: event.type, kv: copyPair(event.kv), prevKv: previous && copyPair(previous) };
   }
 
   #ended(end: WatchEnd): void {
@@ -67,8 +72,4 @@ export class LocalWatch implements AsyncIterator<WatchBatch, undefined> {
     this.#signal?.removeEventListener("abort", this.#abort);
     this.#watcher.cancel();
   }
-}
-
-function withoutPrevious({ type, kv }: WatchEvent): WatchEvent {
-  return { type, kv, prevKv: null };
 }
