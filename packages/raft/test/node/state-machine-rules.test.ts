@@ -98,9 +98,10 @@ describe("a snapshot", () => {
       const index = await leader.takeSnapshot();
       network.heal();
       await until("the leader's snapshot has arrived", () => follower.status().commit >= index);
+      for (const word of "fghij") await leader.propose(word);
       expect(restore).not.toHaveBeenCalled();
       slow.resume();
-      await until("it has caught up", () => slow.words.join("") === "abcde");
+      await until("it has caught up", () => slow.words.join("") === "abcdefghij");
       expect(restore).toHaveBeenCalledOnce();
     } finally {
       slow.resume();
