@@ -1,23 +1,31 @@
 import { execFile } from "node:child_process";
-import { mkdirSync, readdirSync, readFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import type { TestHost } from "@flotilla/test-support";
-import { Boot } from "../../cluster/boot.js";
+import { Boot, childOf, removeCgroups } from "../../cluster/boot.js";
 import { RealProcess } from "../../process/real-process.js";
+import { GATEWAY } from "./registry.js";
 
 /** The command of the containers that are counted. */
 export const SLEEPER: readonly string[] = ["sleep", "7777"];
 const COMMAND_MS = 600_000;
+const SHUTDOWN_MS = 30_000;
+/** A clock tick of /proc, in milliseconds. */
+const TICK_MS = 10;
 
 /** A host with its own processes, mounts and home directory. */
-export class Machine {
+export class Machine implements AsyncDisposable {
   readonly host: TestHost;
   readonly directory: string;
   readonly environment: Record<string, string>;
-  readonly #boot: Boot;
+  /** The name of the daemon's control group, below `flotilla`. */
+  cgroup: string | undefined;
+  #boot: Boot;
+  #daemon: RealProcess | undefined;
   /** The processes that hold the machine's namespaces. */
-  readonly #holders: readonly string[];
+  #holders: readonly string[];
 
   private constructor(host: TestHost, boot: Boot, directory: string) {
     this.host = host;
@@ -29,7 +37,10 @@ export class Machine {
 
   static async boot(host: TestHost, directory: string): Promise<Machine> {
     mkdirSync(directory, { recursive: true });
-    return new Machine(host, await Boot.start(host, join(directory, "var")), directory);
+    writeFileSync(join(directory, "resolv.conf"), `nameserver ${GATEWAY}\n`);
+    const machine = new Machine(host, await Boot.start(host, join(directory, "var")), directory);
+    await machine.#useResolver();
+    return machine;
   }
 
   /** Runs a command and returns its output. Rejects if it fails. */
@@ -46,7 +57,16 @@ export class Machine {
     const [command = "", ...enter] = this.#boot.enter;
     const variables = Object.entries(this.environment).map((pair) => pair.join("="));
     const args = [...enter, "env", "-i", ...variables, ...argv];
-    return new RealProcess({ command, args, log: join(this.directory, "daemon.log") });
+    this.#daemon = new RealProcess({ command, args, log: join(this.directory, "daemon.log") });
+    return this.#daemon;
+  }
+
+  /** Stops the daemon as a shutdown does, and waits for at most 30 s. */
+  async stopDaemon(): Promise<void> {
+    const pid = this.#daemon?.running ? childOf(this.#daemon.pid) : undefined;
+    if (pid === undefined) return;
+    process.kill(pid, "SIGTERM");
+    await Promise.race([this.#daemon?.exited, sleep(SHUTDOWN_MS, undefined, { ref: false })]);
   }
 
   /** Counts the containers that run {@link SLEEPER}. */
@@ -62,9 +82,41 @@ export class Machine {
     return kilobytes.reduce((sum, each) => sum + each, 0) / 1_024;
   }
 
+  /** Returns the CPU time of all processes, with that of the children that they have reaped. */
+  cpuMs(): number {
+    const ticks = this.#pids().flatMap((pid) => {
+      const stat = this.#read(pid, "stat");
+      // utime, stime, cutime and cstime are fields 14 to 17 (proc(5)), and the name is field 2.
+      return stat
+        .slice(stat.lastIndexOf(")") + 2)
+        .split(" ")
+        .slice(11, 15);
+    });
+    return ticks.reduce((sum, each) => sum + Number(each), 0) * TICK_MS;
+  }
+
+  /** Kills all processes, and boots with the same files and nothing else. It starts no daemon. */
+  async reboot(): Promise<void> {
+    await this[Symbol.asyncDispose]();
+    await this.host.reset();
+    this.#boot = await Boot.start(this.host, join(this.directory, "var"));
+    this.#holders = this.#pids();
+    await this.#useResolver();
+  }
+
   async powerOff(): Promise<void> {
     await this.host.disconnect();
     await this.#boot.end();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.powerOff();
+    if (this.cgroup !== undefined) await removeCgroups(this.cgroup);
+  }
+
+  /** The machine has no route to the host's resolver. */
+  async #useResolver(): Promise<void> {
+    await this.run(["mount", "--bind", join(this.directory, "resolv.conf"), "/etc/resolv.conf"]);
   }
 
   #pids(): string[] {

@@ -1,25 +1,26 @@
 /**
  * `npm run bench:docker -w @flotilla/harness`, as root: the same work on Flotilla and on Docker with
- * Compose and Swarm. `ONLY=` matches scenarios, `SIDE=` matches sides, and `ROUNDS=` defaults to 3.
+ * Compose and Swarm. `ONLY=` matches scenarios, or `deployment` or `running` for all of that kind.
+ * `SIDE=` matches sides, and `ROUNDS=` defaults to 3. running.ts has further settings.
  * `RELEASE=` adds an earlier release as a third side: its commit, or the directory of a built checkout.
  * `PROFILE=` names a directory for Flotilla's logs and CPU profiles.
  */
 import { chmodSync, copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
-import { dockerUnavailable, TestNetwork } from "@flotilla/test-support";
-import { removeCgroups } from "../../cluster/boot.js";
+import { dockerUnavailable } from "@flotilla/test-support";
 import { REPOSITORY } from "../../cluster/executables.js";
 import { isWanted, ROUNDS } from "../table.js";
-import { installLaptopTools, moveAway } from "./laptop.js";
-import { Machine } from "./machine.js";
+import { DEPLOYMENT } from "./deployment.js";
+import { installLaptopTools } from "./laptop.js";
 import { writeLargeContext } from "./projects.js";
-import { prepareImages, startRegistry } from "./registry.js";
+import { prepareImages } from "./registry.js";
 import { findRelease } from "./release.js";
 import { formatReport } from "./report.js";
 import { ROWS, type Row, shown } from "./rows.js";
-import { GROUPS, SCENARIOS, type Scenario, type Trial } from "./scenarios.js";
+import { RUNNING, SCALE } from "./running.js";
 import { DOCKER, flotilla, type Side } from "./sides.js";
+import { type Cleanup, GROUPS, type Scenario, startTrial, type Trial } from "./trial.js";
 
 const SIDE = new RegExp(process.env["SIDE"] ?? "", "i");
 const RELEASE = process.env["RELEASE"];
@@ -34,46 +35,6 @@ const interrupted = new Promise<void>((resolve) => {
     });
   }
 });
-
-/** Runs scenarios on new machines, in a network that has no uplink. */
-async function runTrial(
-  scenarios: readonly Scenario[],
-  options: Omit<Trial, "machines" | "addLaptop">,
-): Promise<void> {
-  const place = mkdtempSync(join(options.directory, "trial-"));
-  chmodSync(place, 0o755);
-  const booted: Machine[] = [];
-  const cgroups: string[] = [];
-  await using network = await TestNetwork.create();
-  await using registry = await startRegistry(network, place);
-  let link: Disposable | undefined;
-  async function boot(name: string): Promise<Machine> {
-    const machine = await Machine.boot(await network.addHost(name), join(place, name));
-    machine.environment["SSL_CERT_FILE"] = registry.certificate;
-    booted.push(machine);
-    return machine;
-  }
-  async function addLaptop(): Promise<Machine> {
-    const laptop = await boot("laptop");
-    link = await moveAway(laptop, network);
-    return laptop;
-  }
-  try {
-    while (booted.length < GROUPS[scenarios[0]!.group]) await boot(`m${booted.length + 1}`);
-    const machines = [...booted];
-    const work = async (): Promise<void> => {
-      await options.side.start(machines, (name) => cgroups.push(name));
-      for (const scenario of scenarios) await scenario.run({ ...options, machines, addLaptop });
-    };
-    await Promise.race([work(), interrupted]);
-    await options.side.finish?.();
-  } finally {
-    link?.[Symbol.dispose]();
-    for (const machine of booted) await machine.powerOff();
-    for (const name of cgroups) await removeCgroups(name);
-    rmSync(place, { recursive: true, force: true, maxRetries: 10 });
-  }
-}
 
 /** A side, and the column that collects its figures. */
 interface Entrant {
@@ -91,9 +52,67 @@ async function earlierRelease(release: string, node: string): Promise<Entrant> {
   return entrant(flotilla({ name: "Release", root, node }), basename(release));
 }
 
+/** One round of one side. */
+type Turn = Pick<Trial, "side" | "directory" | "record"> & { readonly title: string };
+
+/**
+ * Runs a group's scenarios for each turn, one after the other. The machines of all turns stay until
+ * their common idle period is over.
+ */
+async function runTogether(group: readonly Scenario[], turns: readonly Turn[]): Promise<void> {
+  const cleanups: Cleanup[] = [];
+  const watches: (() => Promise<void>)[] = [];
+  /** After a failure, the other trials still give their figures. */
+  const attempt = ({ title }: Turn, work: () => Promise<unknown>): Promise<unknown> =>
+    Promise.race([work(), interrupted]).catch((error: unknown) => {
+      console.error(`${title} failed:`, error);
+      process.exitCode = 1;
+    });
+  for (const turn of turns) {
+    if (isInterrupted) break;
+    await attempt(turn, async () => {
+      const trial = await startTrial(GROUPS[group[0]!.group], turn, cleanups);
+      for (const { run, watch } of group) {
+        await run(trial);
+        if (watch) watches.push(async () => void (await attempt(turn, () => watch(trial))));
+      }
+    });
+  }
+  await Promise.all(watches.map((watch) => watch()));
+  for (let undo = cleanups.pop(); undo; undo = cleanups.pop()) {
+    await Promise.resolve().then(undo).catch(console.error);
+  }
+}
+
+/** Returns the turns of a round. A trial inherits the disk's pending work and the caches, so the sides take turns to go first. */
+function turnsOf(round: number, entrants: readonly Entrant[], directory: string): Turn[] {
+  return entrants.map((_, index) => {
+    const { side, samples } = entrants[(index + round - 1) % entrants.length]!;
+    const title = `Round ${round}, ${side.name}`;
+    const record = (row: Row, value: number): void => {
+      samples.set(row, [...(samples.get(row) ?? []), value]);
+      console.error(`${title}: ${ROWS[row]}: ${shown(row, value)}`);
+    };
+    return { side, directory, record, title };
+  });
+}
+
 async function main(directory: string): Promise<void> {
-  const scenarios = SCENARIOS.filter(({ name }) => isWanted(name));
-  const groups = Object.keys(GROUPS).map((name) => scenarios.filter(({ group }) => group === name));
+  const scenarios = [
+    ...DEPLOYMENT.filter(({ name }) => isWanted(name) || isWanted("deployment")),
+    ...RUNNING.filter(({ name }) => isWanted(name) || isWanted("running")),
+  ];
+  if (scenarios.length === 0) {
+    const names = [...DEPLOYMENT, ...RUNNING].map(({ name }) => name).join(", ");
+    throw new Error(
+      `ONLY= matches no scenario\nhint: give deployment, running, or some of ${names}`,
+    );
+  }
+  const has = (wanted: string): boolean => scenarios.some(({ name }) => name === wanted);
+  const groups = Object.keys(GROUPS)
+    .map((name) => scenarios.filter(({ group }) => group === name))
+    .filter(({ length }) => length > 0);
+  const waiting = groups.filter((group) => group.some(({ watch }) => watch));
   const node = join(directory, "node");
   const profiles = process.env["PROFILE"];
   const results = {
@@ -103,31 +122,18 @@ async function main(directory: string): Promise<void> {
   };
   const entrants = Object.values(results).filter(({ side }) => SIDE.test(side.name));
   prepareImages();
-  if (isWanted("laptop")) installLaptopTools();
+  if (has("laptop")) installLaptopTools();
   copyFileSync(process.execPath, node);
-  if (isWanted("build")) writeLargeContext(join(directory, "large"));
-  try {
-    for (let round = 1; round <= ROUNDS; round++) {
-      for (const group of groups.filter(({ length }) => length > 0)) {
-        for (const { side, samples } of entrants) {
-          const record = (row: Row, value: number): void => {
-            samples.set(row, [...(samples.get(row) ?? []), value]);
-            console.error(`Round ${round}, ${side.name}: ${ROWS[row]}: ${shown(row, value)}`);
-          };
-          if (isInterrupted) return;
-          // The other trials still give their figures.
-          await runTrial(group, { side, directory, record }).catch((error: unknown) => {
-            console.error(`Round ${round}, ${side.name} failed:`, error);
-            process.exitCode = 1;
-          });
-        }
-      }
-      // A trial inherits the disk's pending work and the caches, so the sides take turns to go first.
-      entrants.push(...entrants.splice(0, 1));
+  if (has("build")) writeLargeContext(join(directory, "large"));
+  const rounds = Array.from({ length: ROUNDS }, (_, i) => turnsOf(i + 1, entrants, directory));
+  for (const turns of rounds) {
+    for (const group of groups.filter((one) => !waiting.includes(one))) {
+      for (const turn of turns) await runTogether(group, [turn]);
     }
-  } finally {
-    console.log(formatReport(results));
   }
+  for (const group of waiting) await runTogether(group, rounds.flat());
+  console.log(formatReport(results));
+  if (SCALE !== 1) console.log(`\nThe running rows had ${SCALE} times the work that they name.`);
 }
 
 const problem = SIDE.test(DOCKER.name) ? dockerUnavailable() : undefined;

@@ -96,10 +96,26 @@ function writeFlask(directory: string, text: string): void {
 }
 
 /** Writes a project with one service of sleepers. */
-export function writeSleepers(directory: string, replicas: number): void {
+export function writeSleepers(directory: string, replicas: number, more: object = {}): void {
   const service = { image: `${REGISTRY}/busybox`, command: SLEEPER, stop_signal: "SIGKILL" };
-  const services = { s: { ...service, deploy: { replicas } } };
+  const services = { s: { ...service, ...more, deploy: { replicas } } };
   write(join(directory, "compose.yaml"), JSON.stringify({ services }));
+}
+
+/** Writes the project of the running costs. `talker` logs what is written to its /pipe. */
+export function writeServing(directory: string): void {
+  const redis = { image: `${REGISTRY}/redis` };
+  const services = {
+    cache: { ...redis, command: "redis-server --protected-mode no" },
+    peer: { ...redis, command: "sleep infinity" },
+    client: { image: `${REGISTRY}/python`, command: "sleep infinity", volumes: ["data:/data"] },
+    talker: {
+      image: `${REGISTRY}/debian`,
+      command: ["sh", "-c", "mkfifo /pipe; while :; do cat /pipe; done"],
+      logging: { options: { "max-size": "100m" } },
+    },
+  };
+  write(join(directory, "compose.yaml"), JSON.stringify({ services, volumes: { data: {} } }));
 }
 
 /** Writes a build context of 40 MB, whose Dockerfile has eleven RUN steps and copies all of it. */

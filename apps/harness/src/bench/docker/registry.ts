@@ -5,7 +5,8 @@ import { type TestNetwork, waitFor } from "@flotilla/test-support";
 import { REPOSITORY } from "../../cluster/executables.js";
 import { RealProcess } from "../../process/real-process.js";
 
-const GATEWAY = "10.77.0.254";
+/** The bridge's address. */
+export const GATEWAY = "10.77.0.254";
 /** The registry's address on the benchmark's network. */
 export const REGISTRY: string = `${GATEWAY}:5000`;
 

@@ -11,13 +11,13 @@ interface Releases {
 }
 
 /**
- * Returns the root of an earlier release. `release` is a release's commit, which is built once, or the
+ * Returns the root of an earlier release. `release` is a commit, which is built once, or the
  * directory of a built checkout.
  */
 export async function findRelease(release: string): Promise<string> {
   const script = pathToFileURL(join(REPOSITORY, "scripts/releases.mjs")).href;
   const { RELEASES, hasRelease, releasedBuild } = (await import(script)) as Releases;
-  if (RELEASES.includes(release)) {
+  if (/^[\da-f]{8,40}$/.test(release)) {
     if (!hasRelease) {
       throw new Error(`cannot build ${release}: this clone lacks it\nhint: git fetch --unshallow`);
     }
@@ -30,7 +30,7 @@ export async function findRelease(release: string): Promise<string> {
     return root;
   }
   throw new Error(
-    `cannot use RELEASE=${release}: it is not a release, and ${root} is not a built checkout\n` +
-      `hint: give one of ${RELEASES.join(", ")}, or run npm run build in that directory`,
+    `cannot use RELEASE=${release}: it is not a commit, and ${root} is not a built checkout\n` +
+      `hint: give a commit such as ${RELEASES.join(", ")}, or run npm run build in that directory`,
   );
 }

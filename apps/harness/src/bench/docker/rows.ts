@@ -1,4 +1,4 @@
-/** The tables' rows, in order. Those of memory are in MB, failures are counts, and the others are in seconds. */
+/** The tables' rows, in order. The end of a key gives the unit: see {@link shown}. */
 export const ROWS = {
   firstUp: "First `up` of three services: pull, build, healthy",
   eagerFirstUp: "First `up`, with `start_interval: 250ms` for the database",
@@ -24,6 +24,20 @@ export const ROWS = {
   failover: "Failover of 10 containers",
   laptop: "A laptop 50 ms away updates three replicas behind ingress",
   laptopFailures: "Failed requests during those updates, all rounds",
+  serviceLookups: "2,000 look-ups of a service, without stalls",
+  serviceStalls: "Stalled look-ups of a service, all rounds",
+  outsideLookups: "2,000 look-ups of an outside name, without stalls",
+  outsideStalls: "Stalled look-ups of an outside name, all rounds",
+  roundTrips: "30,000 round trips between two services",
+  intoExec: "300 MB into `exec`",
+  outOfExec: "300 MB out of `exec`",
+  copy: "`cp` of 300 MB",
+  writeLog: "Writing 200,000 log lines",
+  readLog: "Reading them",
+  linesMissing: "Missing lines, all rounds",
+  idleCpu: "Idle CPU with 20 containers, in a minute",
+  powerOn: "Boot after a power cut, until 20 containers run",
+  reboot: "The same after a clean shutdown",
 } as const;
 
 /** The key of a row. */
@@ -37,7 +51,7 @@ export const WAITING_ROWS: readonly Row[] = ["firstUp", "everySecondDatabase", "
 
 /** Whether a row counts events. Counts are added over the rounds, and have no ratio. */
 export function isCount(row: Row): boolean {
-  return row.endsWith("Failures");
+  return /(Failures|Stalls|Missing)$/.test(row);
 }
 
 /** Formats a figure with its row's unit. NaN stands for a missing figure. */
@@ -45,5 +59,6 @@ export function shown(row: Row, value: number): string {
   if (Number.isNaN(value)) return "-";
   if (isCount(row)) return String(value);
   if (row.endsWith("Memory")) return `${value.toFixed(0)} MB`;
+  if (row.endsWith("Cpu")) return `${value.toFixed(0)} ms`;
   return `${value.toFixed(value < 1 ? 2 : 1)} s`;
 }

@@ -1,25 +1,23 @@
 import { randomUUID } from "node:crypto";
-import { cpSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { DOCKER_ROOT, waitFor } from "@flotilla/test-support";
-import { childOf } from "../../cluster/boot.js";
 import { type Certificates, makeCertificates } from "../../cluster/certificates.js";
 import type { RealProcess } from "../../process/real-process.js";
 import { type Machine, SLEEPER } from "./machine.js";
 import { HOST_NAME, type OwnKeys, WEB_IMAGE } from "./projects.js";
 import { REGISTRY } from "./registry.js";
 
-const SHUTDOWN_MS = 30_000;
-
 /** Flotilla or Docker. Their CLIs take the same arguments, except in a cluster. */
 export interface Side {
   readonly name: string;
   readonly cli: readonly string[];
-  /** Starts the daemons, as one cluster if there are several. `onCgroup` gets the groups to remove. */
-  start(machines: readonly Machine[], onCgroup: (name: string) => void): Promise<void>;
+  /** Starts the daemons, as one cluster if there are several. */
+  start(machines: readonly Machine[]): Promise<void>;
+  /** Starts the daemon of a single machine after a reboot. It does not wait for the daemon. */
+  resume(machine: Machine): Promise<void>;
   /** Runs after a trial, before the machines are powered off. */
-  finish?(): Promise<void>;
+  finish?(machines: readonly Machine[]): Promise<void>;
   /** The arguments that run this many sleepers on a network that spans the cluster. */
   spread(count: number): readonly string[];
   /** Gives the laptop a context with mutual TLS, and makes each machine a proxy for the replicas. */
@@ -43,45 +41,38 @@ export interface FlotillaOptions {
 /** Returns the side that runs a build of Flotilla. */
 export function flotilla({ name, root, node, profiles }: FlotillaOptions): Side {
   const cli = [node, join(root, "bin/flotilla")];
-  const profiled = new Map<string, RealProcess>();
+  const dataOf = (machine: Machine): string => join(machine.directory, "data");
+  function startDaemon(machine: Machine, ...args: string[]): RealProcess {
+    const trust = `NODE_EXTRA_CA_CERTS=${machine.environment["SSL_CERT_FILE"]}`;
+    const kept = profiles && resolve(profiles, machine.host.name);
+    const profiling = kept ? ["--cpu-prof", `--cpu-prof-dir=${kept}`] : [];
+    const program = [node, ...profiling, join(root, "bin/flotillad")];
+    return machine.start(["env", trust, ...program, ...args, `--data-dir=${dataOf(machine)}`]);
+  }
   return {
     name,
     cli,
-    async start(machines, onCgroup) {
+    async start(machines) {
       let token: string | undefined;
       for (const machine of machines) {
-        const data = join(machine.directory, "data");
-        machine.environment["FLOTILLA_ENDPOINT"] = `unix://${data}/api.sock`;
+        machine.environment["FLOTILLA_ENDPOINT"] = `unix://${dataOf(machine)}/api.sock`;
         const setUp = token === undefined ? ["init"] : ["join", token];
-        // The machine has no route to the host's resolver.
-        const flags = ["--foreground", `--data-dir=${data}`, "--dns-forward=127.0.0.1:5300"];
-        const trust = `NODE_EXTRA_CA_CERTS=${machine.environment["SSL_CERT_FILE"]}`;
-        const kept = profiles && resolve(profiles, machine.host.name);
-        const program = [
-          node,
-          ...(kept ? ["--cpu-prof", `--cpu-prof-dir=${kept}`] : []),
-          join(root, "bin/flotillad"),
-        ];
-        const daemon = machine.start(["env", trust, ...program, ...setUp, ...flags]);
-        if (kept) profiled.set(kept, daemon);
+        const daemon = startDaemon(machine, ...setUp, "--foreground");
         token ??= await waitFor("a join token", () => /flj1_[\w-]+/.exec(daemon.output())?.[0]);
         await waitFor("flotillad", async () =>
           (await machine.run([...cli, "list-machines"])).includes(machine.host.ip),
         );
-        onCgroup(readFileSync(join(data, "machine-id"), "utf8").trim());
+        machine.cgroup = readFileSync(join(dataOf(machine), "machine-id"), "utf8").trim();
       }
     },
-    async finish() {
+    resume: async (machine) => void startDaemon(machine),
+    async finish(machines) {
+      if (!profiles) return;
       // Node writes a profile when it exits.
-      const saving = [...profiled].map(async ([kept, daemon]) => {
-        mkdirSync(kept, { recursive: true });
-        writeFileSync(join(kept, "daemon.log"), daemon.output());
-        const pid = childOf(daemon.pid);
-        if (pid !== undefined) process.kill(pid, "SIGTERM");
-        await Promise.race([daemon.exited, sleep(SHUTDOWN_MS, undefined, { ref: false })]);
-      });
-      profiled.clear();
-      await Promise.all(saving);
+      await Promise.all(machines.map((machine) => machine.stopDaemon()));
+      for (const { directory, host } of machines) {
+        cpSync(join(directory, "daemon.log"), resolve(profiles, host.name, "daemon.log"));
+      }
     },
     spread: (count) => ["compose", "up", "-d", "--scale", `s=${count}`],
     async connect(laptop, [first]) {
@@ -113,29 +104,34 @@ const CADDYFILE = `:80 {
 
 const certificates = new WeakMap<Machine, Certificates>();
 
+async function startDockerd(machine: Machine, flags: readonly string[] = []): Promise<void> {
+  const config = join(machine.directory, "daemon.json");
+  writeFileSync(config, "{}");
+  // Some kernels lack this table.
+  machine.environment["DOCKER_INSECURE_NO_IPTABLES_RAW"] = "1";
+  await machine.run(["sh", "-ec", ENTER_TREE, DOCKER_ROOT]);
+  machine.start([
+    ...["dockerd", `--data-root=${machine.directory}/data`, `--config-file=${config}`],
+    ...["--exec-opt=native.cgroupdriver=cgroupfs", `--cgroup-parent=/flotilla/${machine.cgroup}`],
+    ...flags,
+  ]);
+}
+
 /** Docker with Compose, and Swarm for a cluster. */
 export const DOCKER: Side = {
   name: "Docker",
   cli: ["docker"],
-  async start(machines, onCgroup) {
+  resume: startDockerd,
+  async start(machines) {
     for (const machine of machines) {
-      const [cgroup, config] = [randomUUID(), join(machine.directory, "daemon.json")];
-      onCgroup(cgroup);
-      writeFileSync(config, "{}");
-      // Some kernels lack this table.
-      machine.environment["DOCKER_INSECURE_NO_IPTABLES_RAW"] = "1";
-      await machine.run(["sh", "-ec", ENTER_TREE, DOCKER_ROOT]);
+      machine.cgroup = randomUUID();
       const tls = await makeCertificates(machine.directory, ["laptop"], machine.host.ip);
       certificates.set(machine, tls);
       const listeners = [
         ...["--host=unix://", `--host=tcp://${machine.host.ip}:2376`, "--tlsverify"],
         ...[`--tlscacert=${tls.ca}`, `--tlscert=${tls.server.cert}`, `--tlskey=${tls.server.key}`],
       ];
-      machine.start([
-        ...["dockerd", `--data-root=${machine.directory}/data`, `--config-file=${config}`],
-        ...["--exec-opt=native.cgroupdriver=cgroupfs", `--cgroup-parent=/flotilla/${cgroup}`],
-        ...(machines.length > 1 ? listeners : []),
-      ]);
+      await startDockerd(machine, machines.length > 1 ? listeners : []);
     }
     for (const machine of machines) await waitFor("dockerd", () => machine.run(["docker", "info"]));
     const [first, ...others] = machines;

@@ -2,9 +2,7 @@ import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@flotilla/test-support";
-import { median } from "../table.js";
 import { answersDuring } from "./laptop.js";
-import type { Machine } from "./machine.js";
 import {
   TIMINGS,
   writeApplication,
@@ -14,62 +12,11 @@ import {
 } from "./projects.js";
 import { REGISTRY } from "./registry.js";
 import type { Row } from "./rows.js";
-import type { Side } from "./sides.js";
-
-/** One side's running machines. */
-export interface Trial {
-  readonly side: Side;
-  readonly machines: readonly Machine[];
-  /** Boots one more machine, 50 ms away from the others. */
-  readonly addLaptop: () => Promise<Machine>;
-  /** Has the projects. `large` is the large build context. */
-  readonly directory: string;
-  readonly record: (row: Row, value: number) => void;
-}
-
-/** The number of machines in each group. */
-export const GROUPS = { single: 1, fresh: 1, cluster: 3, remote: 3 } as const;
-
-/** Steps that depend on each other. Scenarios of one group share their machines. */
-export interface Scenario {
-  readonly name: string;
-  readonly group: keyof typeof GROUPS;
-  run(trial: Trial): Promise<void>;
-}
+import { check, commandsIn, type Scenario, secondsOf, type Trial, untilSleepers } from "./trial.js";
 
 /** Lets background work end before memory is read, or a cluster is used. */
 const SETTLE_MS = 5_000;
-const START_MS = 180_000;
 const UP = ["compose", "up", "-d", "--wait"];
-
-/** Returns functions that run a side's CLI in a project, on the first machine. */
-function commandsIn(project: string, { side, machines, directory, record }: Trial) {
-  const cwd = join(directory, project);
-  const cli = (...args: string[]): Promise<string> => machines[0]!.run([...side.cli, ...args], cwd);
-  async function timed(row: Row, args: readonly string[], repeats = 1): Promise<void> {
-    const times: number[] = [];
-    while (times.length < repeats) times.push(await secondsOf(() => cli(...args)));
-    record(row, median(times));
-  }
-  return { cwd, cli, timed };
-}
-
-async function secondsOf(work: () => Promise<unknown>): Promise<number> {
-  const began = performance.now();
-  await work();
-  return (performance.now() - began) / 1_000;
-}
-
-async function untilSleepers(machines: readonly Machine[], count: number): Promise<void> {
-  const signal = AbortSignal.timeout(START_MS);
-  while (machines.reduce((sum, machine) => sum + machine.sleepers(), 0) !== count) {
-    await sleep(50, undefined, { signal });
-  }
-}
-
-function check(what: string, actual: unknown, expected: unknown): void {
-  if (actual !== expected) throw new Error(`${what}: expected ${expected}, got ${actual}`);
-}
 
 async function idle({ machines, record }: Trial): Promise<void> {
   await sleep(2 * SETTLE_MS);
@@ -185,8 +132,8 @@ async function remoteUpdate(trial: Trial): Promise<void> {
   check("all replicas are updated", await serves(after), true);
 }
 
-/** All scenarios, in the order in which they run. */
-export const SCENARIOS: readonly Scenario[] = [
+/** The scenarios that deploy, in the order in which they run. */
+export const DEPLOYMENT: readonly Scenario[] = [
   { name: "idle", group: "single", run: idle },
   { name: "application", group: "single", run: application },
   { name: "build", group: "single", run: build },
