@@ -61,6 +61,8 @@ describe("journal", () => {
     const read = async (options: object) => numbers(await collect(journal.read(UNIT, options)));
     expect(await read({})).toHaveLength(500);
     expect(await read({ lines: 3 })).toEqual(["498", "499", "500"]);
+    expect(await read({ lines: 333 })).toEqual(Array.from({ length: 333 }, (_, i) => `${168 + i}`));
+    expect((await read({ afterCursor: 100 }))[0]).toBe("101");
     expect(await read({ lines: 0 })).toEqual([]);
     expect(await read({ lines: 1000 })).toHaveLength(500);
     expect(await read({ afterCursor: 498 })).toEqual(["499", "500"]);

@@ -44,7 +44,9 @@ export async function passLines(body: IncomingMessage, target: Target): Promise<
 }
 
 async function sendTexts({ response, signal }: Target, texts: readonly string[]): Promise<void> {
-  if (!response.write(`${texts.join("\n")}\n`)) await once(response, "drain", { signal });
+  // A large string that waits for the client would move to V8's old generation, and stay for long.
+  const data = Buffer.from(`${texts.join("\n")}\n`);
+  if (!response.write(data)) await once(response, "drain", { signal });
 }
 
 /**

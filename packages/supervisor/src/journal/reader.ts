@@ -1,6 +1,6 @@
 import type { JournalEntry, JournalOptions } from "../types.js";
 import { decodeEntries, decodeEntry, WARNING } from "./entry.js";
-import { listSegments, readBackward, readBlocks } from "./segments.js";
+import { firstEntry, listSegments, readBackward, readBlocks } from "./segments.js";
 import type { JournalWriter } from "./writer.js";
 
 /** A reader's position: a segment, and the byte offset of the first unread line. */
@@ -24,7 +24,7 @@ export type Pace = (costMs: number) => Promise<void> | undefined;
 export const PACED_ENTRIES = 256;
 
 /** An estimate for decoding an entry and sending it to a client. */
-const ENTRY_MS = 0.002;
+const ENTRY_MS = 0.003;
 
 /** Counts entries that were read. Its result is to be awaited, if there is one. */
 type Count = (entries: number) => Promise<void> | undefined;
@@ -126,18 +126,27 @@ async function findStart(
 ): Promise<Start> {
   const { lines, afterCursor, sinceMs } = options;
   if (lines === undefined && afterCursor === undefined && sinceMs === undefined) return {};
+  const isBefore = ({ cursor, timestamp }: JournalEntry): boolean =>
+    cursor <= (afterCursor ?? 0) || timestamp < (sinceMs ?? Number.NEGATIVE_INFINITY);
   let left = lines ?? Number.POSITIVE_INFINITY;
+  let nextCursor = Number.POSITIVE_INFINITY;
   for (const { path, firstCursor } of (await listSegments(directory)).reverse()) {
+    const size = nextCursor - firstCursor;
+    nextCursor = firstCursor;
+    // A closed segment that is wanted as a whole needs no scan.
+    const first = size < left && options.priority === undefined && (await firstEntry(unit, path));
+    if (first && !isBefore(first)) {
+      left -= size;
+      continue;
+    }
     for await (const { line, end } of readBackward(path)) {
       const turn = count(1);
       if (turn) await turn;
       const entry = decodeEntry(unit, line);
       if (!entry) continue;
-      const isBefore =
-        left === 0 ||
-        entry.cursor <= (afterCursor ?? 0) ||
-        entry.timestamp < (sinceMs ?? Number.NEGATIVE_INFINITY);
-      if (isBefore) return { place: { firstCursor, offset: end }, cursor: entry.cursor };
+      if (left === 0 || isBefore(entry)) {
+        return { place: { firstCursor, offset: end }, cursor: entry.cursor };
+      }
       if (isWanted(entry, options)) left -= 1;
     }
   }

@@ -1,5 +1,7 @@
 import { type FileHandle, open, readdir } from "node:fs/promises";
 import { join } from "node:path";
+import type { JournalEntry } from "../types.js";
+import { decodeEntries } from "./entry.js";
 
 /** A file of a unit's journal, named by the cursor of its first entry. */
 export interface Segment {
@@ -88,6 +90,12 @@ export async function* readBackward(
   } finally {
     await file.close();
   }
+}
+
+/** Returns the oldest entry of a segment, unless its beginning is damaged. */
+export async function firstEntry(unit: string, path: string): Promise<JournalEntry | undefined> {
+  for await (const { text } of readBlocks(path, 0)) return decodeEntries(unit, text)[0];
+  return undefined;
 }
 
 /** Returns the size of a file through its last line feed, which excludes a torn write. */

@@ -1,16 +1,9 @@
 import { constants } from "node:fs";
 import { type FileHandle, mkdir, open, rm } from "node:fs/promises";
 import type { Clock } from "../clock.js";
-import {
-  decodeEntries,
-  decodeEntry,
-  encodeEntries,
-  type Origin,
-  WARNING,
-  withCursor,
-} from "./entry.js";
+import { decodeEntry, encodeEntries, type Origin, WARNING, withCursor } from "./entry.js";
 import type { Retention } from "./retention.js";
-import { listSegments, readBackward, readBlocks, segmentPath, wholeSize } from "./segments.js";
+import { firstEntry, listSegments, readBackward, segmentPath, wholeSize } from "./segments.js";
 
 /** Encoded entries that wait for the disk; beyond this, new ones are dropped and counted. */
 const PENDING_BYTES_MAX = 4 * 1024 * 1024;
@@ -103,10 +96,7 @@ export class JournalWriter {
     this.#file = await open(newest.path, constants.O_WRONLY);
     await this.#file.truncate(size);
     this.#size = size;
-    for await (const { text } of readBlocks(newest.path, 0)) {
-      this.#since = decodeEntries(this.#unit, text)[0]?.timestamp ?? this.#since;
-      break;
-    }
+    this.#since = (await firstEntry(this.#unit, newest.path))?.timestamp ?? this.#since;
     for await (const { line } of readBackward(newest.path)) {
       const entry = decodeEntry(this.#unit, line);
       if (!entry) continue;
@@ -233,13 +223,7 @@ export class JournalWriter {
   async #fillSegment(entries: readonly string[], from: number): Promise<number> {
     const file = await this.#segment();
     const room = (this.retention ?? this.#limits).segmentBytesMax - this.#size;
-    let lines = "";
-    let count = 0;
-    do {
-      lines += withCursor(this.#nextCursor + count, entries[from + count] as string);
-      count += 1;
-    } while (from + count < entries.length && lines.length < room);
-    const text = Buffer.from(lines);
+    const { text, count } = linesFitting(entries, from, this.#nextCursor, room);
     for (let done = 0; done < text.length; ) {
       const { bytesWritten } = await file.write(text, done, undefined, this.#size + done);
       done += bytesWritten;
@@ -288,4 +272,20 @@ export class JournalWriter {
   #notifyReaders(): void {
     for (const wake of [...this.#waiting]) wake();
   }
+}
+
+/** Numbers the entries from index `from` on, until they fill about `room` bytes. It takes at least one. */
+function linesFitting(
+  entries: readonly string[],
+  from: number,
+  cursor: number,
+  room: number,
+): { readonly text: Buffer; readonly count: number } {
+  let lines = "";
+  let count = 0;
+  do {
+    lines += withCursor(cursor + count, entries[from + count] as string);
+    count += 1;
+  } while (from + count < entries.length && lines.length < room);
+  return { text: Buffer.from(lines), count };
 }
