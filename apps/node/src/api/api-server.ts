@@ -15,6 +15,7 @@ import { NodeError } from "../errors.js";
 import type { Authenticator } from "./auth/authenticator.js";
 import { LOCAL_CALLER } from "./auth/caller.js";
 import { restrictResponse } from "./auth/credentials.js";
+import { limitConnections } from "./connection-limit.js";
 import { sendError } from "./http-errors.js";
 import type { Allow, Router } from "./router.js";
 
@@ -34,7 +35,7 @@ export interface ApiServerOptions {
 
 /** Linux's limit on the path of a unix socket (unix(7)), including the terminating NUL. */
 const SOCKET_PATH_LIMIT = 108;
-/** Maximum concurrent connections per listener. Further ones are closed immediately. Each worker keeps one open. */
+/** Maximum concurrent connections per listener. Further ones are closed and counted. Each worker keeps one open. */
 const CONNECTION_LIMIT = 2_048;
 /** Delay before open requests are authorized again, in milliseconds. */
 const RECHECK_MS = 50;
@@ -106,7 +107,7 @@ export class ApiServer implements AsyncDisposable {
     this.#tls = tls;
     tcp.prependListener("connection", () => this.renew(options.currentTls?.()));
     this.#servers = [tcp, local];
-    for (const server of this.#servers) server.maxConnections = CONNECTION_LIMIT;
+    for (const server of this.#servers) limitConnections(server, CONNECTION_LIMIT, options.log);
     this.#options = options;
     this.#address = options.address;
   }

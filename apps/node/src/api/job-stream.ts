@@ -10,7 +10,7 @@ import type { JobResponse } from "./responses.js";
 /** The longest first line of an upload, in bytes. */
 const HEAD_LIMIT = 16 * 1024 * 1024;
 const KEEPALIVE_MS = 5_000;
-/** Progress is dropped while this many bytes wait for a slow reader. */
+/** Progress is dropped and counted while this many bytes wait for a slow reader. */
 const BACKLOG_LIMIT = 8 * 1024 * 1024;
 
 /** Reports progress. The promise resolves when the reader has caught up, and never rejects. */
@@ -78,8 +78,17 @@ export async function streamJob<T>(
   const keepalive = setInterval(() => response.write("\n"), KEEPALIVE_MS);
   let isOver = false;
   let drained: Promise<unknown> | undefined;
+  let dropped = 0;
+  const reportDropped = (): void => {
+    if (dropped === 0) return;
+    const text = `${dropped} pieces of output are missing here, because they were read too slowly`;
+    response.write(`${JSON.stringify({ type: "warning", text } satisfies RunProgress)}\n`);
+    dropped = 0;
+  };
   const report: Report = async (event) => {
-    if (isOver || signal.aborted || response.writableLength > BACKLOG_LIMIT) return;
+    if (isOver || signal.aborted) return;
+    if (response.writableLength > BACKLOG_LIMIT) return void dropped++;
+    reportDropped();
     if (response.write(`${JSON.stringify(event)}\n`)) return;
     drained ??= once(response, "drain", { signal })
       .catch(() => undefined)
@@ -102,6 +111,7 @@ export async function streamJob<T>(
   );
   isOver = true;
   clearInterval(keepalive);
+  reportDropped();
   response.write(`${JSON.stringify(last)}\n`);
   // Closing while the client still sends would reset the connection before it has read that line.
   const { req: request } = response;

@@ -14,8 +14,8 @@ import {
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { isServing } from "./status.js";
 
-/** Connections to one port at a time. Further ones are closed. */
-const CONNECTIONS_MAX = 256;
+/** Connections to one port at a time. Further ones are closed, with a warning. */
+const CONNECTIONS_MAX = 1_024;
 /** How long a new connection waits for the service, which outlasts a failover. */
 const WAIT_MS = 30_000;
 const RETRY_MS = 1_000;
@@ -100,6 +100,7 @@ export async function portForward(
   try {
     for (const { local, remote } of forwardings) {
       const server = await listen({ local, remote }, (socket) => void carry(socket, remote));
+      server.on("drop", () => warn(`Closed a connection, because ${CONNECTIONS_MAX} are open`));
       servers.push(server);
       const { port } = server.address() as AddressInfo;
       await output.write(`Forwarding 127.0.0.1:${port} to ${service}:${remote}\n`);

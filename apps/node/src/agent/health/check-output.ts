@@ -2,7 +2,8 @@ import { once } from "node:events";
 import type { ProcessExit } from "@flotilla/supervisor";
 import { OutputPipe } from "../../pipes.js";
 
-const OUTPUT_MAX = 200;
+/** As in Docker. */
+const OUTPUT_MAX = 4_096;
 /** A process that the check left behind may keep the pipe open. */
 const DRAIN_MS = 250;
 
@@ -19,8 +20,8 @@ export async function withOutput(
   if (pipe === undefined) return run({});
   let tail = "";
   pipe.stream.setEncoding("utf8").on("data", (text: string) => {
-    tail = `${tail}${text.slice(-4 * OUTPUT_MAX)}`.replaceAll(/[\s\p{Cc}]+/gu, " ");
-    tail = tail.slice(-OUTPUT_MAX);
+    tail = `${tail}${text}`.replaceAll(/[\s\p{Cc}]+/gu, " ");
+    if (tail.length > OUTPUT_MAX) tail = `…${tail.slice(1 - OUTPUT_MAX)}`;
   });
   const exit = await run({ stdout: pipe.path, stderr: pipe.path });
   if (exit?.type !== "exited" || exit.code === 0) return exit;

@@ -48,8 +48,12 @@ export function track(
   return all.slice(0, TRACKED_MAX).map((entry, at) => (at < DETAILED_MAX ? entry : brief(entry)));
 }
 
+function shortened(text: string, length: number): string {
+  return text.length > length ? `${text.slice(0, length - 1)}…` : text;
+}
+
 function brief({ alert, ...entry }: Tracked): Tracked {
-  const [what, hint] = [alert.what.slice(0, BRIEF_MAX), alert.hint.slice(0, BRIEF_MAX)];
+  const [what, hint] = [shortened(alert.what, BRIEF_MAX), shortened(alert.hint, BRIEF_MAX)];
   return { ...entry, alert: { ...alert, what, hint, consequences: [] } };
 }
 
@@ -99,7 +103,7 @@ function rootCauses(findings: readonly Finding[], since: number): Map<string, Al
     if (finding.cause === undefined) groups.push([finding]);
     else groups.at(-1)?.push(finding);
   }
-  const short = (text: string): string => text.slice(0, TEXT_MAX);
+  const short = (text: string): string => shortened(text, TEXT_MAX);
   return new Map(
     groups.map((group) => {
       const [{ code, where, id = `${code}:${where}`, what, hint }, ...rest] = group;
@@ -107,6 +111,9 @@ function rootCauses(findings: readonly Finding[], since: number): Map<string, Al
       const consequences = rest
         .slice(0, CONSEQUENCES_MAX)
         .map((each) => short(`${each.where}: ${each.what}`));
+      if (rest.length > CONSEQUENCES_MAX) {
+        consequences.push(`and ${rest.length - CONSEQUENCES_MAX} more; flotilla doctor shows all`);
+      }
       const texts = { what: short(what), hint: short(hint) };
       return [id, { id, severity, code, where, ...texts, since, consequences }];
     }),

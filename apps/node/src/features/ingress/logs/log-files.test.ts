@@ -9,9 +9,15 @@ it("reads each whole line once, across a rotation", async () => {
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const file = join(directory, "access.log");
   let position: Position | undefined;
+  let gaps = 0;
   const next = async () => {
     const lines: string[] = [];
-    position = await readLog(directory, position, (more) => lines.push(...more));
+    position = await readLog(
+      directory,
+      position,
+      (more) => lines.push(...more),
+      () => gaps++,
+    );
     return lines;
   };
   expect(await next()).toEqual([]);
@@ -26,4 +32,9 @@ it("reads each whole line once, across a rotation", async () => {
   expect(await next()).toEqual([]);
   appendFileSync(file, `${"x".repeat(70_000)}\nlast\n`);
   expect((await next()).at(-1)).toBe("last");
+  expect(gaps).toBe(0);
+  appendFileSync(`${file}.new`, "later\n");
+  renameSync(`${file}.new`, file);
+  expect((await next()).at(-1)).toBe("later");
+  expect(gaps).toBe(1);
 });

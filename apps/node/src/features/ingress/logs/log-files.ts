@@ -13,12 +13,14 @@ const CHUNK_BYTES = 64 * 1024;
 
 /**
  * Passes the whole lines after `from` to `take`, oldest first, and returns the position after them.
- * Without `from`, or if its file is gone, it starts at the oldest file. Without `take` it skips all.
+ * Without `from` it starts at the oldest file, and also if that file is gone, after calling `onGap`.
+ * Without `take` it skips all.
  */
 export async function readLog(
   directory: string,
   from: Position | undefined,
   take?: (lines: string[]) => void,
+  onGap?: () => void,
 ): Promise<Position> {
   const names = (await readdir(directory).catch(() => [])).filter((name) =>
     /^access.*\.log$/.test(name),
@@ -33,6 +35,8 @@ export async function readLog(
       opened.flat().map(async (file) => ({ file, stats: await file.stat() })),
     );
     const first = files.findIndex(({ stats }) => stats.ino === from?.[0] && stats.size >= from[1]);
+    // Inode 0 is the position in a log that had no file yet.
+    if (first === -1 && from?.[0]) onGap?.();
     let position: Position = first === -1 ? [0, 0] : (from ?? [0, 0]);
     for (const { file, stats } of files.slice(Math.max(first, 0))) {
       if (!stats.isFile()) continue;

@@ -88,12 +88,15 @@ export class RequestMetrics {
     const names = new Set(["", ...routes.map(({ rule }) => routeName(rule))]);
     for (const name of this.#counts.keys()) if (!names.has(name)) this.#counts.delete(name);
     const find = routeFinder(routes);
-    return readLog(directory, from, (lines) => {
+    const take = (lines: string[]): void => {
       for (const request of lines.flatMap((line) => readRequest(line, "") ?? [])) {
         const route = find(request);
         this.#add(route ? routeName(route.rule) : "", request.status, request.durationMs / 1_000);
       }
-    });
+    };
+    return readLog(directory, from, take, () =>
+      this.#options.log.warn("the access log was rotated before its requests were counted"),
+    );
   }
 
   #add(name: string, status: number, seconds: number): void {

@@ -30,7 +30,7 @@ export function readRequest(line: string, machine: string): IngressRequest | und
       ...(user !== "" && forwarded === undefined && { user }),
       method,
       host: host.slice(0, TEXT_MAX).toLowerCase().replace(/:\d+$/, ""),
-      path: uri.slice(0, TEXT_MAX),
+      path: uri.length > TEXT_MAX ? `${uri.slice(0, TEXT_MAX - 1)}…` : uri,
       // Caddy logs 0 if no handler wrote anything, and then sends 200.
       status: status || 200,
       bytes: size,

@@ -47,6 +47,8 @@ const Selection = v.object({
 interface Part {
   readonly requests: IngressRequest[];
   readonly position: Position;
+  /** Rotation has removed the file of the given position. */
+  readonly hasGap?: true;
 }
 
 /** Adds the routes that read one machine's access log, and those of all machines. */
@@ -101,7 +103,9 @@ export async function collect(
     }
     const body = { ...selection, from: positions.get(machine) };
     const answer = await peers.open(machine, { route: LOCAL, body, signal, timeoutMs: READ_MS });
-    const { requests, position } = JSON.parse(await readText(answer)) as Part;
+    const { requests, position, hasGap } = JSON.parse(await readText(answer)) as Part;
+    if (hasGap)
+      errors.push(`${name}: requests may be missing: the log was rotated before they were read`);
     parts.push(body.from ? requests : requests.filter(({ time }) => time >= sinceMs));
     positions.set(machine, position);
   };
@@ -136,6 +140,9 @@ export async function readPart(
   const take = (more: string[]): void => {
     kept = kept.concat((host ?? visible) ? more.filter(isSelected) : more).slice(-lines);
   };
-  const position = await readLog(directory(), from, lines === 0 ? undefined : take);
-  return { requests: kept.flatMap((line) => readRequest(line, machineId) ?? []), position };
+  let gap: Pick<Part, "hasGap"> = {};
+  const position = await readLog(directory(), from, lines === 0 ? undefined : take, () => {
+    gap = { hasGap: true };
+  });
+  return { requests: kept.flatMap((line) => readRequest(line, machineId) ?? []), position, ...gap };
 }
