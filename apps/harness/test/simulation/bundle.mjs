@@ -41,7 +41,7 @@ function productPlugin(sources, edges) {
     name: "product",
     setup(plugin) {
       // Commander writes to `process`, so it needs the simulated one. Other libraries are shared.
-      plugin.onResolve({ filter: /^[^./]/ }, ({ path }) =>
+      plugin.onResolve({ filter: /^[^./#]/ }, ({ path }) =>
         /^(@flotilla\/|commander$)/.test(path) ? undefined : { external: true },
       );
       plugin.onLoad({ filter: /\.ts$/ }, ({ path }) => {
