@@ -21,7 +21,8 @@ export class Counter {
       createInterface(stream).on("line", (line) => {
         const leads = /^member (\d+) leads/.exec(line);
         if (leads) this.#leader = Number(leads[1]);
-        else this.#lines.push(line);
+        // The event `unreachable` answers no proposal.
+        else if (!line.startsWith("there is no leader")) this.#lines.push(line);
         this.#wake();
       });
     }
