@@ -350,6 +350,34 @@ test.skipIf(skip)(
   },
 );
 
+test.skipIf(skip)("parking loses no output with a helper that lacks the request", async () => {
+  const directory = await temporaryDirectory();
+  const helper = join(await temporaryDirectory(), basename(HELPER));
+  await cp(dirname(HELPER), dirname(helper), { recursive: true });
+  const text = await readFile(helper, "utf8");
+  await writeFile(helper, text.replace(/(FEATURES => .*) park\b/, "$1"));
+  const options = {
+    directory,
+    helper,
+    adoptMs: 60_000,
+    cgroupParent: `flotilla-test-${basename(directory)}`,
+  };
+  const first = await createRuntime(options);
+  const sandbox = await first.create({ id: "db", notify: false });
+  const before = listen(sandbox).output;
+  await sandbox.exec({ path: "/usr/bin/seq", argv: ["seq", "100000000"], environment: {} });
+  await until(() => before() !== "");
+  await sandbox.park?.();
+  expect(sandbox.unread?.({ pid: 1, stream: "stdout", data: Buffer.from("x") })).toBe(false);
+  await first.detach();
+
+  await using second = await createRuntime(options);
+  const after = listen(await second.adopt("db")).output;
+  await until(() => after().length > 100);
+  const lines = `${before()}${after().slice(0, 100)}`.split("\n").slice(0, -1);
+  expect(lines.findIndex((line, index) => line !== `${index + 1}`)).toBe(-1);
+});
+
 test.skipIf(skip)("only survivors outlast the wait for a daemon, and never block", async () => {
   const directory = await temporaryDirectory();
   const options = { directory, adoptMs: 100, cgroupParent: `flotilla-test-${basename(directory)}` };
@@ -362,7 +390,9 @@ test.skipIf(skip)("only survivors outlast the wait for a daemon, and never block
     return (await sandbox.exec({ path: "/bin/sh", argv, environment: { PATH: "/bin" } })).pid;
   };
   const [go, done] = [join(directory, "go"), join(directory, "done")];
-  const flood = `until [ -e ${go} ]; do sleep 0.05; done; seq 500000; : > ${done}; exec sleep 100`;
+  // 40 MB, which is more than the helper buffers.
+  const lines = `yes ${"x".repeat(999)} | head -n 40000; echo last`;
+  const flood = `until [ -e ${go} ]; do sleep 0.05; done; ${lines}; : > ${done}; exec sleep 100`;
   const pids = { db: await run("db", flood), web: await run("web", "exec sleep 100") };
   first.setSurvivor("db", true);
   await first.detach();
@@ -372,9 +402,13 @@ test.skipIf(skip)("only survivors outlast the wait for a daemon, and never block
 
   const second = await open();
   expect(second.remains).toEqual({ sandboxes: ["db"], notes: new Map([["state db", "up"]]) });
-  const { output } = listen(await second.adopt("db"));
-  await until(() => output().endsWith("\n500000\n"));
-  expect(output().length).toBeLessThan(1 << 20);
+  const chunks: Uint8Array[] = [];
+  (await second.adopt("db")).onOutput = ({ data }) => chunks.push(data);
+  await until(() => Buffer.concat(chunks.slice(-2)).includes("last\n"));
+  const output = Buffer.concat(chunks).toString();
+  const [notice = "", ...kept] = output.trimEnd().split("\n");
+  expect(notice).toMatch(`flotilla: ${40_001 - kept.length} lines are missing`);
+  expect(output.length).toBeLessThan(33 << 20);
   expect(isAlive(pids.db)).toBe(true);
 
   // Without its directory, no daemon could ever adopt it.
