@@ -28,10 +28,12 @@ it.each([
 });
 
 it("raft's counter counts each write once, through snapshots, kills and restarts", async () => {
-  // The only change: by default, the first snapshot would come after 50,000 writes.
+  // Two changes make a wrong snapshot likely: they come often, and read the state after a delay.
   const source = await project.readmeProgram("raft", "createInterface");
-  const often = source.replace("  stateMachine:", "  snapshotEntries: 5, keepEntries: 5,\n$&");
-  expect(often).not.toBe(source);
+  const often = source
+    .replace("  stateMachine:", "  snapshotEntries: 10,\n$&")
+    .replace("yield ", "await new Promise((resolve) => setTimeout(resolve, 30));\n$&");
+  expect(often).toMatch(/snapshotEntries.*setTimeout/s);
   const file = await project.save("counter", often);
   const ports = (await freePorts(3)).join();
   const start = (at: number): Program => project.start(file, `${at + 1}`, ports);
