@@ -9,7 +9,10 @@ import { knownMembers, runningManagers } from "../../../state/member-view.js";
 import { nextChange, type StoreChange } from "./next-change.js";
 import { type Seat, seatsOf } from "./seats.js";
 
-const INTERVAL_MS = 300;
+/** The time until a change is noticed. No event tells that another member has caught up. */
+const SOON_MS = 300;
+/** The interval of a store's only member, for which only the view's changes bring work. */
+const INTERVAL_MS = 2_000;
 const CHANGE_MS = 5_000;
 
 export interface VoterControllerOptions {
@@ -27,6 +30,8 @@ export class VoterController implements AsyncDisposable {
   readonly #options: VoterControllerOptions;
   readonly #abort = new AbortController();
   readonly #loop: PassLoop;
+  readonly #stopWatching: () => void;
+  #soon: NodeJS.Timeout | undefined;
 
   constructor(options: VoterControllerOptions) {
     this.#options = options;
@@ -35,16 +40,29 @@ export class VoterController implements AsyncDisposable {
         if (!this.#abort.signal.aborted) throw error;
       });
     this.#loop = new PassLoop({ pass, intervalMs: INTERVAL_MS, log: options.log });
+    this.#stopWatching = options.view.onChange(() => this.#wakeSoon());
+    this.#wakeSoon();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#abort.abort();
+    this.#stopWatching();
+    clearTimeout(this.#soon);
     await this.#loop[Symbol.asyncDispose]();
+  }
+
+  #wakeSoon(): void {
+    this.#soon ??= setTimeout(() => {
+      this.#soon = undefined;
+      this.#loop.wake();
+    }, SOON_MS);
   }
 
   async #pass(): Promise<void> {
     const { member, table, view, log } = this.#options;
-    if (!member.status().isLeader) return;
+    const { isLeader, members } = member.status();
+    if (members.length > 1) this.#wakeSoon();
+    if (!isLeader) return;
     const guess = this.#plan(knownMembers(view));
     if (guess.change === undefined && guess.leaving.length === 0) return;
     // The view may lag, so the decision is made again on current records.
