@@ -1,3 +1,4 @@
+import type { ServerResponse } from "node:http";
 import { API_PREFIX, CA_HEADER, type Health, STALE_HEADER } from "@flotilla/client";
 import { NodeError } from "../errors.js";
 import type { ClusterView } from "../state/cluster-view.js";
@@ -6,6 +7,11 @@ import type { Guard } from "./router.js";
 
 /** These concern only one machine, although they are not GET requests. */
 const LOCAL_ACTIONS = /^\/flotilla\/v1\/(local\/.*|units\/[^/]+\/(exec|restart))$/;
+
+/** The streams that follow the cluster. Clients resume them on any node. */
+const STREAMS =
+  /^\/flotilla\/v1\/(events|units\/[^/]+\/journal|deployments\/[^/]+\/[^/]+\/progress)$/;
+const CHECK_MS = 1_000;
 
 /**
  * Refuses the requests that a node cannot serve without the store, and marks the others' responses as stale.
@@ -30,9 +36,23 @@ export function storeGuard(node: {
       response.setHeader(CA_HEADER, `${generation}${isRetired ? " only" : ""}`);
     }
     if (!node.health().store) response.setHeader(STALE_HEADER, isSaved ? "partial" : "old");
+    if (STREAMS.test(path)) disconnectWithoutStore(response, () => node.health().store);
     if (!isSaved || request.method === "GET" || LOCAL_ACTIONS.test(path)) return;
     throw new NodeError("store-unavailable", "cannot change the cluster: the store has no quorum", {
       hint: "this machine runs the units that it ran last; see flotilla doctor",
     });
   };
+}
+
+/**
+ * Disconnects a stream once this node loses the store, because it would then be silent. The client resumes
+ * on a node that has the store, or else gets a response that is marked as stale.
+ */
+function disconnectWithoutStore(response: ServerResponse, hasStore: () => boolean): void {
+  let hadStore = hasStore();
+  const check = setInterval(() => {
+    if (hasStore()) hadStore = true;
+    else if (hadStore) response.destroy();
+  }, CHECK_MS).unref();
+  response.once("close", () => clearInterval(check));
 }

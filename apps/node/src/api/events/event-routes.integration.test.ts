@@ -9,6 +9,7 @@ import { registryKeys } from "../../state/keys.js";
 import { encodeRecord } from "../../state/records.js";
 import type { ApiServer } from "../api-server.js";
 import { Router } from "../router.js";
+import { storeGuard } from "../store-guard.js";
 import { eventRoutes } from "./event-routes.js";
 import { EventTimes } from "./event-times.js";
 
@@ -21,12 +22,15 @@ beforeEach(async () => {
 });
 
 /** A node with only the event routes, and its own view and listener. */
-async function node(): Promise<{ api: ApiServer; client: Client; times: EventTimes }> {
+async function node(
+  hasStore = () => true,
+): Promise<{ api: ApiServer; client: Client; times: EventTimes }> {
   const view = new ClusterView({ store: store.local, keys });
   view.start();
   onTestFinished(() => view[Symbol.asyncDispose]());
   await expect.poll(() => view.listed).toBe(true);
-  const router = new Router();
+  const health = () => ({ status: "ok", machine: "m", store: hasStore() }) as const;
+  const router = new Router().guard(storeGuard({ view, health, isUp: () => true }));
   const parts = { store: store.local, keys, view };
   const times = new EventTimes({ ...parts, log: pino({ level: "silent" }), isWorker: false });
   onTestFinished(() => times.close());
@@ -154,4 +158,25 @@ describe("events", () => {
     const events = await past(client, { back: 100 });
     expect(events.map(({ revision }) => revision)).toEqual([last, last]);
   });
+});
+
+it.each([
+  ["moves to a node that has it", 2, 0],
+  ["is marked as stale if there is no other node", 1, 1],
+])("a stream whose node loses the store %s", async (_, count, warnings) => {
+  let hasStore = true;
+  const asked: string[] = [];
+  const nodes = [await node(() => hasStore), await node(() => asked.push("second") > 0)];
+  const endpoints = nodes.slice(0, count).map(({ api }) => api.url);
+  const stale: unknown[] = [];
+  const client = createClient({ endpoints, onStale: (one) => stale.push(one) });
+  const abort = new AbortController();
+  onTestFinished(() => abort.abort());
+  const events = client.events({}, { signal: abort.signal });
+  expect((await events.next()).value).toMatchObject({ type: "ready" });
+  hasStore = false;
+  // Each connection begins with this event.
+  expect((await events.next()).value).toMatchObject({ type: "ready" });
+  expect([stale.length, asked.length > 0]).toEqual([warnings, count === 2]);
+  await events.return(undefined);
 });
