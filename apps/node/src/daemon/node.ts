@@ -49,6 +49,7 @@ import {
 import { startDns } from "./listen-dns.js";
 import { startsOffline } from "./offline-start.js";
 import { openFeatures } from "./open-features.js";
+import { isRecovering, markRecovery } from "./recovery-mark.js";
 import { startRollCall } from "./roll-call.js";
 import { type FlotillaNode, RunningNode } from "./running-node.js";
 
@@ -126,8 +127,9 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     onError: (error) => log.warn({ reason: messageOf(error) }, "cluster watch failed; retrying"),
   });
   policy.view = view;
-  // After --force-new-cluster, the other machines will not return.
-  const skipsGrace = directory.isNew || options.clusterIsRunning || config["force-new-cluster"];
+  const isForced = config["force-new-cluster"];
+  const skipsGrace =
+    directory.isNew || options.clusterIsRunning || isRecovering(directory.path, isForced);
   const grace = new RestartGrace(view, {
     graceMs: skipsGrace ? 0 : config["restart-grace"] * 1_000,
     ttlMs,
@@ -319,6 +321,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   }
 
   function finish(): void {
+    markRecovery(directory.path, isForced);
     void units.published().then(() => presence.forgetPredecessor());
     log.info({ machine: machineId, api: api.url, host: hostname() }, "node is up");
   }
