@@ -30,9 +30,8 @@ export async function scale(
 ): Promise<void> {
   const { missing, surplus, hasRoute } = await instancesToScale(context, arg, count);
   const template = unitArgument(podPathOf(arg) ?? arg).name.name;
-  if (missing.length + surplus.length === 0) {
-    return context.output.say(`${template} has ${count} instances\n`);
-  }
+  if (missing.length + surplus.length === 0)
+    context.output.say(`${template} has ${count} instances\n`);
   let hasFailed = false;
   // If instances are both added and removed, the new ones must run first.
   const startsHere =
@@ -48,7 +47,7 @@ export async function scale(
   }
   // The route would create an instance whose local file was refused from the template instead.
   if (!hasRoute || hasFailed) return destroy(context, surplus, options);
-  if (startsHere && surplus.length === 0) return;
+  // It also starts and removes the instances' sidekicks.
   const { start, remove } = await context.api.scaling.scale(template, { count: Number(count) });
   if (start.length > 0) await reportLaunches(context, start, options);
   await reportRemovals(context, remove, options);

@@ -15,6 +15,11 @@ export function instanceOf(template: string, number: number): string {
   return template.replace("@.", `@${number}.`);
 }
 
+/** Returns the name of an instance's template. */
+export function templateOfInstance(name: string): string {
+  return name.replace(/@.*\./, "@.");
+}
+
 /** Returns the numbered instances of a template, lowest first. */
 export function numberedInstances(template: string, view: ClusterView): NumberedInstance[] {
   const stem = template.slice(0, template.indexOf("@") + 1);

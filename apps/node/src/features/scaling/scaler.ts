@@ -22,7 +22,7 @@ import type { NamedFile } from "../../state/unit-resolver.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../state/unreadable.js";
 import { REQUEST_BYTES } from "../../store/node-store.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
-import { fileOf } from "./instances.js";
+import { fileOf, numberedInstances, templateOfInstance } from "./instances.js";
 
 const DECISIONS_MAX = 10;
 /** Instances that are prepared and written together. */
@@ -42,6 +42,7 @@ export interface ScalerOptions {
 /** One change of a template's instances, policy or both. */
 export interface ScaleChange {
   readonly template: string;
+  /** It may include the instances of sidekicks: see `withSidekicks`. */
   readonly plan?: ScalePlan;
   readonly decision?: Omit<AutoscaleDecision, "at"> | undefined;
   /** Stored with the decision. `null` removes the stored policy. */
@@ -70,9 +71,13 @@ export class Scaler {
     const { template, plan: { start = [], remove = [] } = {} } = change;
     for (const name of [...start, ...remove]) refusePodContainer(name, view);
     const source = fileOf(template, view)?.unit.content;
-    let head: GuardedWrite | undefined = this.#head(change, source);
+    let head: GuardedWrite | undefined = this.#head(change);
     const isNew = new Set(start.filter((name) => !view.units.has(name)));
-    const contentOf = this.#contents(template, source);
+    const contents = new Map(
+      [...new Set(start.map(templateOfInstance))].map((one) => [one, this.#contents(one)]),
+    );
+    const contentOf = (name: string): Promise<string> =>
+      contents.get(templateOfInstance(name))!(name);
     const removed = new Set(remove);
     const names = [...start, ...remove];
     for (let at = 0; at < names.length || head !== undefined; at += BATCH) {
@@ -106,9 +111,9 @@ export class Scaler {
   }
 
   /** The conditions and operations that concern the template as a whole. */
-  #head(change: ScaleChange, source: string | undefined): GuardedWrite {
+  #head(change: ScaleChange): GuardedWrite {
     const { keys, view } = this.#options;
-    const { template, decision, keepTemplate } = change;
+    const { template, decision } = change;
     const unreadable = `autoscalers/${template}`;
     refuseUnreadable(view.unreadable.has(unreadable) ? unreadable : undefined);
     refuseUnreadable(unreadableOfUnit(view, template));
@@ -129,15 +134,29 @@ export class Scaler {
       const record = { ...rest, ...(policy && { policy }), decisions: newest };
       success.push(putOp(key, encodeRecord("autoscaler", record)));
     }
-    if (keepTemplate && source !== undefined && !view.units.has(template)) {
+    for (const kept of this.#templatesToKeep(change)) {
+      const source = fileOf(kept, view)?.unit.content;
+      if (source === undefined || view.units.has(kept)) continue;
       const desired = encodeRecord("desired", { state: "inactive" });
-      success.push(this.#putFile(template, source), putOp(keys.desired(template), desired));
+      success.push(this.#putFile(kept, source), putOp(keys.desired(kept), desired));
     }
     return { compare, success };
   }
 
+  /** The file of a sidekick must outlast its last instance, or it would not return with its service. */
+  #templatesToKeep({ template, plan, keepTemplate }: ScaleChange): string[] {
+    const removed = new Set(plan?.remove);
+    const emptied = [...new Set([...removed].map(templateOfInstance))].filter(
+      (one) =>
+        one !== template &&
+        numberedInstances(one, this.#options.view).every(({ name }) => removed.has(name)),
+    );
+    return keepTemplate ? [template, ...emptied] : emptied;
+  }
+
   /** Returns the source of the new instances' files. A file without specifiers is admitted once. */
-  #contents(template: string, source: string | undefined): (name: string) => Promise<string> {
+  #contents(template: string): (name: string) => Promise<string> {
+    const source = fileOf(template, this.#options.view)?.unit.content;
     let shared: string | undefined;
     return async (name) => {
       if (source === undefined) {

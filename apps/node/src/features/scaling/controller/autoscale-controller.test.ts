@@ -185,3 +185,26 @@ it.each([
   const unit = parseUnit(WEB, `[Service]\nExecStart=/bin/web\n${lines}\n`);
   expect(() => checkPolicy(WEB, { max: 2, cpu: 95 }, unit)).toThrow(message);
 });
+
+it("starts and removes the sidekicks of the instances that it scales", async () => {
+  const cluster = await startCluster();
+  const bound = (to) => `${PLAIN}[Unit]\nBindsTo=${to}\n[X-Fleet]\nMachineOf=${to}\n`;
+  const options = { replace: false };
+  await cluster.registry.putUnit(
+    "announce@1.service",
+    bound("web@%i.service"),
+    "launched",
+    options,
+  );
+  await cluster.registry.putUnit("other@.service", bound("web@1.service"), "inactive", options);
+  const numbers = (template) => numberedInstances(template, cluster.view).map((one) => one.number);
+  await cluster.pass(4, 100);
+  expect([cluster.numbers(), numbers("announce@.service")]).toEqual([
+    [1, 2, 3, 4],
+    [1, 2, 3, 4],
+  ]);
+  await cluster.run(3, 4);
+  await cluster.pass(12, 1);
+  expect([cluster.numbers(), numbers("announce@.service")]).toEqual([[1], [1]]);
+  expect(numbers("other@.service")).toEqual([]);
+});

@@ -13,6 +13,7 @@ import {
 } from "../instances.js";
 import { checkPolicy, type Policies } from "../policy.js";
 import type { Scaler } from "../scaler.js";
+import { withSidekicks } from "../sidekicks.js";
 import { Sampler, type SamplerOptions } from "./sampler.js";
 
 /** The parts of the daemon that {@link ServiceLoop} uses. */
@@ -85,7 +86,8 @@ export class ServiceLoop {
     const previous = this.#previous(policy, from);
     const { kind, count, reason, usage, state } = decideService(policy, observation, previous);
     if (kind === "scale") {
-      const plan = planCount(template, all, count, (name) => progressOf(name, view));
+      const own = planCount(template, all, count, (name) => progressOf(name, view));
+      const plan = withSidekicks(template, own, view);
       const decision = { kind, from, to: count, reason };
       if (!(await scaler.apply({ template, plan, decision, leadership: this.#leadership }))) {
         this.#state = undefined;

@@ -7,6 +7,7 @@ import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { countOf, numberedInstances, planRange } from "../instances.js";
 import type { ScaleChange } from "../scaler.js";
+import { withSidekicks } from "../sidekicks.js";
 import { applyChange, type ScalingContext, templateOf } from "./context.js";
 
 const INSTANCES_MAX = 99_999;
@@ -26,10 +27,12 @@ export function scaleRoutes(router: Router, context: ScalingContext): void {
     .on("PUT /flotilla/v1/units/:name/scale", async (call) => {
       const template = templateOf(call);
       const { count, keepTemplate } = checked(ScaleSchema, await readJson(call.request));
-      const attempts = await applyChange(context, () => ({
-        ...manualChange(template, count, context),
-        keepTemplate: keepTemplate && count === 0,
-      }));
+      const attempts = await applyChange(context, () => {
+        const change = manualChange(template, count, context);
+        // Clients start the instances of a planned change themselves, so only the result has sidekicks.
+        const plan = withSidekicks(template, change.plan, context.view);
+        return { ...change, plan, keepTemplate: keepTemplate && count === 0 };
+      });
       // An attempt that was overtaken may have written a part of its plan.
       const all = (list: keyof ScalePlan): string[] => [
         ...new Set(attempts.flatMap(({ plan }) => plan?.[list] ?? [])),
