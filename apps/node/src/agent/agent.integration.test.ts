@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs";
-import { mkdtemp, rm } from "node:fs/promises";
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createRuntime } from "@flotilla/container";
@@ -92,6 +92,7 @@ async function startMachine(
     machineId,
     hasClaimed,
     beforeStop,
+    gaveUp: (name) => supervisor.list().some((one) => one.name === name && one.active === "failed"),
     onLoaded: () => undefined,
     ttlSeconds,
     intervalMs,
@@ -100,6 +101,7 @@ async function startMachine(
   onTestFinished(() => agent[Symbol.asyncDispose]());
   return {
     put,
+    directory,
     /** Names of units whose files were asked for. */
     lookedAt,
     /** Publishes a unit state from another machine. */
@@ -265,4 +267,30 @@ it("examines only local units when another machine's state changes", async () =>
   await report("web.service", "inactive");
   await expect.poll(() => new Set(lookedAt)).toContain("web.service");
   expect(lookedAt.filter((name) => others.includes(name))).toEqual([]);
+});
+
+it("starts a sidekick again when its service has restarted after a crash", async () => {
+  const { pid, active } = await startMachine({
+    "web.service": "[Service]\nRestart=always\nRestartSec=0.3",
+    "announce.service": "[Unit]\nBindsTo=web.service\nAfter=web.service",
+  });
+  await expect.poll(active).toEqual(["announce.service", "web.service"]);
+  const before = pid("announce.service");
+  process.kill(pid("web.service")!, "SIGKILL");
+  await expect
+    .poll(() => [0, before].includes(pid("announce.service")), { timeout: 20_000 })
+    .toBe(false);
+});
+
+it("retries a global unit that has hit its start limit", async () => {
+  const { put, state, directory } = await startMachine({});
+  const needed = join(directory, "dependency");
+  const limit = "[Unit]\nStartLimitBurst=1\n[X-Fleet]\nGlobal=true";
+  await put(
+    "all.service",
+    `${limit}\n[Service]\nRestart=always\nExecStartPre=/bin/test -e ${needed}`,
+  );
+  await expect.poll(() => state("all.service"), { timeout: 20_000 }).toBe("failed");
+  await writeFile(needed, "");
+  await expect.poll(() => state("all.service"), { timeout: 20_000 }).toBe("active");
 });

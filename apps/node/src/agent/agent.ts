@@ -11,10 +11,11 @@ import { leftOutOffline } from "./offline-plan.js";
 import { pauseDependents } from "./pause-dependents.js";
 import { StartWaits, type StartWaitsOptions } from "./start-waits.js";
 import type { LaunchMemory } from "./unit-host.js";
+import { UnitRetries, type UnitRetriesOptions } from "./unit-retries.js";
 import { type TargetSources, unitTargets } from "./unit-targets.js";
 import { type LoadedUnit, type UnitTarget, UnitWorker } from "./unit-worker.js";
 
-export interface AgentOptions extends TargetSources, StartWaitsOptions {
+export interface AgentOptions extends TargetSources, StartWaitsOptions, UnitRetriesOptions {
   readonly presence: MachinePresence;
   /** The launch that each unit was started for, including starts by the previous flotillad. */
   readonly launches: LaunchMemory;
@@ -48,6 +49,7 @@ export class Agent implements AsyncDisposable {
   readonly #workers = new Map<string, UnitWorker>();
   readonly #templates: ConnectionTemplates;
   readonly #waits: StartWaits;
+  readonly #retries: UnitRetries;
   readonly #stopListening: readonly (() => void)[];
   readonly #loop: PassLoop;
   /** The last pass left a start pending, so a change on any machine may matter. */
@@ -73,6 +75,7 @@ export class Agent implements AsyncDisposable {
     options.presence.onRegistered(() => this.#loop.wake());
     this.#templates = new ConnectionTemplates(options.supervisor, () => this.wake());
     this.#waits = new StartWaits(options, this.#workers, this.#templates);
+    this.#retries = new UnitRetries(options, () => this.wake());
     this.#adopt();
     this.#heard();
   }
@@ -245,6 +248,7 @@ export class Agent implements AsyncDisposable {
     let isWaiting = false;
     for (const [name, worker] of socketsFirst(this.#workers)) {
       const target = targets.get(name);
+      this.#retries.review(name, worker, target);
       const isUnknown = worker.loaded?.launch === undefined && unclaimed.has(name);
       if (!knowsHost && startsNext(worker, target)) continue;
       const waits =
@@ -255,6 +259,7 @@ export class Agent implements AsyncDisposable {
     }
     this.#isWaiting = isWaiting;
     this.#waits.keepOnly(targets);
+    this.#retries.keepOnly(targets);
     for (const [name, worker] of this.#workers) {
       if (worker.loaded === undefined && !targets.has(name)) this.#workers.delete(name);
     }

@@ -188,6 +188,9 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     onStarted: (containers) => agent.relaunch(containers),
     log: log.child({ part: "pods" }),
   });
+  // A container that fails here is retried with its whole pod.
+  const needsRetry = (status: UnitStatus): boolean =>
+    pods.gaveUp(status.name) || (!pods.podOf(status.name) && hasGivenUp(status));
   const healthOf = (name: string): HealthState | undefined =>
     pods.health(name) ?? health.state(name);
   const isHealthy = (name: string): boolean => (healthOf(name) ?? "healthy") === "healthy";
@@ -258,6 +261,10 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       refresh(name);
       pods.changed(name);
     },
+    gaveUp(name) {
+      const status = unitStatus(supervisor, name);
+      return status !== undefined && needsRetry(status);
+    },
     hasClaimed: (name) => publisher.hasClaimed(name),
     async beforeStop(name) {
       const content = supervisor.content(name) ?? "";
@@ -282,9 +289,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     progressOf: (name) => health.progress(name),
     warningsOf: (name) => host.warnings?.of(name) ?? [],
     isLeaving: (name) => leaving.has(name),
-    // A container that fails here moves with its whole pod.
-    gaveUp: (status) =>
-      pods.gaveUp(status.name) || (!pods.podOf(status.name) && hasGivenUp(status)),
+    gaveUp: needsRetry,
     isUnprepared: (status) => failures.isUnprepared(status),
     onUnloaded: (name) => failures.forget(name),
     isDone: (status, loaded) => isDone(status, loaded, parsed(status.name)?.model),

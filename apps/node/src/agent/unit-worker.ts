@@ -224,6 +224,12 @@ export class UnitWorker {
     this.#onLoaded(this.#name);
   }
 
+  /** Like `relaunch`, but first stops a unit that is still up, such as an unhealthy one. */
+  retry(): void {
+    if (this.#isUp()) this.pause(false);
+    else this.relaunch();
+  }
+
   #isUp(): boolean {
     const { active } = unitStatus(this.#supervisor, this.#name) ?? {};
     const isUp = active !== undefined && active !== "inactive" && active !== "failed";

@@ -20,6 +20,7 @@ export function unitDown(name: string): FindingMatch {
     "unit-unplaced",
     "unit-waiting",
     "unit-not-started",
+    "unit-stopped",
     "unit-failed",
     "unit-restarting",
     "unit-unhealthy",

@@ -9,6 +9,7 @@ import type { UnitReader } from "../unit-info.js";
 import { type Checks, runChecks } from "./checks.js";
 import { readClocks } from "./silent-clocks.js";
 import { stateFindings, wasStopped } from "./state-findings.js";
+import { stoppedUnitFindings } from "./stopped-units.js";
 import { waitingUnitFindings } from "./waiting-units.js";
 
 export interface DoctorOptions {
@@ -76,6 +77,7 @@ export class Doctor {
       findings: [
         ...stateFindings(view, cluster, models),
         ...waitingUnitFindings(view, models),
+        ...stoppedUnitFindings(view, models),
         ...clusterFindings,
       ],
       now: Date.now(),

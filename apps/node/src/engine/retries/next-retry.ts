@@ -1,10 +1,5 @@
+import { backoffMs, FORGET_MS } from "../../state/backoff.js";
 import type { FailureRecord } from "../../state/records.js";
-
-/** The delay after the first failure, in milliseconds. It doubles with each further failure. */
-const FIRST_MS = 1_000;
-const MOST_MS = 600_000;
-/** The failure record is deleted after this many milliseconds without another failure. */
-const FORGET_MS = 3_600_000;
 
 /** The facts about a unit that its retries depend on. */
 export interface FailingUnit {
@@ -45,7 +40,7 @@ export function nextRetry(
   if (gaveUpOn !== undefined) {
     const ms = retryAt(record) - now;
     // If the clock was set back, never wait longer than one delay.
-    if (ms > 0 && ms <= delayAfter(record.count)) return { type: "wait", ms };
+    if (ms > 0 && ms <= backoffMs(record.count)) return { type: "wait", ms };
     const on = [...new Set([...record.on, gaveUpOn])];
     return { type: "write", record: { ...rest, on }, leaves: true };
   }
@@ -62,9 +57,5 @@ const FORGET: Retry = { type: "forget" };
 
 /** Returns when a waiting unit is retried, in milliseconds since the epoch. */
 export function retryAt({ at, count }: FailureRecord): number {
-  return at + delayAfter(count);
-}
-
-function delayAfter(count: number): number {
-  return Math.min(MOST_MS, FIRST_MS * 2 ** (count - 1));
+  return at + backoffMs(count);
 }

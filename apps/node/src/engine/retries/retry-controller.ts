@@ -29,7 +29,10 @@ export interface RetryControllerOptions {
   readonly now?: () => number;
 }
 
-/** Retries units that their machine has given up on, on another machine if possible. */
+/**
+ * Retries units that their machine has given up on, on another machine if possible. Each machine retries
+ * its global units itself: see `UnitRetries`.
+ */
 export class RetryController implements Controller {
   readonly #options: RetryControllerOptions;
   readonly #givenUp: TrackedNames;
