@@ -242,10 +242,14 @@ async function unitsOn({ api }: Context, machine: string): Promise<string[]> {
   const [units, states] = [await api.units(), await api.states()];
   // A unit that was rescheduled may still be stopping here.
   const here = new Set(states.filter((state) => state.machine === machine).map(({ name }) => name));
-  return units
-    .filter(({ global, finished, exited }) => !global && !finished && !exited)
-    .filter(({ name, target }) => target === machine || here.has(name))
-    .map(({ name }) => name);
+  return (
+    units
+      .filter(({ global, finished, exited }) => !global && !finished && !exited)
+      // A timer is shown on the leader, but belongs to no machine.
+      .filter(({ name }) => !name.endsWith(".timer"))
+      .filter(({ name, target }) => target === machine || here.has(name))
+      .map(({ name }) => name)
+  );
 }
 
 /** A unit stops before the last transfer of its volume. Until that ends, only this machine has all writes. */

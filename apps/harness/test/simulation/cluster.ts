@@ -26,6 +26,8 @@ export interface ClusterOptions {
   readonly machines: number;
   /** Starts the application in a container. */
   readonly launch: Launch;
+  /** Called with the process of each plain unit. It sleeps for `SECONDS`, and exits with `STATUS`. */
+  readonly launchProgram: (task: Task) => void;
   /** Called whenever a proxy may answer differently. */
   readonly onRoutesChange: () => void;
   readonly log?: ((line: string) => void) | undefined;
@@ -158,6 +160,10 @@ export class Cluster {
     if (task.spec.container !== undefined) return this.#options.launch(task);
     // A pod's own process is idle until a signal ends it.
     if (task.spec.pod !== undefined) return undefined;
+    if (task.spec.path.endsWith("/sh")) {
+      task.after(Number(task.env.SECONDS) * 1_000, () => task.end(Number(task.env.STATUS ?? 0)));
+      return void this.#options.launchProgram(task);
+    }
     if (!task.spec.path.endsWith("/caddy")) throw this.#kernel.unsupported(task.spec.path);
     machine.caddy = new Caddy(task, this.#options.onRoutesChange);
     return undefined;

@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { generate } from "./generate.js";
+import { generateTimers } from "./generate-timers.js";
 import { isKnown } from "./known-failures.js";
 import { Product } from "./product.js";
 import { broken, PROMISES } from "./promises/wording.js";
@@ -16,6 +17,7 @@ const USAGE = `Usage: npm run simulate -w @flotilla/harness -- [options]
   --seeds N        the number of seeds (default 1)
   --seconds N      begin further seeds for this long
   --steps N        the number of steps of each seed (default 30)
+  --timers         generate scenarios of timers and faults instead of projects and commands
   --scenario FILE  run a saved scenario, or a list of them, instead of seeds
   --kind TEXT      fail on the kinds that contain this text, also known ones, and on no others
   --no-shrink      print failures without shrinking them
@@ -30,6 +32,7 @@ const OPTIONS = {
   seeds: { type: "string", default: "1" },
   seconds: { type: "string", default: "0" },
   steps: { type: "string", default: "30" },
+  timers: { type: "boolean" },
   scenario: { type: "string" },
   kind: { type: "string" },
   "no-shrink": { type: "boolean" },
@@ -73,7 +76,8 @@ function* scenariosOf(options): Generator<Scenario> {
     count < Number(options.seeds) || process.uptime() < Number(options.seconds);
     count++
   ) {
-    yield generate(Number(options.seed) + count, Number(options.steps));
+    const generator = options.timers ? generateTimers : generate;
+    yield generator(Number(options.seed) + count, Number(options.steps));
   }
 }
 

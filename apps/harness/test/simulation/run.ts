@@ -7,6 +7,7 @@ import { watchReboots } from "./promises/reboots.js";
 import { watchRequests } from "./promises/requests.js";
 import { watchRows } from "./promises/rows.js";
 import { watchServing } from "./promises/serving.js";
+import { watchTimers } from "./promises/timers.js";
 import { watchUpgrades } from "./promises/upgrades.js";
 import type { Scenario } from "./scenario.js";
 import { World } from "./world.js";
@@ -38,6 +39,7 @@ export async function run(
 ): Promise<World> {
   const world = new World(product, scenario, log);
   for (const watch of WATCHERS) watch(world);
+  watchTimers(world, scenario);
 
   function onError(error): void {
     if (error instanceof ProcessExit) return;

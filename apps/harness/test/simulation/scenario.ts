@@ -33,6 +33,10 @@ export interface Scenario {
   readonly isLocal: boolean;
   /** By directory, which is also the project's name. */
   readonly projects: Readonly<Record<string, Project>>;
+  /** Unit files in the directory `units`, by name. */
+  readonly units?: Readonly<Record<string, string>>;
+  /** Its steps never keep a scheduled job from running, so each elapse must have a run. */
+  readonly keepsSchedules?: boolean;
   readonly steps: readonly Step[];
 }
 

@@ -6,3 +6,8 @@ it("keeps its promises with new seeds, for ten minutes", LIMIT, async () => {
   const { status, text } = await simulate(["--seconds=540", "--no-shrink"]);
   expect(status, text).toBe(0);
 });
+
+it("runs scheduled jobs once for each elapse with new seeds", LIMIT, async () => {
+  const { status, text } = await simulate(["--timers", "--seeds=10", "--no-shrink"]);
+  expect(status, text).toBe(0);
+});

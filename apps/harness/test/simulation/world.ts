@@ -29,7 +29,7 @@ export interface Failure {
 
 /**
  * Emits `begin` and `end` with a command, `fault` when a machine or daemon stops or starts, `routes` when a
- * proxy may answer differently, and `stepped` after each step.
+ * proxy may answer differently, `program` with the process of a plain unit, and `stepped` after each step.
  */
 export class World extends EventEmitter {
   readonly kernel: Kernel;
@@ -71,6 +71,7 @@ export class World extends EventEmitter {
     this.cluster = new Cluster(this.kernel, product, {
       machines: scenario.machines,
       launch: (task) => this.applications.launch(task),
+      launchProgram: (task) => this.emit("program", task),
       onRoutesChange: () => this.emit("routes"),
       log: this.#log,
     });
@@ -166,6 +167,9 @@ export class World extends EventEmitter {
     await this.cluster.start();
     this.cluster.registry.publish("docker.io/library/busybox:latest", "FROM scratch");
     this.#write("password", "the password of the backups\n");
+    for (const [name, content] of Object.entries(this.#scenario.units ?? {})) {
+      this.#write(`units/${name}`, content);
+    }
     for (const [directory, { services }] of Object.entries(this.files)) {
       this.#writeProject(directory);
       for (const [service, { image }] of Object.entries(services)) {

@@ -6,7 +6,7 @@ import {
   type UnitModel,
 } from "@flotilla/units";
 import type { ClusterView } from "../state/cluster-view.js";
-import { isBatch } from "../state/launch.js";
+import { isBatch, timedRunOf } from "../state/launch.js";
 import { unmetConditions } from "../state/start-conditions.js";
 import { needsQuorum, tieOf } from "../state/ties.js";
 
@@ -32,7 +32,7 @@ export function leftOutOffline(
 }
 
 function ownReason(model: UnitModel, view: ClusterView, machineId: string): string | undefined {
-  if (isBatch(model)) return "it is a job";
+  if (isBatch(model) || timedRunOf(view, model.name.name)) return "it is a job";
   if (model.timer !== undefined) return "it is a timer";
   const tie = tieOf(model, view);
   if (tie !== undefined && tie.machine !== machineId) return tie.reason;

@@ -45,8 +45,10 @@ export function explainState(
   const past = pastOf(timer, starts, view);
   const next = nextOf(name, model.timer, past, Date.now());
   if (next !== undefined) return `it elapses next at ${time(next)}`;
-  const awaitsEnd = model.timer.triggers.some(({ base }) => base === "unit-inactive");
-  return awaitsEnd ? `it waits for ${starts} to finish` : "it will not elapse again";
+  const bases = model.timer.triggers.map(({ base }) => base);
+  if (bases.includes("unit-inactive")) return `it waits for ${starts} to finish`;
+  if (bases.includes("unit-active")) return `it waits for the first start of ${starts}`;
+  return "it will not elapse again";
 }
 
 /** Describes the dependencies that keep a loaded unit from starting. */

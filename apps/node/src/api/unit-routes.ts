@@ -18,7 +18,6 @@ import { NodeError } from "../errors.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { departuresOf } from "../state/departures.js";
-import { isClusterTimer } from "../state/launch.js";
 import { dataLossWarning, standbyWarnings, stickyHint } from "../state/local-data.js";
 import { type Registry, unknownUnit } from "../state/registry.js";
 import { staysPut, whyItStays } from "../state/ties.js";
@@ -199,16 +198,6 @@ function checkFile(
   }
   const unsupported = whyUnsupported(name, content);
   if (unsupported !== undefined) throw new NodeError("bad-unit", unsupported);
-  const ofMachine = model.timer?.triggers.some(({ base }) => base === "boot" || base === "startup");
-  if (ofMachine && isClusterTimer(model)) {
-    throw new NodeError(
-      "bad-unit",
-      `${name.name} is relative to a machine's boot, but a cluster-wide timer has no machine`,
-      {
-        hint: "use OnActiveSec=, or Global=yes in [X-Fleet] for a timer on each machine",
-      },
-    );
-  }
   return { model, warnings: lines };
 }
 

@@ -25,11 +25,12 @@ export function startEngine(options: StartEngineOptions): Engine {
   const carryOut: Engine["carryOut"] = (...decided) => engine.carryOut(...decided);
   const known = { store, keys, view, models, planner };
   const logOf = (part: string) => log.child({ part });
+  // First, so that a drain never moves a run that has just ended.
+  engine.addController("exits", new ExitController({ ...known, log: logOf("exits") }));
   engine.addController("drains", new DrainController({ view, planner, models, carryOut }));
   const rollouts = new RolloutController({ ...known, gates, log: logOf("rollout") });
   engine.addController("rollouts", rollouts);
   engine.addController("retries", new RetryController({ ...known, log: logOf("retries") }));
-  engine.addController("exits", new ExitController({ ...known, log: logOf("exits") }));
   engine.addController("timers", new TimerController({ ...known, log: logOf("timers") }));
   engine.addController("roster", new RosterController(known));
   return engine;

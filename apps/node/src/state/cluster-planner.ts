@@ -1,5 +1,6 @@
 import {
   type Changes,
+  type MachineVerdict,
   Scheduler,
   type Strategy,
   type Tie,
@@ -71,6 +72,20 @@ export class ClusterPlanner {
     return this.#scheduler;
   }
 
+  /** Returns each machine's verdict on a job that is to replace a unit's, as if it had no place yet. */
+  explainAsNew(job: UnitJob): readonly MachineVerdict[] {
+    const { name } = job;
+    const scheduler = this.current();
+    scheduler.apply({ units: new Map([[name, job]]), placements: new Map([[name, undefined]]) });
+    try {
+      return scheduler.explain(name);
+    } finally {
+      scheduler.apply(
+        this.#changesOf(new Set([name]), { machines: new Set(), schedule: new Set() }),
+      );
+    }
+  }
+
   #rebuild(): void {
     const state = clusterState(this.#view, this.#models);
     this.#withData.clear();
@@ -92,6 +107,10 @@ export class ClusterPlanner {
       const moved = view.constraints.flatMap((rule) => [...(rule.tiedUnits?.(view) ?? [])]);
       for (const name of [...this.#withData, ...moved]) names.add(name);
     }
+    for (const name of [...names].filter((one) => one.endsWith(".timer"))) {
+      const job = modelOf(name, view, this.#models)?.timer?.unit;
+      if (job !== undefined) names.add(job);
+    }
     for (const name of [...names].filter((one) => podNameOf(one) !== undefined)) {
       const containers = modelOf(name, view, this.#models)?.pod?.containers ?? [];
       for (const { model } of containers) names.add(model.name.name);
@@ -99,7 +118,10 @@ export class ClusterPlanner {
     return names;
   }
 
-  #changesOf(names: ReadonlySet<string>, changed: UnseenChanges): Changes {
+  #changesOf(
+    names: ReadonlySet<string>,
+    changed: Pick<UnseenChanges, "machines" | "schedule">,
+  ): Changes {
     const view = this.#view;
     const models = this.#models;
     return {

@@ -10,6 +10,7 @@ import { portClaimsOf } from "./port-claims.js";
 import type { Desired, MachineRecord } from "./records.js";
 import { holdsNothing, runOf } from "./run.js";
 import { tieOf } from "./ties.js";
+import { rulingTimer, withTimerRules } from "./timer-rules.js";
 import type { ParsedUnit, UnitModels } from "./unit-models.js";
 
 /** The scheduler sees Machine= as a requirement on this metadata key. */
@@ -63,18 +64,27 @@ export function runnableModel(
   return model === undefined || isClusterTimer(model) ? undefined : model;
 }
 
-/** Converts a unit to the scheduler's input. Returns undefined if no machine can run it. */
-export function jobOf(name: string, view: ClusterView, models: UnitModels): UnitJob | undefined {
+/**
+ * Converts a unit to the scheduler's input. Returns undefined if no machine can run it. Pass `timer`
+ * for a run that this timer is about to launch.
+ */
+export function jobOf(
+  name: string,
+  view: ClusterView,
+  models: UnitModels,
+  timer?: string,
+): UnitJob | undefined {
   const unit = view.units.get(name)?.value;
   if (unit === undefined || runnableModel(name, view, models) === undefined) return undefined;
   const desired = view.desired.get(name)?.value.state ?? "inactive";
   const parsed = models.get(name, unit);
-  const job = jobFrom(name, desired, parsed, view);
-  if (job === undefined) return undefined;
+  const own = jobFrom(name, desired, parsed, view);
+  if (own === undefined || parsed.model === undefined) return undefined;
+  const job = underTimer(own, timer ?? rulingTimer(parsed.model, view, models), view, models);
   const failure = view.failures.get(name)?.value;
   const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
   const finished = holdsNothing(runOf(view, name));
-  const pod = parsed.model?.container?.pod?.unit;
+  const pod = parsed.model.container?.pod?.unit;
   const podFile = pod && view.units.get(pod)?.value;
   const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;
   return {
@@ -114,6 +124,20 @@ export function jobFrom(
     ...(ports.length > 0 && { ports }),
     ...(tie && { tie }),
   };
+}
+
+function underTimer(
+  job: UnitJob,
+  name: string | undefined,
+  view: ClusterView,
+  models: UnitModels,
+): UnitJob {
+  if (name === undefined) return job;
+  const file = view.units.get(name)?.value;
+  const { model, placement } = (file && models.get(name, file)) ?? {};
+  if (model === undefined || placement === undefined) return job;
+  const fleet = onNamedMachines(model.fleet, model.flotilla.machines);
+  return withTimerRules(job, { ...placement, name, fleet });
 }
 
 function onCapableMachines(

@@ -1,5 +1,6 @@
 import type { UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
+import type { Records } from "./records.js";
 
 /** Marks the container of `flotilla run`. */
 export const ONE_OFF_LABEL = "flotilla.one-off";
@@ -43,6 +44,15 @@ export function isBatch({ service, fleet }: UnitModel): boolean {
 /** Whether a timer elapses once for the whole cluster. With Global=, each machine has its own. */
 export function isClusterTimer({ timer, fleet }: UnitModel): boolean {
   return timer !== undefined && !fleet.global;
+}
+
+/**
+ * Returns the mark of a unit's current run, if that is one run of a timer's job. Its end is then recorded,
+ * whatever the outcome, and no reboot, move or new file repeats it.
+ */
+export function timedRunOf(view: ClusterView, unit: string): Records["desired"]["timed"] {
+  const { state, run = "", timed } = view.desired.get(unit)?.value ?? {};
+  return state === "launched" && timed?.run === run ? timed : undefined;
 }
 
 /**

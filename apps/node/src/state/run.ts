@@ -1,7 +1,7 @@
 // The one answer to "does this unit run, and why not?". Only this file knows which record has a result.
 import type { ClusterView } from "./cluster-view.js";
 import { fileOn } from "./file-on.js";
-import { launchOf } from "./launch.js";
+import { isSameRun, launchOf, timedRunOf } from "./launch.js";
 import type { Records, StateRecord } from "./records.js";
 
 /** The current run of a unit. `launch` identifies it: see `launchOf`. */
@@ -32,7 +32,7 @@ interface Stopped {
 type Succeeded = { readonly type: "succeeded"; readonly launch: string } & (
   | { readonly as: "job"; readonly machine: string; readonly at: number }
   /**
-   * `container`: it has exited, and only another launch starts it again. `command`: likewise, but it is a
+   * `container`: a container or a timer's job has exited, and only another launch starts it again. `command`: likewise, but it is a
    * one-off or part of a pod, and keeps its place. `local`: it runs again wherever it is placed.
    */
   | { readonly as: "container" | "command" | "local" }
@@ -61,7 +61,8 @@ export function runOf(view: ClusterView, unit: string, machine?: string): UnitRu
     return { type: "succeeded", launch, as: "job", machine: finished.machine, at: finished.at };
   }
   if (isUnreadable(view, "finished", unit)) return { type: "unknown" };
-  return recordedExit(desired, launch) ?? reported(statesOf(view, unit, machine), launch);
+  const isTimed = timedRunOf(view, unit) !== undefined;
+  return recordedExit(desired, launch, isTimed) ?? reported(statesOf(view, unit, machine), launch);
 }
 
 /** Tells whether a run is that of a batch job that has done its work. Not even `start` repeats it. */
@@ -75,6 +76,12 @@ export function isCompletedJob(run: UnitRun): run is Extract<UnitRun, { as: "job
  */
 export function holdsNothing(run: UnitRun): boolean {
   return run.type === "succeeded" && (run.as === "job" || run.as === "container");
+}
+
+/** Tells whether a run is over on every machine that it may move to, and is no completed job. */
+export function isClosed(run: UnitRun): boolean {
+  if (run.type === "succeeded") return run.as === "container";
+  return run.type === "failed" && run.repeats === "never";
 }
 
 /** Tells whether a request to start a unit that is launched already begins another run. */
@@ -104,11 +111,13 @@ function notLaunched({ run, updateStop }: Records["desired"], states: StateRecor
 function recordedExit(
   { exited, lastRun }: Records["desired"],
   launch: string,
+  isTimed: boolean,
 ): UnitRun | undefined {
   if (exited === launch) return { type: "succeeded", launch, as: "container" };
-  if (lastRun?.exit === undefined || lastRun.launch !== launch) return undefined;
+  if (lastRun?.exit === undefined) return undefined;
+  if (isTimed ? !isSameRun(lastRun.launch, launch) : lastRun.launch !== launch) return undefined;
   if (lastRun.exit.failed) return { type: "failed", launch, repeats: "never" };
-  return { type: "succeeded", launch, as: "command" };
+  return { type: "succeeded", launch, as: isTimed ? "container" : "command" };
 }
 
 function reported(states: StateRecord[], launch: string): UnitRun {

@@ -3,7 +3,7 @@ import type { ClusterView } from "./cluster-view.js";
 import { launchOf } from "./launch.js";
 import { withContainers } from "./pods.js";
 import type { StateRecord } from "./records.js";
-import { isCompletedJob, runOf, type UnitRun } from "./run.js";
+import { isClosed, isCompletedJob, runOf } from "./run.js";
 
 /**
  * Returns the WaitFor= conditions of a unit that are not met. States of other machines that were
@@ -38,7 +38,7 @@ export function isHopeless({ unit, state }: StartCondition, view: ClusterView): 
   const launched = namesOf(unit, view).filter((name) => launchOf(view, name) !== undefined);
   const isOver = (name: string): boolean => {
     const run = runOf(view, name);
-    return hasEnded(run) || (run.type === "failed" && run.repeats === "if-moved");
+    return isClosed(run) || (run.type === "failed" && run.repeats === "if-moved");
   };
   return launched.every(isOver) || (state === "completed" && launched.some(isOver));
 }
@@ -61,7 +61,7 @@ function isMet(
       .filter(({ modRevision }) => modRevision >= sinceRevision)
       .map(({ value }) => value);
   const isLost = (name: string): boolean =>
-    hasEnded(runOf(view, name)) || statesOf(name).some(isFailing);
+    isClosed(runOf(view, name)) || statesOf(name).some(isFailing);
   if (optional && launched.every(isLost)) return true;
   if (state === "completed") {
     const isDone = (name: string): boolean =>
@@ -72,14 +72,8 @@ function isMet(
   if (state === "healthy") return launched.some((name) => statesOf(name).some(isHealthy));
   return launched.some((name) => {
     const run = runOf(view, name);
-    return isCompletedJob(run) || hasEnded(run) || statesOf(name).some(hasStarted);
+    return isCompletedJob(run) || isClosed(run) || statesOf(name).some(hasStarted);
   });
-}
-
-/** Tells whether a run is over on every machine that it may move to, and is no completed job. */
-function hasEnded(run: UnitRun): boolean {
-  if (run.type === "succeeded") return run.as === "container";
-  return run.type === "failed" && run.repeats === "never";
 }
 
 /**

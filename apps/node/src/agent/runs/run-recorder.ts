@@ -2,9 +2,15 @@ import { constants } from "node:os";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Run } from "../../state/kinds/core.js";
-import { hashOfLaunch, isSameRun } from "../../state/launch.js";
+import {
+  launchOf as currentLaunch,
+  hashOfLaunch,
+  isSameRun,
+  timedRunOf,
+} from "../../state/launch.js";
 import { conditionsOf } from "../../state/start-conditions.js";
 import type { ParsedUnit } from "../../state/unit-models.js";
+import { gaveUp } from "../gave-up.js";
 import { unitStatus } from "../unit-status.js";
 import type { RunLog } from "./run-log.js";
 
@@ -27,8 +33,8 @@ export interface RunRecorderOptions {
 }
 
 /**
- * Records how the containers of `compose` and `run` start and end, so that a reboot or a move
- * repeats no command that has finished. Other units follow systemd, and start at each boot.
+ * Records how the jobs of timers, and the containers of `compose` and `run`, start and end, so that a
+ * reboot or a move repeats no command that has finished. Other units follow systemd, and start at each boot.
  */
 export class RunRecorder implements Disposable {
   readonly #options: RunRecorderOptions;
@@ -53,8 +59,9 @@ export class RunRecorder implements Disposable {
   /** Returns how a launch has ended, here or on another machine, if it must not be started again. */
   exitOf(unit: string, launch: string, parsed: ParsedUnit): Exit | undefined {
     // A one-off's file changes only with the version of a secret, which must not repeat its command.
+    const outlastsFile = parsed.isOneOff || this.#isTimed(unit, launch);
     const runs = this.#known(unit).filter((run) =>
-      parsed.isOneOff ? isSameRun(run.launch, launch) : run.launch === launch,
+      outlastsFile ? isSameRun(run.launch, launch) : run.launch === launch,
     );
     const exit = runs.find((run) => run.exit)?.exit;
     return exit ?? (runs.length > 0 && startsOnce(parsed) ? INTERRUPTED : undefined);
@@ -99,11 +106,17 @@ export class RunRecorder implements Disposable {
   hasFinished(unit: string): boolean {
     const { supervisor, parsed } = this.#options;
     const status = unitStatus(supervisor, unit);
-    return status !== undefined && exitIn(status, parsed(unit)) !== undefined;
+    return status !== undefined && containerExit(status, parsed(unit)) !== undefined;
   }
 
   [Symbol.dispose](): void {
     this.#stopListening();
+  }
+
+  #isTimed(unit: string, launch: string): boolean {
+    const { view } = this.#options;
+    const isCurrent = launch === currentLaunch(view, unit, hashOfLaunch(launch));
+    return isCurrent && timedRunOf(view, unit) !== undefined;
   }
 
   #known(unit: string): Run[] {
@@ -117,8 +130,10 @@ export class RunRecorder implements Disposable {
     const isRunning = mainPid > 0 && !isSettingUp && active !== "deactivating";
     const launch = isRunning || hasFinished ? launchOf(name) : undefined;
     const file = launch === undefined ? undefined : parsed(name);
-    if (launch === undefined || !(file?.compose || file?.isOneOff)) return;
-    const exit = exitIn(status, file);
+    if (launch === undefined || file === undefined) return;
+    const isTimed = this.#isTimed(name, launch);
+    if (!isTimed && !file.compose && !file.isOneOff) return;
+    const exit = isTimed ? timedExit(status, file) : containerExit(status, file);
     const known = this.recordOf(name, launch);
     // Most starts need no record. One that repeats a launch replaces its exit: `flotilla restart` does.
     const isNeeded = known || file.isOneOff || conditionsOf(file.model).length > 0;
@@ -132,9 +147,19 @@ export function startsOnce({ isOneOff, model }: ParsedUnit): boolean {
   return isOneOff === true && model?.service?.restart === "no";
 }
 
-function exitIn(status: UnitStatus, file: ParsedUnit | undefined): Exit | undefined {
+function containerExit(status: UnitStatus, file: ParsedUnit | undefined): Exit | undefined {
+  const isRecorded = file?.model?.container && (file.compose || file.isOneOff);
+  return isRecorded ? exitIn(status, file) : undefined;
+}
+
+/** A job whose Restart= asks for another attempt gets it from the cluster. */
+function timedExit(status: UnitStatus, file: ParsedUnit): Exit | undefined {
+  return gaveUp(status, file.model) ? undefined : exitIn(status, file);
+}
+
+function exitIn(status: UnitStatus, file: ParsedUnit): Exit | undefined {
   const { hasFinished, exitCode, exitSignal, active, result } = status;
-  if (!hasFinished || !file?.model?.container || !(file.compose || file.isOneOff)) return undefined;
+  if (!hasFinished || file.model === undefined) return undefined;
   const code = exitCode ?? 128 + (constants.signals[exitSignal as NodeJS.Signals] ?? 0);
   // The helper kills the units of a machine that has lost its lease. Their work is not finished.
   // A program can also exit with that code by itself, as a script does whose last command was killed.

@@ -4,7 +4,7 @@ import type { Logger } from "pino";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { Run } from "../../state/kinds/core.js";
-import { isBatch, launchOf } from "../../state/launch.js";
+import { isBatch, launchOf, timedRunOf } from "../../state/launch.js";
 import { encodeRecord, type Records, type StateRecord } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";
 import { TrackedNames } from "../../state/tracked-names.js";
@@ -24,22 +24,27 @@ export interface ExitControllerOptions {
 }
 
 /**
- * Copies how the containers of `compose` and `run` have started and ended from their states to their
- * desired records. A state goes with its machine, so a container would run again after a failover.
+ * Copies how the jobs of timers, and the containers of `compose` and `run`, have started and ended from
+ * their states to their desired records. A state goes with its machine, so they would run again after a
+ * failover.
  */
 export class ExitController implements Controller {
   readonly #options: ExitControllerOptions;
-  readonly #outdated: TrackedNames;
+  readonly #outdated: readonly TrackedNames[];
   readonly #attempts: Attempts;
 
   constructor(options: ExitControllerOptions) {
     this.#options = options;
     this.#attempts = new Attempts(options.log);
-    this.#outdated = new TrackedNames(options.view, "states", (name) => this.#isOutdated(name));
+    // A timer may adopt a run that has already ended.
+    this.#outdated = (["states", "units"] as const).map(
+      (records) => new TrackedNames(options.view, records, (name) => this.#isOutdated(name)),
+    );
   }
 
   run(leadership: number): Promise<number | undefined> {
-    const names = [...this.#outdated.current()].filter((name) => this.#isOutdated(name));
+    const tracked = new Set(this.#outdated.flatMap((one) => [...one.current()]));
+    const names = [...tracked].filter((name) => this.#isOutdated(name));
     return this.#attempts.each(names, (name) => this.#record(name, leadership));
   }
 
@@ -56,14 +61,16 @@ export class ExitController implements Controller {
     const launch = launchOf(view, name);
     if (!state || !known || !file || launch === undefined) return undefined;
     const parsed = models.get(name, file);
-    if (!parsed.compose && !parsed.isOneOff) return undefined;
+    const isTimed = timedRunOf(view, name) !== undefined;
+    if (!isTimed && !parsed.compose && !parsed.isOneOff) return undefined;
     const { exited: _exited, lastRun: _lastRun, ...rest } = known;
-    const lastRun = lastRunOf(parsed, state, launch, known.lastRun);
+    const lastRun = isTimed
+      ? timedRun(state, launch, known.lastRun)
+      : lastRunOf(parsed, state, launch, known.lastRun);
+    const mayExit = isTimed ? lastRun?.exit?.failed === false : isPlain(parsed);
     // `flotilla restart` runs a container again within the same launch, which clears the record.
     const hasExited =
-      known.exited === launch
-        ? state.active === "inactive"
-        : isPlain(parsed) && isExit(state, launch);
+      known.exited === launch ? state.active === "inactive" : mayExit && isExit(state, launch);
     const record = { ...rest, ...(hasExited && { exited: launch }), ...(lastRun && { lastRun }) };
     return isDeepStrictEqual(record, known) ? undefined : record;
   }
@@ -116,6 +123,19 @@ function lastRunOf(
   const isLocal = model.container?.pod || (isBatch(model) && !run.exit?.failed);
   // A version that was rolled back has the same launch if it is deployed again.
   return isLocal || run.launch !== launch ? { launch: run.launch } : run;
+}
+
+/** Every end closes the run of a timer's job, unless the cluster is going to retry it. */
+function timedRun(state: StateRecord, launch: string, known: Run | undefined): Run | undefined {
+  const reported = state.run?.launch === launch ? state.run : undefined;
+  const isKnown = known?.launch === launch;
+  if (reported?.exit) return reported;
+  // `flotilla restart` opens it again.
+  if (state.ended !== launch) return isKnown ? (reported ?? known) : known;
+  if (state.gaveUp || state.unprepared || (isKnown && known.exit)) return known;
+  // There is no exit code if the program never ran, or if the machine has an earlier release.
+  const failed = !isExit(state, launch);
+  return { launch, exit: { code: Number(failed), failed } };
 }
 
 /** Tells whether a unit is a Compose container that may exit, and is neither a job nor in a pod. */

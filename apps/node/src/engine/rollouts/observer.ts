@@ -1,10 +1,10 @@
 import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { fileOn } from "../../state/file-on.js";
-import { isClusterTimer, launchOf } from "../../state/launch.js";
+import { isClusterTimer, launchOf, timedRunOf } from "../../state/launch.js";
 import { hasStoppedContainers } from "../../state/pods.js";
 import type { RolloutRecord, StateRecord, UnitRecord } from "../../state/records.js";
-import { holdsNothing, isCompletedJob, runOf, type UnitRun } from "../../state/run.js";
+import { holdsNothing, isClosed, isCompletedJob, runOf, type UnitRun } from "../../state/run.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { mustRecover, type UnitLook } from "./next-step.js";
 
@@ -122,7 +122,9 @@ export class Observer {
       return { hash, condition: "idle", serving: false };
     }
     const run = runOf(view, unit);
-    if (isCompletedJob(run)) return { hash, condition: "good", serving: true };
+    // The job of a timer first runs its new file at the next elapse.
+    const awaitsElapse = isClosed(run) && timedRunOf(view, unit) !== undefined;
+    if (isCompletedJob(run) || awaitsElapse) return { hash, condition: "good", serving: true };
     const now = this.#now();
     const state = this.#stateOf(unit, file, place);
     const current = typeof state === "object" && state.hash === hash ? state : undefined;

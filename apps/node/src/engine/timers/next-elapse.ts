@@ -9,13 +9,15 @@ const CLOCKS_MS = 60_000;
 export interface TimerPast {
   readonly activatedAt: number;
   readonly elapsedAt: number | undefined;
-  /** The end of the last run that it started, by that machine's clock. Undefined while it runs. */
+  /** The start of its unit's last run, if something else has launched that. */
+  readonly startedAt?: number | undefined;
+  /** The end of its unit's last run, by that machine's clock. Undefined while it runs. */
   readonly endedAt: number | undefined;
 }
 
 /**
  * Returns when a cluster-wide timer elapses next, in milliseconds since the epoch, or undefined for
- * never. It follows systemd.timer(5), except that there is no boot to count from. An elapse that
+ * never. It follows systemd.timer(5), and "boot" is the start of the timer. An elapse that
  * was missed while the cluster was down is due immediately with Persistent=, or if it is within
  * AccuracySec=. Every node computes the same time, even with RandomizedDelaySec=.
  */
@@ -40,25 +42,25 @@ export function nextOf(
 
 function timeOf(
   trigger: TimerTrigger,
-  { activatedAt, elapsedAt, endedAt }: TimerPast,
+  { activatedAt, elapsedAt, startedAt, endedAt }: TimerPast,
   since: number,
 ): number | undefined {
   switch (trigger.base) {
     case "calendar":
       return nextDate(trigger.calendar, new Date(since))?.getTime();
+    case "boot":
+    case "startup":
     case "active": {
       const at = activatedAt + trigger.afterMs;
       return elapsedAt !== undefined && elapsedAt >= at ? undefined : at;
     }
     case "unit-active":
-      return elapsedAt === undefined ? undefined : elapsedAt + trigger.afterMs;
+      if (elapsedAt === undefined && startedAt === undefined) return undefined;
+      return Math.max(elapsedAt ?? 0, startedAt ?? 0) + trigger.afterMs;
     case "unit-inactive":
       if (endedAt === undefined) return undefined;
       // It cannot have ended before it began, whatever the machine's clock says.
       return Math.max(endedAt, elapsedAt ?? 0) + trigger.afterMs;
-    case "boot":
-    case "startup":
-      return undefined;
   }
 }
 
@@ -68,13 +70,14 @@ function timeOf(
  * correct.
  */
 export function setBack(record: TimerRecord, now: number): TimerRecord | undefined {
-  const { activatedAt, elapsedAt } = record;
-  const ahead = Math.max(activatedAt, elapsedAt ?? 0) - now;
+  const { activatedAt, elapsedAt, job } = record;
+  const ahead = Math.max(activatedAt, elapsedAt ?? 0, job?.startedAt ?? 0) - now;
   if (ahead <= CLOCKS_MS) return undefined;
   return {
     ...record,
     activatedAt: activatedAt - ahead,
     ...(elapsedAt === undefined ? {} : { elapsedAt: elapsedAt - ahead }),
+    ...(job?.startedAt === undefined ? {} : { job: { ...job, startedAt: job.startedAt - ahead } }),
   };
 }
 

@@ -1,6 +1,7 @@
 import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { expect, it, onTestFinished } from "vitest";
+import { ClusterPlanner } from "../../state/cluster-planner.js";
 import { ClusterView } from "../../state/cluster-view.js";
 import { registryKeys } from "../../state/keys.js";
 import { launchOf } from "../../state/launch.js";
@@ -31,7 +32,16 @@ async function startTimer() {
   let now = Date.parse("2026-12-17T12:00:00Z");
   const log = pino({ level: "silent" });
   const models = new UnitModels();
-  const controller = new TimerController({ store, keys, view, models, log, now: () => now });
+  const planner = new ClusterPlanner(view, models);
+  const controller = new TimerController({
+    store,
+    keys,
+    view,
+    models,
+    planner,
+    log,
+    now: () => now,
+  });
   let seen = launchOf(view, "job.service");
   return {
     /** Advances the clock and returns whether the timer elapsed again. */

@@ -1,36 +1,30 @@
-import { randomUUID } from "node:crypto";
 import type { KeyValue } from "@flotilla/kv";
 import type { TimerSection } from "@flotilla/units";
 import type { Logger } from "pino";
-import type { ClusterView } from "../../state/cluster-view.js";
-import type { RegistryKeys } from "../../state/keys.js";
 import { isClusterTimer, launchOf } from "../../state/launch.js";
-import { encodeRecord, type TimerRecord } from "../../state/records.js";
+import { encodeRecord } from "../../state/records.js";
 import { putOp, unchanged } from "../../state/registry.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import { isTrial } from "../../state/trial.js";
-import type { UnitModels } from "../../state/unit-models.js";
 import { unreadableOfUnit } from "../../state/unreadable.js";
 import { Attempts } from "../attempts.js";
 import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
+import { adoptRun, elapse, type JobContext, recordEnd, type TimerWrite } from "./job-writes.js";
 import { nextOf, setBack } from "./next-elapse.js";
 import { pastOf } from "./timer-past.js";
 
-export interface TimerControllerOptions {
+export interface TimerControllerOptions extends JobContext {
   readonly store: KeyValue;
-  readonly keys: RegistryKeys;
-  readonly view: ClusterView;
-  readonly models: UnitModels;
   readonly log: Logger;
   /** Milliseconds since the epoch; the machine's clock by default. */
   readonly now?: () => number;
 }
 
 /**
- * Fires cluster-wide timers by launching their unit again, on whichever machine it is then placed.
- * The launch and the elapse time are one write that only the engine leader can make, so no elapse
- * fires twice after a change of leader.
+ * Fires cluster-wide timers. Each elapse launches a new run of the timer's unit, which `ExitController`
+ * closes. The launch and the elapse time are one write that only the engine leader can make, so no
+ * elapse fires twice after a change of leader.
  */
 export class TimerController implements Controller {
   readonly #options: TimerControllerOptions;
@@ -77,49 +71,41 @@ export class TimerController implements Controller {
     if (known?.launch !== launch) {
       const elapsedAt = timer.persistent ? known?.elapsedAt : undefined;
       const began = { launch, activatedAt: now, ...(elapsedAt === undefined ? {} : { elapsedAt }) };
-      await this.#write(name, began, leadership);
+      await this.#write(name, { record: began }, leadership);
       return now;
     }
     const corrected = setBack(known, now);
     if (corrected !== undefined) {
       log.warn({ timer: name }, "the previous engine leader's clock was ahead");
-      await this.#write(name, corrected, leadership);
+      await this.#write(name, { record: corrected }, leadership);
+      return now;
+    }
+    const active = { name, section: timer, record: known };
+    const noted = adoptRun(active, now, this.#options) ?? recordEnd(active, this.#options);
+    if (noted !== undefined) {
+      await this.#write(name, noted, leadership);
       return now;
     }
     const next = nextOf(name, timer, pastOf(known, timer.unit, view), now);
     if (next === undefined || next > now) return next;
     if (isTrial(view)) return undefined;
-    await this.#write(name, { ...known, elapsedAt: now }, leadership, timer.unit);
+    const write = elapse(active, now, this.#options);
+    if (await this.#write(name, write, leadership)) {
+      const cause = view.units.has(timer.unit) ? "is still running" : "does not exist";
+      const message = write.job ? "elapsed" : `timer elapsed, but its unit ${cause}`;
+      log.info({ timer: name, unit: timer.unit }, message);
+    }
     return now;
   }
 
-  /** Writes the timer's record and, in the same transaction, launches the unit `starts`. */
-  async #write(
-    name: string,
-    record: TimerRecord,
-    leadership: number,
-    starts?: string,
-  ): Promise<void> {
-    const { keys, view, log } = this.#options;
-    const compare = [unchanged(keys.timer(name), view.timers.get(name)?.modRevision ?? 0)];
-    const success = [putOp(keys.timer(name), encodeRecord("timer", record))];
-    const triggered = starts === undefined ? undefined : view.units.get(starts);
-    if (starts !== undefined && triggered !== undefined) {
-      compare.push(unchanged(keys.unit(starts), triggered.modRevision));
-      const known = view.desired.get(starts);
-      compare.push(unchanged(keys.desired(starts), known?.modRevision ?? 0));
-      const desired = encodeRecord("desired", {
-        ...known?.value,
-        state: "launched",
-        run: randomUUID(),
-      });
-      success.push(putOp(keys.desired(starts), desired));
-    }
-    const result = await commit(this.#options, leadership, { compare, success });
-    if (result.succeeded && starts !== undefined) {
-      const message =
-        triggered === undefined ? "timer elapsed, but its unit does not exist" : "elapsed";
-      log.info({ timer: name, unit: starts }, message);
-    }
+  /** Resolves to false if another write came first. */
+  async #write(name: string, { record, job }: TimerWrite, leadership: number): Promise<boolean> {
+    const { keys, view } = this.#options;
+    const revision = view.timers.get(name)?.modRevision ?? 0;
+    const { succeeded } = await commit(this.#options, leadership, {
+      compare: [unchanged(keys.timer(name), revision), ...(job?.compare ?? [])],
+      success: [putOp(keys.timer(name), encodeRecord("timer", record)), ...(job?.success ?? [])],
+    });
+    return succeeded;
   }
 }

@@ -1,24 +1,31 @@
 import type { ClusterView } from "../../state/cluster-view.js";
 import { launchOf } from "../../state/launch.js";
 import type { TimerRecord } from "../../state/records.js";
+import { isClosed, isCompletedJob, runOf } from "../../state/run.js";
 import type { TimerPast } from "./next-elapse.js";
 
 /** Returns the past events of a timer that starts the unit `starts`. */
 export function pastOf(timer: TimerRecord, starts: string, view: ClusterView): TimerPast {
-  const { activatedAt, elapsedAt } = timer;
-  return { activatedAt, elapsedAt, endedAt: endOf(starts, elapsedAt, view) };
+  const { activatedAt, elapsedAt, job } = timer;
+  const { state, run = "" } = view.desired.get(starts)?.value ?? {};
+  const recorded = job?.run === run ? job.endedAt : undefined;
+  const begunAt = job?.startedAt ?? elapsedAt;
+  // A unit that was stopped has no end, so it counts from its start.
+  const endedAt = recorded ?? (state === "launched" ? endOf(starts, begunAt, view) : begunAt);
+  return { activatedAt, elapsedAt, startedAt: job?.startedAt, endedAt };
 }
 
-/**
- * Returns when the unit's current launch ended, whatever the outcome. For a unit that is no longer
- * launched, it returns the start time.
- */
-function endOf(unit: string, startedAt: number | undefined, view: ClusterView): number | undefined {
+/** Returns when a unit's current launch ended, whatever the outcome. Undefined until it has. */
+export function endOf(
+  unit: string,
+  begunAt: number | undefined,
+  view: ClusterView,
+): number | undefined {
+  const run = runOf(view, unit);
+  if (isCompletedJob(run)) return run.at;
   const launch = launchOf(view, unit);
-  if (launch === undefined) return startedAt;
-  const finished = view.finished.get(unit)?.value;
-  if (finished?.launch === launch) return finished.at;
   const states = [...(view.states.get(unit)?.values() ?? [])].map(({ value }) => value);
-  const isOver = states.length > 0 && states.every(({ ended }) => ended === launch);
-  return isOver ? Math.max(...states.map(({ changedAt }) => changedAt)) : undefined;
+  const isOver = states.length > 0 && states.every(({ ended }) => ended && ended === launch);
+  if (isOver) return Math.max(...states.map(({ changedAt }) => changedAt));
+  return isClosed(run) ? begunAt : undefined;
 }

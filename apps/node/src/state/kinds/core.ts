@@ -25,7 +25,7 @@ export const FailureSchema = fields({
   machine: v.exactOptional(v.string()),
 });
 
-/** A launch of a container of `compose` or `run` that has started on a machine. */
+/** A launch of a timer's job, or of a container of `compose` or `run`, that has started on a machine. */
 export const RunSchema = fields({
   launch: v.string(),
   /** Present once its command has ended permanently. A signal counts as 128 plus its number. */
@@ -39,10 +39,12 @@ const schemas = {
     state: DesiredSchema,
     /** Changes each time that the unit is launched: see `launchOf`. */
     run: v.exactOptional(v.string()),
-    /** The launch of a Compose container that has exited successfully: see `runOf`. */
+    /** The launch of a Compose container or a timer's job that has exited successfully: see `runOf`. */
     exited: v.exactOptional(v.string()),
     /** The leader's copy of the latest `run` in the unit's state. It outlives the machine. */
     lastRun: v.exactOptional(RunSchema),
+    /** This run is of a timer's job. `timer` is present if an elapse has launched it: see `timedRunOf`. */
+    timed: v.exactOptional(fields({ run: v.string(), timer: v.exactOptional(v.string()) })),
     /** An automatic update of this project and revision has stopped this run: see `updateStopOf`. */
     updateStop: v.exactOptional(
       fields({ run: v.string(), project: v.string(), revision: v.number() }),
@@ -175,6 +177,16 @@ const schemas = {
     /** Milliseconds since the epoch, by the clock of the engine that led. */
     activatedAt: v.number(),
     elapsedAt: v.exactOptional(v.number()),
+    /** The latest run of the unit that it starts. */
+    job: v.exactOptional(
+      fields({
+        run: v.string(),
+        /** Present unless the timer's own elapse has launched it. */
+        startedAt: v.exactOptional(v.number()),
+        /** By the clock of the unit's machine. Present only if the timer counts from it. */
+        endedAt: v.exactOptional(v.number()),
+      }),
+    ),
   }),
   token: fields({
     name: v.string(),

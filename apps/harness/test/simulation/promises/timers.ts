@@ -1,0 +1,100 @@
+// Promise 3, for timers: a job runs once for each elapse. It goes by the calendar, not by the product's records.
+import type { Container } from "../application.js";
+import type { Command } from "../command.js";
+import type { Task } from "../edges/runtime.js";
+import type { Scenario } from "../scenario.js";
+import type { World } from "../world.js";
+
+export const EVERY_TWO_MINUTES = "*:0/2";
+const PERIODS_MS = { "@hourly": 3_600_000, [EVERY_TWO_MINUTES]: 120_000 };
+/** A run that was repeated after a failure, and an elapse that came late, may follow each other. */
+const OWED_MAX = 2;
+/** A machine needs a moment to record the end of a run. */
+const RECORDING_MS = 1_000;
+
+class Job {
+  /** The runs that may still complete. */
+  #owed = 0;
+  #period: number;
+  readonly #periodMs: number;
+  last: { readonly at: number; readonly task: Task } | undefined;
+
+  constructor(periodMs: number, since: number) {
+    this.#periodMs = periodMs;
+    this.#period = Math.floor(since / periodMs);
+  }
+
+  /** Adds to the runs that may complete, and returns their number. */
+  owed(now: number, change = 0): number {
+    const period = Math.floor(now / this.#periodMs);
+    this.#owed = Math.max(0, Math.min(OWED_MAX, this.#owed + period - this.#period) + change);
+    this.#period = period;
+    return this.#owed;
+  }
+}
+
+export function watchTimers(
+  world: World,
+  { projects, units = {}, keepsSchedules }: Scenario,
+): void {
+  const { clock, applications } = world;
+  const jobs = new Map<string, Job>();
+  for (const [project, { services }] of Object.entries(projects)) {
+    for (const [service, { schedule }] of Object.entries(services)) {
+      if (schedule) jobs.set(`${project} ${service}`, new Job(PERIODS_MS[schedule], clock.wall));
+    }
+  }
+  for (const name of Object.keys(units).filter((one) => one.endsWith(".timer"))) {
+    jobs.set(name.replace(/timer$/, "service"), new Job(PERIODS_MS[EVERY_TWO_MINUTES], clock.wall));
+  }
+
+  function follow(name: string, task: Task): void {
+    const job = jobs.get(name);
+    if (job === undefined) return;
+    if (job.owed(clock.wall) === 0) {
+      world.report("3/a scheduled job ran without an elapse", `${name} on ${task.host.name}`);
+    }
+    let wasStopped = false;
+    task.on("SIGTERM", () => {
+      wasStopped = true;
+      task.after(100, () => task.end(143));
+    });
+    task.once("end", () => {
+      if (wasStopped || task.signal !== undefined || !task.host.isOn) return;
+      job.owed(clock.wall, -1);
+      job.last = { at: clock.wall, task };
+    });
+  }
+
+  world.on("program", (task: Task) => follow(task.sandbox.id, task));
+  applications.on("start", ({ project, service, role, task }: Container) => {
+    if (role === "job") follow(`${project} ${service}`, task);
+  });
+  world.on("fault", () => {
+    for (const job of jobs.values()) {
+      if (job.last && clock.wall - job.last.at < RECORDING_MS) job.owed(clock.wall, 1);
+    }
+  });
+  world.on("begin", ({ verb, project, argv }: Command) => {
+    for (const [name, job] of jobs) {
+      const [owner, service] = name.split(" ");
+      const asksForRun = verb === "compose restart" || argv.includes(service);
+      if (owner === project && asksForRun) job.owed(clock.wall, 1);
+    }
+  });
+  if (keepsSchedules) void watchElapses(world, jobs);
+}
+
+/** Each period must see the end of a run. The first is left for setting the timers up. */
+async function watchElapses(world: World, jobs: ReadonlyMap<string, Job>): Promise<void> {
+  const { clock } = world;
+  const periodMs = PERIODS_MS[EVERY_TWO_MINUTES];
+  await clock.sleep(periodMs);
+  for (;;) {
+    const elapsedAt = clock.wall;
+    await clock.sleep(periodMs);
+    for (const [name, { last }] of jobs) {
+      if ((last?.at ?? 0) < elapsedAt) world.report("3/an elapse had no run", name);
+    }
+  }
+}

@@ -1,0 +1,150 @@
+import { randomUUID } from "node:crypto";
+import type { TimerSection } from "@flotilla/units";
+import type { ClusterPlanner } from "../../state/cluster-planner.js";
+import { jobOf } from "../../state/cluster-state.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { recordDeparture } from "../../state/departures.js";
+import type { GuardedWrite } from "../../state/guarded-writes.js";
+import type { RegistryKeys } from "../../state/keys.js";
+import { timedRunOf } from "../../state/launch.js";
+import { encodeRecord, type Records, type TimerRecord } from "../../state/records.js";
+import { deleteOp, putOp, unchanged } from "../../state/registry.js";
+import { runOf } from "../../state/run.js";
+import { isOfLastElapse } from "../../state/timer-rules.js";
+import type { UnitModels } from "../../state/unit-models.js";
+import { endOf } from "./timer-past.js";
+
+/** The parts of the daemon from which the writes are planned. */
+export interface JobContext {
+  readonly keys: RegistryKeys;
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  readonly planner: ClusterPlanner;
+}
+
+/** A timer that is active. */
+export interface ActiveTimer {
+  readonly name: string;
+  readonly section: TimerSection;
+  readonly record: TimerRecord;
+}
+
+/** A timer's next record, and what the same transaction writes for its job. */
+export interface TimerWrite {
+  readonly record: TimerRecord;
+  readonly job?: GuardedWrite | undefined;
+}
+
+/** Plans an elapse. As in systemd, it begins no run while the previous one is in progress. */
+export function elapse(timer: ActiveTimer, now: number, context: JobContext): TimerWrite {
+  const { view } = context;
+  const { unit } = timer.section;
+  const record = { ...timer.record, elapsedAt: now };
+  const machine = view.schedule.get(unit)?.value.machine;
+  const isRunning = machine !== undefined && runOf(view, unit, machine).type === "running";
+  if (isRunning || !view.units.has(unit)) return { record };
+  const run = randomUUID();
+  const timed = mayBeTimed(unit, context) && { timed: { run, timer: timer.name } };
+  const launch = putDesired(unit, { state: "launched", run, ...timed }, context);
+  const move = machine === undefined ? undefined : leave(timer, machine, now, context);
+  return {
+    record: { ...record, job: { run } },
+    job: {
+      compare: [...launch.compare, ...(move?.compare ?? [])],
+      success: [...launch.success, ...(move?.success ?? [])],
+    },
+  };
+}
+
+/**
+ * Plans the write for a run that a command or an engine of an earlier release has launched. From then on
+ * it is closed like any other. Returns undefined if the timer knows the current run.
+ */
+export function adoptRun(
+  { name, section: { unit }, record }: ActiveTimer,
+  now: number,
+  context: JobContext,
+): TimerWrite | undefined {
+  const { view } = context;
+  const { state, run = "" } = view.desired.get(unit)?.value ?? {};
+  if (state !== "launched" || record.job?.run === run || !view.units.has(unit)) return undefined;
+  const isElapse = isOfLastElapse(unit, name, view);
+  if (isElapse && !view.schedule.has(unit) && !view.states.has(unit)) return undefined;
+  const needsMark = timedRunOf(view, unit) === undefined && mayBeTimed(unit, context);
+  return {
+    record: { ...record, job: { run, ...(!isElapse && { startedAt: now }) } },
+    job: needsMark ? putDesired(unit, { timed: { run } }, context) : undefined,
+  };
+}
+
+/** Plans the write of a run's end, if the timer counts from it. The state goes with its machine. */
+export function recordEnd(
+  { section, record }: ActiveTimer,
+  { view }: JobContext,
+): TimerWrite | undefined {
+  const { job } = record;
+  if (!section.triggers.some(({ base }) => base === "unit-inactive")) return undefined;
+  if (job === undefined || job.endedAt !== undefined) return undefined;
+  const isCurrent = job.run === (view.desired.get(section.unit)?.value.run ?? "");
+  const endedAt = isCurrent ? endOf(section.unit, undefined, view) : undefined;
+  return endedAt === undefined ? undefined : { record: { ...record, job: { ...job, endedAt } } };
+}
+
+/** The ends of Compose containers are always recorded, and any write to a pod is a request to start it. */
+function mayBeTimed(unit: string, { view, models }: JobContext): boolean {
+  const file = view.units.get(unit)?.value;
+  const { compose, isOneOff, model } = (file && models.get(unit, file)) ?? {};
+  return !compose && !isOneOff && !model?.pod && !model?.container?.pod;
+}
+
+function putDesired(
+  unit: string,
+  change: Partial<Records["desired"]>,
+  { keys, view }: JobContext,
+): GuardedWrite {
+  const known = view.desired.get(unit);
+  const record = encodeRecord("desired", { state: "launched", ...known?.value, ...change });
+  return {
+    compare: [
+      unchanged(keys.unit(unit), view.units.get(unit)?.modRevision ?? 0),
+      unchanged(keys.desired(unit), known?.modRevision ?? 0),
+    ],
+    success: [putOp(keys.desired(unit), record)],
+  };
+}
+
+/**
+ * Takes a job off a machine that would not get the new run. This cannot be left to the next plan,
+ * because the machine would start the run meanwhile.
+ */
+function leave(
+  { name, section: { unit } }: ActiveTimer,
+  machine: string,
+  now: number,
+  context: JobContext,
+): GuardedWrite | undefined {
+  const { keys, view, models, planner } = context;
+  const job = jobOf(unit, view, models, name);
+  if (job === undefined) return undefined;
+  const verdicts = planner.explainAsNew({
+    ...job,
+    desired: "launched",
+    finished: false,
+    failedOn: [],
+  });
+  const refusals = verdicts.find((one) => one.machine === machine)?.refusals;
+  if (refusals?.length === 0) return undefined;
+  // A cordon only keeps a job away if another machine takes it.
+  const isCordoned =
+    view.machines.get(machine)?.value.schedulable &&
+    refusals?.every(({ option }) => option === "Availability");
+  if (isCordoned && verdicts.every((one) => one.refusals.length > 0)) return undefined;
+  const reason = refusals?.[0]?.reason ?? "";
+  return {
+    compare: [unchanged(keys.schedule(unit), view.schedule.get(unit)?.modRevision ?? 0)],
+    success: [
+      deleteOp(keys.schedule(unit)),
+      ...recordDeparture(context, { unit, machine, reason }, now),
+    ],
+  };
+}
