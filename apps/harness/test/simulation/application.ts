@@ -55,6 +55,7 @@ export class Applications extends EventEmitter {
 
   constructor(projects: readonly string[]) {
     super();
+    this.setMaxListeners(0);
     this.#projects = projects.toSorted((a, b) => b.length - a.length);
   }
 
