@@ -2,6 +2,8 @@ import type { UnitModels } from "../state/unit-models.js";
 import { DrainController } from "./drains/drain-controller.js";
 import { Engine, type EngineOptions } from "./engine.js";
 import { ExitController } from "./exits/exit-controller.js";
+import type { FailoverBrake } from "./failover/failover-brake.js";
+import { LeftoverStates } from "./failover/leftover-states.js";
 import { parseAhead } from "./parse-ahead.js";
 import { PlacementWindow } from "./placement/placement-window.js";
 import { RetryController } from "./retries/retry-controller.js";
@@ -14,6 +16,7 @@ import { TimerController } from "./timers/timer-controller.js";
 export interface StartEngineOptions extends EngineOptions {
   readonly models: UnitModels;
   readonly gates: readonly RolloutGate[];
+  readonly brake?: FailoverBrake | undefined;
 }
 
 /** Starts an engine with the core's controllers. Features add theirs afterwards. */
@@ -33,5 +36,7 @@ export function startEngine(options: StartEngineOptions): Engine {
   engine.addController("retries", new RetryController({ ...known, log: logOf("retries") }));
   engine.addController("timers", new TimerController({ ...known, log: logOf("timers") }));
   engine.addController("roster", new RosterController(known));
+  const silentMachines = (): string[] => options.brake?.silentMachines() ?? [];
+  engine.addController("leftovers", new LeftoverStates({ ...known, silentMachines }));
   return engine;
 }

@@ -95,6 +95,15 @@ export class FailoverBrake {
     return ends.length === 0 ? undefined : Math.max(0, Math.min(RECHECK_MS, ...ends));
   }
 
+  /** Returns the machines without a lease whose host has not answered, and whose failover is not delayed. */
+  silentMachines(): string[] {
+    const { machines } = this.#options.view;
+    return [...this.#losses].flatMap(([id, { probe, probedAt, isAssessed }]) => {
+      const isSilent = isAssessed && probedAt !== undefined && probe === "silent";
+      return isSilent && !machines.has(id) && !this.#delays.has(id) ? id : [];
+    });
+  }
+
   /** Names the machines whose units are being held back. */
   findings(): Finding[] {
     const { view, now } = this.#options;

@@ -1,0 +1,59 @@
+import type { ClusterView } from "../../state/cluster-view.js";
+import { type GuardedWrite, nested, transactions } from "../../state/guarded-writes.js";
+import { deleteOp, unchanged } from "../../state/registry.js";
+import { modelOf, needsQuorum } from "../../state/ties.js";
+import type { UnitModels } from "../../state/unit-models.js";
+import { REQUEST_BYTES } from "../../store/node-store.js";
+import { txnOpsMax } from "../../store/txn-limit.js";
+import { type CommitContext, commit } from "../commit.js";
+import type { Controller } from "../engine.js";
+
+/** The parts of the daemon that {@link LeftoverStates} uses. */
+export interface LeftoverStatesOptions extends CommitContext {
+  readonly view: ClusterView;
+  readonly models: UnitModels;
+  /** Returns the machines that have lost their lease and do not answer at all. */
+  readonly silentMachines: () => readonly string[];
+}
+
+/**
+ * Deletes the states that outlast a dead machine's record. A new daemon registers before it adopts its
+ * units. If the machine fails in between, their states still have the handover's long lease, and no other
+ * machine may take them.
+ *
+ * The states stay if the host still answers, because its units then run until that lease ends. So do those
+ * of units that must not run twice, because the machine may only be partitioned.
+ */
+export class LeftoverStates implements Controller {
+  readonly #options: LeftoverStatesOptions;
+  #cleared: ReadonlySet<string> = new Set();
+
+  constructor(options: LeftoverStatesOptions) {
+    this.#options = options;
+  }
+
+  async run(leadership: number): Promise<undefined> {
+    const { store, silentMachines } = this.#options;
+    const silent = silentMachines();
+    const writes = silent.flatMap((id) => (this.#cleared.has(id) ? [] : this.#deletions(id)));
+    for (const part of transactions(writes, REQUEST_BYTES, txnOpsMax(store))) {
+      const { succeeded } = await commit(this.#options, leadership, { success: nested(part) });
+      if (!succeeded) return;
+    }
+    this.#cleared = new Set(silent);
+  }
+
+  #deletions(machine: string): GuardedWrite[] {
+    const { view, models, keys } = this.#options;
+    return [...view.states].flatMap(([unit, states]) => {
+      const state = states.get(machine);
+      const own = state && modelOf(unit, view, models);
+      const pod = own?.container?.pod?.unit;
+      const model = pod === undefined ? own : modelOf(pod, view, models);
+      if (state === undefined || model === undefined || needsQuorum(model) !== undefined) return [];
+      const key = keys.state(unit, machine);
+      const compare = [unchanged(key, state.modRevision), unchanged(keys.machine(machine), 0)];
+      return [{ compare, success: [deleteOp(key)] }];
+    });
+  }
+}
