@@ -155,7 +155,7 @@ describe("flotilla against a cluster", () => {
     const files = {
       "base.service": "[Service]\nExecStart=/bin/sleep 1000\n",
       "beside.service":
-        "[Unit]\nBindsTo=base.service\nAfter=base.service\n" +
+        "[Unit]\nRequires=base.service\nAfter=base.service\n" +
         "[Service]\nExecStart=/bin/sleep 1000\n[X-Fleet]\nMachineOf=base.service\n",
       "short.service": "[Service]\nExecStart=/bin/echo ran\n",
     };

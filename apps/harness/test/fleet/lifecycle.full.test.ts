@@ -40,6 +40,20 @@ describe("service lifecycle", () => {
     expect((await flotilla("scale", "sleep@1", "2")).code).toBe(2);
   });
 
+  it("scale: sidekicks follow their template, also through a count of 0", async () => {
+    const service = "[Service]\nExecStart=/bin/sleep 1000\n";
+    const bound = "[Unit]\nBindsTo=web@%i.service\n[X-Fleet]\nMachineOf=web@%i.service\n";
+    const [web, side] = ["web@", "side@"].map((name) => join(directory, name));
+    writeFileSync(`${web}.service`, service);
+    writeFileSync(`${side}.service`, service + bound);
+    await flotilla("start", `${web}1.service`, `${side}1.service`);
+    for (const count of [2, 0, 1]) {
+      expect(await flotilla("scale", web, `${count}`)).toMatchObject({ code: 0 });
+      const states = await cluster.other().api.states();
+      expect(states.filter(({ name }) => name.startsWith("side@"))).toHaveLength(count);
+    }
+  });
+
   it("a canary waits until it is promoted; a rollback gives the old file back", async () => {
     const path = join(directory, "idle@.service");
     writeFileSync(path, "[Service]\nExecStart=/bin/sleep 1000\n");
