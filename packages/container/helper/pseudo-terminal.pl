@@ -5,7 +5,8 @@
 #
 # Arguments: rows and columns. Descriptor 3 is a socket. This program writes the terminal's path to it, on one line, then
 # a line for each keyboard signal that the kernel withholds from a container's first process. It reads lines of
-# "ROWS COLUMNS", and closes the terminal at end of file.
+# "ROWS COLUMNS", and closes the terminal at end of file. After the line "finish", it relays the output that the terminal
+# holds, and exits.
 use strict;
 use warnings;
 use Cwd ();
@@ -25,6 +26,7 @@ use constant {
   TIOCSPTLCK   => 0x40045431,
   KEYS_SIGNAL  => 1,          # ISIG of termios(3)
   READ_SIZE    => 65536,
+  HELD_MAX     => 1 << 20,    # more than a terminal can hold
   END_OF_INPUT => "\cD",      # what is typed for it
 };
 
@@ -50,13 +52,17 @@ while ($is_open || $shown ne '') {
   if (vec $readable, fileno $control, 1) {
     last if !take($control, \$orders);
     set_size($master, $1, $2) while $orders =~ s/^(\d+) (\d+)\n//;
+    if ($is_open && $orders =~ /^finish\n/) {
+      1 while length $shown < HELD_MAX && sysread $master, $shown, READ_SIZE, length $shown;
+      $is_open = 0;
+    }
   }
   if (vec($readable, fileno STDIN, 1) && !take(\*STDIN, \$typed)) {
     $has_input = 0;
     $typed = END_OF_INPUT;
   }
   # The read fails once no process has the terminal open.
-  $is_open = take($master, \$shown) if vec $readable, fileno $master, 1;
+  $is_open = take($master, \$shown) if $is_open && vec $readable, fileno $master, 1;
   if (vec $writable, fileno $master, 1) {
     my $keys = $typed;
     give($master, \$typed);

@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { dirname, join } from "node:path";
 import type { Readable, Writable } from "node:stream";
-import { pipeline } from "node:stream/promises";
+import { writeChunk } from "@flotilla/internal/node";
 import { ContainerError } from "./errors.js";
 import { helperScript } from "./helper/script.js";
 import { defaultPerl } from "./programs.js";
@@ -39,6 +39,7 @@ export async function* packContainerPath(
 /**
  * Extracts a tar archive into a container's directory, with numeric owners, and syncs it. With
  * `rename`, a path that is no directory becomes the archive's top entry. Files are replaced atomically.
+ * The source may reuse a chunk's memory as soon as the next chunk is requested.
  *
  * @throws ContainerError "no-path" or "copy-failed".
  */
@@ -49,8 +50,13 @@ export async function unpackToContainer(
   const { stdin, stdout, done } = await startArchiver(to, "unpack", to.rename && "rename");
   stdout.resume();
   // If the input fails, the program reports an incomplete archive.
-  pipeline(archive, stdin).catch(() => undefined);
+  writeAll(archive, stdin).catch(() => stdin.destroy());
   await done;
+}
+
+async function writeAll(chunks: AsyncIterable<Uint8Array>, to: Writable): Promise<void> {
+  for await (const chunk of chunks) await writeChunk(to, chunk);
+  to.end();
 }
 
 async function startArchiver(

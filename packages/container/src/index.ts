@@ -23,3 +23,4 @@ export {
 export { run } from "./run/run.js";
 export type { RunOptions, RunResult } from "./run/types.js";
 export type * from "./runtime.js";
+export { openStandardPipes, type StandardPipes } from "./standard-pipes.js";

@@ -22,6 +22,8 @@ export interface PseudoTerminal extends Disposable {
   readonly output: Readable;
   /** Resizes the terminal. Its foreground processes receive SIGWINCH. */
   resize(size: TerminalSize): void;
+  /** Ends the output after what has been written so far, and then hangs the terminal up. */
+  finish(): void;
 }
 
 /** Options for {@link openPseudoTerminal}. */
@@ -88,6 +90,7 @@ export async function openPseudoTerminal(
     input: child.stdin,
     output: child.stdout,
     resize: (size) => void control.write(`${size.rows} ${size.columns}\n`),
+    finish: () => void control.write("finish\n"),
     [Symbol.dispose]: () => {
       for (const stream of [control, child.stdin, child.stdout]) stream.destroy();
     },

@@ -1,5 +1,7 @@
 import { open, stat } from "node:fs/promises";
 
+export { chunksOf, freeChunk, freeingChunks, writeChunk } from "./chunks.js";
+
 /** Flushes a file's content or a directory's entries to disk. */
 export async function syncPath(path: string): Promise<void> {
   const isWindows = process.platform === "win32";

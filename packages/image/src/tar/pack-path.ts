@@ -36,7 +36,7 @@ const CREATED = { mode: 0o755, uid: 0, gid: 0 };
 
 /** Some programs take a time of 0 for a missing file. */
 const FIXED_MTIME = 946_684_800;
-const READ_BYTES = 64 * 1024;
+const READ_BYTES = 1024 * 1024;
 
 /**
  * Packs a local file or directory as a tar stream, in byte order of names. Symbolic links inside a

@@ -32,6 +32,9 @@ export interface UnpackPathOptions {
   readonly updates?: boolean;
 }
 
+/** The most that `FileHandle.writeFile` writes at once. */
+const WRITE_BYTES = 512 * 1024;
+
 const statIfExists = (path: ByteString): Promise<Stats | undefined> =>
   fs.lstat(fsPath(path)).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ENOENT") throw error;
@@ -154,7 +157,7 @@ async function update(
       // The archive's earlier bytes have been read, but the old file has the same.
       if (offset > 0) await fs.writeFile(file, createReadStream(fsPath(to), { end: offset - 1 }));
       await file.writeFile(piece);
-      await writeRest(file, reader);
+      await writeRest(file, reader, entry.size);
     } finally {
       await file.close();
     }
@@ -182,10 +185,21 @@ async function firstDifference(
   }
 }
 
-async function writeRest(file: fs.FileHandle, reader: TarReader): Promise<void> {
+/** Collects the pieces in one buffer, because each write is a round trip to the thread pool. */
+async function writeRest(file: fs.FileHandle, reader: TarReader, size: number): Promise<void> {
+  const buffer = Buffer.allocUnsafe(Math.min(size, WRITE_BYTES));
+  let filled = 0;
   for (let piece = await reader.read(); piece; piece = await reader.read()) {
-    await file.writeFile(piece);
+    for (let copied = 0; copied < piece.length; ) {
+      const length = piece.copy(buffer, filled, copied);
+      copied += length;
+      filled += length;
+      if (filled < buffer.length) continue;
+      await file.writeFile(buffer);
+      filled = 0;
+    }
   }
+  if (filled > 0) await file.writeFile(buffer.subarray(0, filled));
 }
 
 async function replace(
@@ -211,7 +225,7 @@ async function create(
   else {
     const file = await fs.open(fsPath(path), "wx", 0o600);
     try {
-      await writeRest(file, reader);
+      await writeRest(file, reader, entry.size);
     } finally {
       await file.close();
     }

@@ -1,0 +1,117 @@
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import { randomUUID } from "node:crypto";
+import { once } from "node:events";
+import { constants, openSync, rmSync, symlinkSync } from "node:fs";
+import { Socket } from "node:net";
+import { dirname, join } from "node:path";
+import type { Writable } from "node:stream";
+import { messageOf } from "@flotilla/internal";
+import { ContainerError } from "./errors.js";
+import { helperScript } from "./helper/script.js";
+import { PipeReader } from "./pipe-reader.js";
+import { defaultPerl } from "./programs.js";
+
+/** Four times the default, which saves as many system calls. */
+const CAPACITY_BYTES = 256 * 1024;
+
+/** Pipes for the standard streams of a process. Disposing of them closes this side. */
+export interface StandardPipes extends Disposable {
+  /** The process's side, for `ProcessSpec.stdin`, `stdout` and `stderr`. */
+  readonly paths: Readonly<Record<"stdin" | "stdout" | "stderr", string>>;
+  /** It is destroyed, without an error, once no process reads it. */
+  readonly stdin: Writable;
+  /** It ends once no process writes to it. A chunk is valid until the next one is requested. */
+  readonly stdout: AsyncIterable<Buffer>;
+  readonly stderr: AsyncIterable<Buffer>;
+  /** Removes `paths`. Call it once the process has opened them, or never will. */
+  release(): void;
+  /** Ends both outputs after what has been written so far, even if a process still has them open. */
+  finish(): void;
+}
+
+/**
+ * Opens pipes for one process and its children. Any user among them can open the pipes again, as
+ * `/dev/stdout` for example. They are anonymous, because opening a named pipe blocks once its other
+ * side has closed. A slow reader blocks the writers.
+ *
+ * @param directory Holds the links in `paths`. No other user may write to it.
+ * @throws ContainerError "resources" if the pipes cannot be created.
+ *
+ * @example
+ * ```ts
+ * using pipes = await openStandardPipes("/run/my-daemon");
+ * const stdout = { path: pipes.paths.stdout, open: "overwrite" } as const;
+ * const running = await sandbox.exec({ path: "date", argv: ["date"], environment: {}, stdout });
+ * await running.executed;
+ * pipes.release();
+ * for await (const chunk of pipes.stdout) console.log(chunk.toString());
+ * ```
+ */
+export async function openStandardPipes(directory: string): Promise<StandardPipes> {
+  const script = join(dirname(await helperScript()), "pipes.pl");
+  const args = [script, String(CAPACITY_BYTES), "read", "write", "write"];
+  const holder = spawn(defaultPerl(), args, { detached: true, env: { LC_ALL: "C" }, cwd: "/" });
+  const prefix = join(directory, randomUUID());
+  const paths = { stdin: `${prefix}.0`, stdout: `${prefix}.1`, stderr: `${prefix}.2` };
+  const inputs: Socket[] = [];
+  const outputs: PipeReader[] = [];
+
+  function release(): void {
+    // The links go first, so that none can lead to a later process with the same PID.
+    for (const path of Object.values(paths)) rmSync(path, { force: true });
+    holder.stdin?.destroy();
+  }
+
+  function close(): void {
+    release();
+    for (const input of inputs) input.destroy();
+    for (const output of outputs) output[Symbol.dispose]();
+  }
+
+  function openOutput(path: string): PipeReader {
+    const output = new PipeReader(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK));
+    outputs.push(output);
+    return output;
+  }
+
+  function openInput(path: string): Socket {
+    const fd = openSync(path, constants.O_WRONLY | constants.O_NONBLOCK);
+    const input = new Socket({ fd, readable: false }).on("error", () => {});
+    inputs.push(input);
+    return input;
+  }
+
+  try {
+    const targets = await heldPaths(holder);
+    for (const [fd, path] of Object.values(paths).entries()) symlinkSync(targets[fd] ?? "", path);
+    return {
+      paths,
+      stdin: openInput(paths.stdin),
+      stdout: openOutput(paths.stdout),
+      stderr: openOutput(paths.stderr),
+      release,
+      finish() {
+        for (const output of outputs) output.finish();
+      },
+      [Symbol.dispose]: close,
+    };
+  } catch (error) {
+    close();
+    throw new ContainerError("resources", `cannot create pipes: ${messageOf(error)}`);
+  }
+}
+
+async function heldPaths(holder: ChildProcessWithoutNullStreams): Promise<string[]> {
+  // If file descriptors are exhausted, the child has no streams and only emits an error.
+  await once(holder, "spawn");
+  let reason = "";
+  holder.stderr.setEncoding("utf8").on("data", (text: string) => {
+    reason ||= text.trim();
+  });
+  const line = await Promise.race([
+    once(holder.stdout, "data").then(([chunk]) => String(chunk)),
+    once(holder, "close").then(() => undefined),
+  ]);
+  if (line === undefined) throw new Error(reason || "perl was killed");
+  return line.trim().split(" ");
+}
