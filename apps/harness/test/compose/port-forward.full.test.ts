@@ -76,11 +76,12 @@ describe.runIf(canRunNetworkCluster)("a manager and two workers", () => {
       ...{ name: "gone", role: "deploy", project: "shop" },
     });
     const { port, exited } = await forward(shop, "db :7000", { FLOTILLA_TOKEN: token });
-    const hold = `const s = require("net").connect(${port}); s.write("x"); s.on("error", () => {}).once("data", () => require("fs").writeFileSync("open", ""))`;
+    const hold = `const s = require("net").connect(${port}); s.write("x"); s.on("error", ({ code }) => console.log(code)).once("data", () => require("fs").writeFileSync("open", ""))`;
     const held = shop.run(`"${process.execPath}" -e '${hold}'`);
     await waitFor("the connection", () => shop.read("open") === "");
     await cluster.api.revokeToken(id);
-    await held;
+    // An orderly close would pass for the end of the data.
+    expect((await held).stdout).toBe("ECONNRESET\n");
     await shop.run(`busybox nc 127.0.0.1 ${port}`);
     expect(await exited).toBe(1);
   });

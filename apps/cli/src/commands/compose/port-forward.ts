@@ -1,6 +1,6 @@
 import { once, setMaxListeners } from "node:events";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
-import { pipeline } from "node:stream/promises";
+import { finished } from "node:stream/promises";
 import type { ClientError } from "@flotilla/client";
 import { anySignal, messageOf, sleep } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
@@ -80,7 +80,12 @@ export async function portForward(
         if (lastWarning !== "") warn(`Connected to ${container.name}`);
         lastWarning = "";
         // A connection that has carried data cannot continue on another container.
-        return await pipeline(incoming, socket).catch(() => void socket.destroy());
+        incoming.pipe(socket);
+        return await finished(incoming).catch(() => {
+          if (!signal.aborted) warn(`Lost a connection to ${container.name}`);
+          // An orderly close would pass for the end of the data.
+          if (!socket.writableEnded) socket.resetAndDestroy();
+        });
       } catch (error) {
         const { status, hint } = error as Partial<ClientError>;
         // Waiting helps neither an invalid request nor an invalid credential.
@@ -102,6 +107,7 @@ export async function portForward(
       const server = await listen({ local, remote }, (socket) => void carry(socket, remote));
       server.on("drop", () => warn(`Closed a connection, because ${CONNECTIONS_MAX} are open`));
       servers.push(server);
+      server.on("drop", () => warn(`Refused a connection: ${CONNECTIONS_MAX} are open already`));
       const { port } = server.address() as AddressInfo;
       await output.write(`Forwarding 127.0.0.1:${port} to ${service}:${remote}\n`);
     }
