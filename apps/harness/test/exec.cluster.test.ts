@@ -1,8 +1,19 @@
 import { type ChildProcess, execFile, spawn } from "node:child_process";
+import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { closeSync, constants, mkdtempSync, openSync, rmSync } from "node:fs";
+import {
+  closeSync,
+  constants,
+  existsSync,
+  mkdtempSync,
+  openSync,
+  readFileSync,
+  rmSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Readable } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { ExecInput, ExecOutput } from "@flotilla/client";
 import { openPseudoTerminal, type PseudoTerminal } from "@flotilla/container";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -17,6 +28,11 @@ interface Output {
   readonly stdout: string;
   readonly stderr: string;
 }
+
+/** Writes until every buffer up to the reader is full, notes the count in a file, and exits. */
+const FILL = `use Fcntl; fcntl STDOUT, F_SETFL, O_NONBLOCK; vec(my $out = "", 1, 1) = 1;
+  $count += syswrite STDOUT, "x" x 65536 while select undef, my $ready = $out, undef, 1;
+  open my $file, ">", "$ARGV[0].new"; print $file $count; close $file; rename "$ARGV[0].new", $ARGV[0]`;
 
 describe("flotilla exec with input", () => {
   let directory: string;
@@ -94,6 +110,54 @@ describe("flotilla exec with input", () => {
     expect(first).toEqual({ code: 0, stdout: "some", stderr: "" });
     const without = await result(start(way, "web", "wc", "-c"), "unread");
     expect(without).toEqual({ code: 0, stdout: "0\n", stderr: "" });
+  });
+
+  it("delivers all output to a reader that resumes long after the command has exited", async () => {
+    const ways = [
+      ["its own machine", "-i"],
+      ["its own machine", "-t"],
+      ["another one", "-i"],
+    ] as const;
+    const readLate = async ([way, option]: (typeof ways)[number], i: number): Promise<void> => {
+      const count = join(directory, `count-${i}`);
+      const child = start(way, option, "web", "--", "perl", "-e", FILL, count);
+      // Input that arrives after the end must not reset the connection.
+      const typing = setInterval(() => child.stdin?.write("unread"), 100);
+      onTestFinished(() => clearInterval(typing));
+      await waitFor("the command's exit", () => existsSync(count));
+      // The reader's delay is the subject. It is longer than the wait for background processes.
+      await sleep(3_000);
+      const { stdout, ...rest } = await result(child);
+      const bytes = Number(readFileSync(count, "utf8"));
+      expect({ bytes: stdout.length, ...rest }).toEqual({ bytes, code: 0, stderr: "" });
+    };
+    await Promise.all(ways.map(readLate));
+  });
+
+  it("ends although a background process keeps the output open, and says so", async () => {
+    const run = (option: string, script: string) =>
+      result(start("its own machine", option, "web", "sh", "-c", `trap "" HUP; ${script}`), "");
+    const [idle, onTerminal, flooding] = await Promise.all([
+      run("-i", "sleep 100 & printf done"),
+      run("-t", "sleep 100 & printf done"),
+      run("-i", "yes & exit 3"),
+    ]);
+    const stderr = expect.stringContaining("left a background process");
+    expect(idle).toEqual({ code: 0, stdout: "done", stderr });
+    expect(onTerminal).toEqual({ code: 0, stdout: "done", stderr });
+    expect({ code: flooding.code, stderr: flooding.stderr }).toEqual({ code: 3, stderr });
+  });
+
+  it.each(WAYS)("serves a client that sends lines of JSON, via %s", async (way) => {
+    const { api } = way === "another one" ? other : host;
+    const sent = randomBytes(300_000);
+    const input = Readable.from([{ type: "input", data: sent.toString("base64") }]);
+    const pieces: Buffer[] = [];
+    for await (const each of api.exec("web.service", { argv: ["cat"] }, { input })) {
+      if (each.type === "output") pieces.push(Buffer.from(each.data, "base64"));
+      else expect(each).toEqual({ type: "end", code: 0 });
+    }
+    expect(Buffer.concat(pieces).equals(sent)).toBe(true);
   });
 
   it.each(WAYS)(

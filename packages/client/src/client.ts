@@ -38,6 +38,8 @@ import { DeploymentClient } from "./deployments.js";
 import { diagnose } from "./doctor/diagnose.js";
 import { ClientError } from "./errors.js";
 import { readEvents } from "./event-stream.js";
+import type { RawExecInput, RawExecOutput } from "./exec-frames.js";
+import { openExec } from "./exec-stream.js";
 import { ImageClient } from "./images.js";
 import { IngressClient } from "./ingress.js";
 import { withJournalEvent } from "./journal-events.js";
@@ -243,6 +245,17 @@ export class Client {
       // The node waits for the end of the input, which may never come.
       if (output.type === "end") return;
     }
+  }
+
+  /** Like {@link exec}, with bytes in place of base64. It is several times faster for bulk data. */
+  async *execRaw(
+    name: string,
+    body: PostExec,
+    { signal, input }: CallOptions & { readonly input?: AsyncIterable<RawExecInput> } = {},
+  ): AsyncGenerator<RawExecOutput> {
+    const path = pathOf("POST /flotilla/v1/units/:name/exec", { name });
+    const request = { method: "POST", path, body, signal };
+    yield* await openExec((fields) => this.#connection.open({ ...request, ...fields }), input);
   }
 
   /** Returns the unit's status from each machine that has it. */

@@ -1,4 +1,5 @@
 import http, { type ClientRequest, type IncomingMessage, type RequestOptions } from "node:http";
+import type { OnReadOpts, Socket } from "node:net";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { setImmediate } from "node:timers/promises";
@@ -60,6 +61,8 @@ export interface Request {
   readonly signal?: AbortSignal | undefined;
   /** An error status to treat as a normal response. */
   readonly accept?: number | undefined;
+  /** The response may be huge. It gets a connection of its own, which is read in larger pieces. */
+  readonly isBulk?: boolean;
 }
 
 /** A request that no node has seen, so that another may be asked. */
@@ -73,6 +76,8 @@ class Closed extends Error {}
 
 /** A timer with a longer delay fires at once. */
 const TIMER_MS_MAX = 2 ** 31 - 1;
+/** More than a socket usually holds. */
+const BULK_READ_BYTES = 512 * 1024;
 /** How long an idle connection is kept, in milliseconds. Nodes close it after 5 s. */
 const IDLE_MS = 2_000;
 /** The time limit of a health check. After it, the next endpoint is tried. */
@@ -248,7 +253,8 @@ export class Connection {
   }
 
   #sendTo(endpoint: Endpoint, request: Request): Promise<IncomingMessage> {
-    const mayShare = this.#options.keepAlive === true && request.method === "GET";
+    const mayShare =
+      this.#options.keepAlive === true && request.method === "GET" && !request.isBulk;
     return this.#send(endpoint, request, mayShare).catch((error: unknown) => {
       if (error instanceof Closed) return this.#send(endpoint, request, false);
       throw error;
@@ -279,6 +285,7 @@ export class Connection {
       method,
       path,
       ...(signal === undefined ? {} : { signal }),
+      ...(request.isBulk && { onread: reusedBuffer() }),
       headers: {
         ...content,
         ...(typeof token !== "string" ? {} : { authorization: `Bearer ${token.trim()}` }),
@@ -325,6 +332,16 @@ export class Connection {
       allowed.then(write).catch((error: Error) => call.destroy(error));
     });
   }
+}
+
+/** Makes a socket read into one buffer. That is safe because the HTTP parser copies what it keeps. */
+function reusedBuffer(): OnReadOpts {
+  const buffer = Buffer.allocUnsafeSlow(BULK_READ_BYTES);
+  function callback(this: Socket, size: number): boolean {
+    this.emit("data", buffer.subarray(0, size));
+    return true;
+  }
+  return { buffer, callback };
 }
 
 /**

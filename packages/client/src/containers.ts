@@ -38,7 +38,13 @@ export class ContainerClient {
     { signal, ...query }: CopyFromQuery & CallOptions,
   ): Promise<IncomingMessage> {
     const path = pathOf("GET /flotilla/v1/units/:name/archive", { name }, query);
-    return this.#connection.open({ method: "GET", path, signal, timeoutMs: MOUNT_MS });
+    return this.#connection.open({
+      method: "GET",
+      path,
+      signal,
+      timeoutMs: MOUNT_MS,
+      isBulk: true,
+    });
   }
 
   /** Extracts a tar archive in the container. */

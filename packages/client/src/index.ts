@@ -80,6 +80,14 @@ export { machineDown, noQuorum, unitDown } from "./doctor/causes.js";
 export { type DiagnosisInput, diagnose } from "./doctor/diagnose.js";
 export { type Endpoint, parseEndpoint } from "./endpoint.js";
 export { ClientError } from "./errors.js";
+export {
+  decodeExecFrames,
+  EXEC_FRAMES,
+  encodeExecMessage,
+  type RawExecInput,
+  type RawExecOutput,
+} from "./exec-frames.js";
+export { openExec } from "./exec-stream.js";
 export * from "./images.js";
 export { batchesInOrder, inOrder } from "./in-order.js";
 export * from "./ingress.js";

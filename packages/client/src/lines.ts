@@ -25,20 +25,31 @@ export async function* readLineBatches(
   response: IncomingMessage,
   { silenceMs }: { readonly silenceMs?: number | undefined } = {},
 ): AsyncGenerator<string[]> {
+  let rest = "";
+  for await (const chunk of readChunks<string>(response, response.setEncoding("utf8"), silenceMs)) {
+    const lines = chunk.split("\n");
+    lines[0] = rest + lines[0];
+    rest = lines.pop() ?? "";
+    if (lines.length > 0) yield lines;
+  }
+}
+
+/** Yields the `chunks` of a response's body, with the limit and the errors of {@link readLines}. */
+export async function* readChunks<Chunk>(
+  response: IncomingMessage,
+  chunks: AsyncIterable<Chunk>,
+  silenceMs: number | undefined,
+): AsyncGenerator<Chunk> {
   const startWaiting = (): NodeJS.Timeout | undefined => {
     if (silenceMs === undefined) return undefined;
     const silent = new Error(`no data received for ${silenceMs / 1_000} s`);
     return setTimeout(() => response.destroy(silent), silenceMs);
   };
   let idleTimer = startWaiting();
-  let rest = "";
   try {
-    for await (const chunk of response.setEncoding("utf8") as AsyncIterable<string>) {
+    for await (const chunk of chunks) {
       clearTimeout(idleTimer);
-      const lines = chunk.split("\n");
-      lines[0] = rest + lines[0];
-      rest = lines.pop() ?? "";
-      if (lines.length > 0) yield lines;
+      yield chunk;
       // Restart the timer only after yielding, so that a slow consumer does not cause a timeout.
       idleTimer = startWaiting();
     }

@@ -163,6 +163,24 @@ describe.skipIf(!canRunImages)("images on three machines", () => {
     await waitFor("no units", async () => (await api().units()).length === 0);
   });
 
+  it("lets any user of exec and run open the standard streams by name", async () => {
+    await start(
+      "streams.service",
+      `[Unit]\nDescription=Docker container streams\n${unitFile(BASE, "Exec=sleep 1000\n")}`,
+    );
+    await running("streams.service");
+    // The first `cat` waits for the end of the input, after which a named pipe could not be opened.
+    const script = "cat >/dev/stdout; cat /dev/stdin; echo two >/dev/stderr";
+    const exec = (user: string) => ["docker", "exec", "-i", "-u", user, "streams"];
+    const run = ["docker", "run", "--rm", "-i", "-u", "1234", "--network=none", BASE];
+    for (const command of [exec("0"), exec("1234"), run]) {
+      const result = await flotilla([...command, "sh", "-ec", script], { input: "one\n" });
+      expect(result).toMatchObject({ code: 0, stdout: "one\n", stderr: "two\n" });
+    }
+    await api().destroy("streams.service");
+    await waitFor("no units", async () => (await api().units()).length === 0);
+  });
+
   it.each([
     ["SIGINT", 130],
     ["SIGKILL", -1],

@@ -3,6 +3,7 @@ import type { IncomingMessage } from "node:http";
 import type { RunProgress } from "@flotilla/client";
 import { NodeError } from "../errors.js";
 import { JobError, toJobError } from "../job-error.js";
+import { discardBody, letClientClose } from "./lingering-close.js";
 import { noteOutcome } from "./observed-request.js";
 import { filteredError, filteredValue } from "./response-filter.js";
 import type { JobResponse } from "./responses.js";
@@ -30,17 +31,20 @@ const uploads = new WeakMap<IncomingMessage, Promise<Upload>>();
 
 /**
  * Reads a body that is one line of JSON, optionally followed by raw bytes. A second call gets the
- * same result.
+ * same result. `read` reads the raw bytes.
  */
-export async function splitUpload(request: IncomingMessage): Promise<Upload> {
-  const reading = uploads.get(request) ?? readHead(request);
+export async function splitUpload(
+  request: IncomingMessage,
+  read: typeof bodyOf = bodyOf,
+): Promise<Upload> {
+  const reading = uploads.get(request) ?? readHead(request, read);
   uploads.set(request, reading);
   const result = await reading;
   noteOutcome(request, { body: result.head });
   return result;
 }
 
-async function readHead(request: IncomingMessage): Promise<Upload> {
+async function readHead(request: IncomingMessage, read: typeof bodyOf): Promise<Upload> {
   const chunks: Uint8Array[] = [];
   let size = 0;
   let rest: Uint8Array | undefined;
@@ -57,7 +61,7 @@ async function readHead(request: IncomingMessage): Promise<Upload> {
   async function* upload(): AsyncGenerator<Uint8Array> {
     if (rest === undefined) return;
     if (rest.length > 0) yield rest;
-    yield* bodyOf(request);
+    yield* read(request);
   }
   try {
     return { head: JSON.parse(Buffer.concat(chunks).toString("utf8")), upload: upload() };
@@ -74,6 +78,7 @@ export async function streamJob<T>(
   const closed = new AbortController();
   const { signal } = closed;
   response.once("close", () => closed.abort());
+  letClientClose(response);
   response.writeHead(200, { "content-type": "application/x-ndjson" }).flushHeaders();
   const keepalive = setInterval(() => response.write("\n"), KEEPALIVE_MS);
   let isOver = false;
@@ -113,10 +118,10 @@ export async function streamJob<T>(
   clearInterval(keepalive);
   reportDropped();
   response.write(`${JSON.stringify(last)}\n`);
-  // Closing while the client still sends would reset the connection before it has read that line.
+  // A relay that closes while the client still sends would reset the connection before that line.
   const { req: request } = response;
   if (!request.complete && !signal.aborted) {
-    await once(request.resume(), "end", { signal }).catch(() => undefined);
+    await once(discardBody(request), "end", { signal }).catch(() => undefined);
   }
   response.end();
 }

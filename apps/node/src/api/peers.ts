@@ -28,6 +28,8 @@ export interface PeerRequest {
   readonly upload?: AsyncIterable<Uint8Array> | undefined;
   readonly headers?: Readonly<Record<string, string>>;
   readonly timeoutMs?: number;
+  /** The response may be huge. */
+  readonly isBulk?: boolean;
   /** Also tries a member that holds no lease. Its daemon may still be running. */
   readonly evenIfDown?: boolean;
   readonly signal?: AbortSignal;

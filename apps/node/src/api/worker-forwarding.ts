@@ -11,6 +11,7 @@ import { limited } from "../limited.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { expectMachine, liveManagers, type Manager, managerHint } from "./auth/managers.js";
 import { isWorkerRead, READ_AS_HEADER } from "./auth/worker-reads.js";
+import { letClientClose } from "./lingering-close.js";
 import type { Call, Interceptor } from "./router.js";
 import { unitName } from "./unit-routes.js";
 
@@ -89,6 +90,7 @@ async function forward(
       hint: "the request may have been carried out: check before you repeat it",
     });
   })) as [IncomingMessage];
+  letClientClose(response);
   response.writeHead(answer.statusCode ?? 502, endToEnd(answer.headers)).flushHeaders();
   await pipeline(answer, response);
 }

@@ -66,4 +66,6 @@ export type ExecOutput =
        * input was unreadable.
        */
       readonly reason?: string;
+      /** A background process still had the output open. What it writes from now on is lost. */
+      readonly truncated?: boolean;
     };

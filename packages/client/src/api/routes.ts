@@ -182,6 +182,8 @@ export interface Routes
    * With an `application/x-ndjson` body, the first line is the command and later lines are its
    * input, sent while the response streams; the end of the body closes standard input. The response
    * then has an empty keepalive line every 5 s. The command is killed if the connection closes.
+   * With `Accept: application/vnd.flotilla.exec-frames`, the response may have that type. It and the
+   * input after the first line are then binary frames, which the API reference describes.
    */
   "POST /flotilla/v1/units/:name/exec": {
     role: "deploy";

@@ -1,10 +1,11 @@
 import { lstat } from "node:fs/promises";
 import { basename, resolve } from "node:path";
-import { pipeline } from "node:stream/promises";
 import { packPath, unpackPath } from "@flotilla/image/build/context";
 import { messageOf } from "@flotilla/internal";
+import { chunksOf, freeingChunks } from "@flotilla/internal/node";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
+import { standardInput, writeStandard } from "../../standard-streams.js";
 import { isWindowsPath, withSlashes } from "../../windows.js";
 import { TransferProgress } from "../images/progress.js";
 import { type ChoiceOptions, type Container, chooseContainers, machineOf } from "./containers.js";
@@ -68,10 +69,15 @@ async function copyOut(
   { followLink: follow = false, archive: keepsOwners = false }: CpOptions,
 ): Promise<void> {
   const query = { path, follow, ...machineOf(container) };
-  const archive = await api.containers.copyFrom(container.unit.name, query);
-  if (to === "-") return pipeline(archive, process.stdout, { end: false });
+  const response = await api.containers.copyFrom(container.unit.name, query);
+  using _ = { [Symbol.dispose]: () => void response.destroy() };
+  const archive = chunksOf(response);
+  if (to === "-") {
+    for await (const chunk of archive) await writeStandard("stdout", chunk);
+    return;
+  }
   using progress = new TransferProgress(process.stderr);
-  const counted = progress.count("copying", archive) as AsyncIterable<Buffer>;
+  const counted = progress.count("copying", freeingChunks(archive)) as AsyncIterable<Buffer>;
   await unpackPath(counted, to, { owners: keepsOwners && process.getuid?.() === 0 });
 }
 
@@ -85,7 +91,7 @@ async function copyIn(
   const isArchive = from === "-";
   if (!isArchive) await lstat(from);
   const name = /(^|\/)\.\/?$/.test(withSlashes(from)) ? "." : basename(resolve(from)) || ".";
-  const archive = isArchive ? process.stdin : packPath(from, { name, follow });
+  const archive = isArchive ? standardInput() : packPath(from, { name, follow });
   using progress = new TransferProgress(process.stderr);
   const query = { path, rename: !isArchive, ...machineOf(container) };
   await api.containers.copyTo(container.unit.name, progress.count("copying", archive), query);

@@ -1,16 +1,18 @@
-import { once } from "node:events";
 import { constants } from "node:os";
 import type { PostExec } from "@flotilla/client";
 import { Command } from "commander";
 import type { Context } from "../../context.js";
 import { CliError, Exit } from "../../errors.js";
 import { getMachine } from "../../ssh/find-machine.js";
+import { writeStandard } from "../../standard-streams.js";
 import { unitArgument } from "../../units/unit-argument.js";
 import { containerInPlaceOf } from "../docker/names.js";
 import { OwnInput, terminalOption } from "./own-input.js";
 
 /** A runtime's error message is within this much of the output. */
 const REASON_BYTES = 4_096;
+const BACKGROUND_WARNING = `flotilla: the command left a background process, whose further output is lost
+hint: redirect that output, as in: program >/tmp/log 2>&1 &`;
 
 /** Options of `flotilla exec`. */
 export interface ExecOptions {
@@ -57,14 +59,15 @@ export async function exec(
   };
   using own = interactive ? new OwnInput({ hasTerminal: tty }) : undefined;
   let first = "";
-  for await (const piece of api.exec(unit, body, own)) {
+  for await (const piece of api.execRaw(unit, body, own)) {
     if (piece.type === "output") {
-      const stream = process[piece.stream];
-      const data = Buffer.from(piece.data, "base64");
-      if (first.length < REASON_BYTES) first += data.subarray(0, REASON_BYTES);
-      if (!stream.write(data)) await once(stream, "drain");
+      const { stream, data } = piece;
+      if (first.length < REASON_BYTES) first += Buffer.from(data.subarray(0, REASON_BYTES));
+      await writeStandard(stream, data);
       continue;
     }
+    own?.[Symbol.dispose]();
+    if (piece.truncated) warn(BACKGROUND_WARNING);
     // A container runtime prints the reason itself.
     if (piece.reason !== undefined && !first.includes(piece.reason))
       warn(`flotilla: ${piece.reason}`);

@@ -1,13 +1,16 @@
 import { spawnSync } from "node:child_process";
 import { constants } from "node:os";
 import { PassThrough } from "node:stream";
-import type { ExecInput, PostExec, TerminalSize } from "@flotilla/client";
+import type { ExecInput, PostExec, RawExecInput, TerminalSize } from "@flotilla/client";
 import { CliError } from "../../errors.js";
+import { standardInput } from "../../standard-streams.js";
 
 /** The termination signals that are forwarded to the command. */
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGQUIT"] as const;
 /** The maximum number of buffered input chunks. Beyond it, reading standard input pauses. */
 const WAITING_MAX = 4;
+/** The input in one line of JSON. Earlier daemons refuse lines above 1 MiB. */
+const LINE_DATA_BYTES = 64 * 1024;
 /** The fallback if neither standard output nor standard error is a terminal. */
 const USUAL_SIZE: TerminalSize = { rows: 24, columns: 80 };
 
@@ -26,13 +29,26 @@ export function terminalOption(tty: boolean, interactive: boolean): Pick<PostExe
   return { terminal: { ...terminalSize(), ...(kind !== undefined && { kind }) } };
 }
 
+/** Converts input for a route that takes lines of JSON. */
+export async function* inBase64(input: AsyncIterable<RawExecInput>): AsyncGenerator<ExecInput> {
+  for await (const piece of input) {
+    if (piece.type !== "input") yield piece;
+    else {
+      for (let start = 0; start < piece.data.length; start += LINE_DATA_BYTES) {
+        const data = Buffer.from(piece.data.subarray(start, start + LINE_DATA_BYTES));
+        yield { type: "input", data: data.toString("base64") };
+      }
+    }
+  }
+}
+
 /**
  * Forwards this process's standard input and signals to a remote command. If the command has a
  * terminal, it also gets size changes and every key, including Ctrl-C. A second signal terminates
  * this process.
  */
 export class OwnInput implements Disposable {
-  readonly input: AsyncIterable<ExecInput> = {
+  readonly input: AsyncIterable<RawExecInput> = {
     // Iteration starts once the command runs. Until then, Ctrl-C terminates this process.
     [Symbol.asyncIterator]: () => {
       this.#begin();
@@ -40,6 +56,7 @@ export class OwnInput implements Disposable {
     },
   };
   readonly #pieces = new PassThrough({ objectMode: true, highWaterMark: WAITING_MAX });
+  readonly #stdin = standardInput();
   readonly #hasTerminal: boolean;
   readonly #forwardsSignals: boolean;
   #isAsked = false;
@@ -51,13 +68,13 @@ export class OwnInput implements Disposable {
 
   [Symbol.dispose](): void {
     const { stdin, stdout } = process;
-    if (this.#pieces.destroyed && stdin.destroyed) return;
+    if (this.#pieces.destroyed && this.#stdin.destroyed) return;
     if (this.#hasTerminal) stdin.setRawMode(false);
     stdout.off("resize", this.#resize);
     for (const signal of SIGNALS) process.off(signal, this.#pass);
     this.#pieces.destroy();
     // An open standard input would keep this process alive.
-    stdin.off("data", this.#read).off("end", this.#end).destroy();
+    this.#stdin.off("data", this.#read).off("end", this.#end).destroy();
   }
 
   #begin(): void {
@@ -70,17 +87,21 @@ export class OwnInput implements Disposable {
       spawnSync("stty", ["-opost"], { stdio: ["inherit", "ignore", "ignore"] });
       stdout.on("resize", this.#resize);
     }
-    stdin.on("data", this.#read).once("end", this.#end);
-    this.#pieces.on("drain", () => stdin.resume());
+    this.#stdin.on("data", this.#read).once("end", this.#end).on("error", this.#fail);
+    this.#pieces.on("drain", () => this.#stdin.resume());
     for (const signal of this.#forwardsSignals ? SIGNALS : []) process.on(signal, this.#pass);
   }
 
-  #send(piece: ExecInput): boolean {
+  #send(piece: RawExecInput): boolean {
     return this.#pieces.writable && this.#pieces.write(piece);
   }
 
-  readonly #read = (chunk: Buffer): void => {
-    if (!this.#send({ type: "input", data: chunk.toString("base64") })) process.stdin.pause();
+  readonly #read = (data: Buffer): void => {
+    if (!this.#send({ type: "input", data })) this.#stdin.pause();
+  };
+
+  readonly #fail = ({ message }: Error): void => {
+    this.#pieces.destroy(new CliError(`cannot read standard input: ${message}`));
   };
 
   readonly #end = (): void => {

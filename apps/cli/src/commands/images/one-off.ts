@@ -1,4 +1,3 @@
-import { once } from "node:events";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import {
@@ -8,10 +7,11 @@ import {
   type RunProgress,
   type UnitStateInfo,
 } from "@flotilla/client";
-import { messageOf } from "@flotilla/internal";
+import { abortable, messageOf } from "@flotilla/internal";
 import type { Context } from "../../context.js";
 import { CliError, Exit } from "../../errors.js";
-import { OwnInput, terminalOption } from "../exec/own-input.js";
+import { writeStandard } from "../../standard-streams.js";
+import { inBase64, OwnInput, terminalOption } from "../exec/own-input.js";
 import { printable } from "./printable.js";
 import { TransferProgress } from "./progress.js";
 import type { CopiedPath } from "./run-mounts.js";
@@ -61,7 +61,8 @@ export async function runOneOff(
     }
     if (held) await api.put(unit, { desired: "launched" }, { signal });
     if (own === undefined) return;
-    api.containers.input(unit, own.input, { signal: finished.signal }).catch((error: unknown) => {
+    const input = inBase64(own.input);
+    api.containers.input(unit, input, { signal: finished.signal }).catch((error: unknown) => {
       // A short command may be over before its input is connected.
       const isOver = ClientError.is(error) && error.code === "unknown-unit";
       if (!isOver && !finished.signal.aborted) interruption.abort(error);
@@ -72,9 +73,7 @@ export async function runOneOff(
     if (event.type === "created") unit = event.unit;
     else if (event.type === "attached") await onAttached();
     else if (event.type !== "data") await progress.onProgress(event);
-    else if (!process[event.stream].write(Buffer.from(event.data, "base64"))) {
-      await once(process[event.stream], "drain", { signal });
-    }
+    else await abortable(writeStandard(event.stream, Buffer.from(event.data, "base64")), signal);
   }
 
   // After the first signal the default handlers apply again, so a second one ends the command.

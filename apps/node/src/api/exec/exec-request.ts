@@ -1,13 +1,16 @@
-import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { constants } from "node:os";
-import type { ExecInput, PostExec } from "@flotilla/client";
+import { StringDecoder } from "node:string_decoder";
+import { decodeExecFrames, type PostExec, type RawExecInput } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
+import { chunksOf } from "@flotilla/internal/node";
 import * as v from "valibot";
 import { NodeError } from "../../errors.js";
+import { toNodeError } from "../../job-error.js";
 import { checked } from "../checked.js";
-import { noteOutcome } from "../observed-request.js";
+import { splitUpload } from "../job-stream.js";
 import { inTime, readJson } from "../router.js";
+import { formOf } from "./exec-response.js";
 
 /** An exec request: the command and, optionally, its streamed input. */
 export interface ExecRequest {
@@ -16,7 +19,7 @@ export interface ExecRequest {
 }
 
 /** Maximum length of an input line, in characters. */
-const LINE_MAX = 1024 * 1024;
+const LINE_MAX = 4 * 1024 * 1024;
 
 /** The kernel's numbers of rows and columns have 16 bits. */
 const Extent = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(0xffff));
@@ -43,8 +46,19 @@ const CommandSchema = v.strictObject({
   ),
 });
 
+/** Decoding skips invalid characters, which the length shows. A pattern would be much slower. */
+const Base64 = v.pipe(
+  v.string(),
+  v.rawTransform(({ dataset: { value }, addIssue }) => {
+    const bytes = Buffer.from(value, "base64");
+    const isValid = value.length % 4 === 0 && bytes.length === Buffer.byteLength(value, "base64");
+    if (!isValid) addIssue({ message: "data: invalid base64" });
+    return bytes;
+  }),
+);
+
 const InputSchema = v.variant("type", [
-  v.strictObject({ type: v.literal("input"), data: v.pipe(v.string(), v.base64()) }),
+  v.strictObject({ type: v.literal("input"), data: Base64 }),
   v.strictObject({ type: v.literal("resize"), ...SIZE }),
   v.strictObject({ type: v.literal("signal"), signal: v.picklist(Object.keys(constants.signals)) }),
 ]);
@@ -56,28 +70,27 @@ const InputSchema = v.variant("type", [
 export async function readExecRequest(request: IncomingMessage): Promise<ExecRequest> {
   const isStreamed = /^application\/x-ndjson\b/.test(request.headers["content-type"] ?? "");
   if (!isStreamed) return { command: checked(CommandSchema, await readJson(request)) };
-  const lines = linesOf(request);
-  const { value } = await inTime(request, lines.next());
-  noteOutcome(request, { body: value });
-  return { command: checked(CommandSchema, value), input: new CommandInput(request, lines) };
+  const reading = splitUpload(request, chunksOf);
+  const { head, upload } = await inTime(request, reading).catch((error: unknown) => {
+    throw toNodeError(error);
+  });
+  const messages = formOf(request) === "frames" ? decodeExecFrames(upload) : linesOf(upload);
+  return { command: checked(CommandSchema, head), input: new CommandInput(messages) };
 }
 
 /** Reads lines of JSON as the input of a command that runs already. The first line is skipped. */
 export async function readInput(request: IncomingMessage): Promise<CommandInput> {
-  const lines = linesOf(request);
-  await inTime(request, lines.next());
-  return new CommandInput(request, lines);
+  const { upload } = await inTime(request, splitUpload(request));
+  return new CommandInput(linesOf(upload));
 }
 
 /** The input that a client streams to a running command. */
-export class CommandInput implements AsyncIterable<ExecInput> {
-  readonly #request: IncomingMessage;
-  readonly #lines: AsyncIterable<unknown>;
+export class CommandInput implements AsyncIterable<RawExecInput> {
+  readonly #messages: AsyncIterable<unknown>;
   #failure: NodeError | undefined;
 
-  constructor(request: IncomingMessage, lines: AsyncIterable<unknown>) {
-    this.#request = request;
-    this.#lines = lines;
+  constructor(messages: AsyncIterable<unknown>) {
+    this.#messages = messages;
   }
 
   /** The error that ended reading, if any. */
@@ -85,34 +98,30 @@ export class CommandInput implements AsyncIterable<ExecInput> {
     return this.#failure;
   }
 
-  async *[Symbol.asyncIterator](): AsyncGenerator<ExecInput> {
+  async *[Symbol.asyncIterator](): AsyncGenerator<RawExecInput> {
     try {
-      for await (const line of this.#lines) yield checked(InputSchema, line);
+      for await (const message of this.#messages) {
+        yield isRawData(message) ? message : checked(InputSchema, message);
+      }
     } catch (error) {
       const message = `cannot read the command's input: ${messageOf(error)}`;
       this.#failure = new NodeError("bad-request", message, { cause: error });
       throw this.#failure;
     }
   }
-
-  /** Discards the remaining input. Resolves when it ends or `signal` aborts. */
-  async drop(signal: AbortSignal): Promise<void> {
-    // Invalid input and a disconnected client no longer matter.
-    const ignore = (): void => {};
-    await (async () => {
-      for await (const _ of this.#lines);
-    })().catch(ignore);
-    if (this.#request.readableEnded) return;
-    await once(this.#request.resume(), "end", { signal }).catch(ignore);
-  }
 }
 
-async function* linesOf(request: IncomingMessage): AsyncGenerator<unknown> {
+function isRawData(message: unknown): message is RawExecInput {
+  const { type, data } = Object(message) as { type?: unknown; data?: unknown };
+  return type === "input" && data instanceof Uint8Array;
+}
+
+async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<unknown> {
+  const decoder = new StringDecoder();
   let rest = "";
-  // Keep the connection open: the response uses it too.
-  const chunks = request.setEncoding("utf8").iterator({ destroyOnReturn: false });
-  for await (const chunk of chunks as AsyncIterable<string>) {
-    const lines = (rest + chunk).split("\n");
+  for await (const chunk of chunks) {
+    const lines = decoder.write(chunk).split("\n");
+    lines[0] = rest + lines[0];
     rest = lines.pop() ?? "";
     if (rest.length > LINE_MAX) {
       throw new NodeError("bad-request", `a line is longer than ${LINE_MAX} characters`);

@@ -1,6 +1,5 @@
-import { once } from "node:events";
-import type { IncomingMessage } from "node:http";
-import { EXEC_SILENCE_MS, readLines } from "@flotilla/client";
+import { openExec } from "@flotilla/client";
+import { freeChunk } from "@flotilla/internal/node";
 import { NodeError } from "../../errors.js";
 import { type MachinesOfUnit, machinesOf } from "../machines-of.js";
 import { noteOutcome } from "../observed-request.js";
@@ -8,7 +7,8 @@ import type { Peers } from "../peers.js";
 import type { Call, Router } from "../router.js";
 import { unitName } from "../unit-routes.js";
 import { type ExecRequest, readExecRequest } from "./exec-request.js";
-import { begin, type CommandHost, endWith, runHere } from "./run-here.js";
+import { ExecResponse } from "./exec-response.js";
+import { type CommandHost, runHere } from "./run-here.js";
 
 export interface ExecRoutesOptions extends MachinesOfUnit, CommandHost {
   readonly machineId: string;
@@ -23,7 +23,7 @@ export function execRoutes(router: Router, options: ExecRoutesOptions): void {
   router
     .on("POST /flotilla/v1/local/units/:name/exec", async (call) => {
       const exec = await readExecRequest(call.request);
-      await untilEnd(call, exec, () => runHere(call, exec, options));
+      await untilEnd(call, exec, (response) => runHere(call, exec, response, options));
     })
     .on("POST /flotilla/v1/units/:name/exec", async (call) => {
       const exec = await readExecRequest(call.request);
@@ -34,10 +34,10 @@ export function execRoutes(router: Router, options: ExecRoutesOptions): void {
           hint: `it is on ${machines.join(", ")}`,
         });
       }
-      await untilEnd(call, exec, () =>
+      await untilEnd(call, exec, (response) =>
         machine === options.machineId
-          ? runHere(call, exec, options)
-          : runThere(call, exec, machine, options),
+          ? runHere(call, exec, response, options)
+          : runThere(call, exec, response, machine, options),
       );
     });
 }
@@ -48,47 +48,36 @@ export function execRoutes(router: Router, options: ExecRoutesOptions): void {
 async function untilEnd(
   call: Call,
   { input }: ExecRequest,
-  run: () => Promise<void>,
+  run: (response: ExecResponse) => Promise<void>,
 ): Promise<void> {
+  using response = new ExecResponse(call, { hasInput: input !== undefined });
   try {
-    await run();
+    await run(response);
   } catch (error) {
     const cause = input?.failure ?? error;
     if (!call.response.headersSent || !NodeError.is(cause)) throw error;
     noteOutcome(call.request, { error: cause });
-    await endWith({ type: "end", reason: cause.message }, call, input);
+    response.end({ type: "end", reason: cause.message });
   }
 }
 
+/** Runs the command on another machine, which may use another form of messages than the client. */
 async function runThere(
-  call: Call,
+  { parameters, signal }: Call,
   { command, input }: ExecRequest,
+  response: ExecResponse,
   machine: string,
   { peers }: ExecRoutesOptions,
 ): Promise<void> {
-  const { parameters, signal } = call;
   const { name } = unitName(parameters);
   const route = `POST /flotilla/v1/local/units/${encodeURIComponent(name)}/exec` as const;
-  const answer = await peers.open(machine, { route, body: command, following: input, signal });
-  await relayOutput(answer, call, input && { silenceMs: EXEC_SILENCE_MS });
-}
-
-/** Passes on the output of a command that runs on another machine. */
-export async function relayOutput(
-  answer: IncomingMessage,
-  { response, signal }: Pick<Call, "response" | "signal">,
-  limits?: { readonly silenceMs: number },
-): Promise<void> {
-  begin(response);
-  let hasEnded = false;
-  try {
-    for await (const line of readLines(answer, limits)) {
-      hasEnded ||= line.startsWith('{"type":"end"');
-      if (!response.write(`${line}\n`)) await once(response, "drain", { signal });
-    }
-  } catch (error) {
-    // A client disconnects as soon as it has the last message, which is not a failure.
-    if (!hasEnded) throw error;
+  const request = { route, body: command, signal };
+  const output = await openExec((fields) => peers.open(machine, { ...request, ...fields }), input);
+  response.begin();
+  for await (const message of output) {
+    if (message.type === "end") return response.end(message);
+    await response.send(message);
+    freeChunk(message.data);
   }
-  response.end();
+  throw new NodeError("machine-unreachable", "the connection to the command's machine was closed");
 }

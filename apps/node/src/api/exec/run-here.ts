@@ -1,15 +1,13 @@
-import { once } from "node:events";
-import type { ServerResponse } from "node:http";
-import type { Readable } from "node:stream";
-import type { ExecInput, ExecOutput } from "@flotilla/client";
-import { anySignal } from "@flotilla/internal";
+import type { ExecOutput } from "@flotilla/client";
+import { anySignal, sleep } from "@flotilla/internal";
 import type { LocalSupervisor, ProcessExit } from "@flotilla/supervisor";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Call } from "../router.js";
 import { unitName } from "../unit-routes.js";
-import type { CommandInput, ExecRequest } from "./exec-request.js";
+import type { ExecRequest } from "./exec-request.js";
+import type { ExecResponse } from "./exec-response.js";
 import { notRunning, refusePod, requireContainer } from "./not-running.js";
-import { type CommandStreams, openStreams } from "./streams.js";
+import { forwardInput, forwardOutput, openStreams } from "./streams.js";
 
 /**
  * The supervisor that runs commands, and the directory for their pipes, which no other user may
@@ -26,25 +24,19 @@ export interface CommandHost {
  * refused with an error status.
  */
 const BEGUN_MS = 2_000;
-/** Milliseconds to wait for output from background processes after the command exits. */
-const REST_MS = 500;
-/** Milliseconds that a client whose input is open gets to notice that the command has ended. */
-const LINGER_MS = 1_000;
-/** The same for a client that is still sending. */
-const SENDING_LINGER_MS = 10_000;
-/**
- * Interval of the keepalive line, in milliseconds. It detects a disconnected client even while its
- * input is blocked.
- */
-const SIGN_OF_LIFE_MS = 5_000;
+/** How long background processes may keep the output open after the command exits, as in Docker. */
+const BACKGROUND_MS = 2_000;
+/** The most output that they may add. It ends the wait for a client that never catches up. */
+const BACKGROUND_BYTES = 16 * 1024 * 1024;
+const POLL_MS = 100;
 
 /** Runs a command in a local service's sandbox, and streams its output and exit status. */
 export async function runHere(
-  call: Call,
+  { parameters, signal }: Call,
   { command, input }: ExecRequest,
+  response: ExecResponse,
   { supervisor, directory, view }: CommandHost,
 ): Promise<void> {
-  const { response, parameters, signal } = call;
   const unit = unitName(parameters);
   refusePod(unit, view);
   const { argv, machine: _machine, terminal: _terminal, ...settings } = command;
@@ -53,11 +45,13 @@ export async function runHere(
   using streams = await openStreams(command, input !== undefined, directory, (signal) =>
     send(signal),
   );
-  const passed = passAll(streams, response, signal);
   const broken = new AbortController();
+  const outputEnded = new AbortController();
+  const forwarded = forwardOutput(streams, (output) => response.send(output))
+    .catch((error) => broken.abort(error))
+    .finally(() => outputEnded.abort());
   let reason: string | undefined;
-  const begun = setTimeout(begin, BEGUN_MS, response);
-  const life = input && setInterval(showLife, SIGN_OF_LIFE_MS, response);
+  const begun = setTimeout(() => response.begin(), BEGUN_MS);
   try {
     const exit = await supervisor.exec(unit.name, execCommand(argv), {
       ...settings,
@@ -66,59 +60,39 @@ export async function runHere(
       onStarted(sendIt) {
         send = sendIt;
         streams.release();
-        begin(response);
-        if (input) feed(input, streams, send, signal).catch((error) => broken.abort(error));
+        response.begin();
+        if (input) forwardInput(input, streams, send).catch((error) => broken.abort(error));
       },
       onFailed(why) {
         reason = why;
       },
     });
-    broken.signal.throwIfAborted();
+    // A client that has gone is no failure of the request.
+    if (!signal.aborted) broken.signal.throwIfAborted();
     if (exit === undefined) throw notRunning(unit, view);
     streams.release();
-    const rest = setTimeout(() => {
-      for (const output of Object.values(streams.outputs)) output.destroy();
-    }, REST_MS);
-    await passed;
-    clearTimeout(rest);
-    begin(response);
-    await endWith(endOf(exit, reason), call, input);
+    const truncated = reason === undefined && (await staysOpen(response, outputEnded.signal));
+    streams.finish();
+    await forwarded;
+    if (!signal.aborted) broken.signal.throwIfAborted();
+    response.end({ ...endOf(exit, reason), ...(truncated && { truncated }) });
   } finally {
     clearTimeout(begun);
-    clearInterval(life);
   }
 }
 
 /**
- * Sends the response headers. Call it late, so that a service that is not running still gets an
- * error status.
+ * Waits for the output of a command that has exited to end. Returns true if a background process
+ * keeps it open. Time that is spent waiting for the client does not count.
  */
-export function begin(response: ServerResponse): void {
-  if (response.headersSent) return;
-  response.writeHead(200, { "content-type": "application/x-ndjson" });
-  response.flushHeaders();
-}
-
-/** Sends the final message and ends the response. */
-export async function endWith(
-  end: ExecOutput,
-  { request: { socket }, response, signal }: Call,
-  input: CommandInput | undefined,
-): Promise<void> {
-  response.write(lineOf(end));
-  // Closing a connection with unread input may discard the last output.
-  const { bytesRead } = socket;
-  const idle = setTimeout(() => socket.bytesRead === bytesRead && response.end(), LINGER_MS);
-  const late = setTimeout(() => response.end(), SENDING_LINGER_MS);
-  await input?.drop(signal);
-  clearTimeout(idle);
-  clearTimeout(late);
-  response.end();
-}
-
-function showLife(response: ServerResponse): void {
-  const isOpen = response.headersSent && !response.writableEnded;
-  if (isOpen && !response.writableNeedDrain) response.write("\n");
+async function staysOpen(response: ExecResponse, ended: AbortSignal): Promise<boolean> {
+  const bytesMax = response.sentBytes + BACKGROUND_BYTES;
+  let waitedMs = 0;
+  while (!ended.aborted && waitedMs < BACKGROUND_MS && response.sentBytes < bytesMax) {
+    await sleep(POLL_MS, ended);
+    if (!response.isBlocked) waitedMs += POLL_MS;
+  }
+  return !ended.aborted;
 }
 
 function execCommand(argv: readonly string[]): Parameters<LocalSupervisor["exec"]>[1] {
@@ -131,57 +105,7 @@ function execCommand(argv: readonly string[]): Parameters<LocalSupervisor["exec"
   };
 }
 
-async function passAll(
-  { outputs }: CommandStreams,
-  response: ServerResponse,
-  signal: AbortSignal,
-): Promise<void> {
-  const { stdout, stderr } = outputs;
-  await Promise.allSettled([
-    stdout && pass(stdout, "stdout", response, signal),
-    stderr && pass(stderr, "stderr", response, signal),
-  ]);
-}
-
-/** Streams output in chunks, with backpressure from the client. */
-async function pass(
-  output: Readable,
-  stream: "stdout" | "stderr",
-  response: ServerResponse,
-  signal: AbortSignal,
-): Promise<void> {
-  for await (const chunk of output as AsyncIterable<Buffer>) {
-    begin(response);
-    const line = lineOf({ type: "output", stream, data: chunk.toString("base64") });
-    if (!response.write(line)) await once(response, "drain", { signal });
-  }
-}
-
-/**
- * Forwards input until it ends. A command that does not read blocks the sender; input for a closed
- * stdin is dropped.
- */
-export async function feed(
-  input: AsyncIterable<ExecInput>,
-  { input: stdin, resize }: CommandStreams,
-  send: (signal: string) => void,
-  signal: AbortSignal,
-): Promise<void> {
-  for await (const each of input) {
-    if (each.type === "resize") resize(each);
-    else if (each.type === "signal") send(each.signal);
-    else if (stdin?.writable && !stdin.write(Buffer.from(each.data, "base64"))) {
-      await once(stdin, "drain", { signal }).catch(() => signal.throwIfAborted());
-    }
-  }
-  stdin?.end();
-}
-
-function lineOf(output: ExecOutput): string {
-  return `${JSON.stringify(output)}\n`;
-}
-
-function endOf(exit: ProcessExit, reason: string | undefined): ExecOutput {
+function endOf(exit: ProcessExit, reason?: string): Extract<ExecOutput, { type: "end" }> {
   const why = reason === undefined ? {} : { reason };
   if (exit.type === "exited") return { type: "end", code: exit.code, ...why };
   return { type: "end", signal: exit.signal };

@@ -1,23 +1,26 @@
-import type { Readable, Writable } from "node:stream";
-import type { PostExec, TerminalSize } from "@flotilla/client";
-import { openPseudoTerminal } from "@flotilla/container";
+import type { Writable } from "node:stream";
+import type { PostExec, RawExecInput, RawExecOutput, TerminalSize } from "@flotilla/client";
+import { openPseudoTerminal, openStandardPipes } from "@flotilla/container";
+import { freeChunk, writeChunk } from "@flotilla/internal/node";
 import type { ExecOptions } from "@flotilla/supervisor";
-import { InputPipe, OutputPipe } from "../../pipes.js";
 
 /** The daemon's side of a command's standard streams. */
 export interface CommandStreams extends Disposable {
   /** The command's side of the streams. */
   readonly given: Pick<ExecOptions, "stdin" | "stdout" | "stderr" | "terminal">;
-  readonly outputs: Readonly<Partial<Record<"stdout" | "stderr", Readable>>>;
-  readonly input: Writable | undefined;
+  /** A chunk is valid until the next one is requested. */
+  readonly outputs: Readonly<Partial<Record<"stdout" | "stderr", AsyncIterable<Buffer>>>>;
+  readonly input: Writable;
   resize(size: TerminalSize): void;
   /** Call this once the command has opened its side, or never will. */
   release(): void;
+  /** Ends the outputs after what has been written so far. */
+  finish(): void;
 }
 
 /**
- * Opens a pseudo-terminal if one was requested, otherwise pipes in `directory`. `send` delivers the
- * terminal signals that the kernel does not.
+ * Opens a pseudo-terminal if one was requested, otherwise pipes with paths in `directory`. `send`
+ * delivers the terminal signals that the kernel does not.
  */
 export function openStreams(
   { terminal }: Pick<PostExec, "terminal">,
@@ -39,25 +42,50 @@ async function openTerminal(
     input: terminal.input,
     resize: (changed) => terminal.resize(changed),
     release: () => {},
+    finish: () => terminal.finish(),
     [Symbol.dispose]: () => terminal[Symbol.dispose](),
   };
 }
 
 async function openPipes(hasInput: boolean, directory: string): Promise<CommandStreams> {
-  const stdout = await OutputPipe.create(directory);
-  const stderr = await OutputPipe.create(directory);
-  const stdin = hasInput ? await InputPipe.create(directory) : undefined;
-  const pipes = [stdout, stderr, ...(stdin ? [stdin] : [])];
+  const pipes = await openStandardPipes(directory);
+  const { stdin, ...outputPaths } = pipes.paths;
   return {
-    given: { stdout: stdout.path, stderr: stderr.path, ...(stdin && { stdin: stdin.path }) },
-    outputs: { stdout: stdout.stream, stderr: stderr.stream },
-    input: stdin?.stream,
+    given: { ...outputPaths, ...(hasInput && { stdin }) },
+    outputs: { stdout: pipes.stdout, stderr: pipes.stderr },
+    input: pipes.stdin,
     resize: () => {},
-    release: () => {
-      for (const pipe of pipes) pipe.release();
-    },
-    [Symbol.dispose]: () => {
-      for (const pipe of pipes) pipe[Symbol.dispose]();
-    },
+    release: () => pipes.release(),
+    finish: () => pipes.finish(),
+    [Symbol.dispose]: () => pipes[Symbol.dispose](),
   };
+}
+
+/** Passes both outputs to `send` until they end. The command is blocked while `send` is. */
+export async function forwardOutput(
+  { outputs }: CommandStreams,
+  send: (output: Extract<RawExecOutput, { type: "output" }>) => Promise<void> | void,
+): Promise<void> {
+  async function forward(stream: "stdout" | "stderr"): Promise<void> {
+    for await (const data of outputs[stream] ?? []) await send({ type: "output", stream, data });
+  }
+  await Promise.all([forward("stdout"), forward("stderr")]);
+}
+
+/**
+ * Forwards input until it ends. A command that does not read blocks the sender; input for a closed
+ * stdin is dropped.
+ */
+export async function forwardInput(
+  input: AsyncIterable<RawExecInput>,
+  { input: stdin, resize }: CommandStreams,
+  send: (signal: string) => void,
+): Promise<void> {
+  const dropped = (): void => {};
+  for await (const each of input) {
+    if (each.type === "resize") resize(each);
+    else if (each.type === "signal") send(each.signal);
+    else await writeChunk(stdin, each.data).then(() => freeChunk(each.data), dropped);
+  }
+  stdin.end();
 }

@@ -1,5 +1,6 @@
 import type { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { StringDecoder } from "node:string_decoder";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { openStreams } from "../../../api/exec/streams.js";
 import { NodeError } from "../../../errors.js";
@@ -31,15 +32,19 @@ export async function writeDump(
   const { stdout, stderr } = streams.outputs;
   let errors = "";
   let size = 0;
-  stderr!.setEncoding("utf8").on("data", (text: string) => {
-    errors = (errors + text).slice(-STDERR_LIMIT);
-  });
+  async function keepErrors(): Promise<void> {
+    const decoder = new StringDecoder();
+    for await (const chunk of stderr!)
+      errors = (errors + decoder.write(chunk)).slice(-STDERR_LIMIT);
+  }
   async function* counted(): AsyncGenerator<Buffer> {
     for await (const chunk of stdout!) {
       size += chunk.length;
-      yield chunk;
+      // The target may still hold it when the next one is read.
+      yield Buffer.from(chunk);
     }
   }
+  const errorsKept = keepErrors().catch(() => undefined);
   const argv = dumpArguments(command);
   const executed = supervisor.exec(
     unit,
@@ -63,6 +68,8 @@ export async function writeDump(
     executed.finally(() => streams.release()),
     pipeline(counted(), target, { end: false, signal }),
   ]);
+  streams.finish();
+  await errorsKept;
   const isSuccess = exit?.type === "exited" && exit.code === 0;
   if (isSuccess && size > 0) return;
   const failure =

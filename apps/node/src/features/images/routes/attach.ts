@@ -1,12 +1,14 @@
-import { chmod, constants as flags, open } from "node:fs/promises";
 import { constants } from "node:os";
-import type { Readable } from "node:stream";
-import type { ExecInput, RunResult } from "@flotilla/client";
+import type { RawExecInput, RunResult } from "@flotilla/client";
 import { sleep } from "@flotilla/internal";
 import type { LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
 import { shellExitCode } from "@flotilla/supervisor";
-import { feed } from "../../../api/exec/run-here.js";
-import { type CommandStreams, openStreams } from "../../../api/exec/streams.js";
+import {
+  type CommandStreams,
+  forwardInput,
+  forwardOutput,
+  openStreams,
+} from "../../../api/exec/streams.js";
 import type { Containers } from "../containers.js";
 import type { MachineHandlers } from "../machine-jobs.js";
 
@@ -42,21 +44,12 @@ export class Attachments {
     const { unit, interactive = false } = request;
     using streams = await openStreams(request, interactive, directory, this.#sender(unit));
     const { stdout = "/dev/null", stderr = "/dev/null", ...input } = streams.given;
-    // The container's user may open /dev/stdout again.
-    for (const path of input.terminal ? [] : [stdout, stderr, input.stdin]) {
-      if (path !== undefined) await chmod(path, 0o666);
-    }
     const sinceMs = Date.now();
-    const forward = async (stream: "stdout" | "stderr", from?: Readable): Promise<void> => {
-      for await (const chunk of (from ?? []) as AsyncIterable<Buffer>) {
-        await onProgress?.({ type: "data", stream, data: chunk.toString("base64") });
-      }
-    };
-    const { outputs } = streams;
-    const forwarded = Promise.allSettled([
-      forward("stdout", outputs.stdout),
-      forward("stderr", outputs.stderr),
-    ]);
+    const forwarded = forwardOutput(streams, ({ stream, data }) =>
+      onProgress?.({ type: "data", stream, data: Buffer.from(data).toString("base64") }),
+    );
+    // A failure is reported once the run has ended.
+    forwarded.catch(() => {});
     const ended = new AbortController();
     containers.streams.set(unit, { output: { stdout, stderr }, input });
     if (interactive) this.#waiting.set(unit, { streams, ended: ended.signal });
@@ -68,7 +61,7 @@ export class Attachments {
       ended.abort();
       streams.release();
       // The output of a terminal ends when its last user closes it, and it may never have had one.
-      if (input.terminal && outputs.stdout?.readable) await touchTerminal(input.terminal.path);
+      if (input.terminal) streams.finish();
       await forwarded;
       return await resultOf(status, supervisor, sinceMs);
     } finally {
@@ -79,16 +72,16 @@ export class Attachments {
   };
 
   /** Passes input to an interactive run until either ends. Does nothing if the run is over. */
-  async feed(unit: string, input: AsyncIterable<ExecInput>): Promise<void> {
+  async feed(unit: string, input: AsyncIterable<RawExecInput>): Promise<void> {
     const waiting = this.#waiting.get(unit);
     if (waiting === undefined) return;
     this.#waiting.delete(unit);
     const { streams, ended } = waiting;
-    // A FIFO that has lost its writer would block the process that opens it.
+    // Signals, and keys that send one, need a process.
     while (!ended.aborted && !this.#options.supervisor.peek?.(unit)?.mainPid) {
       await sleep(POLL_MS, ended);
     }
-    await feed(input, streams, this.#sender(unit), ended).catch((error: unknown) => {
+    await forwardInput(input, streams, this.#sender(unit)).catch((error: unknown) => {
       if (!ended.aborted) throw error;
     });
   }
@@ -97,12 +90,6 @@ export class Attachments {
     // An interrupted run must end, also if its program has no handler.
     return (signal) => void this.#options.supervisor.control?.(unit)?.signal(signal, "kill");
   }
-}
-
-/** The terminal is gone already if the container has used and closed it. */
-async function touchTerminal(path: string): Promise<void> {
-  const terminal = await open(path, flags.O_WRONLY | flags.O_NOCTTY).catch(() => undefined);
-  await terminal?.close();
 }
 
 function untilEnded(

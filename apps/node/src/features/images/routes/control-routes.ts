@@ -1,8 +1,8 @@
-import { once } from "node:events";
 import { pipeline } from "node:stream/promises";
 import { type ContainerRoutes, watchPeer } from "@flotilla/client";
 import { ContainerError, packContainerPath, unpackToContainer } from "@flotilla/container";
 import { messageOf, sleep } from "@flotilla/internal";
+import { chunksOf, freeingChunks, writeChunk } from "@flotilla/internal/node";
 import { type LocalSupervisor, type ServiceControl, SupervisorError } from "@flotilla/supervisor";
 import { parseSignal } from "@flotilla/units";
 import * as v from "valibot";
@@ -10,6 +10,7 @@ import { checked } from "../../../api/checked.js";
 import { readInput } from "../../../api/exec/exec-request.js";
 import { sendJson } from "../../../api/http-errors.js";
 import { bodyOf, streamJob } from "../../../api/job-stream.js";
+import { letClientClose } from "../../../api/lingering-close.js";
 import type { Peers } from "../../../api/peers.js";
 import type { ResponseOf } from "../../../api/responses.js";
 import {
@@ -69,14 +70,13 @@ export function controlRoutes(router: Router, options: ControlRoutesOptions): vo
 
   on("GET /flotilla/v1/units/:name/archive", (call) =>
     withContainer(call, options, async (source) => {
-      const { response, query, signal } = call;
-      for await (const chunk of packContainerPath({
-        ...source,
-        follow: query.get("follow") === "true",
-      })) {
+      const { response, query } = call;
+      letClientClose(response);
+      const archive = packContainerPath({ ...source, follow: query.get("follow") === "true" });
+      for await (const chunk of freeingChunks(archive)) {
         // Until the first chunk, an error still gets its status.
         if (!response.headersSent) response.writeHead(200, { "content-type": "application/x-tar" });
-        if (!response.write(chunk)) await once(response, "drain", { signal });
+        await writeChunk(response, chunk);
       }
     }).then(() => void call.response.end()),
   );
@@ -84,7 +84,7 @@ export function controlRoutes(router: Router, options: ControlRoutesOptions): vo
     streamJob(call.response, async () => {
       const rename = call.query.get("rename") === "true";
       await withContainer(call, options, (to) =>
-        unpackToContainer(bodyOf(call.request), { ...to, rename }),
+        unpackToContainer(freeingChunks(chunksOf(call.request)), { ...to, rename }),
       );
       return null;
     }),
@@ -122,8 +122,6 @@ export function controlRoutes(router: Router, options: ControlRoutesOptions): vo
     streamJob(call.response, async () => {
       const input = await readInput(call.request);
       await attachments.feed(unitName(call.parameters).name, input);
-      // The response ends only after the request, whose input no run may have read.
-      void input.drop(call.signal);
       return null;
     }),
   );
@@ -145,6 +143,7 @@ async function relay(
     ...(!isJson && request.method !== "GET" && { upload: bodyOf(request) }),
   });
   for (const { socket } of [request, answer]) watchPeer(socket);
+  letClientClose(response);
   response.writeHead(200, { "content-type": answer.headers["content-type"] }).flushHeaders();
   await pipeline(answer, response);
 }

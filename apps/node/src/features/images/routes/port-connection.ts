@@ -4,6 +4,7 @@ import { pipeline } from "node:stream/promises";
 import { watchPeer } from "@flotilla/client";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { bodyOf } from "../../../api/job-stream.js";
+import { letClientClose } from "../../../api/lingering-close.js";
 import type { Call } from "../../../api/router.js";
 import { unitName } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
@@ -39,7 +40,10 @@ export async function connectToPort(
       });
     });
     watchPeer(request.socket);
+    letClientClose(response);
     response.writeHead(200, { "content-type": "application/octet-stream" }).flushHeaders();
+    // An orderly close would pass for the end of the upload.
+    signal.addEventListener("abort", () => socket.writableEnded || socket.resetAndDestroy());
     // A failure in this direction also ends the other one.
     pipeline(bodyOf(request), socket).catch(() => undefined);
     await pipeline(socket, response);

@@ -1,0 +1,28 @@
+import { createReadStream, fstatSync, read, writeFileSync } from "node:fs";
+import { Socket } from "node:net";
+import type { Readable } from "node:stream";
+import { freeChunk, writeChunk } from "@flotilla/internal/node";
+
+/** Each read of a file passes through the thread pool, so few large ones are cheaper. */
+const FILE_READ_BYTES = 1024 * 1024;
+
+/** Returns standard input, for bulk data. For a block device, `process.stdin` would be empty. */
+export function standardInput(): Readable {
+  const stats = fstatSync(0);
+  if (!stats.isFile() && !stats.isBlockDevice()) return process.stdin;
+  // Descriptor 0 stays open, so that no other file gets its number.
+  const fs = { read, close: (_: number, done: () => void) => done() };
+  return createReadStream("", { fd: 0, fs, highWaterMark: FILE_READ_BYTES });
+}
+
+/**
+ * Writes bulk data to standard output or error, waits for a slow reader, and frees the data. Node's
+ * own streams would discard what goes to a block device, and ignore a write that a full disk cuts short.
+ */
+export async function writeStandard(name: "stdout" | "stderr", data: Uint8Array): Promise<void> {
+  const stream = process[name];
+  const { fd } = stream;
+  if (stream instanceof Socket) await writeChunk(stream, data);
+  else writeFileSync(fd, data);
+  freeChunk(data);
+}
