@@ -1,10 +1,13 @@
-import { spawn } from "node:child_process";
+import { type ChildProcessByStdio, spawn } from "node:child_process";
 import { once } from "node:events";
+import { closeSync, constants, openSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { Readable, Writable } from "node:stream";
 import { writeChunk } from "@flotilla/internal/node";
 import { ContainerError } from "./errors.js";
 import { helperScript } from "./helper/script.js";
+import { holdPipes } from "./pipe-holder.js";
+import { PipeReader } from "./pipe-reader.js";
 import { defaultPerl } from "./programs.js";
 import { ARCHITECTURES } from "./seccomp/call-numbers.js";
 
@@ -23,16 +26,23 @@ const NO_PATH = 2;
 
 /**
  * Streams a container's file or directory as a tar archive whose top entry has the path's last name.
- * With `follow`, a path that is a symbolic link stands for its target.
+ * With `follow`, a path that is a symbolic link stands for its target. With `reusesMemory`, which is
+ * faster, a chunk is valid only until the next one is requested.
  *
  * @throws ContainerError "no-path", or "copy-failed" if the archive is incomplete.
  */
 export async function* packContainerPath(
-  source: ContainerPath & { readonly follow?: boolean },
+  source: ContainerPath & { readonly follow?: boolean; readonly reusesMemory?: boolean },
 ): AsyncGenerator<Uint8Array> {
-  const { stdin, stdout, done } = await startArchiver(source, "pack", source.follow && "follow");
+  using holder = await holdPipes(["write"]);
+  const [pipe = ""] = holder.paths;
+  using archive = new PipeReader(pipe);
+  const output = openSync(pipe, constants.O_WRONLY);
+  holder[Symbol.dispose]();
+  const starting = startArchiver(source, "pack", source.follow && "follow", output);
+  const { stdin, done } = await starting.finally(() => closeSync(output));
   stdin.end();
-  yield* stdout;
+  for await (const chunk of archive) yield source.reusesMemory ? chunk : Buffer.from(chunk);
   await done;
 }
 
@@ -47,8 +57,7 @@ export async function unpackToContainer(
   archive: AsyncIterable<Uint8Array>,
   to: ContainerPath & { readonly rename?: boolean },
 ): Promise<void> {
-  const { stdin, stdout, done } = await startArchiver(to, "unpack", to.rename && "rename");
-  stdout.resume();
+  const { stdin, done } = await startArchiver(to, "unpack", to.rename && "rename");
   // If the input fails, the program reports an incomplete archive.
   writeAll(archive, stdin).catch(() => stdin.destroy());
   await done;
@@ -63,12 +72,18 @@ async function startArchiver(
   { pid, path, signal }: ContainerPath,
   action: "pack" | "unpack",
   option: string | false | undefined,
-): Promise<{ stdin: Writable; stdout: Readable; done: Promise<void> }> {
+  output: number | "ignore" = "ignore",
+): Promise<{ stdin: Writable; done: Promise<void> }> {
   const script = join(dirname(await helperScript()), "archive.pl");
   const numbers = ARCHITECTURES[process.arch]?.own.calls;
   const calls = CALLS.map((name) => `${name}=${numbers?.get(name)}`).join(",");
   const args = [script, calls, String(pid), action, path.replace(/^\/?/, "/"), option || ""];
-  const child = spawn(defaultPerl(), args, { env: { LC_ALL: "C" }, detached: true, signal });
+  const child = spawn(defaultPerl(), args, {
+    stdio: ["pipe", output, "pipe"],
+    env: { LC_ALL: "C" },
+    detached: true,
+    signal,
+  }) as ChildProcessByStdio<Writable, null, Readable>;
   child.stdin.on("error", () => undefined);
   let message = "";
   child.stderr.setEncoding("utf8").on("data", (text: string) => {
@@ -80,5 +95,5 @@ async function startArchiver(
     throw new ContainerError(status === NO_PATH ? "no-path" : "copy-failed", reason);
   });
   done.catch(() => undefined);
-  return { stdin: child.stdin, stdout: child.stdout, done };
+  return { stdin: child.stdin, done };
 }

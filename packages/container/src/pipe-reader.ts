@@ -1,4 +1,4 @@
-import { readSync } from "node:fs";
+import { constants, openSync, readSync } from "node:fs";
 import { Socket, type SocketConstructorOpts } from "node:net";
 
 /** The most that an unprivileged process can make a pipe hold (pipe(7), "pipe-max-size"). */
@@ -14,8 +14,8 @@ export class PipeReader implements AsyncIterable<Buffer>, Disposable {
   #failure: Error | undefined;
   #isFinished = false;
 
-  /** Takes ownership of a non-blocking descriptor. */
-  constructor(fd: number) {
+  constructor(path: string) {
+    const fd = openSync(path, constants.O_RDONLY | constants.O_NONBLOCK);
     const callback = (size: number): false => {
       this.#onRead(size);
       return false;

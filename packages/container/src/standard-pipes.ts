@@ -1,18 +1,12 @@
-import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { randomUUID } from "node:crypto";
-import { once } from "node:events";
 import { constants, openSync, rmSync, symlinkSync } from "node:fs";
 import { Socket } from "node:net";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import type { Writable } from "node:stream";
 import { messageOf } from "@flotilla/internal";
 import { ContainerError } from "./errors.js";
-import { helperScript } from "./helper/script.js";
+import { holdPipes } from "./pipe-holder.js";
 import { PipeReader } from "./pipe-reader.js";
-import { defaultPerl } from "./programs.js";
-
-/** Four times the default, which saves as many system calls. */
-const CAPACITY_BYTES = 256 * 1024;
 
 /** Pipes for the standard streams of a process. Disposing of them closes this side. */
 export interface StandardPipes extends Disposable {
@@ -48,9 +42,7 @@ export interface StandardPipes extends Disposable {
  * ```
  */
 export async function openStandardPipes(directory: string): Promise<StandardPipes> {
-  const script = join(dirname(await helperScript()), "pipes.pl");
-  const args = [script, String(CAPACITY_BYTES), "read", "write", "write"];
-  const holder = spawn(defaultPerl(), args, { detached: true, env: { LC_ALL: "C" }, cwd: "/" });
+  const holder = await holdPipes(["read", "write", "write"]);
   const prefix = join(directory, randomUUID());
   const paths = { stdin: `${prefix}.0`, stdout: `${prefix}.1`, stderr: `${prefix}.2` };
   const inputs: Socket[] = [];
@@ -59,7 +51,7 @@ export async function openStandardPipes(directory: string): Promise<StandardPipe
   function release(): void {
     // The links go first, so that none can lead to a later process with the same PID.
     for (const path of Object.values(paths)) rmSync(path, { force: true });
-    holder.stdin?.destroy();
+    holder[Symbol.dispose]();
   }
 
   function close(): void {
@@ -69,7 +61,7 @@ export async function openStandardPipes(directory: string): Promise<StandardPipe
   }
 
   function openOutput(path: string): PipeReader {
-    const output = new PipeReader(openSync(path, constants.O_RDONLY | constants.O_NONBLOCK));
+    const output = new PipeReader(path);
     outputs.push(output);
     return output;
   }
@@ -82,8 +74,7 @@ export async function openStandardPipes(directory: string): Promise<StandardPipe
   }
 
   try {
-    const targets = await heldPaths(holder);
-    for (const [fd, path] of Object.values(paths).entries()) symlinkSync(targets[fd] ?? "", path);
+    for (const [fd, path] of Object.values(paths).entries()) symlinkSync(holder.paths[fd]!, path);
     return {
       paths,
       stdin: openInput(paths.stdin),
@@ -99,19 +90,4 @@ export async function openStandardPipes(directory: string): Promise<StandardPipe
     close();
     throw new ContainerError("resources", `cannot create pipes: ${messageOf(error)}`);
   }
-}
-
-async function heldPaths(holder: ChildProcessWithoutNullStreams): Promise<string[]> {
-  // If file descriptors are exhausted, the child has no streams and only emits an error.
-  await once(holder, "spawn");
-  let reason = "";
-  holder.stderr.setEncoding("utf8").on("data", (text: string) => {
-    reason ||= text.trim();
-  });
-  const line = await Promise.race([
-    once(holder.stdout, "data").then(([chunk]) => String(chunk)),
-    once(holder, "close").then(() => undefined),
-  ]);
-  if (line === undefined) throw new Error(reason || "perl was killed");
-  return line.trim().split(" ");
 }

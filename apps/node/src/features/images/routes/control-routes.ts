@@ -72,8 +72,8 @@ export function controlRoutes(router: Router, options: ControlRoutesOptions): vo
     withContainer(call, options, async (source) => {
       const { response, query } = call;
       letClientClose(response);
-      const archive = packContainerPath({ ...source, follow: query.get("follow") === "true" });
-      for await (const chunk of freeingChunks(archive)) {
+      const follow = query.get("follow") === "true";
+      for await (const chunk of packContainerPath({ ...source, follow, reusesMemory: true })) {
         // Until the first chunk, an error still gets its status.
         if (!response.headersSent) response.writeHead(200, { "content-type": "application/x-tar" });
         await writeChunk(response, chunk);
