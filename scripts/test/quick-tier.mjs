@@ -8,6 +8,8 @@ import { DEMO_TEST, SUFFIXES, tierOf } from "./tiers.mjs";
 const CPU_SHARE_MAX = 0.05;
 /** Each real daemon or store of the harness is started by one of these. */
 const CLUSTER_FIXTURE = /\/src\/(cluster\/\w+-cluster|process\/real-process)\.ts$/;
+/** A relative import or re-export. One of only types runs no code. */
+const IMPORT = /^(?:import|export) (?!type )[^;"]*from "(\.[^"]*)\.js"/gm;
 
 const isLimited = (path) => tierOf(path) === "quick" && path !== DEMO_TEST;
 
@@ -31,12 +33,12 @@ export function slownessProblems(files) {
     );
 }
 
-/** Returns a file and those that it imports by relative paths, directly or not. */
+/** Returns a file and those whose code it imports by relative paths, directly or not. */
 export function importsOf(file) {
   const files = new Set([file]);
   // A Set's iterator also visits the entries that are added meanwhile.
   for (const each of files) {
-    for (const [, path] of readFileSync(each, "utf8").matchAll(/from "(\.[^"]*)\.js"/g)) {
+    for (const [, path] of readFileSync(each, "utf8").matchAll(IMPORT)) {
       const imported = join(dirname(each), `${path}.ts`);
       if (existsSync(imported)) files.add(imported);
     }

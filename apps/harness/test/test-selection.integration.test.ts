@@ -3,7 +3,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { describe, expect, it } from "vitest";
 import { clusterProblems, slownessProblems } from "../../../scripts/test/quick-tier.mjs";
-import { selectTests } from "../../../scripts/test/selection.mjs";
+import { allTestFiles, selectTests } from "../../../scripts/test/selection.mjs";
 import { REPOSITORY } from "../src/cluster/executables.js";
 import { temporaryDirectory } from "./support.js";
 
@@ -70,14 +70,18 @@ describe("the arguments of a test command", () => {
 });
 
 describe("the quick tier", () => {
+  it("has no test that imports a cluster fixture", () => {
+    expect(clusterProblems(allTestFiles())).toEqual([]);
+  });
+
   it("refuses a test that reaches a cluster fixture through a helper", () => {
     const checkout = temporaryDirectory();
     const sources = {
       "src/process/real-process.ts": "",
       "test/helper.ts": 'export { RealProcess } from "../src/process/real-process.js";',
-      "test/a.test.ts": 'import { RealProcess } from "./helper.js";',
+      "test/a.test.ts": 'import {\n  type Exit,\n  RealProcess,\n} from "./helper.js";',
       "test/b.cluster.test.ts": 'import { RealProcess } from "./helper.js";',
-      "test/c.test.ts": "",
+      "test/c.test.ts": 'import type { RealProcess } from "./helper.js";',
     };
     for (const [name, text] of Object.entries(sources)) {
       const path = join(checkout, "apps/harness", name);
