@@ -36,9 +36,10 @@ if (missing.length > 0) {
   console.log("hint: the step `test programs` above has the cause");
 }
 if (failedSteps.length > 0) console.log(`Failed steps, see above: ${failedSteps.join("; ")}`);
-console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
 // turbo may rightly find that no workspace is affected.
-const lacksTests = passed === 0 && turboOption === undefined;
+const lacksTests = passed + failed === 0 && turboOption === undefined;
+if (lacksTests) console.log("FAILED: no test ran");
+console.log(`${passed} passed, ${failed} failed, ${skipped} skipped`);
 process.exit(failedSteps.length + missing.length + failed > 0 || lacksTests ? 1 : 0);
 
 function refuse(reasons) {

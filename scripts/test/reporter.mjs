@@ -3,12 +3,20 @@ import { dirname, relative } from "node:path";
 import { root } from "../run.mjs";
 import { REPORT } from "./reports.mjs";
 
+/** These lines of a stack would push the diff out of the summary. */
+const RUNNER_FRAME = /^\s+at (.*\/node_modules\/@vitest\/|new Promise \(<anonymous>\))/;
+
 /**
  * A vitest reporter that prints each failure when it happens, while the default reporter waits for the end of the
  * run. It then saves each file's results for the summary.
  */
 export default class TestReporter {
   #failures = new Map();
+  #namePattern;
+
+  onInit({ config }) {
+    this.#namePattern = config.testNamePattern;
+  }
 
   onTestCaseResult(test) {
     const { state, errors } = test.result();
@@ -34,13 +42,18 @@ export default class TestReporter {
         seconds: (collectDuration + duration) / 1_000,
         cpuSeconds: module.meta().cpuSeconds ?? 0,
         passed: named("passed").length,
-        skipped: named("skipped"),
+        skipped: named("skipped").filter((name) => this.#isSelected(name)),
         failures: this.#failures.get(module.id) ?? [],
         retried: tests.filter((test) => test.meta().retries).map(({ fullName }) => fullName),
       };
     });
     mkdirSync(dirname(REPORT), { recursive: true });
     writeFileSync(REPORT, JSON.stringify({ files, unhandled: unhandledErrors.map(describe) }));
+  }
+
+  /** vitest also calls a test skipped if `-t` left it out. It matches the titles joined by spaces. */
+  #isSelected(fullName) {
+    return this.#namePattern?.test(fullName.replaceAll(" > ", " ")) ?? true;
   }
 
   #fail(module, name, errors) {
@@ -57,5 +70,6 @@ function describe({ stack, message, diff, cause }) {
   // The stack of a timeout lacks its message.
   const head = stack?.includes(message) ? stack : [message, stack].filter(Boolean).join("\n");
   const parts = [head, diff, cause && `Caused by: ${cause.message}`].filter(Boolean);
-  return parts.flatMap((part) => part.split("\n").slice(0, 30)).join("\n");
+  const linesOf = (part) => part.split("\n").filter((line) => !RUNNER_FRAME.test(line));
+  return parts.flatMap((part) => linesOf(part).slice(0, 30)).join("\n");
 }
