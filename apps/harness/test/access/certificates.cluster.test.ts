@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Connection, createClient, readText } from "@flotilla/client";
@@ -250,6 +250,9 @@ it("shows SetCredential= values to deploy but not to read", async () => {
 });
 
 it("ends the open watch and the daemon of a machine that is removed", async () => {
+  // Only a running daemon deletes a unit's credentials.
+  await manager.api.destroy("web.service");
+  await waitFor("its credentials to go", () => !existsSync("/run/credentials/web.service"));
   await using kv = storeAs("worker");
   const watch = kv.watch("/flotilla/cluster", { startRevision: 1 })[Symbol.asyncIterator]();
   await watch.next();
