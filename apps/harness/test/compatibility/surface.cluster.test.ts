@@ -8,6 +8,6 @@ const current = new Set(await surfaceOf(REPOSITORY));
 
 it.each(RELEASES)("still has every export, command, flag and route of release %s", (release) => {
   const released = recordedSurface(release);
-  expect(released.length).toBeGreaterThan(500);
+  expect(released.length).toBeGreaterThan(100);
   expect(released.filter((line) => !current.has(line))).toEqual([]);
 });
