@@ -62,9 +62,9 @@ export interface StateChunks extends AsyncIterable<Uint8Array> {
  */
 export interface StateMachine<Command, Result> {
   /**
-   * Applies entries in order and returns one result per command, or none at all. Any other number
-   * stops the member. Entries with a null command come in calls of their own, whose results are
-   * ignored.
+   * Applies entries in order and returns one result per command, or none at all. After any other
+   * number, the callers of that batch get `undefined`, and each later call has one entry. Entries
+   * with a null command come in calls of their own, whose results are ignored.
    */
   apply(entries: readonly AppliedEntry<Command>[]): readonly Result[];
   /**

@@ -58,6 +58,25 @@ describe("a snapshot", () => {
     expect(restarted.words).toEqual(["a", "b"]);
   });
 
+  it("that does not end is named when a proposal times out", async () => {
+    const machine = new SlowWords();
+    let offsetMs = 0;
+    const clock = { setTimeout, clearTimeout, now: () => performance.now() + offsetMs };
+    await using group = await openAlone(machine, { clock });
+    await group.propose("a");
+    const taken = group.takeSnapshot();
+    await until("the snapshot has begun", () => machine.isPaused);
+    const { commit } = group.status();
+    const failure = group.propose("b").catch((error) => error);
+    await until("the write is committed", () => group.status().commit > commit);
+    offsetMs = 3_600_000;
+    taken.catch(() => {});
+    const { message } = await failure;
+    machine.resume();
+    expect(message).toContain("mark them as isolated");
+    expect(await group.propose("c")).toBe(3);
+  });
+
   it("that is isolated lets writes continue", async () => {
     const machine = new SlowWords();
     const live = machine.snapshot.bind(machine);
@@ -144,22 +163,40 @@ describe("a caller", () => {
     expect(await group.propose("ann")).toBeUndefined();
   });
 
-  it("gets an error if apply skips a command", async () => {
+  it("never gets another's result if apply skips a command, and the member keeps running", async () => {
     await using group = await openAlone(
-      withApply((entries) => entries.filter(({ command }) => command !== "ann")),
+      withApply((entries) => entries.map(({ command }) => command).filter((one) => one !== "ann")),
     );
-    const [ann, bob] = await Promise.allSettled([group.propose("ann"), group.propose("bob")]);
-    expect(ann).toMatchObject({ reason: { code: "invalid-config" } });
-    expect(bob).toMatchObject({ reason: { message: expect.stringContaining("for 2 commands") } });
+    const both = () => Promise.all([group.propose("ann"), group.propose("bob")]);
+    expect(await both()).toEqual([undefined, undefined]);
+    expect(await both()).toEqual([undefined, "bob"]);
   });
 
-  it("cannot open a group with an async apply", async () => {
-    await expect(openAlone(withApply(async () => []))).rejects.toThrow("must not be async");
+  it("can replay a log if apply returns one result for any batch", async () => {
+    const storage = { directory: "data", disk: new MemoryDisk() };
+    const lastOnly = () => {
+      const words = new Words();
+      return withApply((entries) => words.apply(entries).slice(-1));
+    };
+    {
+      await using group = await openAlone(lastOnly(), { storage });
+      for (const word of "abc") await group.propose(word);
+    }
+    await using group = await openAlone(lastOnly(), { storage });
+    expect(await group.propose("d")).toBe(4);
   });
 
-  it("cannot list a member twice", async () => {
-    const members = [member(1), member(1)];
-    await expect(openAlone(new Words(), { members })).rejects.toThrow("lists 1 twice");
+  it("can use an async apply only if it awaits nothing", async () => {
+    await using group = await openAlone(withApply(async () => {}));
+    expect(await group.propose("ann")).toBeUndefined();
+    await expect(openAlone(withApply(async () => await []))).rejects.toThrow("must not be async");
+  });
+
+  it("can list a member twice, but not with two addresses", async () => {
+    await using group = await openAlone(new Words(), { members: [member(1), member(1)] });
+    expect(await group.propose("a")).toBe(1);
+    const members = [member(1, "host-1"), member(1, "host-2")];
+    await expect(openAlone(new Words(), { members })).rejects.toThrow("1 with two addresses");
   });
 });
 

@@ -8,7 +8,7 @@ import {
 } from "../../index.js";
 import type { AppliedEntry, Codec, StateMachine } from "../types.js";
 import type { SnapshotPoint } from "../wal/types.js";
-import { applyInRuns } from "./apply-in-runs.js";
+import { ApplyCalls } from "./apply-calls.js";
 import { decodeChangeContext, Membership } from "./membership.js";
 import { type ProposalId, unwrapCommand } from "./proposals.js";
 
@@ -36,9 +36,11 @@ export class Applier<Command, Result> {
   /** The last entry that was applied. */
   at: SnapshotPoint = { index: 0, term: 0 };
   readonly #options: ApplierOptions<Command, Result>;
+  readonly #calls: ApplyCalls<Command, Result>;
 
   constructor(options: ApplierOptions<Command, Result>) {
     this.#options = options;
+    this.#calls = new ApplyCalls(options.stateMachine);
   }
 
   /**
@@ -46,7 +48,7 @@ export class Applier<Command, Result> {
    * @throws RaftError `corrupt`; any error from the state machine
    */
   apply(entries: readonly Entry[]): number {
-    const { stateMachine, host, now, onApplied } = this.#options;
+    const { host, now, onApplied } = this.#options;
     const batch: AppliedEntry<Command>[] = [];
     const ids: (ProposalId | null)[] = [];
     let bytes = 0;
@@ -57,7 +59,7 @@ export class Applier<Command, Result> {
       ids.push(id);
     }
     const begun = now();
-    const results = applyInRuns(stateMachine, batch);
+    const results = this.#calls.apply(batch);
     onApplied(batch.length, now() - begun);
     for (const [at, id] of ids.entries()) {
       if (id) host.settled(id, results[at]);

@@ -23,6 +23,8 @@ import { Waits } from "./waits.js";
 const MEBIBYTE = 1024 * 1024;
 /** Ticks after which an unanswered read round is retried. */
 const READ_RETRY_TICKS = 5;
+const PAUSED_BY_SNAPSHOT =
+  "; apply is paused until the state machine's snapshot ends; if its chunks are a fixed view, mark them as isolated";
 /** Election timeouts between attempts at a snapshot that a member waits for. */
 const SNAPSHOT_RETRY_ELECTIONS = 5;
 
@@ -280,7 +282,7 @@ export class MemberRuntime<Command, Result> {
       return;
     }
     const now = this.settings.clock.now();
-    this.proposals.expire(now);
+    this.proposals.expire(now, this.driver.snapshotter.reading ? PAUSED_BY_SNAPSHOT : "");
     this.reads.tick(now, READ_RETRY_TICKS);
     this.waits.check(now);
     this.driver.schedule();

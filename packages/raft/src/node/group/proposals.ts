@@ -181,10 +181,11 @@ export class Proposals {
     }
   }
 
-  expire(now: number): void {
+  /** Rejects the overdue proposals. `why` is added to the message. */
+  expire(now: number, why = ""): void {
     for (const [sequence, waiter] of this.#waiters) {
       if (waiter.deadline > now) return;
-      const message = "the proposal timed out; it may or may not take effect";
+      const message = `the proposal timed out; it may or may not take effect${why}`;
       this.#reject(sequence, new RaftError("proposal-uncertain", message));
     }
   }

@@ -159,10 +159,11 @@ async function startEmpty(
   if (options.members.length === 0) {
     throw new RaftError("invalid-config", "members is empty; list the initial members or set join");
   }
-  const ids = options.members.map(({ id }) => id);
-  const repeated = ids.find((id, at) => ids.indexOf(id) !== at);
+  const addresses = new Map(options.members.map(({ id, address }) => [id, address]));
+  const repeated = options.members.find(({ id, address }) => addresses.get(id) !== address);
   if (repeated !== undefined) {
-    throw new RaftError("invalid-config", `members lists ${repeated} twice; give each its own id`);
+    const message = `members lists ${repeated.id} with two addresses; give each member its own id`;
+    throw new RaftError("invalid-config", message);
   }
   const entries = options.members
     .map(completeMember)
