@@ -26,7 +26,8 @@ import { Session } from "./session.js";
  * for (const [name, service] of Object.entries(project.services)) console.log(name, service.image);
  * ```
  */
-export async function loadProject(options: LoadOptions): Promise<Project> {
+export async function loadProject(given: LoadOptions): Promise<Project> {
+  const options = withLists(given);
   const session = new Session();
   const { files, directory, variables } = await discover(options, session);
   const scope: Scope = { session, directory, lookup: (name) => variables.get(name) };
@@ -107,4 +108,13 @@ function withContent(
       return [key, content === undefined ? definition : { ...definition, content }];
     }),
   );
+}
+
+/** A caller without types may give one name as text, whose letters would count as names. */
+function withLists(options: LoadOptions): LoadOptions {
+  const lists = (["files", "profiles", "envFiles", "services"] as const).flatMap((key) => {
+    const value: unknown = options[key];
+    return typeof value === "string" && value !== "" ? [[key, [value]]] : [];
+  });
+  return { ...options, ...Object.fromEntries(lists) };
 }

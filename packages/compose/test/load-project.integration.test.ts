@@ -219,10 +219,18 @@ it("converts durations to milliseconds", () => {
   expect(["1m30s", "1.5h", "250ms", "0"].map(parseDuration)).toEqual([90_000, 5_400_000, 250, 0]);
 });
 
-it("refuses a mistyped directory or list, instead of loading another project", async () => {
+it("refuses a mistyped directory, instead of loading another project", async () => {
   const cwd = await writeFiles({ "compose.yaml": image("parent"), "prod.yaml": image("prod") });
   for (const name of ["stagign", "prod.yaml"]) {
     await expect(loadProject({ cwd: join(cwd, name) })).rejects.toThrow("is not a directory");
   }
-  await expect(loadProject({ cwd, profiles: "debug" })).rejects.toThrow("profiles is not a list");
+});
+
+it("takes a file of the project as cwd, and one name in place of a list", async () => {
+  const compose = "services: { web: { image: a }, debug: { image: b, profiles: [debug] } }";
+  const cwd = join(await writeFiles({ "compose.yaml": compose, "deploy.js": "" }), "deploy.js");
+  for (const profiles of ["debug", "*"]) {
+    const { services } = await loadProject({ cwd, profiles });
+    expect(Object.keys(services).sort()).toEqual(["debug", "web"]);
+  }
 });

@@ -5,7 +5,7 @@ import { gunzipSync } from "node:zlib";
 import { describe, expect, it } from "vitest";
 import { packPath, TarReader } from "../src/build/context/index.js";
 import { directory, file, hardlink, stream, symlink, tar } from "./support/images.js";
-import { expectFailure, useScratch } from "./support/stores.js";
+import { useScratch } from "./support/stores.js";
 
 const scratch = useScratch();
 
@@ -30,6 +30,7 @@ describe("omit", () => {
   it.each([
     [["./.env"], [".env"]],
     [["/.env\r", "# a [comment", ""], [".env"]],
+    [["[product-id]"], []],
     [[".git/"], [".git/", ".git/config"]],
     [[".env*"], [".env", ".env.example"]],
     [
@@ -52,11 +53,15 @@ describe("omit", () => {
     expect((await paths({})).filter((path) => !kept.includes(path))).toEqual(missing);
   });
 
-  it("refuses an invalid pattern, and a path on the host", async () => {
-    const folder = folderWith(".env");
-    const pack = (entry) => buffer(packPath(folder, { omit: [entry] }));
-    await expect(pack(".env[")).rejects.toThrow("invalid pattern");
-    await expect(pack(join(folder, ".env"))).rejects.toThrow("not a relative path");
+  it("refuses an invalid pattern", async () => {
+    const archive = packPath(folderWith(".env"), { omit: ["*.[env"] });
+    await expect(buffer(archive)).rejects.toThrow("invalid pattern");
+  });
+
+  it("takes a path on the host", async () => {
+    const folder = folderWith(".env", "a");
+    const headers = await headersOf(packPath(folder, { omit: [join(folder, ".env")] }));
+    expect(headers.map(({ path }) => path)).toEqual(["./", "./a"]);
   });
 });
 
@@ -116,5 +121,13 @@ it("writes a time and an architecture only in the forms that Docker reads", asyn
   const platform = { os: "linux", architecture: "x64" };
   const { config } = await store.createImage({ created: "2026-01-31", platform });
   expect(config).toMatchObject({ created: "2026-01-31T00:00:00Z", architecture: "amd64" });
-  await expectFailure(store.createImage({ created: "31.1.2026" }), "invalid-argument");
+  for (const [created, written] of [
+    ["2026-01-31 13:00:00 +0100", "2026-01-31T12:00:00.000Z"],
+    ["Sat, 31 Jan 2026 12:00:00 GMT", "2026-01-31T12:00:00.000Z"],
+    ["2026-01-31T12:00:00", "2026-01-31T12:00:00.000Z"],
+    ["31.1.2026", undefined],
+    ["", undefined],
+  ]) {
+    expect((await store.createImage({ created })).config.created).toBe(written);
+  }
 });

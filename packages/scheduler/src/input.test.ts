@@ -52,10 +52,23 @@ it.each([
   [{ units: [{ name: "a", spread: "zone" }] }, 'write ["zone"]'],
   [{ units: [{ name: "a", fleet: { conflicts: "b*" } }] }, 'write ["b*"]'],
   [{ machines: [{ id: "n1", capacity: { memory: "4G" } }] }, "capacity.memory of machine n1"],
-  [{ machines: [{ id: "n1", metadata: new Map() }] }, "give a plain object"],
   [{ strategy: "binpack" }, "unknown strategy binpack"],
 ])("refuses %j", (state, message) => {
   expect(() => plan({ machines: [], units: [], ...state })).toThrow(message);
+});
+
+describe("a job in a loosely written state", () => {
+  const id = "0123456789abcdef0123456789abcdef";
+  const machines = [{ id: "0" }, { id, metadata: new Map([["os", "linux"]]) }];
+
+  it.each([
+    [{ tie: { machine: "01234567", reason: "data" } }, id],
+    [{ fleet: { machineMetadata: new Map([["os", ["linux"]]]) } }, id],
+    [{ machine: null }, "0"],
+  ])("is placed with %j", (rules, machine) => {
+    const units = [{ name: "a", ...rules }];
+    expect(placesOf(plan({ machines, units, strategy: "" }))).toEqual([machine]);
+  });
 });
 
 it("changes nothing if it refuses a change", () => {

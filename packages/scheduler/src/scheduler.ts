@@ -47,7 +47,7 @@ export class Scheduler {
   #plan: Plan | undefined;
 
   constructor(options: { readonly strategy?: Strategy | undefined } = {}) {
-    this.#strategy = options.strategy ?? "least-units";
+    this.#strategy = options.strategy || "least-units";
     this.#base = new Base(this.#strategy);
     const { cluster } = this.#base;
     const preference = new Preference(cluster.machines);

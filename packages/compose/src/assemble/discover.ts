@@ -26,7 +26,6 @@ export interface Inputs {
 
 /** Finds the Compose files, the project directory and the variables for interpolation. */
 export async function discover(options: LoadOptions, session: Session): Promise<Inputs> {
-  checkLists(options);
   const cwd = resolve(options.cwd);
   const variables = new Map([["PWD", cwd]]);
   for (const [name, value] of Object.entries(options.environment ?? {})) {
@@ -59,7 +58,9 @@ export async function discover(options: LoadOptions, session: Session): Promise<
   if (files.length === 0) {
     files = search(start, session);
     // The search would otherwise turn a mistyped path into the project of a parent directory.
-    if (files[0] !== start && !statSync(start, { throwIfNoEntry: false })?.isDirectory()) {
+    const found = statSync(start, { throwIfNoEntry: false });
+    const isOtherProject = found?.isFile() && /\.ya?ml$/.test(start) && !files.includes(start);
+    if (found === undefined || isOtherProject) {
       throw new ComposeError("not-found", `${start} is not a directory`, {
         hint: "check the path; name a Compose file with -f, or with the option files",
       });
@@ -68,17 +69,6 @@ export async function discover(options: LoadOptions, session: Session): Promise<
   const directory = directoryOf(files);
   if (usesDefault && directory !== start) await add(defaultEnvFiles(directory));
   return { files, directory, variables };
-}
-
-/** A caller without types may give one name as text, whose letters would count as names. */
-function checkLists(options: LoadOptions): void {
-  for (const key of ["files", "profiles", "envFiles", "services"] as const) {
-    const value: unknown = options[key];
-    if (typeof value !== "string" || value === "") continue;
-    throw new ComposeError("invalid-argument", `the option ${key} is not a list`, {
-      hint: `write ${key}: [${JSON.stringify(value)}]`,
-    });
-  }
 }
 
 /** Returns the directory's `.env`, if it has one. A directory of that name is a Python environment. */

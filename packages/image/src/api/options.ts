@@ -111,7 +111,7 @@ export interface CreateImageOptions extends LeaseOptions {
   readonly extendConfig?: ContainerConfig | undefined;
   /** Entries to add to the parent's history. Default: one for each new layer. */
   readonly history?: readonly HistoryEntry[] | undefined;
-  /** RFC 3339 time. Default: now. */
+  /** RFC 3339 time. Other text that `Date` reads is converted, by default as UTC; the rest is left out. Default: now. */
   readonly created?: string | undefined;
   readonly author?: string | undefined;
   /** Default: the parent's platform, or the store's. */

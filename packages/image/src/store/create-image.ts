@@ -77,14 +77,14 @@ function withParents(op: Operation, layer: Layer, below: readonly Layer[]): Prom
   });
 }
 
-/** Docker refuses an image whose time is not in RFC 3339's form. */
-function timeOf(created: string): string {
+/** Docker refuses an image whose time is not in RFC 3339's form, and accepts one without a time. */
+function timeOf(created: string): string | undefined {
   if (/^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d(\.\d+)?(Z|[+-]\d\d:\d\d)$/.test(created)) return created;
-  // Any other form depends on the time zone, which would change the digest from machine to machine.
   if (/^\d{4}-\d\d-\d\d$/.test(created)) return `${created}T00:00:00Z`;
-  throw new ImageError("invalid-argument", `invalid time ${JSON.stringify(created)} for created`, {
-    hint: "write it as Date's toISOString() does, such as 2026-01-31T12:00:00Z",
-  });
+  // The local time zone would change the digest from machine to machine.
+  const hasZone = /:\d\d(\.\d+)? ?(Z|GMT|UTC|[+-]\d\d)/.test(created);
+  const time = new Date(hasZone ? created : `${created}Z`);
+  return Number.isNaN(time.getTime()) ? undefined : time.toISOString();
 }
 
 /** An OCI manifest must not mix in Docker's media types. The blobs are the same in both formats. */

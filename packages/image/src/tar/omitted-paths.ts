@@ -7,32 +7,27 @@ import {
   mayKeepInside,
   parseIgnoreRule,
 } from "../build/files/ignore.js";
-import { ImageError } from "../errors.js";
 import { type ByteString, fsPath } from "../system/bytes.js";
 import { ignoreMissing } from "../system/failures.js";
 
 /** Parses `PackPathOptions.omit` for the packed `directory`. */
 export function parseOmitted(directory: string, omit: readonly string[]): IgnoreRule[] {
-  return omit.flatMap((entry) => {
-    refuseHostPath(directory, entry);
+  const prefix = resolve(directory) + sep;
+  // A path on the host also counts as the relative one. Otherwise its file would be packed.
+  const entries = omit.flatMap((entry) =>
+    entry.startsWith(prefix) ? [entry, entry.slice(prefix.length)] : entry,
+  );
+  return entries.flatMap((entry) => {
     // Names such as `[id].js` and `!notes` also stand for themselves.
     const literal = parseIgnoreRule(entry.replace(/[*?[\\!]|^\s/g, "\\$&").replace(/\s$/, "[$&]"));
     if (entry.startsWith("#")) return [literal];
     try {
       return [parseIgnoreRule(entry.trim()), literal];
     } catch (error) {
-      if (existsSync(join(directory, entry))) return [literal];
+      // Without a star, it is more likely a name such as `[product-id]` than a mistyped pattern.
+      if (!entry.includes("*") || existsSync(join(directory, entry))) return [literal];
       throw error;
     }
-  });
-}
-
-/** As a pattern, such a path would match nothing, and the file would be packed without a word. */
-function refuseHostPath(directory: string, entry: string): void {
-  const prefix = resolve(directory) + sep;
-  if (!entry.startsWith(prefix)) return;
-  throw new ImageError("invalid-argument", `cannot omit ${entry}: it is not a relative path`, {
-    hint: `write it relative to the packed directory, as in ${JSON.stringify(entry.slice(prefix.length))}`,
   });
 }
 

@@ -19,6 +19,11 @@ export function onlyMachine({ fleet, machine, tie }: UnitJob): string | undefine
   return names(fleet.machineId, exact) && (machine ?? exact) === exact ? exact : NOWHERE;
 }
 
+/** Returns false if the ID from {@link onlyMachine} may be a short one. In a tie, only hex digits may be. */
+export function isExactId({ machine, tie }: UnitJob): boolean {
+  return machine !== undefined || (tie !== undefined && !/^[0-9a-f]{8}$/.test(tie.machine ?? ""));
+}
+
 /** MachineID=, `machine` and ties: this machine only. */
 export const machineId: Filter = {
   option: "MachineID",

@@ -50,7 +50,8 @@ export function normalizeJob(job: Job): NormalizedJob {
     affinity,
     spread,
     group,
-    machine,
+    // A caller's record may have this field for its own use, such as null for "not placed yet".
+    machine: typeof machine === "string" ? machine : undefined,
     failedOn,
     finished,
     tie,

@@ -1,5 +1,5 @@
 import { RefusalMemory } from "../cluster/refusal-memory.js";
-import { onlyMachine } from "../filters/machine-id.js";
+import { isExactId, onlyMachine } from "../filters/machine-id.js";
 import type { Job, UnitRequests } from "../types.js";
 import { type Glob, GlobIndex } from "./glob-index.js";
 import { Interner } from "./interner.js";
@@ -114,7 +114,7 @@ export class Units {
       priority: normalized.priority,
       failedOn: normalized.failedOn,
       machineId: onlyMachine(normalized),
-      isExactId: normalized.machine !== undefined || normalized.tie !== undefined,
+      isExactId: isExactId(normalized),
       peers: fleet.global ? NONE : this.#peersOf(fleet.machineOf),
       conflicts: this.#declareAll(fleet.conflicts, fresh),
       replaces:

@@ -207,5 +207,6 @@ export class Base {
 /** The session compares with its own copy, because the caller may change a machine and apply it again. */
 function copyOf(machine: MachineInput): Machine {
   const { metadata, capacity } = machine;
-  return { ...machine, metadata: { ...metadata }, ...(capacity && { capacity: { ...capacity } }) };
+  const labels = metadata instanceof Map ? Object.fromEntries(metadata) : { ...metadata };
+  return { ...machine, metadata: labels, ...(capacity && { capacity: { ...capacity } }) };
 }

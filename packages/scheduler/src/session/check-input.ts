@@ -26,13 +26,10 @@ export function checkJob(key: string, { name, requests, spread, failedOn, fleet 
 }
 
 /** Throws if a machine is malformed. */
-export function checkMachine({ id, capacity, metadata }: MachineInput): void {
+export function checkMachine({ id, capacity }: MachineInput): void {
   if (typeof id !== "string") throw new TypeError("a machine has no id, or one that is not text");
   const field = capacity && wrongAmount(capacity, (amount) => Number.isNaN(Number(amount ?? 0)));
   if (field) throw new TypeError(`capacity.${field} of machine ${id} is not a number: ${UNITS}`);
-  if (metadata instanceof Map) {
-    throw new TypeError(`metadata of machine ${id} is a Map: give a plain object`);
-  }
 }
 
 function wrongAmount(
