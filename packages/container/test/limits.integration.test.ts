@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdtemp, readdir, rm } from "node:fs/promises";
 import { networkInterfaces, tmpdir } from "node:os";
 import { join } from "node:path";
-import { canCreateCgroups } from "@flotilla/test-support/abilities";
+import { canCreateCgroups, canMount } from "@flotilla/test-support/abilities";
 import { describe, expect, test } from "vitest";
 import { createRuntime, type DeviceAccess } from "../src/index.js";
 import { exists, observe, PATH, temporaryDirectory, testRuntime, until } from "./support.js";
@@ -117,7 +117,8 @@ describe.runIf(canCreateCgroups && /v2|hybrid/.test(probe.cgroups))("with eBPF",
     expect(output.stdout).toBe("r zero\n");
   });
 
-  test("a slice's latest device list applies", async () => {
+  // Replacing a program needs CAP_SYS_ADMIN, as mounting does.
+  test.runIf(canMount)("a slice's latest device list applies", async () => {
     const runtime = await testRuntime();
     const within = (id: string, devices: readonly DeviceAccess[]) =>
       observe(runtime, { id, slices: [{ id: "devices.slice", devices }] });

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { createRuntime, type LocalRuntime, type RuntimeOptions } from "@flotilla/container";
-import { canCreateCgroups } from "@flotilla/test-support/abilities";
+import { canCreateCgroups, canMount } from "@flotilla/test-support/abilities";
 import {
   type Clock,
   createSupervisor,
@@ -20,7 +20,8 @@ const hasCgroups =
 
 /** Why tests cannot run that need one helper for all units, as for sockets; undefined when they can. */
 export const CANNOT_SHARE: string | undefined =
-  CANNOT_RUN ?? (hasCgroups ? undefined : "needs cgroups, and root to make them");
+  CANNOT_RUN ??
+  (hasCgroups && canMount ? undefined : "needs the right to create cgroups and namespaces");
 
 export interface RealHarness {
   readonly supervisor: LocalSupervisor;
