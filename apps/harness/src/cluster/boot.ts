@@ -72,7 +72,8 @@ export class Boot {
 
 /** Control groups are not namespaced, so those of a machine outlive its processes. */
 export async function removeCgroups(machineId: string): Promise<void> {
-  const args = ["/sys/fs/cgroup", "-type", "d", "-path", `*/flotilla/${machineId}`, "-prune"];
+  const groups = `.*/flotilla/${machineId}\\(-build\\)?`;
+  const args = ["/sys/fs/cgroup", "-type", "d", "-regex", groups, "-prune"];
   // `find` fails if another group vanishes meanwhile, but its output is still valid.
   const found = await new Promise<string>((resolve) => {
     execFile("find", args, (_, stdout) => resolve(stdout));
