@@ -68,9 +68,10 @@ export interface StateMachine<Command, Result> {
    */
   apply(entries: readonly AppliedEntry<Command>[]): readonly Result[];
   /**
-   * Returns the current state as chunks. The group changes nothing until it has read the last one,
-   * unless they are `isolated`. At most one snapshot runs at a time. An abandoned snapshot's iterator
-   * is closed with `return`.
+   * Returns the current state as chunks. If this is a generator method, the group changes nothing until
+   * it has read the last one. Any other function gets that pause for half of `requestTimeoutMs`, and
+   * its view must stay fixed afterwards. At most one snapshot runs at a time. An abandoned snapshot's
+   * iterator is closed with `return`.
    */
   snapshot(): StateChunks;
   /**

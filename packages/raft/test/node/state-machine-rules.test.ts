@@ -77,6 +77,26 @@ describe("a snapshot", () => {
     expect(await group.propose("c")).toBe(3);
   });
 
+  it("of a fixed view fails no write, however long it takes", async () => {
+    const machine = new SlowWords();
+    const copy = new SlowWords();
+    machine.snapshot = () => Object.assign(copy, { words: [...machine.words] }).snapshot();
+    let offsetMs = 0;
+    const clock = { setTimeout, clearTimeout, now: () => performance.now() + offsetMs };
+    await using group = await openAlone(machine, { clock, requestTimeoutMs: 3_600_000 });
+    await group.propose("a");
+    const taken = group.takeSnapshot();
+    await until("the snapshot has begun", () => copy.isPaused);
+    const { commit } = group.status();
+    const later = group.propose("b");
+    await until("the write is committed", () => group.status().commit > commit);
+    expect(machine.words).toEqual(["a"]);
+    offsetMs = 1_800_000;
+    expect(await later).toBe(2);
+    copy.resume();
+    await taken;
+  });
+
   it("that is isolated lets writes continue", async () => {
     const machine = new SlowWords();
     const live = machine.snapshot.bind(machine);

@@ -282,6 +282,7 @@ export class MemberRuntime<Command, Result> {
       return;
     }
     const now = this.settings.clock.now();
+    this.driver.snapshotter.limitReading(this.settings.requestTimeoutMs / 2);
     this.proposals.expire(now, this.driver.snapshotter.reading ? PAUSED_BY_SNAPSHOT : "");
     this.reads.tick(now, READ_RETRY_TICKS);
     this.waits.check(now);

@@ -1,3 +1,4 @@
+import { types } from "node:util";
 import { type ConfState, type MemoryStorage, RaftError } from "../../index.js";
 import { encodeMembers } from "../group/members.js";
 import type { Clock, Member, OpenStoredState, StateChunks, StateMachine } from "../types.js";
@@ -68,6 +69,7 @@ export class Snapshotter {
   lastError: Error | null = null;
   #reading: Promise<void> | null = null;
   #endReading = (): void => {};
+  #readingSince = 0;
 
   constructor(options: SnapshotterOptions, index: number) {
     this.#options = options;
@@ -92,6 +94,16 @@ export class Snapshotter {
   /** Pending while a snapshot reads the live state, which must not change meanwhile. Otherwise null. */
   get reading(): Promise<void> | null {
     return this.#reading;
+  }
+
+  /**
+   * Ends a pause that has lasted `limitMs`, so that a slow snapshot of a fixed view fails no request.
+   * A generator method's pause has no limit: its body runs only after the call, so it has fixed no view.
+   */
+  limitReading(limitMs: number): void {
+    const { clock, stateMachine } = this.#options;
+    if (this.#reading === null || types.isGeneratorFunction(stateMachine.snapshot)) return;
+    if (clock.now() - this.#readingSince >= limitMs) this.#endReading();
   }
 
   /** Requests a new snapshot regardless of the thresholds, for example for a new member. */
@@ -132,6 +144,7 @@ export class Snapshotter {
   }
 
   #beginReading(): void {
+    this.#readingSince = this.#options.clock.now();
     this.#reading = new Promise((resolve) => {
       this.#endReading = () => {
         this.#reading = null;
