@@ -24,6 +24,7 @@ const EDGES = {
     "findInit",
     "hasUserNamespaces",
   ],
+  "packages/container/src/standard-pipes.ts": ["openStandardPipes"],
   "packages/network/src/host/host-network.ts": ["HostNetwork"],
   "packages/network/src/host/host-watch.ts": ["HostWatch"],
   "packages/network/src/host/observe.ts": ["observeHost"],

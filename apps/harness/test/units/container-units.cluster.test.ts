@@ -155,6 +155,18 @@ describe.skipIf(!containers)("a .container file", () => {
     expect(isAlive(mainPid)).toBe(true);
   });
 
+  it("lets the health check of any user open its output by name", async () => {
+    const Test = ["CMD-SHELL", "echo one >/dev/stdout && echo two >/dev/stderr && exit 7"];
+    const Healthcheck = { Test, Interval: 1e8, Retries: 1 };
+    registry.add("talking:1", [busybox], { ...SERVES, User: "1234", Healthcheck });
+    await one.launch("talking.service", unit("talking:1"));
+    const reason = await waitFor("the check's failure", async () =>
+      (await flotilla("journal", "talking")).split("\n").find((line) => line.includes("failed: ")),
+    );
+    expect(reason).toMatch(/\b7\b.*: one two/);
+    await flotilla("destroy", "talking");
+  });
+
   it("runs as a batch job and reports its exit code", async () => {
     const lines = "Exec=sh -c 'echo working; exit 3'\n[Service]\nType=oneshot";
     await one.launch("job.service", unit("busybox:1", lines));

@@ -105,7 +105,6 @@ export async function portForward(
   try {
     for (const { local, remote } of forwardings) {
       const server = await listen({ local, remote }, (socket) => void carry(socket, remote));
-      server.on("drop", () => warn(`Closed a connection, because ${CONNECTIONS_MAX} are open`));
       servers.push(server);
       server.on("drop", () => warn(`Refused a connection: ${CONNECTIONS_MAX} are open already`));
       const { port } = server.address() as AddressInfo;

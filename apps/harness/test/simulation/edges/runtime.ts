@@ -157,10 +157,24 @@ function runtimeOf(daemon: Process, machine: Sandboxes) {
   };
 }
 
-/** Replaces `createRuntime` and the checks of the host. */
+/** Simulated processes print nothing. */
+async function openStandardPipes() {
+  const nothing = () => {};
+  return {
+    paths: { stdin: "/dev/null", stdout: "/dev/null", stderr: "/dev/null" },
+    stdout: [],
+    stderr: [],
+    release: nothing,
+    finish: nothing,
+    [Symbol.dispose]: nothing,
+  };
+}
+
+/** Replaces `createRuntime`, the pipes of processes and the checks of the host. */
 export function runtimeEdge(daemon: Process, machine: Sandboxes) {
   return {
     createRuntime: async () => runtimeOf(daemon, machine),
+    openStandardPipes,
     checkContainerSupport: async () => ({ available: true, missing: [], limitations: [] }),
     findInit: () => "/usr/bin/tini",
     hasUserNamespaces: () => true,

@@ -1,10 +1,12 @@
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
-import { finished } from "node:stream/promises";
+import { join } from "node:path";
+import { StringDecoder } from "node:string_decoder";
+import { openStandardPipes } from "@flotilla/container";
 import { messageOf, sleep } from "@flotilla/internal";
 import { withLimit } from "../../../limited.js";
-import { OutputPipe } from "../../../pipes.js";
 
 const TIMEOUT_MS = 60_000;
 const RETRY_MS = { first: 1_000, max: 60_000 };
@@ -41,19 +43,19 @@ async function runOnce(
   signal: AbortSignal,
 ): Promise<string | undefined> {
   const { PATH, HOME = "/root" } = process.env;
+  const directory = await mkdtemp(join(tmpdir(), "flotilla-address-"));
+  await using _ = { [Symbol.asyncDispose]: () => rm(directory, { recursive: true, force: true }) };
   // Node's own pipes are sockets, which a script cannot open as /dev/stderr.
-  using errors = await OutputPipe.create(tmpdir());
+  using pipes = await openStandardPipes(directory);
   signal.throwIfAborted();
-  const child = spawn("/bin/sh", ["-c", 'exec /bin/sh -c "$1" 2>"$0"', errors.path, command], {
+  const script = 'exec /bin/sh -c "$1" 2>"$0"';
+  const child = spawn("/bin/sh", ["-c", script, pipes.paths.stderr, command], {
     cwd: "/",
     env: { PATH, HOME, ...variables },
     stdio: "ignore",
     detached: true,
   });
-  let output = "";
-  errors.stream.setEncoding("utf8").on("data", (text: string) => {
-    output = (output + text).slice(-OUTPUT_CHARS_MAX);
-  });
+  const lastLine = lastLineOf(pipes.stderr).catch(() => "");
   const kill = (): void => {
     try {
       if (child.pid !== undefined) process.kill(-child.pid, "SIGKILL");
@@ -65,13 +67,16 @@ async function runOnce(
   // A background process must not act after the address has moved.
   const [code, killedBy] = await once(child, "exit", { signal }).finally(kill);
   if (code === 0) return undefined;
-  errors.release();
-  await finished(errors.stream, { signal });
-  const lastLine = output
-    .trim()
-    .split("\n")
-    .at(-1)
-    ?.replaceAll(/\p{Cc}/gu, " ");
+  pipes.finish();
+  const reason = await lastLine;
   const status = code === null ? `killed by ${killedBy}` : `exit status ${code}`;
-  return lastLine ? `${status}: ${lastLine}` : status;
+  return reason ? `${status}: ${reason}` : status;
+}
+
+async function lastLineOf(chunks: AsyncIterable<Buffer>): Promise<string> {
+  const decoder = new StringDecoder();
+  let tail = "";
+  for await (const chunk of chunks) tail = (tail + decoder.write(chunk)).slice(-OUTPUT_CHARS_MAX);
+  const line = tail.trim().split("\n").at(-1) ?? "";
+  return line.replaceAll(/\p{Cc}/gu, " ");
 }
