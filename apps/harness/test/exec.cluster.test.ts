@@ -112,6 +112,21 @@ describe("flotilla exec with input", () => {
     expect(without).toEqual({ code: 0, stdout: "0\n", stderr: "" });
   });
 
+  it.each(WAYS)("changes no byte that waits for a slow reader, via %s", async (way) => {
+    const sent = randomBytes(16 * 1024 * 1024);
+    const child = start(way, "-i", "web", "tee", "/dev/stderr");
+    child.stdin?.end(sent);
+    async function readSlowly(stream: Readable): Promise<boolean> {
+      const chunks: Buffer[] = [];
+      for await (const chunk of stream) {
+        chunks.push(chunk);
+        await sleep(2);
+      }
+      return Buffer.concat(chunks).equals(sent);
+    }
+    expect(await Promise.all([child.stdout, child.stderr].map(readSlowly))).toEqual([true, true]);
+  });
+
   it("delivers all output to a reader that resumes long after the command has exited", async () => {
     const ways = [
       ["its own machine", "-i"],
@@ -251,6 +266,16 @@ describe("flotilla exec with input", () => {
   it("requires a terminal for -t", async () => {
     const { code, stderr } = await result(start("its own machine", "-it", "web", "sh"), "exit 3\n");
     expect({ code, stderr }).toEqual({ code: 1, stderr: expect.stringContaining("leave out -t") });
+  });
+
+  // This one is last, because it stops a member.
+  it("fails if the command's daemon is lost before the command exits", async () => {
+    const children = WAYS.map((way) => start(way, "web", "sh", "-c", "echo ready; exec sleep 100"));
+    await Promise.all(children.map((child) => once(child.stdout as Readable, "data")));
+    const results = Promise.all(children.map((child) => result(child)));
+    await host.kill();
+    const failure = { code: 1, stdout: "", stderr: expect.stringContaining("connection") };
+    expect(await results).toEqual([failure, failure]);
   });
 });
 
