@@ -81,7 +81,6 @@ export class UnitReader {
     return socket === name ? machines : this.machinesOf(socket);
   }
 
-  /** A cluster-wide timer is attributed to the engine leader's machine. */
   #targetOf(name: string): string | undefined {
     return this.timer(name)?.machine ?? this.#view.schedule.get(name)?.value.machine;
   }
@@ -89,7 +88,7 @@ export class UnitReader {
   /** Returns the state of a waiting cluster-wide timer, or undefined for any other unit. */
   timer(name: string): UnitStateInfo | undefined {
     const timer = this.#view.timers.get(name)?.value;
-    const machine = this.#view.engine?.value;
+    const machine = this.#machineOfTimers();
     if (
       timer === undefined ||
       machine === undefined ||
@@ -109,6 +108,18 @@ export class UnitReader {
       changedAt: timer.elapsedAt ?? timer.activatedAt,
       launched: true,
     };
+  }
+
+  /**
+   * Cluster-wide timers are shown on the engine leader's machine, or on another while that is drained.
+   * The `drain` of earlier releases waits until no unit is shown on the machine.
+   */
+  #machineOfTimers(): string | undefined {
+    const { engine, machines } = this.#view;
+    if (engine === undefined) return undefined;
+    const isStaying = (id: string): boolean => machines.get(id)?.value.availability !== "draining";
+    if (isStaying(engine.value)) return engine.value;
+    return [...machines.keys()].sort().find(isStaying) ?? engine.value;
   }
 
   /** fleet's current state: inactive until the target reports the unit, launched once started there. */

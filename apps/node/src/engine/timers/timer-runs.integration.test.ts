@@ -2,6 +2,7 @@ import { startStore } from "@flotilla/kv";
 import { pino } from "pino";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { unitTargets } from "../../agent/unit-targets.js";
+import { UnitReader } from "../../api/unit-info.js";
 import { ClusterPlanner } from "../../state/cluster-planner.js";
 import { ClusterView } from "../../state/cluster-view.js";
 import { nested } from "../../state/guarded-writes.js";
@@ -235,6 +236,16 @@ describe("the place of a run", () => {
     await pass(60);
     expect(machine()).toBe("m1");
   });
+});
+
+it("shows no timer on a draining leader, because a released CLI would wait for it", async () => {
+  const { pass, view, registry } = await startJob(ONESHOT, HOURLY);
+  await pass();
+  const reader = new UnitReader(view, new UnitModels(), { reason: () => undefined });
+  const shownOn = () => [reader.info(TIMER).target, reader.states(TIMER)[0].machine];
+  expect(shownOn()).toEqual(["m1", "m1"]);
+  await registry.setAvailability("m1", "draining", 1);
+  expect(shownOn()).toEqual(["m2", "m2"]);
 });
 
 describe("an interval", () => {
