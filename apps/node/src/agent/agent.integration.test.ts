@@ -101,6 +101,10 @@ async function startMachine(
   onTestFinished(() => agent[Symbol.asyncDispose]());
   return {
     put,
+    /** Writes what `flotilla stop` and `flotilla start` write. */
+    async desire(name: string, state: "loaded" | "launched"): Promise<void> {
+      await store.put(keys.desired(name), encodeRecord("desired", { state, run: "next" }));
+    },
     directory,
     /** Names of units whose files were asked for. */
     lookedAt,
@@ -293,4 +297,24 @@ it("retries a global unit that has hit its start limit", async () => {
   await expect.poll(() => state("all.service"), { timeout: 20_000 }).toBe("failed");
   await writeFile(needed, "");
   await expect.poll(() => state("all.service"), { timeout: 20_000 }).toBe("active");
+});
+
+it("does not bring a sidekick back while another unit that it requires is stopped", async () => {
+  const { pid, active, desire, put } = await startMachine({
+    "db.service": "",
+    "web.service": "[Service]\nRestart=always\nRestartSec=0.3",
+    "announce.service": "[Unit]\nBindsTo=web.service\nRequires=db.service\nAfter=web.service",
+  });
+  await expect.poll(active).toHaveLength(3);
+  await desire("db.service", "loaded");
+  await expect.poll(active).toEqual(["web.service"]);
+  const before = pid("web.service");
+  process.kill(before!, "SIGKILL");
+  await expect.poll(() => [0, before].includes(pid("web.service"))).toBe(false);
+  // The pass that starts this unit has also reviewed the sidekick.
+  await put("later.service", "");
+  await expect.poll(active).toContain("later.service");
+  expect(active().sort()).toEqual(["later.service", "web.service"]);
+  await desire("db.service", "launched");
+  await expect.poll(active).toContain("announce.service");
 });

@@ -1,12 +1,13 @@
 import type { UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import { backoffMs, FORGET_MS } from "../state/backoff.js";
+import { hasStoppedDependency } from "../state/stopped-dependency.js";
 import { unitStatus } from "./unit-status.js";
 import type { TargetSources } from "./unit-targets.js";
 import type { UnitTarget, UnitWorker } from "./unit-worker.js";
 
 /** The parts of the daemon that {@link UnitRetries} uses. */
-export interface UnitRetriesOptions extends Pick<TargetSources, "supervisor" | "models"> {
+export interface UnitRetriesOptions extends Pick<TargetSources, "view" | "supervisor" | "models"> {
   /** Tells whether this machine has given up on a unit, although it should run. */
   readonly gaveUp?: (name: string) => boolean;
   readonly log: Logger;
@@ -40,9 +41,11 @@ export class UnitRetries {
   review(name: string, worker: UnitWorker, target: UnitTarget | undefined): void {
     const { launch, startedAt = 0 } = worker.loaded ?? {};
     if (launch === undefined || launch !== target?.launch || target.finished) return;
-    const { model } = this.#options.models.get(name, target);
+    const { view, models } = this.#options;
+    const { model } = models.get(name, target);
     // A pod starts its own containers.
     if (model === undefined || model.container?.pod) return;
+    if (hasStoppedDependency(name, view, models)) return;
     if (this.#hasServiceReturned(model, startedAt)) worker.relaunch();
     else if (model.fleet.global && this.#isDue(name, launch)) worker.retry();
   }

@@ -9,6 +9,7 @@ import { MachineData } from "../../state/machine-data.js";
 import { withContainers } from "../../state/pods.js";
 import { encodeRecord, type StateRecord, unknownFields } from "../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../state/registry.js";
+import { hasStoppedDependency } from "../../state/stopped-dependency.js";
 import { modelOf } from "../../state/ties.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
@@ -96,13 +97,14 @@ export class RetryController implements Controller {
   }
 
   #look(name: string): FailingUnit | undefined {
-    const { view, planner } = this.#options;
+    const { view, models, planner } = this.#options;
     const launch = launchOf(view, name);
     if (launch === undefined) return undefined;
     const machine = view.schedule.get(name)?.value.machine;
     const state = machine === undefined ? undefined : view.states.get(name)?.get(machine)?.value;
     const isOver = state !== undefined && this.#isOver(name, state);
-    const gaveUpOn = isOver || this.#isBetterElsewhere(name, machine ?? "") ? machine : undefined;
+    const needsRetry = isOver || this.#isBetterElsewhere(name, machine ?? "");
+    const gaveUpOn = needsRetry && !hasStoppedDependency(name, view, models) ? machine : undefined;
     const unplaced = machine === undefined && planner.current().plan().waiting.includes(name);
     return { launch, gaveUpOn, unplaced };
   }
