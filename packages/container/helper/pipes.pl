@@ -5,6 +5,7 @@
 # Arguments: the capacity in bytes, then `read` or `write` for each pipe: the end to hold. It prints the paths on
 # one line.
 use strict;
+## no critic (RequireUseWarnings) - loading the module would slow each start
 
 my ($capacity, @ends) = @ARGV;
 my $F_SETPIPE_SZ = 1031;

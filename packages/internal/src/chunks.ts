@@ -1,8 +1,7 @@
 import { on } from "node:events";
 import type { Readable, Writable } from "node:stream";
-import type { MessagePort } from "node:worker_threads";
 
-let closedPort: MessagePort | undefined;
+let closedPort: InstanceType<typeof MessageChannel>["port1"] | undefined;
 
 /**
  * Frees the memory behind a chunk, if the chunk is its last part. Nothing may use that memory any

@@ -1,6 +1,6 @@
 import type { MessageInitShape, MessageShape } from "@bufbuild/protobuf";
+import type * as pb from "#gen/limitspb/limits_pb.js";
 import type { PrefixLimits } from "../api/types.js";
-import type * as pb from "../gen/limitspb/limits_pb.js";
 
 /** Converts limits to their protobuf message. */
 export function wireLimits({
