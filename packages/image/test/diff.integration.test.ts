@@ -1,17 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { chownSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
+import { canMount } from "@flotilla/test-support/abilities";
 import { beforeAll, describe, expect, it } from "vitest";
 import { digestOf, type ImageStore, type Layer } from "../src/index.js";
 import { readUpperDirectory } from "../src/layer/upper-directory.js";
-import {
-  canMount,
-  describeTree,
-  describeXattrs,
-  installed,
-  mountOverlay,
-  run,
-} from "./support/host.js";
+import { describeTree, describeXattrs, installed, mountOverlay, run } from "./support/host.js";
 import { file, stream, symlink, tar } from "./support/images.js";
 import {
   blobPath,

@@ -3,16 +3,10 @@ import { randomBytes } from "node:crypto";
 import { lstatSync, mkdirSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { gzipSync } from "node:zlib";
+import { canMount } from "@flotilla/test-support/abilities";
 import { beforeAll, describe, expect, it } from "vitest";
 import type { ImageStore } from "../src/index.js";
-import {
-  canMount,
-  describeTree,
-  describeXattrs,
-  installed,
-  mountOverlay,
-  run,
-} from "./support/host.js";
+import { describeTree, describeXattrs, installed, mountOverlay, run } from "./support/host.js";
 import {
   directory,
   type Entry,

@@ -302,10 +302,10 @@ it.each([
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   onTestFinished(() => write.mockRestore());
   async function* pieces() {
-    yield { type: "output", stream: "stderr", data: Buffer.from(printed).toString("base64") };
+    yield { type: "output", stream: "stderr", data: Buffer.from(printed) };
     yield { type: "end", code: 127, reason: "no such program" };
   }
-  const { context, lines } = invocationWith({ exec: pieces });
+  const { context, lines } = invocationWith({ execRaw: pieces });
   await expect(exec(context, "web.service", ["absent"], {})).rejects.toMatchObject({
     exitCode: 127,
   });
