@@ -299,7 +299,7 @@ it.each([
   ["", ["flotilla: no such program"]],
   ["no such program\n", []],
 ])("prints the reason of a failed exec once, after the output %j", async (printed, warnings) => {
-  const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
+  const write = vi.spyOn(process.stderr, "write").mockImplementation((_, done) => done());
   onTestFinished(() => write.mockRestore());
   async function* pieces() {
     yield { type: "output", stream: "stderr", data: Buffer.from(printed) };
