@@ -82,8 +82,8 @@ export {
 export { canReplaceData } from "./controller/replace-data.js";
 export { choiceOf, type Entry, entriesOf, hasChoice, splitName } from "./entries.js";
 export { isJob, runningJobs } from "./jobs.js";
-export { type Copy, canCopyLive, openCopy } from "./machine/capture/copy.js";
-export { tracksWrites, whileInUse } from "./machine/capture/mapped-writes.js";
+export { type Copy, openCopy } from "./machine/capture/copy.js";
+export { whileInUse } from "./machine/capture/mapped-writes.js";
 export { Pause } from "./machine/capture/pause.js";
 export { erase, moveContents, resolvePath } from "./machine/files.js";
 export type { Hold, UnitFilter } from "./machine/holds.js";
@@ -107,7 +107,6 @@ export {
   type Target,
 } from "./records.js";
 export { grantCommand, mountedBy, writersBesideCopy } from "./sharing.js";
-export { workersAmong } from "./stop-order.js";
 export { replacedBy, restartedOthers, restartWarning } from "./targets.js";
 export { listUses, type Use, usesOfUnit } from "./uses.js";
 export type { Coordinator, Holds };

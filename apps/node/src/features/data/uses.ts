@@ -40,7 +40,7 @@ export interface Use {
   readonly pause?: DataEntry["pause"];
 }
 
-/** Devices, sockets, and the directories that a unit gets anew for each start. */
+/** Devices, sockets, and the directories that are recreated for each start of a unit. */
 const NO_FILES = /^(?:\/(?:dev|proc|run|sys|var\/run)|%[tTCEV])(?:\/|$)/;
 
 /** Lists the uses of all projects' declarations, which outlast their units, and then those of all units. */

@@ -61,6 +61,8 @@ export { hasEmptyCopy } from "./empty-copies.js";
 export { ifMissing } from "./files.js";
 export { homeTopic } from "./followers.js";
 export { LiveCopy } from "./live-copy/live-copy.js";
+export { canCopyLive, tracksWrites } from "./live-copy/tracks-writes.js";
+export { type MountTable, readMountTable } from "./mount-table.js";
 export {
   connectedGroup,
   ORPHAN_CAPABILITY,

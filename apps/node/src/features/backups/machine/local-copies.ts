@@ -1,7 +1,7 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { type Copy, canCopyLive, erase, openCopy } from "../../data/index.js";
-import { diskUsage, freeBytes, RESERVE_BYTES } from "../../volumes/index.js";
+import { type Copy, erase, openCopy } from "../../data/index.js";
+import { canCopyLive, diskUsage, freeBytes, RESERVE_BYTES } from "../../volumes/index.js";
 
 /** The applications may need the disk meanwhile. */
 const SHARE_OF_FREE = 1 / 2;

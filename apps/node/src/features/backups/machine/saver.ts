@@ -12,10 +12,9 @@ import {
   NOT_DATA,
   Pause,
   requireWhole,
-  tracksWrites,
   whileInUse,
 } from "../../data/index.js";
-import type { Snapshot as PoolSnapshot } from "../../volumes/index.js";
+import { type Snapshot as PoolSnapshot, tracksWrites } from "../../volumes/index.js";
 import { type BackupContext, errorText, type Job } from "../context.js";
 import { groupsOf } from "../groups.js";
 import type { Item } from "../items.js";

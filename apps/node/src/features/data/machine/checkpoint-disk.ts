@@ -3,6 +3,7 @@ import { mkdir, realpath, stat } from "node:fs/promises";
 import { dirname, isAbsolute, join } from "node:path";
 import { NodeError } from "../../../errors.js";
 import {
+  canCopyLive,
   diskUsage,
   FILE_ENTRY,
   ifMissing,
@@ -11,7 +12,7 @@ import {
 } from "../../volumes/index.js";
 import { below, isWithin } from "../places.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
-import { type Copy, canCopyLive, estimatePause, openCopy } from "./capture/copy.js";
+import { type Copy, estimatePause, openCopy } from "./capture/copy.js";
 import { copyFiles, erase, linkFiles, resolvePath, syncAll, typeOf } from "./files.js";
 import { InPlace, type Source } from "./in-place.js";
 import { isSameMount, mountsWithin } from "./mounts.js";

@@ -7,9 +7,9 @@ import type { MachineUnits } from "../../../agent/machine-units.js";
 import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
 import { errorText } from "../../../job-error.js";
+import { nextToStop } from "../../../state/stop-order.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { isJob } from "../jobs.js";
-import { nextToStop } from "../stop-order.js";
 import { requireWhole } from "./marks.js";
 
 /** Selects units. */

@@ -1,22 +1,5 @@
-import { readFile } from "node:fs/promises";
+import { type MountTable, readMountTable } from "../../volumes/index.js";
 import { below, isWithin, subpathIn } from "../places.js";
-
-/** The mounts of a process, in the kernel's order. `root` is the mounted path within its file system. */
-export type MountTable = readonly {
-  readonly device: string;
-  readonly root: string;
-  readonly point: string;
-}[];
-
-/** Reads a process's mountinfo. See proc_pid_mountinfo(5). */
-export async function readMountTable(pid: number | "self"): Promise<MountTable> {
-  const decode = (text: string): string =>
-    text.replaceAll(/\\(\d{3})/g, (_, octal) => String.fromCharCode(Number.parseInt(octal, 8)));
-  return (await readFile(`/proc/${pid}/mountinfo`, "utf8")).split("\n").flatMap((line) => {
-    const [, , device = "", root = "", point] = line.split(" ");
-    return point ? { device, root: decode(root), point: decode(point) } : [];
-  });
-}
 
 /**
  * Returns the path of the host that a container has mounted at `destination`, if that is no longer the

@@ -4,11 +4,11 @@ import type { LocalSupervisor } from "@flotilla/supervisor";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
-import { keptCopies } from "../../volumes/index.js";
+import { keptCopies, type MountTable, readMountTable } from "../../volumes/index.js";
 import { DataMap, type DeclaredMount, isHostPath } from "../map.js";
 import { below } from "../places.js";
 import { resolvePath } from "./files.js";
-import { type MountTable, readMountTable, sourceOfMount } from "./mounts.js";
+import { sourceOfMount } from "./mounts.js";
 
 type Report = Records["dataPlaces"];
 type Context = Pick<FeatureContext, "view" | "models" | "store" | "keys" | "machineId">;

@@ -7,8 +7,8 @@ import { setImmediate as turn } from "node:timers/promises";
 import { waitFor } from "@flotilla/test-support";
 import { canMount } from "@flotilla/test-support/abilities";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { tracksWrites } from "../../data/index.js";
 import { LiveCopy } from "./live-copy.js";
+import { tracksWrites } from "./tracks-writes.js";
 
 const root = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "flotilla-live-copy-")));
 afterAll(() => execFileSync("rm", ["-rf", root]));

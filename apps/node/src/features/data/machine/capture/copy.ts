@@ -1,7 +1,6 @@
-import { mkdir, stat } from "node:fs/promises";
-import { LiveCopy, startProgram } from "../../../volumes/index.js";
+import { mkdir } from "node:fs/promises";
+import { canCopyLive, LiveCopy, startProgram } from "../../../volumes/index.js";
 import { copyFiles } from "../files.js";
-import { tracksWrites } from "./mapped-writes.js";
 
 /** A copy of data that is in use. See {@link LiveCopy} for its steps. */
 export type Copy = Pick<LiveCopy, "catchUp" | "copyLast" | "finish" | typeof Symbol.asyncDispose>;
@@ -12,12 +11,6 @@ const BYTES_PER_MS = 500_000;
 const RECENT_MINUTES = 5;
 /** The time to freeze and thaw, and to start the programs. */
 const FIXED_MS = 100;
-
-/** Tells whether the changes at a real path can be found, so that the rest can be copied before the pause. */
-export async function canCopyLive(source: string): Promise<boolean> {
-  const isRoot = process.getuid?.() === 0;
-  return isRoot && (await stat(source)).isDirectory() && (await tracksWrites(source));
-}
 
 /**
  * Begins a copy of the real path `source` at `target`, whose directory must exist. Unless

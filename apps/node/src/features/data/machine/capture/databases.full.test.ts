@@ -8,8 +8,9 @@ import { promisify } from "node:util";
 import { waitFor } from "@flotilla/test-support";
 import { canChangeUser, canCreateCgroups } from "@flotilla/test-support/abilities";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
+import { canCopyLive } from "../../../volumes/index.js";
 import { freezeCgroups } from "../../../volumes/snapshots/freezer.js";
-import { canCopyLive, openCopy } from "./copy.js";
+import { openCopy } from "./copy.js";
 
 const CAPTURES = Number(process.env["CAPTURES"] ?? 50);
 const NOBODY = 65_534;

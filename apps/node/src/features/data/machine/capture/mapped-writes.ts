@@ -1,17 +1,7 @@
-import { statfs } from "node:fs/promises";
 import { runProgram } from "../../../volumes/index.js";
-import { mountsWithin } from "../mounts.js";
 
-/** ext4, XFS and btrfs change a file's times at the first write to a mapped page that is clean. */
-const TRACKING = [0xef53, 0x58465342, 0x9123683e];
 /** File times come from a coarse clock, and some have whole seconds. */
 const SLACK_S = 2;
-
-/** Tells whether a file below `source` keeps its times only while it keeps its content, once it is synced. */
-export async function tracksWrites(source: string): Promise<boolean> {
-  const isAlone = (await mountsWithin(source)).every((mount) => mount === source);
-  return isAlone && TRACKING.includes((await statfs(source)).type);
-}
 
 /**
  * Runs `save` on files that are in use, so that its snapshot can be the parent of another. restic skips

@@ -1,6 +1,7 @@
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
-import { checkpointsOf, DataMap, type Part, workersAmong } from "../../../data/index.js";
+import { workersAmong } from "../../../../state/stop-order.js";
+import { checkpointsOf, DataMap, type Part } from "../../../data/index.js";
 import { hasFailed, hasWorked, retainedBy, type StoredRevision } from "../../../projects/index.js";
 import { afterStopping, stoppedFirst, type UnattendedUp } from "../../accept/unattended.js";
 import type { DataJob, Program, Step } from "../../plan/program.js";

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
-import { parseUnit } from "../../state/unit-models.js";
 import { nextToStop } from "./stop-order.js";
+import { parseUnit } from "./unit-models.js";
 
 const unit = (name: string, container = "", flotilla = "") =>
   parseUnit(
