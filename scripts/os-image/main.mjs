@@ -28,7 +28,7 @@ const OPTIONS = {
 
 const USAGE = `Usage: npm run os-image -- [options]
 
-build the OS image and its release, as root; see docs/guides/os-image.md
+build the experimental OS image and its release, as root; see docs/guides/os-image.md
 
 Options:
   --release-version VERSION  version of the image and the release (default: Flotilla's)

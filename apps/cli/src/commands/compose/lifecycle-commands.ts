@@ -31,7 +31,10 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--no-deps", "leave the dependencies of the named services alone")
     .option("--remove-orphans", "remove services that the Compose file no longer defines")
     .option("--scale <service=count>", "number of replicas; may be repeated", collect)
-    .option("--from <project>", "create this project as a harmless copy of another, with its data")
+    .option(
+      "--from <project>",
+      "create this project as a copy of another, with its data (experimental)",
+    )
     .option("--checkpoint-of <revision>", "copy the data of that checkpoint, not the current data")
     .option("--host <[old=]name>", "host name of the copy's ingress; may be repeated", collect)
     .option("--allow-egress", "let the copy connect to addresses outside its own networks")

@@ -8,7 +8,9 @@ import { PROVIDERS } from "./providers.js";
 
 /** Adds `flotilla pool`. */
 export function addPools(program: Command, context: ContextOf, environment: Environment): void {
-  const pool = program.command("pool").description("manage pools of machines that scale on demand");
+  const pool = program
+    .command("pool")
+    .description("manage pools of machines that scale on demand (experimental)");
   const create = withFormat(pool.command("create <name>"))
     .description("create a pool, which adds machines for waiting units and removes idle ones")
     .addOption(
