@@ -13,7 +13,20 @@ import { watchUpgrades } from "./promises/upgrades.js";
 import type { Scenario } from "./scenario.js";
 import { World } from "./world.js";
 
+/** The messages of JavaScript's own errors, which are never meant for a user. */
+const CRASH = /Cannot (read|set) propert.*|\S+ is not (a function|a constructor|iterable|defined)/;
+
+function watchCrashes(world: World): void {
+  world.checks.push((commands) => {
+    for (const { verb, line, output } of commands) {
+      const [message] = CRASH.exec(output) ?? [];
+      if (message !== undefined) world.report(`0/${verb} crashed`, `${line}: ${message}`);
+    }
+  });
+}
+
 const WATCHERS = [
+  watchCrashes,
   watchRows,
   watchRequests,
   watchDeployments,

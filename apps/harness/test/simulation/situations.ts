@@ -365,7 +365,7 @@ export const SITUATIONS: Record<string, Scenario> = {
     [
       source({ version: 2 }),
       run("compose -p shop-try up --build --from shop"),
-      run("compose run --rm -e TASK=1 -e TASK_SECONDS=0 web"),
+      succeed("compose run --rm -e TASK=1 -e TASK_SECONDS=0 web"),
     ],
   ),
   "a copy adds a name that production's wildcard serves": situation(

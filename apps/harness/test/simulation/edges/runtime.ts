@@ -1,4 +1,5 @@
 // The container runtime below the real supervisor. Its processes outlive the daemon, as real ones do.
+import { PassThrough } from "node:stream";
 import { type Host, Process } from "../kernel/host.js";
 
 const SIGNALS = { SIGHUP: 1, SIGINT: 2, SIGKILL: 9, SIGTERM: 15 };
@@ -157,11 +158,12 @@ function runtimeOf(daemon: Process, machine: Sandboxes) {
   };
 }
 
-/** Simulated processes print nothing. */
+/** Simulated processes print nothing, and ignore their input. */
 async function openStandardPipes() {
   const nothing = () => {};
   return {
     paths: { stdin: "/dev/null", stdout: "/dev/null", stderr: "/dev/null" },
+    stdin: new PassThrough().resume(),
     stdout: [],
     stderr: [],
     release: nothing,

@@ -104,8 +104,8 @@ export class Process extends EventEmitter {
   /** Standard output alone. */
   printed = "";
   readonly stdin = Readable.from([]);
-  readonly stdout = this.#collector(true);
-  readonly stderr = this.#collector(false);
+  readonly stdout = Object.assign(this.#collector(true), { fd: 1 });
+  readonly stderr = Object.assign(this.#collector(false), { fd: 2 });
 
   constructor(host: Host) {
     super();

@@ -9,6 +9,9 @@ const BTRFS = 0x9123683e;
 const TMPFS = 0x01021994;
 const { O_CREAT, O_EXCL, O_TRUNC, O_APPEND, O_WRONLY, O_DIRECTORY } = constants;
 const TYPE_BITS = { file: 0o100000, directory: 0o040000, link: 0o120000, fifo: 0o010000 };
+/** Standard input. */
+const PIPE = { type: "fifo", ino: 0, mode: 0o600, mtimeMs: 0, ballast: 0, data: "" };
+const OUTPUTS = { 1: "stdout", 2: "stderr" };
 
 function kindOf({ type }: Inode) {
   return {
@@ -68,7 +71,7 @@ function systemCalls(slot: Slot) {
   const calls = {
     stat: statting(true),
     lstat: statting(false),
-    fstat: (fd, options) => statOf(fileOf(fd).node, options),
+    fstat: (fd, options) => statOf(fd === 0 ? PIPE : fileOf(fd).node, options),
     access: (path) => void disk().get(at(path)),
     realpath: (path, options) => asName(disk().realPath(at(path)), options),
     statfs(path) {
@@ -178,6 +181,7 @@ function systemCalls(slot: Slot) {
       return decode(node.data, options);
     },
     writeFile(path, data, options) {
+      if (path in OUTPUTS) return void slot.process[OUTPUTS[path]].write(Buffer.from(data));
       if (typeof path === "number") return void calls.write(path, data);
       const fd = calls.open(path, options?.flag ?? "w", options?.mode);
       calls.write(fd, data);

@@ -78,7 +78,8 @@ export function watchTimers(
   world.on("begin", ({ verb, project, argv }: Command) => {
     for (const [name, job] of jobs) {
       const [owner, service] = name.split(" ");
-      const asksForRun = verb === "compose restart" || argv.includes(service);
+      const namesJob = (word: string) => word === service || word === `${owner}-${service}-1`;
+      const asksForRun = verb === "compose restart" || argv.some(namesJob);
       if (owner === project && asksForRun) job.owed(clock.wall, 1);
     }
   });
