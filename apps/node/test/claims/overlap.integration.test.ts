@@ -152,7 +152,7 @@ describe.each(OPERATIONS)("during a %s", { timeout: 60_000 }, (running) => {
 
 it("has the same table as the manual", () => {
   const page = readFileSync(
-    new URL("../../../../docs/reference/claims.md", import.meta.url),
+    new URL("../../../../docs/reference/backup-methods.md", import.meta.url),
     "utf8",
   );
   const rows = page
