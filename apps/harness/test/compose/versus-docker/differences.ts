@@ -8,7 +8,7 @@ interface Difference {
   readonly values: Observations;
 }
 
-/** The known differences from Docker, by script. docs/reference/compose.md lists each of them for users. */
+/** The known differences from Docker, by script. docs/reference/docker-differences.md lists them for users. */
 export const DIFFERENCES: Record<string, readonly Difference[]> = {
   process: [
     {
