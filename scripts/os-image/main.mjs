@@ -1,4 +1,4 @@
-// `npm run os-image -- [OPTIONS]` builds the disk image and its release: see docs/guides/os-image.md.
+// `npm run os-image -- [OPTIONS]` builds the disk image and its release: see docs/advanced/os-image.md.
 import { createReadStream, statSync } from "node:fs";
 import { mkdir, mkdtemp, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
@@ -28,7 +28,7 @@ const OPTIONS = {
 
 const USAGE = `Usage: npm run os-image -- [options]
 
-build the experimental OS image and its release, as root; see docs/guides/os-image.md
+build the experimental OS image and its release, as root; see docs/advanced/os-image.md
 
 Options:
   --release-version VERSION  version of the image and the release (default: Flotilla's)

@@ -10,7 +10,7 @@ const INTRODUCTION = `# \`flotilla\` reference
 
 <!-- Generated from the help texts by \`npm run docs\`. Do not edit. -->
 
-This page lists every command and option. [Use the command line](command-line.md) explains connections, waiting and
+This page lists every command and option. [Use the command line](daemon.md#the-command-line) explains connections, waiting and
 patterns. [Command output](../../apps/cli/docs/output.md) lists the JSON shapes and exit codes.`;
 
 const escaped = (text: string): string =>

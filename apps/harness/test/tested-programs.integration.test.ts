@@ -21,7 +21,7 @@ const INSTALLER = readFileSync(join(REPOSITORY, "scripts/install-test-tools.sh")
 const INTRODUCTION = `# Tested versions
 
 Flotilla runs other programs. \`npm run test:full\` runs the oldest and the newest version in this table, and the other tiers run Debian 12's.
-[Supported systems](../start/systems.md) has the least versions that each feature needs. Debian forky is still changing, so a fresh
+[Supported systems](systems.md) has the least versions that each feature needs. Debian forky is still changing, so a fresh
 checkout may get a later version from there.
 
 \`npm run docs\` generates this page from \`scripts/tested-programs.mjs\`.

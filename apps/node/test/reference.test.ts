@@ -40,7 +40,7 @@ ${list(optionsOf("init"))}
 
 ${list(optionsOf("join", "TOKEN"))}
 
-Both commands also [accept and save most settings](../guides/cluster.md#options-of-init-and-join).
+Both commands also [accept and save most settings](../start/install.md#without-ssh).
 
 ## flotillad check
 
@@ -76,7 +76,7 @@ const findingsPage = `# Findings
 
 <!-- Generated from packages/client/src/doctor/codes.ts by \`npm run docs\`. Do not edit. -->
 
-These are the problems that [\`flotilla doctor\`](../guides/doctor.md) and [alerts](../guides/alerts.md) report. Each finding has a hint.
+These are the problems that [\`flotilla doctor\`](../clusters/troubleshoot.md) and [alerts](../clusters/monitor.md#get-alerts) report. Each finding has a hint.
 
 Programs get the findings from \`flotilla doctor -o json\`, \`GET /flotilla/v1/doctor\` (role \`read\`) or
 \`client.doctor()\`. Match on \`code\` and \`where\`: the texts in \`what\` and \`hint\` may change. A finding keeps

@@ -34,7 +34,7 @@ export type Overlap =
 
 /**
  * The one table of which operations may overlap, as `OVERLAP[running][beginning]`. It applies only to
- * operations that share a resource. docs/reference/claims.md shows it to users.
+ * operations that share a resource. docs/reference/backup-methods.md#overlapping-operations shows it to users.
  */
 export const OVERLAP: Readonly<Record<Operation, Readonly<Record<Operation, Overlap>>>> = {
   backup: {

@@ -36,7 +36,7 @@ const IN_CONTAINERS = "Set it in the pod's .container files.";
 /** Reports everything in a pod's own sections that cannot be honoured. */
 export function checkPod(settings: Settings, name: UnitName, files: readonly UnitFile[]): void {
   const hintOf = (key: string): string =>
-    key === "StopTimeout" ? IN_CONTAINERS : unsupportedHint(key, "docs/guides/pods.md");
+    key === "StopTimeout" ? IN_CONTAINERS : unsupportedHint(key, "docs/advanced/pods.md");
   for (const file of files) {
     for (const line of file.assignments.filter(({ isEmpty }) => !isEmpty)) {
       const problem =

@@ -90,7 +90,7 @@ export function start(
   }
   const hint = first.report
     ? "publish a release that fits the machines"
-    : "repeat flotillad init or join with an installed Flotilla; see docs/guides/updates.md";
+    : "repeat flotillad init or join with an installed Flotilla; see docs/clusters/update-flotilla.md";
   throw conflict(`no machine can be updated: ${first.name}: ${first.reason}`, hint);
 }
 

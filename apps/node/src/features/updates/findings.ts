@@ -19,7 +19,7 @@ export function updateFindings(view: ClusterView): KnownFinding[] {
   for (const machine of update?.isRollback ? [] : machines) {
     if (machine.state !== "skipped") continue;
     const what = `${name} leaves this machine out: ${machine.reason}`;
-    warn("update-skipped", machine.name, what, "see docs/guides/updates.md");
+    warn("update-skipped", machine.name, what, "see docs/clusters/update-flotilla.md");
   }
   for (const { name: channel, error } of channels) {
     if (error === undefined) continue;
