@@ -1,4 +1,4 @@
-import type { ContainerStatus } from "./api/deployments.js";
+import type { ContainerStatus } from "./api/deployments/progress.js";
 import type { UnitRun } from "./api/runs.js";
 import type { UnitInfo, UnitStateInfo } from "./api/units.js";
 import { oneOffOf } from "./one-offs.js";

@@ -1,8 +1,7 @@
+import type { DeploymentPlan } from "./api/deployments/plan.js";
+import type { DeploymentInfo, DeploymentLine } from "./api/deployments/progress.js";
+import type { DeploymentRequest } from "./api/deployments/requests.js";
 import type {
-  DeploymentInfo,
-  DeploymentLine,
-  DeploymentPlan,
-  DeploymentRequest,
   KilledContainer,
   KillRequest,
   PinnedService,
@@ -13,7 +12,7 @@ import type {
   PutTurn,
   SubmittedDeployment,
   Turn,
-} from "./api/deployments.js";
+} from "./api/deployments/routes.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 import { ClientError } from "./errors.js";

@@ -4,7 +4,7 @@ import type { BackupRoutes } from "./backups.js";
 import type { CaRotationRoutes } from "./ca-rotation.js";
 import type { ClusterInfo, Health, ServiceInfo } from "./cluster.js";
 import type { ContainerRoutes } from "./containers.js";
-import type { DeploymentRoutes } from "./deployments.js";
+import type { DeploymentRoutes } from "./deployments/routes.js";
 import type { DockerSocketRoutes } from "./docker-socket.js";
 import type { Diagnosis } from "./doctor.js";
 import type { ClusterEvent, EventsQuery } from "./events.js";

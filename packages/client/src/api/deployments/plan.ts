@@ -1,0 +1,108 @@
+// The effects that a request would have.
+import type { CheckpointPlan, DataRollbackPlan } from "../checkpoints.js";
+import type { CopyPlan } from "../copies.js";
+
+/** The change of one service. */
+export interface ServicePlan {
+  readonly service: string;
+  /**
+   * `update` is a rolling update. `replace` changes all units at once. `start` and `scale` keep the
+   * unit file. `schedule` changes only the timer.
+   */
+  readonly action:
+    | "create"
+    | "update"
+    | "replace"
+    | "restart"
+    | "scale"
+    | "schedule"
+    | "start"
+    | "stop"
+    | "remove"
+    | "none";
+  /** The unit keys that differ. Their values may be confidential. */
+  readonly changed: readonly string[];
+  /** The instances that the service has afterwards. */
+  readonly instances: readonly string[];
+  /** Instances to create, to start again, and to destroy. */
+  readonly add: readonly string[];
+  readonly start: readonly string[];
+  readonly remove: readonly string[];
+  /** Instances that get another file. */
+  readonly replace: readonly string[];
+  /** The timer that is set, started or stopped. */
+  readonly timer?: string;
+}
+
+/** The effect of a deployment on one container. A global service counts as one. */
+export interface PlannedContainer {
+  /** Such as `web-2`. */
+  readonly name: string;
+  /** The name under which its progress is reported. For a one-off container, that is its own. */
+  readonly service: string;
+  readonly unit: string;
+  /** `restart`, `start` and `stop` keep the container's files; `replace` does not. */
+  readonly action: "create" | "replace" | "restart" | "start" | "stop" | "remove";
+}
+
+/** A selected container that a machine may run. A change misses it if one of these machines is down. */
+export interface ReachedContainer {
+  /** Such as `web-2`. */
+  readonly name: string;
+  readonly unit: string;
+  /** Their IDs. */
+  readonly machines: readonly string[];
+  /** A machine that is up has its current run, so a restart or a signal reaches that. */
+  readonly isReported: boolean;
+}
+
+/** A volume that `down` does not delete. */
+export interface KeptVolume {
+  readonly name: string;
+  /** `bind`: it has the data of a bind mount. `foreign`: it is not the project's. `unused`: by active services. */
+  readonly reason: "bind" | "external" | "foreign" | "unused";
+}
+
+/** A path whose requests are less protected, or reach another project, after a deployment. */
+export interface RouteChange {
+  /** A host name or wildcard. */
+  readonly host: string;
+  /** A prefix; `/` for the whole host. */
+  readonly path: string;
+  /** Any of `allow`, `basic-auth` and `forward-auth`. An `allow` that lets more clients in counts. */
+  readonly loses: readonly string[];
+  readonly changesProject: boolean;
+}
+
+/** Everything that a deployment changes. */
+export interface DeploymentPlan {
+  /** Equal for equal plans: see {@link PutDeployment.expected}. */
+  readonly digest: string;
+  /** Each service comes after those that it waits for. */
+  readonly services: readonly ServicePlan[];
+  readonly containers: readonly PlannedContainer[];
+  /** The volumes that are deleted. */
+  readonly volumes: readonly string[];
+  /** Present for a `down` with `scope` and `volumes`. */
+  readonly keptVolumes?: readonly KeptVolume[];
+  /** The images that the client of a `down` is to remove afterwards. */
+  readonly images?: readonly string[];
+  /** Present if the request has a `scope`. */
+  readonly reaches?: readonly ReachedContainer[];
+  /** The ID of the machine on which to create each new volume of a service that is deployed. */
+  readonly homes?: Readonly<Record<string, string>>;
+  /** There is nothing to change and nothing to wait for. */
+  readonly settled: boolean;
+  readonly warnings: readonly string[];
+  /** Absent if there are none. Each is also one of the warnings. */
+  readonly routes?: readonly RouteChange[];
+  /** The revision that a rollback restores. */
+  readonly restores?: number;
+  /** Present if a checkpoint is wanted. That of a rollback has the data that it replaces. */
+  readonly checkpoint?: CheckpointPlan;
+  readonly restoresData?: DataRollbackPlan;
+  /** The revisions whose checkpoints are deleted once everything else has succeeded. */
+  readonly dropsCheckpoints?: readonly number[];
+  /** Present for an `up` or a rollback of a copy. */
+  readonly copy?: CopyPlan;
+}

@@ -1,0 +1,126 @@
+// The state of a deployment, and of its services and containers.
+
+import type { ServicePlan } from "./plan.js";
+import type { DeploymentRequest } from "./requests.js";
+
+/** The state of one container, in the words of `flotilla compose ps`. */
+export type ContainerStatus =
+  | "stopped"
+  | "unplaced"
+  | "pending"
+  | "starting"
+  | "running"
+  | "healthy"
+  | "unhealthy"
+  | "restarting"
+  | "stopping"
+  | "exited"
+  | "completed"
+  | "failed";
+
+/** A container of a deployment that has not ended yet, or has just ended. */
+export interface ContainerProgress {
+  readonly name: string;
+  readonly service: string;
+  readonly unit: string;
+  readonly status: ContainerStatus;
+  /** The hash of the file that its machine has. */
+  readonly hash?: string;
+  /** The ID and the name of its machine. */
+  readonly machine?: string;
+  readonly machineName?: string;
+  readonly restarts: number;
+  /** Why it has no machine, the progress of its image's pull, or the wait for its first health check. */
+  readonly detail?: string;
+  /** The settings that its machine could not apply as they are. */
+  readonly warnings?: readonly string[];
+  /** The deployment's rolling restart has restarted it. */
+  readonly restarted?: boolean;
+}
+
+/** The reason why a service or a deployment has failed. */
+export interface DeploymentFailure {
+  /**
+   * `service-failed`, `rollout-failed`, `timeout`, `superseded` (another client changed the units, or a
+   * later command ended the wait for a container that kept crashing),
+   * `abandoned` (its client never started it), `not-submitted` (it failed in its client),
+   * `checkpoint-failed` (the data could not be kept, copied or restored, so nothing was changed), or
+   * the code of an API error.
+   */
+  readonly code: string;
+  readonly message: string;
+  readonly hint?: string;
+  /** Further lines, such as the dependency that a container waits for. */
+  readonly details?: readonly string[];
+  /** The unit whose journal has the cause, and the ID of its machine. */
+  readonly unit?: string;
+  readonly machine?: string;
+  /** The unit has been given another file since it failed. */
+  readonly replaced?: boolean;
+}
+
+/** The progress of one service. */
+export interface ServiceProgress {
+  readonly service: string;
+  readonly action: ServicePlan["action"];
+  /** `skipped` means that a service which it requires has failed, or that the deployment was cancelled. */
+  readonly state: "waiting" | "applying" | "reverting" | "done" | "failed" | "reverted" | "skipped";
+  /** The time limit for each of its containers, in milliseconds. */
+  readonly deadlineMs?: number;
+  /** An unhealthy container gets until the time limit: see {@link ServiceUpdate.strict}. */
+  readonly patient?: boolean;
+  /**
+   * A container with the new file has been healthy, or running if it has no health check, and so may
+   * have taken writes. It is also set if the leader changed meanwhile, and never for a job.
+   */
+  readonly wasHealthy?: boolean;
+  readonly failure?: DeploymentFailure;
+}
+
+/** The containers of a service that have the same version and status. */
+export interface ServiceVersion {
+  readonly service: string;
+  /** `new` is the version that the deployment asked for. `unchanged` means that it asked for no other. */
+  readonly version: "new" | "previous" | "unchanged";
+  readonly image: string;
+  readonly digest?: string;
+  readonly status: ContainerStatus;
+  /** Their number. */
+  readonly containers: number;
+}
+
+/** A deployment. The cluster keeps the last five of each project. */
+export interface DeploymentInfo {
+  readonly id: string;
+  readonly project: string;
+  readonly action: DeploymentRequest["action"];
+  /** The authenticated caller. */
+  readonly author: string;
+  /** Milliseconds since the epoch. */
+  readonly at: number;
+  /** While it is `preparing`, its client builds and uploads. It is active then and while `running`. */
+  readonly phase: "preparing" | "running" | "done" | "failed" | "cancelled";
+  readonly services: readonly ServiceProgress[];
+  /** The present state of its services' containers. Empty in a list. */
+  readonly containers: readonly ContainerProgress[];
+  /** The first failure. */
+  readonly failure?: DeploymentFailure;
+  /** The project's services at the end of an `up` or `rollback` that was to change some, and has failed. */
+  readonly versions?: readonly ServiceVersion[];
+  readonly warnings: readonly string[];
+  /** The revision that a rollback restores. */
+  readonly restores?: number;
+  /** The number of the revision that it records, if it changes any service. */
+  readonly revision?: number;
+  /** The progress of its checkpoint, data rollback or copy of data, which precedes all other changes. */
+  readonly data?: "applying" | "done" | "failed";
+  /** The revision whose checkpoint it takes. A rollback to that one with `data` undoes the deployment. */
+  readonly checkpointOf?: number;
+  /** Text for people: the operation or the jobs that it waits for before it changes anything. */
+  readonly waitingFor?: string;
+}
+
+/** One line of a deployment's progress. The last has the type `done`, whatever the outcome. */
+export type DeploymentLine =
+  | { readonly type: "progress"; readonly result: DeploymentInfo }
+  | { readonly type: "done"; readonly result: DeploymentInfo };

@@ -1,0 +1,189 @@
+// The changes that a client can ask of a project.
+import type { MountBackup } from "../backups.js";
+import type { CheckpointPolicy } from "../checkpoints.js";
+import type { CopyRequest } from "../copies.js";
+import type { ProjectResources } from "../projects.js";
+
+/** The rolling update of one service. Times are milliseconds. */
+export interface ServiceUpdate {
+  readonly atOnce: number;
+  /** How long a replica must stay healthy before the next is updated. */
+  readonly healthyMs: number;
+  /** The time limit for a replica to become healthy. */
+  readonly deadlineMs: number;
+  /** Roll the service back if a replica fails. A job stays failed. */
+  readonly revert: boolean;
+  /** Run one more replica during the update. */
+  readonly surge: boolean;
+  /**
+   * An unhealthy new container fails at once. By default it gets until the time limit if the service
+   * or one of its dependencies has a writable volume, because it may be migrating the data.
+   */
+  readonly strict?: boolean;
+}
+
+/** A service, or a pod that stands for several. Its file names the project and service in [X-Compose]. */
+export interface WantedService {
+  /** A template or a global unit. */
+  readonly unit: string;
+  /** The unit file. Its `WaitFor=` lines order the deployment. */
+  readonly content: string;
+  /** The template's instances, or the global unit. An autoscaled service keeps its live count. */
+  readonly instances: readonly string[];
+  /** The timer that starts a scheduled job. */
+  readonly timer?: { readonly unit: string; readonly content: string };
+  /** Default: one replica at a time, with 2 s of monitoring, 5 minutes and a rollback. */
+  readonly update?: ServiceUpdate;
+  /** Each replica needs its own machine, so surplus ones are removed before an update. */
+  readonly onePerMachine?: boolean;
+  /** The number of `instances` applies even to an autoscaled service. */
+  readonly scaled?: boolean;
+  /** The services after whose update or restart this one is restarted. */
+  readonly restartsAfter?: readonly string[];
+  /** The backup settings that the file does not have. Managers need the capability `live-capture`. */
+  readonly backups?: readonly MountBackup[];
+  /** `always` replaces containers that are unchanged. `never` keeps those that differ, and refuses to add to them. */
+  readonly recreate?: "always" | "never";
+  /** Runs a job again that has completed. Managers need the capability `deployment-queue`. */
+  readonly rerun?: boolean;
+  /** A digest of a job's local files, to record with its result. Managers need the capability `declarations`. */
+  readonly files?: string;
+}
+
+/** Creates and updates services. */
+export interface UpRequest {
+  readonly action: "up";
+  readonly services: readonly WantedService[];
+  /** Deployed services to remove first, such as orphans. */
+  readonly remove?: readonly string[];
+  /** Services in these pods that are neither started again nor waited for. */
+  readonly inactive?: readonly string[];
+  /**
+   * The project declares more services than these. Paths that a failed deployment has left closed then
+   * stay closed. The managers need the capability `route-holds`.
+   */
+  readonly partial?: boolean;
+  /**
+   * Every service of the Compose file, also those of inactive profiles. Those in `services` have their
+   * `profiles`. The managers need the capability `declarations`.
+   */
+  readonly declared?: readonly {
+    readonly service: string;
+    readonly profiles?: readonly string[];
+    /** The entries of `expose`, if it has `profiles` here. */
+    readonly exposed?: readonly string[];
+  }[];
+  /** The state that containers must reach. `created` leaves new ones stopped. Default: `ready`. */
+  readonly until?: "created" | "started" | "ready";
+  /** Services that must be `ready` even if `until` is `started`, besides those that others wait for. */
+  readonly awaited?: readonly string[];
+  /** Overrides the services' time limits, in milliseconds. */
+  readonly deadlineMs?: number;
+  /** The time before SIGKILL for containers that are stopped, in milliseconds. */
+  readonly stopTimeoutMs?: number;
+  /** The resources that the project defines. It takes those that are free. */
+  readonly defines?: ProjectResources;
+  /** The resources that the project only uses. */
+  readonly external?: ProjectResources;
+  /** Whether to keep the project's data in a checkpoint first. Default: as its policy says. */
+  readonly checkpoint?: boolean;
+  /**
+   * Replaces the project's policy once the deployment has succeeded. Data that `services` do not mount
+   * stays excluded if it was. Default: the stored one.
+   */
+  readonly checkpointPolicy?: CheckpointPolicy;
+  /** Makes the project a copy. A project that is one stays one without it. */
+  readonly copy?: CopyRequest;
+}
+
+/** An `up` of an earlier revision. It cancels a running `up` or `rollback` instead of waiting. */
+export interface RollbackRequest {
+  readonly action: "rollback";
+  /**
+   * Default: the newest revision that has worked, and differs from the last one that was asked for. With
+   * `data`, the previous revision.
+   */
+  readonly revision?: number;
+  /** Also restores the revision's checkpoint. The replaced data becomes a checkpoint too. */
+  readonly data?: boolean;
+  /** Also restores the revision's protection of routes. By default each path keeps its present one. */
+  readonly revertProtection?: boolean;
+  /**
+   * The active profiles. A service of another is restored only if it is in use. The managers need the
+   * capability `declarations`.
+   */
+  readonly profiles?: readonly string[];
+}
+
+/** The facts of the caller's Compose file. It is empty if there is none. */
+export interface CommandScope {
+  /** Its active services. Default: all deployed ones. */
+  readonly active?: readonly string[];
+  /** Its services whose profiles are not active. */
+  readonly inactive?: readonly string[];
+  /** By service, those after which `restart` restarts it. Default: as deployed. */
+  readonly restartsAfter?: Readonly<Record<string, readonly string[]>>;
+}
+
+/** The services that a command applies to. */
+export interface ServiceSelection {
+  /** The named services. Default: the active ones of `scope`, or all. */
+  readonly services?: readonly string[];
+  /**
+   * Makes the cluster select as Docker Compose does, and refuse unknown names. The managers need the
+   * capability `selection`.
+   */
+  readonly scope?: CommandScope;
+}
+
+/**
+ * Changes whether deployed services run. For a scheduled job, that applies to its schedule. A completed job
+ * is started, and a scheduled one restarted, only if it is named.
+ */
+export interface LifecycleRequest extends ServiceSelection {
+  readonly action: "start" | "stop" | "restart";
+  /**
+   * Only these containers, as with Docker's commands for containers: no dependency is started, and no
+   * schedule changes. The managers need the capability `selection`.
+   */
+  readonly units?: readonly string[];
+  /** The time before SIGKILL, in milliseconds. */
+  readonly stopTimeoutMs?: number;
+}
+
+/** Removes services and their one-off containers. */
+export interface DownRequest extends ServiceSelection {
+  readonly action: "down";
+  /** Default: all, also orphans and the services of inactive profiles. */
+  readonly services?: readonly string[];
+  /** The time before SIGKILL, in milliseconds. */
+  readonly stopTimeoutMs?: number;
+  /**
+   * Volumes to delete afterwards. Those that the project does not own are left out of the plan. With `scope`,
+   * the anonymous volumes of active services are added, and all volumes of a copy.
+   */
+  readonly volumes?: readonly string[];
+  /** With `scope`: the volumes that the file declares as external. */
+  readonly externalVolumes?: readonly string[];
+  /** With `scope`: list the services' images in the plan. `local` selects those that Compose has named. */
+  readonly images?: "local" | "all";
+  /** Also delete the project's keys in the store. */
+  readonly keys?: boolean;
+}
+
+/** Removes stopped containers. The plan warns of those that are kept because others need them. */
+export interface RemoveRequest extends ServiceSelection {
+  readonly action: "rm";
+  /** Only these of their containers. Default: all. */
+  readonly units?: readonly string[];
+  /** Also delete their anonymous volumes. */
+  readonly volumes?: boolean;
+}
+
+/** A change of a project. */
+export type DeploymentRequest =
+  | UpRequest
+  | RollbackRequest
+  | LifecycleRequest
+  | DownRequest
+  | RemoveRequest;
