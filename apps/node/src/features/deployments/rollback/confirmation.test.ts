@@ -35,6 +35,24 @@ describe("rollback passes over a version that was never seen to work", () => {
     expect(await target(world)).toBe(1);
   });
 
+  it("if it has only created a new service", async () => {
+    const world = await startWorld();
+    await world.up([service("web")]);
+    await world.up([bad], { until: "created" });
+    await world.up([db(3, { act: "fail" })]);
+    expect(await target(world)).toBe(1);
+  });
+
+  it("if nothing was started before an up that has failed", async () => {
+    const world = await startWorld();
+    const created = { until: "created", declared: [{ service: "db", profiles: [] }] };
+    await world.up([service("old"), bad], created);
+    await world.up([bad], { ...created, remove: ["old"] });
+    await world.up([db(3, { act: "fail" })]);
+    expect(await unconfirmed(world)).toEqual(["db,old", "db", "db"]);
+    await expect(target(world)).rejects.toThrow("no earlier revision that is known to have worked");
+  });
+
   it("if it was created, and the up that started it has failed", async () => {
     const world = await startWorld();
     await world.up([db(1)]);

@@ -27,11 +27,15 @@ function isConfirmed(service: string, { groups, unconfirmed = [] }: StoredRevisi
   );
 }
 
-/** A service with a profile belongs only to the revisions that deploy it. */
+/**
+ * A revision is meant to run the services that it has changed, and those without a profile, even if it has
+ * only created them. If the profiles are unknown, a service that is launched counts as having none.
+ */
 function runs(service: string, { groups, changed, spec }: StoredRevision): boolean {
-  const { profiles = [] } = spec?.services.find((one) => one.service === service) ?? {};
-  const isLaunched = groups.some(
+  if (changed.includes(service)) return true;
+  const { profiles } = spec?.services.find((one) => one.service === service) ?? {};
+  if (profiles !== undefined) return profiles.length === 0;
+  return groups.some(
     (one) => one.service === service && Object.values(one.units).includes("launched"),
   );
-  return isLaunched && (profiles.length === 0 || changed.includes(service));
 }
