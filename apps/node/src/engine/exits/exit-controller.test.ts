@@ -43,14 +43,20 @@ it("keeps the failure of a service until another version is deployed", async () 
   expect(await report({ hash: "earlier", active: "active" })).toEqual({ launch });
 });
 
-it("keeps the restored exit of a pod's container only until a machine reports it", async () => {
-  const { put, report } = await withContainer(
-    "Pod=shop-app@.pod\n[X-Compose]\nProject=shop\nService=app",
-  );
-  const run = { launch, exit: { code: 0, failed: false } };
-  await put("desired", UNIT, { state: "launched", run: "run", lastRun: run });
+const IN_POD = "Pod=shop-app@.pod\n[X-Compose]\nProject=shop\nService=app";
+
+it.each([
+  ["inactive", { code: 0, failed: false }, { type: "succeeded", as: "command" }],
+  ["failed", FAILED, { type: "failed", repeats: "never" }],
+])("keeps the exit of a pod's container that is %s", async (active, exit, expected) => {
+  const { view, report } = await withContainer(IN_POD);
+  const run = { launch, exit };
+  expect(await report({ active, ended: launch, run })).toEqual(run);
+  expect(runOf(view, UNIT)).toEqual({ ...expected, launch });
+  // Its next machine has only loaded it so far.
   expect(await report({ active: "inactive", launched: false })).toEqual(run);
-  expect(await report({ active: "inactive", ended: launch, run })).toEqual({ launch });
+  // `flotilla restart` runs it again.
+  expect(await report({ active: "active", run: { launch } })).toEqual({ launch });
 });
 
 it("keeps the start of a one-off, but not that of an earlier run", async () => {

@@ -100,12 +100,10 @@ function lastRunOf(
   if (isOneOff) return reported ?? earlierRun(state, launch, known) ?? known;
   const run = reported ?? known;
   if (run === undefined || model === undefined) return run;
-  // A rollback with data gives a pod's container its exit, which must last until a machine has it.
-  if (model.container?.pod && reported === undefined && run.launch === launch) return run;
-  // Jobs have their own record, and a pod's containers run wherever the pod does.
-  const isLocal = model.container?.pod || (isBatch(model) && !run.exit?.failed);
+  // A job that has completed has its own record.
+  const isCompleted = isBatch(model) && !run.exit?.failed;
   // A version that was rolled back has the same launch if it is deployed again.
-  return isLocal || run.launch !== launch ? { launch: run.launch } : run;
+  return isCompleted || run.launch !== launch ? { launch: run.launch } : run;
 }
 
 /** Every end closes the run of a timer's job, unless the cluster is going to retry it. */

@@ -29,7 +29,7 @@ export function unitResults({ units }: ProjectState, { view }: PlanOptions): Uni
   );
   const hasCompleted = ({ name, pod, containers: [container] }: ProjectUnit): boolean => {
     if (pod === undefined) return holdsNothing(runOf(view, name));
-    // Only its machine keeps the exit of a pod's container.
+    // A leader of an earlier release records no exit for a pod's container.
     const { launch, exit } = container?.state?.run ?? {};
     return exit?.failed === false && launch === launchOf(view, name);
   };
