@@ -10,7 +10,13 @@ export interface RouteEntry {
   readonly state: "declared" | "former";
 }
 
-/** Lists the routes that a project declares, and the earlier ones that those have not replaced. */
+/**
+ * Lists the routes that a project declares, and the earlier ones that those have not replaced.
+ *
+ * The paths that a deployment keeps closed are in the record `ingressHold`, which is written in the same
+ * transaction as the declaration. Proxies follow that one, earlier releases change it, and it must outlast a
+ * declaration that is too large or unreadable.
+ */
 export function routesOf({ applied, formerRoutes }: Declaration): RouteEntry[] {
   return [
     ...declaredRoutes(applied.services).map((one) => ({ ...one, state: "declared" as const })),
