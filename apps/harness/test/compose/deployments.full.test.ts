@@ -237,7 +237,9 @@ describe.runIf(canRunNetworkCluster)("deployments", { timeout: 900_000 }, () => 
     });
     const app = shellProject(cluster, "elk", { services: { db: idle(), setup } });
     await app.ok("flotilla compose up");
-    expect(await app.ok("flotilla compose up setup")).toMatch(/replace +db +changed: its pod/);
+    expect(await app.ok("flotilla compose up setup")).toMatch(
+      /replace +db +a service joins or leaves its pod/,
+    );
     for (const step of [
       "true",
       "flotilla compose exec -T setup touch /go || true; flotilla compose wait setup",

@@ -34,6 +34,21 @@ describe("a service that joins or leaves a pod", () => {
     expect(order).toEqual(["up migrate@1 v3", "stop web@1", "up web@1 v1"]);
   });
 
+  it("is recreated with the pod's other containers, as the plan says", async () => {
+    const world = await startWorld();
+    await world.up([service("web")]);
+    for (const members of [{ side: {} }, { side: {}, third: {} }, { third: {} }]) {
+      const { plan } = await world.up([pod({ web: {}, ...members })]);
+      expect(plan.services).toMatchObject([{ service: "web", changed: ["its pod"] }]);
+      expect(plan.containers).toContainEqual(
+        expect.objectContaining({ name: "web-1", action: "replace" }),
+      );
+      expect(world.events).toContain("start web@1 v1");
+    }
+    const { plan } = await world.up([pod({ web: {}, third: { version: 2 } })]);
+    expect(plan.services[0].changed).not.toContain("its pod");
+  });
+
   it("is not recreated with --no-recreate, which then cannot add the new service", async () => {
     const world = await startWorld();
     const kept = (members: object) => [{ ...pod(members), recreate: "never" }];

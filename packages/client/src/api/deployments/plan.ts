@@ -20,7 +20,10 @@ export interface ServicePlan {
     | "stop"
     | "remove"
     | "none";
-  /** The unit keys that differ. Their values may be confidential. */
+  /**
+   * The unit keys that differ. Their values may be confidential. `its pod` means that a service joins or
+   * leaves the pod, which recreates all of its containers.
+   */
   readonly changed: readonly string[];
   /** The instances that the service has afterwards. */
   readonly instances: readonly string[];
@@ -32,6 +35,8 @@ export interface ServicePlan {
   readonly replace: readonly string[];
   /** The timer that is set, started or stopped. */
   readonly timer?: string;
+  /** It runs to completion. Only an `up` and a rollback say so, and earlier releases do not. */
+  readonly isJob?: boolean;
 }
 
 /** The effect of a deployment on one container. A global service counts as one. */

@@ -92,24 +92,27 @@ export function containersText({ containers }: ProjectPlan): string {
   return lines.length === 0 ? "" : `Containers:\n${lines.join("")}`;
 }
 
+/** A rollback has no `converted` service, and the plan of an earlier release does not name its jobs. */
 function serviceRow(
-  { service, action, changed, instances, add, start, remove }: ServicePlan,
+  plan: ServicePlan,
   converted: ConvertedService | undefined,
   mayChange: boolean,
 ): string[] {
+  const { service, action, changed, instances, add, start, remove, timer } = plan;
+  const { isJob = converted?.mode === "job" } = plan;
   const count = instances.length;
   const replicas = `${count} ${count === 1 ? "replica" : "replicas"}`;
   if (action === "remove") return [action, service, ""];
   if (action === "schedule") return [action, service, "its timer is set"];
   if (action === "create") {
-    if (converted?.timer) return ["create", service, "job, runs on its schedule"];
-    const shape = { replicated: replicas, global: "on every machine", job: "job, runs once" };
-    return ["create", service, shape[converted?.mode ?? "replicated"]];
+    if (timer ?? converted?.timer) return [action, service, "job, runs on its schedule"];
+    if (instances.some((name) => !name.includes("@"))) return [action, service, "on every machine"];
+    return [action, service, isJob ? "job, runs once" : replicas];
   }
   const surplus = remove.filter((name) => !name.includes("@.") && !isTimer(name)).length;
-  const started = converted?.mode === "job" ? "the job runs again" : `${start.length} not running`;
+  const started = isJob ? "the job runs again" : `${start.length} not running`;
   const notes = [
-    ...(changed.length > 0 ? [`changed: ${changed.join(", ")}`] : []),
+    ...(changed.length > 0 ? [changeText(changed)] : []),
     ...(add.length + surplus > 0 ? [`from ${count - add.length + surplus} to ${replicas}`] : []),
     ...(remove.some(isTimer) ? ["no longer scheduled"] : []),
     ...(action === "restart" ? ["after a dependency"] : []),
@@ -117,4 +120,10 @@ function serviceRow(
     ...(mayChange && changed.length === 0 ? ["updated if its image changes"] : []),
   ];
   return [action === "none" ? "keep" : action, service, notes.join("; ") || "unchanged"];
+}
+
+function changeText(changed: readonly string[]): string {
+  return changed.includes("its pod")
+    ? "a service joins or leaves its pod, so all of their containers are recreated"
+    : `changed: ${changed.join(", ")}`;
 }

@@ -17,7 +17,7 @@ async function summary(proxies, isLimited, services = [], routes = []) {
     network: async () => ({ attachments: [] }),
     ingress: { info: async () => ({ routes, proxies }) },
   });
-  await printSummary(context, { project: "shop", services }, [WEB], { isLimited });
+  await printSummary(context, { project: "shop", services, orphans: [] }, [WEB], { isLimited });
   return printed.join("\n");
 }
 
@@ -62,8 +62,21 @@ it("does not call a project up if a container that only had to start has failed"
     { name: "db-1", status: "healthy" },
     { name: "migrate-1", status: "failed" },
   ];
-  await printSummary(context, { project: "shop", services: [] }, [], { containers });
+  await printSummary(context, { project: "shop", services: [], orphans: [] }, [], { containers });
   expect(printed).toEqual(["Project shop was started, but migrate-1 failed."]);
+});
+
+it.each([
+  [true, "Project shop is up."],
+  [false, "Project shop is up to date."],
+])("counts the removal of an orphan as a change (%s)", async (remove, text) => {
+  const { context, printed } = contextOf({
+    states: async () => [],
+    network: async () => ({ attachments: [] }),
+  });
+  const plan = { project: "shop", services: [], orphans: [{ service: "old", remove }] };
+  await printSummary(context, plan, [], {});
+  expect(printed).toEqual([text]);
 });
 
 it("warns of a route that refuses all requests", async () => {

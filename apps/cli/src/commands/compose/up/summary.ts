@@ -53,7 +53,9 @@ export async function printSummary(
     readonly containers?: readonly ContainerProgress[];
   },
 ): Promise<void> {
-  const isChanged = plan.services.some(({ action }) => action !== "none");
+  const isChanged =
+    plan.services.some(({ action }) => action !== "none") ||
+    plan.orphans.some(({ remove }) => remove);
   const deadline = performance.now() + INGRESS_MS;
   let endpoints = await (known.endpoints ?? readEndpoints(api, services));
   using poller = new ClusterPoller(api);

@@ -1,10 +1,11 @@
 import { type ServicePlan, splitPins } from "@flotilla/client";
 import { parseUnitFile } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import { parseUnit } from "../../../state/unit-models.js";
 import { RECREATE_MARK, versionOf } from "../../projects/index.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { hasStatus, isDown, type ProjectState } from "./project-state.js";
-import type { Wanted } from "./wanted.js";
+import type { Member, Wanted } from "./wanted.js";
 
 /** The facts about a service that do not follow from its units. */
 export interface Circumstances {
@@ -18,6 +19,9 @@ export interface Circumstances {
 
 /** Stands in a plan for the changed keys of a service that is recreated without any. */
 export const FORCED = "--force-recreate";
+
+/** Stands among the changed keys of a service if it or another one joins or leaves its pod. */
+const REGROUPED = "its pod";
 
 /** Gives a file a new hash. A container keeps its own files while its unit file is unchanged. */
 export function withRecreateMark(content: string, id: string): string {
@@ -70,7 +74,7 @@ function compareUnits(
   const start = wanted.desired ? [] : kept.filter(isDue).map(({ name }) => name);
   const plan = { service, changed: [], instances, add, start, remove, replace: [] };
   if (own === undefined && kept.length === 0) {
-    if (isRegrouped) return { ...plan, changed: ["its pod"], action: "replace" };
+    if (isRegrouped) return { ...plan, changed: [REGROUPED], action: "replace" };
     if (remove.length > 0) return { ...plan, changed: ["its mode"], action: "replace" };
     return { ...plan, action: "create" };
   }
@@ -129,11 +133,19 @@ function changedKeys(wanted: Wanted, stored: string, state: ProjectState): strin
   const hasMoved = digests.some((digest) => !Object.values(before.pins).includes(digest));
   const keys = new Set(hasMoved ? ["Image"] : []);
   if (before.source === after.source && !isRestored) return [...keys];
+  if (hasOtherMembers(wanted, stored)) return [REGROUPED];
   const [had, gets] = [valuesByKey(before.source), valuesByKey(after.source)];
   for (const key of [...gets.keys(), ...had.keys()]) {
     if (had.get(key) !== gets.get(key)) keys.add(key);
   }
   return keys.size === 0 ? ["layout"] : [...keys];
+}
+
+function hasOtherMembers({ unit, model, members }: Wanted, stored: string): boolean {
+  if (model.pod === undefined) return false;
+  const before = parseUnit(unit, stored).model?.pod?.containers ?? [];
+  const isKept = ({ unit }: Member): boolean => before.some((one) => one.model.name.name === unit);
+  return before.length !== members.length || !members.every(isKept);
 }
 
 function valuesByKey(content: string): Map<string, string> {

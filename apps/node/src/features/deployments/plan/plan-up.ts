@@ -82,7 +82,11 @@ export function planUp(target: Target, state: ProjectState): Program {
     if (isOneOf(plan.action, ["update", "replace", "restart"]))
       for (const s of services) restarted.add(s);
     const timer = plan.action === "none" ? undefined : wanted.timer?.unit;
-    builder.services.push({ ...plan, ...(timer && { timer }) });
+    builder.services.push({
+      ...plan,
+      ...(timer && { timer }),
+      ...(isJob(wanted) && { isJob: true }),
+    });
     const deadlineMs = target.deadlineMs ?? wanted.update.deadlineMs;
     const hasData = reachesData(wanted, all, state);
     const patient = hasData && changesFile(plan) && wanted.update.strict !== true;

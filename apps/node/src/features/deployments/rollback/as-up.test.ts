@@ -57,6 +57,13 @@ it("does not repeat a command that has finished and is unchanged", async () => {
   expect(started(world)).toEqual(["start web@1 v1"]);
 });
 
+it("says in its plan that a service is a job", async () => {
+  const world = await startWorld();
+  for (const version of [1, 2]) await world.up([web(version), service("migrate", { job: true })]);
+  const { services } = await world.plan({ action: "rollback" });
+  expect(services.flatMap(({ service, isJob }) => (isJob ? service : []))).toEqual(["migrate"]);
+});
+
 it("does not take a recreated service for another version", async () => {
   const world = await startWorld();
   await world.up([web(1)]);
