@@ -1,12 +1,11 @@
-import { mkdtempSync, rmSync, symlinkSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { createReadStream } from "node:fs";
 import { waitFor } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
-import { REPOSITORY } from "../../src/cluster/executables.js";
 import { shellProject } from "../compose/project.js";
 import { script } from "../compose/test-project.js";
 import { canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { untilFinished } from "../support.js";
+import { committed, LIMITS, settled, UpdateSite } from "../updates/support.js";
 import { hasRelease, releasedBuild } from "./release.js";
 
 const model = (version: number, more = {}) => ({
@@ -19,35 +18,42 @@ const model = (version: number, more = {}) => ({
 });
 
 it.runIf(hasRelease && canRunNetworkCluster).each(["05786415", "bf76287f"])(
-  "imports the projects of %s, serves its CLI, and imports again after it has led",
+  "imports the projects of %s, serves its CLI, and imports again after update rollback",
   { timeout: 900_000 },
   async (commit) => {
-    const release = join(await releasedBuild(commit), "bin");
-    const directory = mkdtempSync(join(tmpdir(), "flotilla-upgrade-"));
-    onTestFinished(() => rmSync(directory, { recursive: true, force: true }));
-    const bin = join(directory, "bin");
-    symlinkSync(release, bin);
+    const release = await releasedBuild(commit);
+    const site = untilFinished(new UpdateSite(release));
+    const bin = site.launcherBin();
     const cluster = await startNetworkCluster({ machines: 1, bin, flags: ["--machine-ttl=15"] });
     onTestFinished(() => cluster[Symbol.asyncDispose]());
+    const [machine] = cluster.machines;
+    await machine.restartDaemon();
+    await cluster.api.updates.trust(site.key.publicKey.pem);
+    const installed = committed(machine);
     await cluster.buildBusybox();
     const [live, idle] = ["live", "idle"].map((name) => shellProject(cluster, name, model(1)));
-    const released = `"${process.execPath}" "${release}/flotilla" compose`;
+    const released = `"${process.execPath}" "${release}/bin/flotilla" compose`;
     const version = () => live.ok("flotilla compose exec -T web sh -c 'echo -n $V'");
     const pids = async () => (await cluster.api.states()).map(({ mainPid }) => mainPid);
 
-    /** Hands the machine over, as an update and its rollback do. No container may restart. */
-    async function switchTo(programs: string) {
+    /** Runs a change of the machine's release. No container may restart. */
+    async function switchTo(version: string, change: () => Promise<unknown>) {
       const running = await pids();
-      rmSync(bin);
-      symlinkSync(programs, bin);
-      await cluster.machines[0].restartDaemon("SIGUSR2");
+      await change();
+      await waitFor(`release ${version}`, () => committed(machine) === version);
       await waitFor("the new manager, with the same containers", async () => {
         const [{ capabilities }] = await cluster.api.machines();
-        expect(capabilities.includes("declarations")).toBe(programs !== release);
+        expect(capabilities.includes("declarations")).toBe(version !== installed);
         expect(await pids()).toEqual(running);
         return true;
       });
     }
+    const updateTo = (version: string) =>
+      switchTo(version, async () => {
+        await cluster.api.updates.publish(createReadStream(await site.sign(version)));
+        await cluster.api.updates.start({ version, ...LIMITS });
+        expect((await settled(machine, version)).update.phase).toBe("done");
+      });
     const declares = (project: string, expected: object) =>
       waitFor(`the declaration of ${project}`, async () => {
         const output = await live.ok(
@@ -61,7 +67,7 @@ it.runIf(hasRelease && canRunNetworkCluster).each(["05786415", "bf76287f"])(
     await live.ok(`${released} --profile mail up`);
     await idle.ok(`${released} --profile mail up && ${released} --profile mail down`);
     const running = await pids();
-    await switchTo(join(REPOSITORY, "bin"));
+    await updateTo("8.0.0");
     await declares("live", { services, checkpoints: { exclude: ["live_mail"] } });
     await declares("idle", { services, checkpoints: { exclude: ["idle_mail"] } });
     await live.ok(`${released} --profile mail up`);
@@ -76,10 +82,12 @@ it.runIf(hasRelease && canRunNetworkCluster).each(["05786415", "bf76287f"])(
     await live.ok(`${released} rollback`);
     expect(await version()).toBe("1");
 
-    await switchTo(release);
+    await switchTo(installed, () => live.ok("flotilla update rollback"));
+    expect(await live.ok(`${released} history`)).toContain("rollback");
+    await idle.ok(`${released} rollback 1 && ${released} exec -T web true && ${released} down`);
     live.write(model(3, { "x-flotilla": { checkpoints: 4 } }));
     await live.ok("flotilla compose --profile mail up");
-    await switchTo(join(REPOSITORY, "bin"));
+    await updateTo("9.0.0");
     await declares("live", {
       services: [{ profiles: ["mail"] }, { service: "web" }],
       checkpoints: { keep: 4 },

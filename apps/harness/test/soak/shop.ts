@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmdirSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
@@ -51,13 +51,7 @@ export class Shop implements AsyncDisposable {
 
   /** Starts the cluster and builds the base images. */
   async prepare(): Promise<void> {
-    // As an init system would, this starts the launcher once `init` or `join` has installed it.
-    const bin = mkdtempSync(join(this.releases.root, "bin-"));
-    const script = `#!/bin/sh
-case $1 in --data-dir=*) exec "\${1#*=}/update/launcher" "$@" ;; esac
-exec "${this.releases.bin}/flotillad" "$@"
-`;
-    writeFileSync(join(bin, "flotillad"), script, { mode: 0o755 });
+    const bin = this.releases.launcherBin();
     const flags = [`--machine-ttl=${MACHINE_TTL_SECONDS}`];
     const prepare = (machine: NetworkMachine) => machine.name === "n3" && this.#addDisk(machine);
     this.cluster = await startNetworkCluster({ bin, flags, prepare });

@@ -17,16 +17,16 @@ import { type Machine, Site } from "../membership/machines.js";
 export const LIMITS = { rejoinMs: 150_000, healthyMs: 0 };
 
 /**
- * Makes a directory with the layout of the self-contained archive. It runs this checkout with this
- * Node, after the shell commands in `before`.
+ * Makes a directory with the layout of the self-contained archive. It runs the programs of `checkout`
+ * with this Node, after the shell commands in `before`.
  */
-function cheapTree(parent: string, before = ""): string {
+function cheapTree(parent: string, before = "", checkout = REPOSITORY): string {
   const top = mkdtempSync(join(parent, "tree-"));
   mkdirSync(join(top, "bin"));
   mkdirSync(join(top, "lib/flotilla/bin"), { recursive: true });
   symlinkSync(process.execPath, join(top, "lib/flotilla/node"));
   for (const name of ["flotilla", "flotillad"]) {
-    const program = JSON.stringify(join(REPOSITORY, "bin", name));
+    const program = JSON.stringify(join(checkout, "bin", name));
     writeFileSync(join(top, "lib/flotilla/bin", name), `import(${program});\n`);
     const script = `#!/bin/sh\n${before}\nlibrary=$(dirname "$0")/../lib/flotilla\nexec "$library/node" "$library/bin/${name}" "$@"\n`;
     writeFileSync(join(top, "bin", name), script, { mode: 0o755 });
@@ -38,7 +38,24 @@ function cheapTree(parent: string, before = ""): string {
 export class UpdateSite extends Site {
   readonly key = createSigningKey();
   /** The directory with the installed commands. */
-  bin = join(cheapTree(this.root), "bin");
+  bin: string;
+
+  /** `installed` is the root of the build that machines start with. Archives have this checkout. */
+  constructor(installed = REPOSITORY) {
+    super();
+    this.bin = join(cheapTree(this.root, "", installed), "bin");
+  }
+
+  /** Returns a `bin` for a network cluster. As an init system would, it starts the launcher after the set-up. */
+  launcherBin(): string {
+    const bin = mkdtempSync(join(this.root, "bin-"));
+    const script = `#!/bin/sh
+case $1 in --data-dir=*) exec "\${1#*=}/update/launcher" "$@" ;; esac
+exec "${this.bin}/flotillad" "$@"
+`;
+    writeFileSync(join(bin, "flotillad"), script, { mode: 0o755 });
+    return bin;
+  }
 
   async machine(name: string): Promise<Machine> {
     const ports = await freePorts(3);
