@@ -5,6 +5,7 @@ import type {
   KilledContainer,
   KillRequest,
   PinnedService,
+  PostAllowedMachines,
   PostHomes,
   PostPin,
   PostPreparation,
@@ -70,6 +71,16 @@ export class DeploymentClient {
   homes(name: string, body: PostHomes, options: CallOptions = {}): Promise<Record<string, string>> {
     const input = { ...options, parameters: { name }, body };
     return call(this.#connection, "POST /flotilla/v1/deployments/:name/homes", input);
+  }
+
+  /** Lists the IDs of the machines that the placement of each service allows, by its unit. It changes nothing. */
+  allowedMachines(
+    name: string,
+    body: PostAllowedMachines,
+    options: CallOptions = {},
+  ): Promise<Record<string, string[]>> {
+    const input = { ...options, parameters: { name }, body };
+    return call(this.#connection, "POST /flotilla/v1/deployments/:name/machines", input);
   }
 
   /** Records the machine of a sticky service, unless it has one, without deploying it. */

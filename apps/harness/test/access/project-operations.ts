@@ -247,6 +247,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "POST /projects/:name/rollback": project({ body: { revision: 999 }, fails: "project-conflict" }),
   "POST /deployments/:name/plan": project({ body: { action: "stop" } }),
   "POST /deployments/:name/homes": project({ body: { services: [] } }),
+  "POST /deployments/:name/machines": project({ body: { services: [] } }),
   "POST /deployments/:name/pin": (p) => ({
     name: p,
     body: { unit: `${p}-web@.service`, content: webOf(p) },

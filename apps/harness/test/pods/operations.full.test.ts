@@ -241,4 +241,33 @@ describe.skipIf(!canRunNetworkCluster)("operating pods", () => {
     await compose("down");
     expect(await cluster.api.states()).toEqual([]);
   }, 400_000);
+
+  it("does not repeat a finished Compose container when its pod moves", async () => {
+    const service = (script: string, more = {}) => ({
+      ...{ image: BUSYBOX, command: ["sh", "-c", script], stop_signal: "SIGKILL", ...more },
+    });
+    const inPod = { network_mode: "service:gate" };
+    const services = {
+      gate: service(IDLE),
+      once: service("touch /dev/shm/ran", inPod),
+      web: service(IDLE, { ...inPod, depends_on: ["once"] }),
+    };
+    const path = folderOf(cluster, {});
+    writeFileSync(path("compose.yaml"), JSON.stringify({ services }));
+    await cluster.ok("compose", "-p", "blog", "-f", path("compose.yaml"), "up");
+    await prints(cluster, "blog-web@1", "ls /dev/shm", "ran");
+    const hasSucceeded = async () =>
+      (await cluster.api.unit("blog-once@1.service")).run.type === "succeeded";
+    await waitFor("the cluster to record the exit", hasSucceeded);
+
+    const first = await cluster.machineOf("blog-gate-pod@1.service");
+    const second = cluster.machines[first === cluster.machines[0] ? 1 : 0];
+    await cluster.ok("drain", first.name);
+    await becomes("blog-web@1", { machine: second.id, active: "active" });
+    await becomes("blog-once@1", { machine: second.id, launched: true, active: "inactive" });
+    expect(await shell(cluster, "blog-web@1", "ls /dev/shm")).toBe("");
+    await cluster.ok("compose", "-p", "blog", "start", "once");
+    await prints(cluster, "blog-web@1", "ls /dev/shm", "ran");
+    await cluster.ok("uncordon", first.name);
+  });
 });

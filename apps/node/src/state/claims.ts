@@ -140,7 +140,7 @@ function interrupterOf(view: ClusterView, running: Intent): OperationClaim | und
 /**
  * Returns the condition and the write that order the decisions about claims. Of two transactions that
  * include them and that were decided from the same view, only the first succeeds. Decisions about routes
- * have an order of their own.
+ * and the names of containers have an order of their own.
  */
 export function claimFence(
   context: { readonly view: ClusterView; readonly keys: RegistryKeys },

@@ -49,7 +49,7 @@ export interface UnitResolver {
   readonly rewrite?: (name: string, content: string, submitter: Submitter) => string;
   /** Describes each protection that would end or be replaced if units had these files. */
   readonly changedProtection?: (files: readonly NamedFile[]) => string[];
-  /** One resolver has it. See {@link fenceFor}. */
+  /** See {@link fenceFor}. All resolvers return the same fence, if any, so one stands for all. */
   readonly fence?: (files: readonly NamedFile[], submitter: Submitter) => Fence | undefined;
   /** The one with `admit` has it. See {@link revokedIn}. */
   readonly revokedIn?: (name: string, content: string) => Pick<RevokedUse, "kind" | "name">[];
@@ -70,7 +70,7 @@ export function fenceFor(
   files: readonly NamedFile[],
   submitter: Submitter = {},
 ): Fencing {
-  return () => resolvers.find(({ fence }) => fence)?.fence?.(files, submitter);
+  return () => resolvers.flatMap(({ fence }) => fence?.(files, submitter) ?? [])[0];
 }
 
 /** Returns the unit file with the pins of all resolvers. A file that does not parse is returned unchanged. */

@@ -77,7 +77,7 @@ export async function provideService(
     has: (one) =>
       one.kind === "volume" ? data.hasVolume(one.name) : stored.has(one.kind, one.name),
   });
-  data.check([name]);
+  await data.check([name]);
   await checkOwners(context, project, [oneOff]);
   await api.projects.addResources(project.name, resourcesOf(project, [oneOff])).catch(ifAbsent);
   // Another service may be the one that builds the image.

@@ -94,19 +94,19 @@ export const restart: Verb<{ timeout?: string }> = (invocation, names, { timeout
   );
 };
 
-/** The planner changes the containers of services. A one-off belongs to no deployment. */
+/** The planner changes the containers of projects. Those of `docker run` belong to none. */
 async function launch(
   context: Context,
   containers: Containers,
   request: Parameters<Managers["launch"]>[2],
 ): Promise<void> {
-  for (const project of new Set(containers.flatMap(({ unit }) => unit.compose?.project ?? []))) {
-    const own = containers.filter(({ unit }) => unit.compose?.project === project);
+  for (const project of new Set(containers.flatMap((one) => one.project ?? []))) {
+    const own = containers.filter((one) => one.project === project);
     await (await managersOf(context.api, project)).launch(context, project, request, own);
   }
-  const oneOffs = containers.filter(({ isOneOff }) => isOneOff);
-  if (request.action === "start") await startUnits(context, oneOffs);
-  else await restartUnits(context, oneOffs, request.stopTimeoutMs, startUnits);
+  const others = containers.filter(({ project }) => project === undefined);
+  if (request.action === "start") await startUnits(context, others);
+  else await restartUnits(context, others, request.stopTimeoutMs, startUnits);
 }
 
 /** `flotilla docker rm`. It never deletes named volumes or the data of bind mounts. */

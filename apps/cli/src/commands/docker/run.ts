@@ -2,11 +2,12 @@ import { randomBytes } from "node:crypto";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
+import { knowSelection, olderManagers } from "../compose/deployment/dispatch.js";
 import type { Invocation } from "../compose/invocation.js";
 import { withComposeErrors } from "../compose/project.js";
 import { ClusterPoller, readSnapshot } from "../compose/up/cluster-poller.js";
 import { transfer } from "../images/manage.js";
-import { runOneOff } from "../images/one-off.js";
+import { type Attachment, runOneOff } from "../images/one-off.js";
 import { withRunExitCode } from "../images/run.js";
 import { credentialsFor, toCliError } from "../images/shared.js";
 import { variablesOf } from "./exec.js";
@@ -18,7 +19,6 @@ import { mountsOf, planRunMounts } from "./run-mounts.js";
 import { type RunOptions, runUnit } from "./run-unit.js";
 import { muted, ownProject, type Verb } from "./shared.js";
 import { startUnits } from "./start-units.js";
-import { refuseTaken, winName } from "./unique-name.js";
 import { volumesFrom } from "./volumes-from.js";
 
 /** How long a machine may take to load a new container. */
@@ -34,6 +34,7 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
     const mounts = mountsOf(options);
     const variables = await variablesOf(options, environment);
     const [project] = await Promise.all([ownProject(context), checkNames(context, options)]);
+    const beforeStart = await nameGuard(context, options);
     const prefix = project ? `${project}_` : "";
     const networks = (options.network ?? ["bridge"]).map((one) =>
       one.replace(/^bridge$/, `${prefix}default`),
@@ -46,7 +47,6 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
     const stem = `${project ? `${project}-` : ""}run-${randomBytes(6).toString("hex")}`;
     const spec = { stem, image, command, options, isAttached, variables, networks, plan };
     const content = await withComposeErrors(() => runUnit(context, spec));
-    const beforeStart = options.name ? (unit: string) => winName(context.api, unit) : undefined;
     if (!isAttached) {
       const unit = `${stem}.service`;
       await context.api.put(unit, { content, desired: "loaded" });
@@ -81,7 +81,15 @@ async function checkNames(context: Context, options: RunOptions): Promise<void> 
     const hint = "flotilla docker network ls lists the networks";
     throw new CliError(printable(`network ${one} not found`), { hint });
   }
-  refuseTaken(name, all);
+}
+
+/** The cluster refuses a name that is taken, unless its managers are of an earlier release. */
+async function nameGuard(
+  { api }: Context,
+  { name }: RunOptions,
+): Promise<Attachment["beforeStart"]> {
+  if (!name || knowSelection(await api.machines())) return undefined;
+  return (await olderManagers()).guardName(api, name);
 }
 
 /** Pulls the image as `--pull` says. Returns a name that a unit can use, which an ID is not. */

@@ -19,6 +19,7 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "GET /flotilla/v1/tokens",
   "GET /flotilla/v1/units/:name/processes",
   "POST /flotilla/v1/deployments/:name/homes",
+  "POST /flotilla/v1/deployments/:name/machines",
   "POST /flotilla/v1/deployments/:name/plan",
   "POST /flotilla/v1/deployments/:name/:id/prepare",
   "PUT /flotilla/v1/deployments/:name/:id/turn",

@@ -12,6 +12,7 @@ import { scalingFeature } from "../scaling/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { type Volumes, volumesFeature } from "../volumes/index.js";
 import { deploymentClaims } from "./accept/claims.js";
+import { containerNameFence } from "./accept/container-names.js";
 import { Deployer } from "./accept/deployer.js";
 import { reservationsOf } from "./accept/staged-images.js";
 import { describeDeployment } from "./api/progress.js";
@@ -124,7 +125,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
           SELECTION_CAPABILITY,
           DECLARATIONS_CAPABILITY,
         ],
-    resolver: copyResolver(parts),
+    resolver: Object.assign(copyResolver(parts), { fence: containerNameFence(parts) }),
     list: (project) =>
       parts.deployments.list(project).map((one) => describeDeployment(one, context)),
     dataOf: (project) => projectData(project, parts),

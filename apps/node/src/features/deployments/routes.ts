@@ -20,6 +20,7 @@ import type { DeployerOptions } from "./accept/parts.js";
 import { pinService } from "./accept/pin-service.js";
 import { describeDeployment } from "./api/progress.js";
 import {
+  AllowedMachinesSchema,
   HomesSchema,
   KillSchema,
   PinSchema,
@@ -30,6 +31,7 @@ import {
   TurnSchema,
 } from "./api/schemas.js";
 import { type KillOptions, killContainers } from "./controller/kill.js";
+import { allowedMachines } from "./plan/allowed-machines.js";
 import { isWrite } from "./plan/program.js";
 import { homesOfServices } from "./plan/volume-homes.js";
 import type { StoredDeployment } from "./queue/deployment-log.js";
@@ -66,6 +68,11 @@ export function deploymentRoutes(router: Router, options: DeployerOptions & Kill
       const request = checked(HomesSchema, await readJson(call.request));
       await view.refresh();
       sendJson(call.response, 200, homesOfServices(nameOf(call), request, options));
+    })
+    .on("POST /flotilla/v1/deployments/:name/machines", async (call) => {
+      const request = checked(AllowedMachinesSchema, await readJson(call.request));
+      await view.refresh();
+      sendJson(call.response, 200, allowedMachines(nameOf(call), request, view));
     })
     .on("POST /flotilla/v1/deployments/:name/pin", async (call) => {
       const request = checked(PinSchema, await readJson(call.request));

@@ -45,7 +45,7 @@ export { allModels, dataIdOf, findVolume, listVolumes, unknownVolume } from "./c
 export { moveBlockers } from "./claims.js";
 export { attempt, conflict, waitUntil } from "./context.js";
 export { stickyRecord } from "./controller/binder.js";
-export { chooseHome } from "./controller/homes.js";
+export { chooseHome, isPermanentRefusal } from "./controller/homes.js";
 export { checkTarget, planMove } from "./controller/plan-move.js";
 export { switchWrites } from "./controller/switch-writes.js";
 export {

@@ -143,8 +143,8 @@ export interface ServiceSelection {
 export interface LifecycleRequest extends ServiceSelection {
   readonly action: "start" | "stop" | "restart";
   /**
-   * Only these containers, as with Docker's commands for containers: no dependency is started, and no
-   * schedule changes. The managers need the capability `selection`.
+   * Only these containers or one-offs, as with Docker's commands for containers: no dependency is started,
+   * and no schedule changes. The managers need the capability `selection`.
    */
   readonly units?: readonly string[];
   /** The time before SIGKILL, in milliseconds. */

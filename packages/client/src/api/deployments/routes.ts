@@ -10,6 +10,11 @@ export interface PostHomes {
   readonly services: readonly Pick<WantedService, "unit" | "content" | "instances">[];
 }
 
+/** Asks for the machines that the placement of services allows. They need not be deployed. */
+export interface PostAllowedMachines {
+  readonly services: readonly Pick<WantedService, "unit" | "content">[];
+}
+
 /** Asks for the machine of a service with `Sticky=yes` that is not deployed. */
 export type PostPin = Pick<WantedService, "unit" | "content">;
 
@@ -97,6 +102,15 @@ export interface DeploymentRoutes {
     role: "deploy";
     takes: PostHomes;
     gives: Record<string, string>;
+  };
+  /**
+   * Lists the IDs of the machines that each service could run on, by its unit, whatever their load and
+   * wherever its data is. It changes nothing. The managers need the capability `selection`.
+   */
+  "POST /flotilla/v1/deployments/:name/machines": {
+    role: "deploy";
+    takes: PostAllowedMachines;
+    gives: Record<string, string[]>;
   };
   /** Records the machine of a sticky service, unless it has one, without deploying it. */
   "POST /flotilla/v1/deployments/:name/pin": {

@@ -1,12 +1,6 @@
 import type { HostPath } from "@flotilla/compose/convert";
-import {
-  type DataFacts,
-  type DataGroup,
-  type Home,
-  machineNameOf,
-  machinesOf,
-  suits,
-} from "./groups.js";
+import { type DataFacts, type DataGroup, type Home, machineNameOf, machinesOf } from "./groups.js";
+import type { Suits } from "./suits.js";
 
 /** A reason why a group cannot run, and the way out. */
 export interface DataProblem {
@@ -15,9 +9,12 @@ export interface DataProblem {
 }
 
 /** Returns why no machine could run a group with its volumes, if none could. */
-export function problemOf(group: DataGroup, { machines }: DataFacts): DataProblem | undefined {
+export function problemOf(
+  group: DataGroup,
+  { machines }: DataFacts,
+  suits: Suits,
+): DataProblem | undefined {
   const { services, volumes, homes } = group;
-  if (volumes.length === 0) return undefined;
   const names = services.map(({ service }) => service).join(", ");
   const [first] = homes;
   const other = homes.findLast(({ machine }) => machine !== first?.machine);
@@ -56,6 +53,7 @@ export function splitPathWarning(
   { path, services, isWritable }: HostPath,
   groups: readonly DataGroup[],
   facts: DataFacts,
+  suits: Suits,
 ): string | undefined {
   const own = groups.filter((group) =>
     group.services.some((one) => services.includes(one.service)),

@@ -1,6 +1,5 @@
 import type { MachineInfo, UnitInfo, UnitStateInfo, VolumeInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import { parseUnitFile } from "@flotilla/units";
 
 /** The facts about the cluster that say where a project's data is. */
 export interface DataFacts {
@@ -86,25 +85,6 @@ export function machinesOf(
 /** Returns a machine's name, or the start of its ID if it is down. */
 export function machineNameOf(id: string, { machines }: DataFacts): string {
   return machines.find((one) => one.id === id)?.name ?? id.slice(0, 8);
-}
-
-/** Tells whether the placement keys of all these services allow a machine. */
-export function suits(machine: MachineInfo, services: readonly ConvertedService[]): boolean {
-  const facts: Readonly<Record<string, string | undefined>> = {
-    ...machine.metadata,
-    ...Object.fromEntries((machine.capabilities ?? []).map((name) => [`flotilla.${name}`, "yes"])),
-    "flotilla.machine": machine.id,
-    "flotilla.architecture": machine.architecture,
-  };
-  const allows = ({ content, pod }: ConvertedService): boolean => {
-    const file = parseUnitFile(pod?.content ?? content);
-    const names = file.values("X-Flotilla", "Machine").flatMap((value) => value.split(" "));
-    const pairs = file.values("X-Fleet", "MachineMetadata");
-    const keys = pairs.map((pair) => pair.slice(0, pair.indexOf("=")));
-    const hasName = names.length === 0 || names.includes(machine.name);
-    return hasName && keys.every((key) => pairs.includes(`${key}=${facts[key]}`));
-  };
-  return machine.capabilities?.includes("containers") === true && services.every(allows);
 }
 
 function describe(services: readonly ConvertedService[], facts: DataFacts): DataGroup {

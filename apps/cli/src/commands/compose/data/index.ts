@@ -38,7 +38,6 @@ import {
   isInEffect,
   machineNameOf,
   machinesOf,
-  suits,
 } from "./groups.js";
 import { checkLinkedPaths } from "./linked-paths.js";
 import { localMachine } from "./local-machine.js";
@@ -50,6 +49,7 @@ import {
 } from "./local-paths.js";
 import { checkOwnPaths } from "./own-paths.js";
 import { hasStandby, standbyLosses } from "./standby-loss.js";
+import { askWhatSuits, type Suits } from "./suits.js";
 
 /** The state of the cluster that a command has read already. */
 export interface ClusterState {
@@ -64,6 +64,11 @@ export interface ClusterState {
   readonly copy?: CopyRequest | undefined;
 }
 
+interface PlacedConversion {
+  readonly conversion: Conversion;
+  readonly suits: Suits;
+}
+
 /** A project converted for one cluster, with the places of its data. */
 export class ProjectData {
   readonly conversion: Conversion;
@@ -72,6 +77,8 @@ export class ProjectData {
   readonly #facts: DataFacts;
   readonly #local: MachineInfo | undefined;
   readonly #groups: readonly DataGroup[];
+  /** It knows no service unless the project mounts paths, because only those are placed from here. */
+  readonly #suits: Suits;
   /** The volumes that the cluster fills with the data of the project that this one copies. */
   readonly #coming: readonly string[];
   readonly #warned = new Set<string | undefined>();
@@ -81,11 +88,12 @@ export class ProjectData {
     stored: StoredFiles,
     facts: DataFacts,
     local: MachineInfo | undefined,
-    conversion: Conversion,
+    { conversion, suits }: PlacedConversion,
     coming: readonly string[] = [],
   ) {
     this.#coming = coming;
     this.conversion = conversion;
+    this.#suits = suits;
     this.#invocation = invocation;
     this.#stored = stored;
     this.#facts = facts;
@@ -132,13 +140,18 @@ export class ProjectData {
         linkedVolumes: new Set(linked.map(({ name }) => name)),
         localMachine: local && { id: local.id, canRun: (service) => !elsewhere.has(service) },
       });
+    const place = async (elsewhere: readonly string[]): Promise<PlacedConversion> => {
+      const conversion = await convert(new Set(elsewhere));
+      const asked = hasBinds ? conversion.services : [];
+      return { conversion, suits: await askWhatSuits(context.api, asked, facts) };
+    };
     // Only the result shows which services would have to run on this machine together.
-    const first = await convert(new Set());
-    const elsewhere = (local ? dataGroups(first.services, facts) : [])
-      .filter((group) => local !== undefined && !canRunOn(local, group))
+    const first = await place([]);
+    const elsewhere = (local ? dataGroups(first.conversion.services, facts) : [])
+      .filter((group) => local !== undefined && !canRunOn(local, group, first.suits))
       .flatMap(({ services }) => services.map(({ service }) => service));
-    const conversion = elsewhere.length === 0 ? first : await convert(new Set(elsewhere));
-    return new ProjectData(invocation, stored, facts, local, conversion, coming);
+    const placed = elsewhere.length === 0 ? first : await place(elsewhere);
+    return new ProjectData(invocation, stored, facts, local, placed, coming);
   }
 
   /** Tells whether a volume exists, even if no machine has created its directory yet. */
@@ -229,10 +242,14 @@ export class ProjectData {
   }
 
   /** Throws if one of these services would find no machine that has all of its data. */
-  check(services: readonly string[]): void {
-    const details = this.#groups
-      .filter((group) => group.services.some(({ service }) => services.includes(service)))
-      .flatMap((group) => problemOf(group, this.#facts) ?? [])
+  async check(services: readonly string[]): Promise<void> {
+    const groups = this.#groups
+      .filter(({ volumes }) => volumes.length > 0)
+      .filter((group) => group.services.some(({ service }) => services.includes(service)));
+    const asked = groups.flatMap((group) => group.services);
+    const suits = await askWhatSuits(this.#invocation.context.api, asked, this.#facts);
+    const details = groups
+      .flatMap((group) => problemOf(group, this.#facts, suits) ?? [])
       .flatMap(({ message, hint }) => [message, `  hint: ${hint}`]);
     if (details.length === 0) return;
     throw new CliError(`cannot run project ${this.#facts.project} on this cluster`, { details });
@@ -245,7 +262,8 @@ export class ProjectData {
   ): void {
     for (const one of this.conversion.hostPaths) {
       if (!services.some(({ service }) => one.services.includes(service))) continue;
-      this.#warnOnce(splitPathWarning(one, this.#groups, { ...this.#facts, ...now }), one.path);
+      const facts = { ...this.#facts, ...now };
+      this.#warnOnce(splitPathWarning(one, this.#groups, facts, this.#suits), one.path);
     }
   }
 
@@ -342,11 +360,12 @@ export class ProjectData {
     const group = this.#groups.find(({ services }) =>
       services.some((one) => one.service === service),
     );
-    if (group === undefined || !canRunOn(machine, group)) return false;
+    if (group === undefined || !canRunOn(machine, group, this.#suits)) return false;
     const isTied = this.conversion.binds.some(
       ({ inPlace, volume }) => inPlace && group.volumes.includes(volume),
     );
-    return isTied || this.#facts.machines.every((one) => one === machine || !canRunOn(one, group));
+    const others = this.#facts.machines.filter((one) => one !== machine);
+    return isTied || !others.some((one) => canRunOn(one, group, this.#suits));
   }
 
   #warnOnce(text: string | undefined, key = text): void {
@@ -365,7 +384,9 @@ export class ProjectData {
     const { machines, deployed } = this.#facts;
     const isNew = !services.some(({ unit, pod }) => deployed.has(pod?.unit ?? unit));
     if (isNew && isSubmitted) return undefined;
-    const able = machines.filter((one) => one.availability === "active" && suits(one, services));
+    const able = machines.filter(
+      (one) => one.availability === "active" && this.#suits(one, services),
+    );
     return current.find((id) => able.some((one) => one.id === id)) ?? able[0]?.id;
   }
 }
@@ -392,7 +413,11 @@ function hasVolume({ action, isShared }: BindPlan): boolean {
   return action === "pin" || isShared;
 }
 
-function canRunOn(machine: MachineInfo, { services, homes, anonymousHome }: DataGroup): boolean {
+function canRunOn(
+  machine: MachineInfo,
+  { services, homes, anonymousHome }: DataGroup,
+  suits: Suits,
+): boolean {
   return (
     machine.availability === "active" &&
     suits(machine, services) &&

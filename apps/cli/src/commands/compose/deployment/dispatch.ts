@@ -51,7 +51,7 @@ export interface Managers {
     request: LifecycleRequest,
   ): Promise<Unconfirmed[]>;
   kill(context: Context, project: string, request: KillRequest): Promise<Unconfirmed[]>;
-  /** Starts or restarts single containers of services, as Docker's commands do. */
+  /** Starts or restarts single containers of a project, as Docker's commands do. */
   launch(
     context: Context,
     project: string,

@@ -7,5 +7,7 @@
 export { machinesOf } from "./machines-of.js";
 export { MANAGERS } from "./managers.js";
 export { rollback } from "./rollback.js";
+export { suits } from "./suits.js";
+export { guardName } from "./unique-name.js";
 export { unneededMates } from "./unneeded-mates.js";
 export { up } from "./up.js";

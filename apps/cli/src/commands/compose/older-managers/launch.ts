@@ -8,7 +8,7 @@ import { setStopTimeouts } from "../stop-containers.js";
 
 type Containers = readonly Container[];
 
-/** Starts or restarts single containers of services. */
+/** Starts or restarts single containers of a project. */
 export const launch: Managers["launch"] = async (context, _, request, containers) => {
   if (request.action === "start") return start(context, containers);
   await refuseRestart(context, containers);

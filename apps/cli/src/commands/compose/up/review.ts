@@ -61,7 +61,8 @@ export async function review(
     units: snapshot.units,
     has: ({ kind, name }) => (kind === "volume" ? data.hasVolume(name) : stored.has(kind, name)),
   });
-  data.check(plan.services.flatMap(({ service, action }) => (action === "none" ? [] : service)));
+  const changing = plan.services.filter(({ action }) => action !== "none");
+  await data.check(changing.map(({ service }) => service));
   await data.warnOfAnonymousVolumes(services, (image) => digestOf(image, images) !== undefined);
   data.warnOfSplitPaths(services);
   await warnOfUnknownNetworks(

@@ -1,6 +1,7 @@
 import type {
   DeploymentRequest,
   KillRequest,
+  PostAllowedMachines,
   PostHomes,
   PostPin,
   PostPreparation,
@@ -172,6 +173,11 @@ export const HomesSchema: v.GenericSchema<unknown, PostHomes> = v.strictObject({
     v.array(v.pick(Service, ["unit", "content", "instances"])),
     v.maxLength(SERVICES_MAX),
   ),
+});
+
+/** The body that asks for the machines that services may run on. */
+export const AllowedMachinesSchema: v.GenericSchema<unknown, PostAllowedMachines> = v.strictObject({
+  services: v.pipe(v.array(v.pick(Service, ["unit", "content"])), v.maxLength(SERVICES_MAX)),
 });
 
 /** The body that asks for the machine of a sticky service. */

@@ -40,7 +40,8 @@ export function planLifecycle(request: LifecycleRequest, state: ProjectState): P
   const dependants = (service: Service): Service[] =>
     [...chosen].filter(({ needs }) => needs.includes(service));
   const earlier = action === "stop" ? dependants : ({ needs }: Service): Service[] => needs;
-  if (action === "stop") addOneOffs(builder, request, state);
+  const oneOffs = oneOffsOf(request, state);
+  for (const unit of oneOffs) addOneOff(builder, action, unit, state);
   const first = builder.afterAll();
   // A service without a task passes its own gates on.
   const gates = new Map<Service, readonly Gate[]>();
@@ -66,10 +67,7 @@ export function planLifecycle(request: LifecycleRequest, state: ProjectState): P
     const task = builder.add({ service: name, action: own, deadlineMs, after, steps });
     gates.set(service, [{ task, required: true }]);
   }
-  const reached = [
-    ...[...chosen].flatMap(({ containers }) => containers),
-    ...(action === "stop" ? oneOffsOf(request, state) : []),
-  ];
+  const reached = [...[...chosen].flatMap(({ containers }) => containers), ...oneOffs];
   const warnings =
     action === "stop" ? omittedWarnings(request, state) : waitWarnings(builder, chosen);
   return builder.build({ warnings, ...reachOf(request, reached) });
@@ -87,7 +85,8 @@ function choose(request: LifecycleRequest, state: ProjectState): Set<Service> {
   );
   if (action !== "start") return chosen;
   const absent = named.find((name) => ![...chosen].some((one) => one.name === name));
-  if (scope !== undefined && (absent !== undefined || chosen.size === 0)) {
+  const isEmpty = chosen.size + oneOffsOf(request, state).length === 0;
+  if (scope !== undefined && (absent !== undefined || isEmpty)) {
     const subject = absent === undefined ? `project ${state.project}` : `service ${absent}`;
     throw new NodeError("not-found", `${subject} has no container to start`, {
       hint: "flotilla compose up creates and starts it",
@@ -153,20 +152,30 @@ function stoppedDependency(
   return unit && (serviceNamed(unit, state) ?? unit);
 }
 
+/** Only `stop` selects a service's one-offs with it. The other commands must name them. */
 function oneOffsOf(request: LifecycleRequest, { units }: ProjectState): ProjectUnit[] {
   return units.filter(
     ({ name, role, service }) =>
-      role === "one-off" && isSelected(request, service) && (request.units?.includes(name) ?? true),
+      role === "one-off" &&
+      isSelected(request, service) &&
+      (request.units?.includes(name) ?? request.action === "stop"),
   );
 }
 
-function addOneOffs(builder: ProgramBuilder, request: LifecycleRequest, state: ProjectState): void {
-  for (const unit of oneOffsOf(request, state)) {
-    const steps = stopSteps(builder, { containers: [unit], timer: undefined });
-    if (steps.length === 0) continue;
-    const deadlineMs = builder.stopMs;
-    builder.add({ service: unit.shown, action: "stop", deadlineMs, after: [], steps });
-  }
+/** A one-off stays active once it has exited, so even a start stops it first. */
+function addOneOff(
+  builder: ProgramBuilder,
+  action: LifecycleRequest["action"],
+  unit: ProjectUnit,
+  state: ProjectState,
+): void {
+  if (action === "start" && isRunning(unit) && !hasStatus(unit, "stopping")) return;
+  const steps = [
+    ...stopSteps(builder, { containers: [unit], timer: undefined }),
+    ...(action === "stop" ? [] : launchSteps(builder, { lacks: undefined }, [unit], state)),
+  ];
+  if (steps.length === 0) return;
+  builder.add({ service: unit.shown, action, deadlineMs: builder.stopMs, after: [], steps });
 }
 
 function stopSteps(
@@ -237,7 +246,7 @@ function restartSteps(
 /** Starting a container starts its pod, but none of the pod's other containers. */
 function launchSteps(
   builder: ProgramBuilder,
-  { lacks }: Service,
+  { lacks }: Pick<Service, "lacks">,
   stopped: readonly ProjectUnit[],
   state: ProjectState,
 ): Step[] {

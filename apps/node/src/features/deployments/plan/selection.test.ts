@@ -1,5 +1,7 @@
+import { oneOffSection } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
 import { pod, service, startWorld } from "../../../../test/support/deployment-world.js";
+import { Registry } from "../../../state/registry.js";
 import { volumesToDelete } from "./down-scope.js";
 
 const follows = (other: string) => ({ needs: { [other]: "started" } });
@@ -43,6 +45,28 @@ it("warns of services that keep running, and refuses names that it cannot act on
   expect((await plan("stop", "tool")).services).toEqual([]);
   await expect(plan("start", "tool")).rejects.toThrow("service tool has no container to start");
   await expect(plan("stop", "typo")).rejects.toThrow("has no deployed service typo");
+});
+
+it.each([
+  ["exit", "start", ["start web-run-1 v1"]],
+  ["serve", "start", []],
+  ["serve", "restart", ["stop web-run-1", "start web-run-1 v1"]],
+])("applies to a one-off that does %s only a %s that names it", async (act, action, events) => {
+  const world = await startWorld();
+  await world.up([service("web")]);
+  const unit = "shop-web-run-1.service";
+  const content = [
+    ...oneOffSection({ command: "compose", project: "shop", service: "web" }),
+    `[Container]\nImage=localhost/base\nEnvironment=V=1 ACT=${act}\n`,
+  ].join("\n");
+  await new Registry(world).putUnit(unit, content, "launched", { replace: false });
+  for (let ticks = 0; ticks < 2; ticks++) await world.tick();
+  const changes = () => world.events.filter((one) => /^(start|stop) web-run/.test(one));
+  await world.deploy({ action, scope: {} });
+  expect(changes()).toEqual([]);
+  expect((await world.deploy({ action, units: [unit], scope: {} })).phase).toBe("done");
+  expect(changes()).toEqual(events);
+  expect(world.events.filter((one) => one.includes("web@1"))).toEqual([]);
 });
 
 it("leaves a single container waiting for a dependency that is stopped", async () => {

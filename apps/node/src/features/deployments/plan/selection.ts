@@ -6,7 +6,10 @@ import { templateOf } from "./names.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { conditionsOf, isLive, type ProjectState, serviceNamed } from "./project-state.js";
 
-/** A machine with this capability accepts a request's `scope`. */
+/**
+ * A manager with this capability accepts a request's `scope`, lists the machines that services allow, and
+ * keeps the names of containers unique.
+ */
 export const SELECTION_CAPABILITY = "selection";
 
 type State = Pick<ProjectState, "project" | "units">;

@@ -71,6 +71,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   },
   "POST /flotilla/v1/deployments/:name/plan": OWN_PROJECT,
   "POST /flotilla/v1/deployments/:name/homes": OWN_PROJECT,
+  "POST /flotilla/v1/deployments/:name/machines": OWN_PROJECT,
   "POST /flotilla/v1/deployments/:name/pin": OWN_PROJECT,
   "POST /flotilla/v1/deployments/:name/kill": OWN_PROJECT,
   "PUT /flotilla/v1/deployments/:name/:id/turn": OWN_PROJECT,

@@ -4,8 +4,10 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import { connectedGroup, type DataGroup, usersByVolume } from "../placement.js";
 import { withHostPathSharers } from "./host-path-sharers.js";
 
-/** Refusals that no change of other units can lift. */
-const PERMANENT: readonly string[] = ["MachineID", "MachineMetadata"];
+/** Tells whether a refusal for this option is one that no change of other units can lift. */
+export function isPermanentRefusal(option: string): boolean {
+  return option === "MachineID" || option === "MachineMetadata";
+}
 
 /**
  * Returns the machine for new data: the one that has the data it must stay with, or else one that suits
@@ -43,7 +45,7 @@ export function chooseHome(
   const busy = refusals(tied.units, () => true);
   const candidates = [...wanted, ...open.filter((one) => !busy.has(one)), ...open];
   const suiting = ({ units }: DataGroup): string | undefined => {
-    const refused = refusals(units, (option) => PERMANENT.includes(option));
+    const refused = refusals(units, isPermanentRefusal);
     return candidates.find((machine) => machine !== undefined && !refused.has(machine));
   };
   return suiting(group) ?? suiting(tied);

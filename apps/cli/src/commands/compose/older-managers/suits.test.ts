@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { suits } from "./groups.js";
+import { suits } from "./suits.js";
 
 it("a service that needs a capability suits the machines that have it", () => {
   const services = [{ content: "[X-Fleet]\nMachineMetadata=flotilla.host-pid=yes\n" }];

@@ -1,15 +1,24 @@
 import type { Client } from "@flotilla/client";
-import { CliError } from "../../errors.js";
-import { ClusterPoller } from "../compose/up/cluster-poller.js";
-import { containersIn, type DockerContainer, isExpired } from "./names.js";
+import { CliError } from "../../../errors.js";
+import {
+  containersIn,
+  type DockerContainer,
+  isExpired,
+  listContainers,
+} from "../../docker/names.js";
+import { ClusterPoller } from "../up/cluster-poller.js";
 
 /** How long another command may take to give a name up. */
 const GIVE_WAY_MS = 60_000;
 
-/** Throws if a container has the name. */
-export function refuseTaken(name: string | undefined, all: readonly DockerContainer[]): void {
-  const other = all.find((one) => one.name === name && !isExpired(one));
+/** Throws if a container has the name. Returns the check to make between a unit's creation and its start. */
+export async function guardName(
+  api: Client,
+  name: string,
+): Promise<(unit: string) => Promise<void>> {
+  const other = (await listContainers(api)).find((one) => one.name === name);
   if (other) throw nameInUse(other);
+  return (unit) => winName(api, unit);
 }
 
 /**
@@ -17,7 +26,7 @@ export function refuseTaken(name: string | undefined, all: readonly DockerContai
  * Otherwise it destroys the unit and throws. Of two commands that do this at once, the one that has
  * created its unit later always sees the other.
  */
-export async function winName(api: Client, unit: string): Promise<void> {
+async function winName(api: Client, unit: string): Promise<void> {
   using poller = new ClusterPoller(api);
   for (const deadline = performance.now() + GIVE_WAY_MS; ; ) {
     const all = containersIn(await poller.next());

@@ -1,0 +1,21 @@
+import type { Client, MachineInfo } from "@flotilla/client";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import { knowSelection, olderManagers } from "../deployment/dispatch.js";
+import { deploymentsOf } from "../up/pods.js";
+import type { DataFacts } from "./groups.js";
+
+/** Tells whether the placement of all these services allows a machine. */
+export type Suits = (machine: MachineInfo, services: readonly ConvertedService[]) => boolean;
+
+/** Asks the cluster where services may run. The answer is only for these, which must include whole pods. */
+export async function askWhatSuits(
+  api: Client,
+  asked: readonly ConvertedService[],
+  { project, machines }: Pick<DataFacts, "project" | "machines">,
+): Promise<Suits> {
+  if (!knowSelection(machines)) return (await olderManagers()).suits;
+  const services = deploymentsOf(asked).map(({ unit, content }) => ({ unit, content }));
+  const allowed =
+    services.length === 0 ? {} : await api.deployments.allowedMachines(project, { services });
+  return ({ id }, some) => some.every(({ unit, pod }) => allowed[pod?.unit ?? unit]?.includes(id));
+}

@@ -1,0 +1,39 @@
+import { dockerContainers, isExpired } from "@flotilla/client/docker";
+import { UnitReader } from "../../../api/unit-info.js";
+import { NodeError } from "../../../errors.js";
+import { claimFence } from "../../../state/claims.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import type { NamedFile, UnitResolver } from "../../../state/unit-resolver.js";
+import type { Parts } from "./parts.js";
+
+type Source = Pick<Parts, "view" | "models" | "keys" | "ownership">;
+
+/**
+ * Returns the fence that gives the name of a `docker run --name` to one container only. A caller that is
+ * limited to a project competes only with that project's containers, because it must not learn of others.
+ */
+export function containerNameFence(source: Source): NonNullable<UnitResolver["fence"]> {
+  const { view, models, ownership } = source;
+  const reader = new UnitReader(view, models, { reason: () => undefined });
+  return (files, { project }) => {
+    const wanted = files.flatMap((file) => (view.units.has(file.name) ? [] : givenName(file)));
+    if (wanted.length === 0) return undefined;
+    const rival = reader
+      .names()
+      .filter((name) => project === undefined || ownership.ownerOf("unit", name) === project)
+      .flatMap((name) => reader.info(name) ?? [])
+      .flatMap((unit) => dockerContainers(unit, reader.states(unit.name)))
+      .find((one) => wanted.includes(one.name) && !isExpired(one));
+    if (rival === undefined) return claimFence(source, "routes");
+    const message = `the container name "/${rival.name}" is already in use by container "${rival.id}"`;
+    throw new NodeError("unit-differs", message, {
+      hint: "remove that container, or choose another name",
+    });
+  };
+}
+
+/** Without `--name`, a container has the name of its unit, which the store keeps unique. */
+function givenName({ name, content }: NamedFile): string | [] {
+  const { oneOff } = parseUnit(name, content);
+  return oneOff?.command === "docker" && `${oneOff.name}.service` !== name ? oneOff.name : [];
+}

@@ -1,0 +1,32 @@
+import type { PostAllowedMachines } from "@flotilla/client";
+import { Scheduler } from "@flotilla/scheduler";
+import { jobFrom, machineOf } from "../../../state/cluster-state.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import { isPermanentRefusal } from "../../volumes/index.js";
+import { readFile } from "./wanted.js";
+
+/**
+ * Returns the IDs of the machines that each service's file allows, by its unit. Other units and the places
+ * of volumes do not count, because a client asks in order to place data. Throws NodeError `bad-unit` if a
+ * file is not the project's.
+ */
+export function allowedMachines(
+  project: string,
+  { services }: PostAllowedMachines,
+  view: ClusterView,
+): Record<string, string[]> {
+  const machines = [...view.machines.values()]
+    .filter(({ value }) => value.capabilities?.includes("containers"))
+    .map(({ value }) => machineOf(value));
+  const allowedFor = (unit: string, content: string): string[] => {
+    readFile(unit, content, { project });
+    const name = unit.replace("@.", "@1.");
+    const job = jobFrom(name, "launched", parseUnit(name, content));
+    return Scheduler.of({ machines, units: job ? [job] : [] })
+      .explain(name)
+      .filter(({ refusals }) => !refusals.some(({ option }) => isPermanentRefusal(option)))
+      .map(({ machine }) => machine);
+  };
+  return Object.fromEntries(services.map(({ unit, content }) => [unit, allowedFor(unit, content)]));
+}
