@@ -8,7 +8,7 @@ use Socket qw(AF_INET NI_NUMERICHOST NIx_NOSERV SOCK_STREAM getaddrinfo getnamei
 
 my %HINT = (
   EACCES()       => "check the user and password, or the server's list of clients",
-  ECONNREFUSED() => 'check that the server runs; NFS 3 also needs the option nolock, or nfs-common on this machine',
+  ECONNREFUSED() => 'check that the server runs; NFS 3 also needs the option nolock, or a running rpc-statd (nfs-common)',
   EINVAL()       => "check device and the options; dmesg shows the kernel's reason",
   ENODEV()       => "this machine's kernel lacks the file system, or kmod is not installed",
   ENOENT()       => 'check the path in device',

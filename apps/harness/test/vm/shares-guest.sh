@@ -7,30 +7,46 @@ set -u
 repository=$1 docker_root=$2
 export HOME=/srv PATH=/srv/bin:$repository/apps/harness/test/compose/versus-docker/image:$PATH
 export PASSWORD=correct,,horse
+DAEMON_FLAGS='--foreground --ingress=false --dns-forward=127.0.0.1:5300'
+
+# add_host NAME ADDRESS: a network namespace on the bridge `lan`.
+add_host() {
+  ip netns add $1
+  ip link add name $1 up master lan type veth peer name eth0 netns $1
+  ip -n $1 address add $2/24 dev eth0 && ip -n $1 link set eth0 up && ip -n $1 link set lo up
+}
+
+# await COMMAND…: repeats a command until it succeeds, for 10 minutes at most.
+await() {
+  local end=$((SECONDS + 600))
+  until "$@" || [ $SECONDS -ge $end ]; do sleep 2; done
+}
 
 set_up_servers() {
   mkdir -p /lib/modules && ln -s "$repository"/.cache/debian-kernel/lib/modules/* /lib/modules/
   mkfs.ext4 -q /dev/vda && mount /dev/vda /srv && mkdir /srv/bin /srv/nas
   echo 192.0.2.2 nas >>/etc/hosts
   ip link set lo up
-  ip netns add nas
-  ip link add lan type veth peer name eth0 netns nas
-  ip address add 192.0.2.1/24 dev lan && ip link set lan up
-  ip -n nas address add 192.0.2.2/24 dev eth0 && ip -n nas link set eth0 up && ip -n nas link set lo up
+  ip link add name lan up address 02:00:00:00:00:01 type bridge && ip address add 192.0.2.1/24 dev lan
+  add_host nas 192.0.2.2
   echo '/srv/nas *(rw,fsid=0,no_root_squash,no_subtree_check)' >/etc/exports
   printf '[global]\nload printers = no\n[nas]\npath = /srv/nas\nread only = no\n' >/etc/samba/smb.conf
   printf 'correct,horse\ncorrect,horse\n' | smbpasswd -s -a root
   # With its own /run, the server's rpcbind does not serve the machine.
-  ip netns exec nas sh -ec 'mount -t tmpfs run /run; mkdir /run/rpcbind /run/samba
+  ip netns exec nas sh -ec 'mount -t tmpfs run /run; mkdir /run/rpcbind /run/samba /run/nsm /run/nsm/sm
     mount -t nfsd nfsd /proc/fs/nfsd || { modprobe nfsd; mount -t nfsd nfsd /proc/fs/nfsd; }
-    rpcbind; exportfs -a; rpc.mountd; rpc.nfsd --grace-time 10 --lease-time 10 2; smbd' >/srv/servers.log 2>&1
+    rpcbind; rpc.statd --no-notify -P /run/nsm; exportfs -a; rpc.mountd
+    rpc.nfsd --grace-time 10 --lease-time 10 2; smbd' >/srv/servers.log 2>&1
   cat /srv/servers.log
+  # The set-up installs neither nfs-common nor cifs-utils, so a mount must not need their helpers.
+  rm -f /sbin/{mount.nfs,mount.nfs4,mount.cifs,request-key} /usr/sbin/nfsidmap
 }
 
 # An archive for `image load`. A build would take minutes in an emulator.
 write_image() (
   mkdir -p /srv/image/root/{bin,seeded} && cd /srv/image
   cp /bin/busybox "$(command -v see)" "$(command -v idle)" root/bin
+  cp --parents -L /usr/bin/flock $(ldd /usr/bin/flock | grep -o '/[^ ]*') root
   for name in sh sleep echo cat ls stat touch tr grep env; do ln -s busybox root/bin/$name; done
   echo seed >root/seeded/file && chown -R 1000:50 root/seeded && chmod 2750 root/seeded
   tar -cf layer.tar -C root .
@@ -41,6 +57,7 @@ write_image() (
 )
 
 # Runs with the `docker` that is on PATH. Its files on the server are in the directory $1.
+# The other arguments are further steps.
 scenario() {
   export OWN=$1
   mkdir -p /srv/nas/$OWN/{empty,films/old,smb} /srv/$OWN && cd /srv/$OWN || return
@@ -86,7 +103,7 @@ EOF
     cat output
     see "the password in the errors of $service" 'grep -c horse output'
   done
-  "${2:-true}"
+  for step in "${@:2}"; do $step; done
   docker compose --profile failing down -v
   see 'down -v keeps the files' 'cd /srv/nas/$OWN; cat films/new smb/new empty/file'
   see 'nothing stays mounted' 'cat /proc/[0-9]*/mounts 2>/dev/null | grep -c "addr=192.0.2.2"'
@@ -98,7 +115,7 @@ outage() {
   ip -n nas link set eth0 down
   for n in 1 2 3 4 5; do docker compose exec -T -w /films/$n app true 2>/dev/null & done
   local hanging='test $(ps -e -o stat,comm | grep -c "^D.* perl") -ge 5'
-  for _ in $(seq 300); do sh -c "$hanging" && break; sleep 1; done
+  await sh -c "$hanging"
   see 'flotilla: commands hang on the share' "$hanging"
   see 'flotilla: another container starts meanwhile' 'docker run --rm -v plain:/data localhost/base echo started'
   ip -n nas link set eth0 up
@@ -106,15 +123,69 @@ outage() {
   see 'flotilla: the share is back' 'docker compose exec -T app cat /films/new'
 }
 
+# Follows the hint of a refused NFS 3 mount.
+lock_service() {
+  mkdir -p /run/rpcbind && systemctl start rpc-statd
+  docker compose up -d locking
+  see 'flotilla: NFS 3 with rpc-statd' "docker compose exec -T locking /usr/bin/flock -s /data/$OWN/films/new /bin/echo locked"
+  docker compose rm -sf locking
+  systemctl stop rpc-statd rpcbind.socket rpcbind.service
+}
+
+# A second machine loses the cluster, but not the file server. Only its fence can stop the writer.
+partition() {
+  add_host worker 192.0.2.3
+  local on_worker='nsenter --net=/run/netns/worker' writes=/srv/nas/writer/writes
+  local token=$(docker machine token | sed -n 's/.*flotillad join //p')
+  $on_worker unshare --mount --uts sh -c 'mount -t tmpfs run /run && hostname worker && exec "$@"' sh \
+    "$repository/bin/flotillad" join "$token" $DAEMON_FLAGS --data-dir=/srv/worker --public-ip=192.0.2.3 \
+    --machine-ttl=120 >/srv/worker.log 2>&1 &
+  local worker=$!
+  await sh -c "grep -q ' of cluster ' /srv/worker.log || ! kill -0 $worker"
+  mkdir /srv/nas/writer /srv/writer && cd /srv/writer || return
+  cat >compose.yaml <<'EOF'
+services:
+  app:
+    image: localhost/base
+    command: sh -c 'id=$$(cat /proc/sys/kernel/random/uuid); while echo $$id >>/data/writes; do sleep 1; done'
+    stop_signal: KILL
+    restart: always
+    volumes: [share:/data]
+volumes:
+  share: { driver_opts: { type: nfs, o: "addr=nas,nfsvers=4", device: ":/writer" } }
+EOF
+  local machine='docker compose ps --format {{.Machine}}'
+  docker machine cordon guest
+  docker compose up -d --wait-timeout 600
+  docker machine uncordon guest
+  see 'flotilla: the writer starts on' "$machine"
+  await test -s $writes
+  local first=$(tail -n 1 $writes)
+
+  $on_worker nft 'table ip partition { chain in { type filter hook prerouting priority 0; ip saddr 192.0.2.1 drop; }; }'
+  has_successor() { [ "$(sed -n "/$first/,\$p" $writes | grep -vc "$first")" -ge 20 ]; }
+  await has_successor
+  see 'flotilla: its machine still reaches the server' "$on_worker busybox ping -c1 -W60 192.0.2.2 >/dev/null"
+  see 'flotilla: the writer moves to' "$machine"
+  see 'flotilla: it has its data' "docker compose exec -T app grep -c -m1 $first /data/writes"
+  see 'flotilla: containers whose writes interleave' "uniq $writes | sort | uniq -d"
+  uniq -c $writes
+  $on_worker nft delete table ip partition
+  docker compose down -v
+  kill $worker && wait $worker
+  tail -n 20 /srv/worker.log
+}
+
 under_flotilla() {
-  "$repository/bin/flotillad" init --foreground --data-dir=/srv/data --name=guest --public-ip=192.0.2.1 \
-    --machine-ttl=600 --dns-forward=127.0.0.1:5300 >/srv/flotillad.log 2>&1 &
+  "$repository/bin/flotillad" init $DAEMON_FLAGS --data-dir=/srv/data --name=guest --public-ip=192.0.2.1 \
+    --machine-ttl=600 >/srv/flotillad.log 2>&1 &
   local daemon=$!
   until grep -q '^flotillad join' /srv/flotillad.log || ! kill -0 $daemon; do sleep 1; done
   printf '#!/bin/sh\nexec "%s" --endpoint=unix:///srv/data/api.sock --request-timeout=600 "$@"\n' \
     "$repository/bin/flotilla" >/srv/bin/docker
   chmod +x /srv/bin/docker
-  (scenario flotilla outage)
+  (scenario flotilla outage lock_service)
+  (partition)
   kill $daemon && wait $daemon
   tail -n 20 /srv/flotillad.log
   rm /srv/bin/docker

@@ -45,13 +45,19 @@ function seenUnder(name: string): Record<string, string> {
   return Object.fromEntries([...part.matchAll(/^@ (.*?) => (.*)$/gm)].map((line) => line.slice(1)));
 }
 
-it("mounts shares, keeps their passwords and files, and works on while a server hangs", () => {
+it("mounts shares, keeps their passwords and files, and survives a hanging server and a partition", () => {
   expect(seenUnder("flotilla")).toEqual({
     ...IN_BOTH,
     "flotilla: the password in its data and log": "(exit 1)",
     "flotilla: commands hang on the share": "",
     "flotilla: another container starts meanwhile": "started",
     "flotilla: the share is back": "written",
+    "flotilla: NFS 3 with rpc-statd": "locked",
+    "flotilla: the writer starts on": "worker",
+    "flotilla: its machine still reaches the server": "",
+    "flotilla: the writer moves to": "guest",
+    "flotilla: it has its data": "1",
+    "flotilla: containers whose writes interleave": "",
   });
 });
 
