@@ -248,6 +248,7 @@ export function statusOf(entry: UnitEntry): UnitStatus {
     ...(entry.healthFailure && { healthFailure: entry.healthFailure }),
     ...(state.willRestart && { willRestart: true }),
     ...(state.isSettingUp && { isSettingUp: true }),
+    ...(state.hookFailure && { hookFailure: state.hookFailure }),
     ...(state.hasFinished && { hasFinished: true }),
     ...(ofTemplate !== undefined && { ofTemplate }),
     ...(exit?.type === "exited" && { exitCode: exit.code }),

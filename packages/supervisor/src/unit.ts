@@ -114,6 +114,7 @@ export interface UnitState {
   readonly willRestart: boolean;
   /** For a service: see `UnitStatus`. */
   readonly isSettingUp?: boolean;
+  readonly hookFailure?: string;
   readonly hasFinished?: boolean;
   /** For a service: the ID of its newest activation. */
   readonly invocationId?: string;

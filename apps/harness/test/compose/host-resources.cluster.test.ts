@@ -92,6 +92,26 @@ describe.runIf(canRunNetworkCluster)("a service that uses its machine's resource
     await project.ok("down");
   });
 
+  it("fails the commands that run a failing post_start, and keeps running", async () => {
+    const project = testProject(cluster, "hooked");
+    const withHook = (command: string) =>
+      project.write({ app: script(IDLE, { post_start: [{ command }], scale: 2 }) });
+    withHook("false");
+    for (const command of [["up", "-d"], ["restart"]]) {
+      const { code, stderr } = await project.run(...command);
+      expect([code, stderr]).toEqual([1, expect.stringContaining("the hook false failed")]);
+      await waitFor("both hooks", async () => {
+        const states = await cluster.api.states();
+        return states.filter(({ warnings }) => warnings?.join().includes("the hook")).length === 2;
+      });
+      await project.ok("exec", "-T", "app", "true");
+    }
+    // The replica that is updated last still has the failure.
+    withHook("true");
+    await project.ok("up", "-d");
+    await project.ok("down");
+  });
+
   it("follows its share to another machine during a partition, and never runs on both", async () => {
     const project = testProject(cluster, "writer");
     const write = "while :; do echo $id >>/data/writes; sleep 0.1; done";

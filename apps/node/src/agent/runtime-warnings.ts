@@ -1,4 +1,4 @@
-import type { PreparationHook, PreparationRequest, Prepared } from "@flotilla/supervisor";
+import type { PreparationHook, PreparationRequest } from "@flotilla/supervisor";
 import type { UnitModel } from "@flotilla/units";
 
 /** For each container. */
@@ -28,16 +28,14 @@ export class RuntimeWarnings implements PreparationHook {
     return container !== undefined;
   }
 
-  async prepare({ name }: PreparationRequest): Promise<Prepared> {
+  async prepare({ name }: PreparationRequest): Promise<undefined> {
     this.#byUnit.set(name, []);
-    return { warn: (message) => this.add(name, message) };
   }
 
-  async adopt({ name }: PreparationRequest): Promise<Prepared> {
+  async adopt({ name }: PreparationRequest): Promise<undefined> {
     const kept = this.#notes.get(`${NOTE}${name}`);
     this.#byUnit.set(name, kept ? JSON.parse(kept) : []);
     if (kept) this.onChange(name);
-    return { warn: (message) => this.add(name, message) };
   }
 
   async release(unit: string): Promise<void> {

@@ -64,6 +64,7 @@ const RETRY_MS = 250;
 /** The progress of a preparation is published at most this often, in milliseconds. */
 const PROGRESS_MS = 2_000;
 const PROGRESS_LENGTH_MAX = 200;
+const HOOK_HINT = "the container's log has its output; a restart runs it again";
 
 /** A pending write of a unit's state. `record` is undefined if the unit is no longer here. */
 interface StateWrite extends GuardedWrite {
@@ -258,7 +259,9 @@ export class StatePublisher implements AsyncDisposable {
     const run = this.#options.runOf?.(name, loaded.launch);
     const container = this.#options.containerOf?.(status);
     const progress = this.#options.progressOf?.(name);
+    const hookFailure = status.hookFailure?.slice(0, PROGRESS_LENGTH_MAX);
     const warnings = [...(this.#options.warningsOf?.(name) ?? [])];
+    if (hookFailure) warnings.push(`${hookFailure}; hint: ${HOOK_HINT}`);
     const record = encodeRecord("state", {
       ...toRecord(status, loaded),
       ...(health === undefined ? {} : { health }),
@@ -269,6 +272,7 @@ export class StatePublisher implements AsyncDisposable {
       ...(run && { run }),
       ...(container && { container }),
       ...(progress && { progress }),
+      ...(hookFailure && { hookFailure }),
       ...(warnings.length > 0 && { warnings }),
     });
     const known = this.#published.get(name);

@@ -124,6 +124,7 @@ async function localStatus(call: CallOf<PeerRoute>, options: MachineRoutesOption
   const { stateChangedAt, diagnostics: _, healthCheck: _check, address, ...shown } = status;
   const {
     isSettingUp: _isSettingUp,
+    hookFailure: _hookFailure,
     hasFinished: _hasFinished,
     startedAt: _startedAt,
     ...rest

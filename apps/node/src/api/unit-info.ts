@@ -63,6 +63,7 @@ export class UnitReader {
         launched,
         gaveUp: _gaveUp,
         unprepared: _unprepared,
+        hookFailure: _hookFailure,
         done: _done,
         ended: _ended,
         run: _run,

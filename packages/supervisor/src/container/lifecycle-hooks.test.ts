@@ -35,10 +35,21 @@ function started(more = "") {
 it("keeps a container running after a failed hook, and stops it after another", () => {
   const { send, exit, hooks, state } = started();
   exit(2, 1);
-  expect(state().sub).toBe("running");
+  expect([state().sub, state().hookFailure]).toEqual([
+    "running",
+    expect.stringMatching(/^the hook first failed \(.*1/),
+  ]);
   send({ type: "stop" });
   exit(3, 1);
   expect([hooks(), state().sub]).toEqual([["first", "flush"], "stop-sigterm"]);
+});
+
+it("forgets a failed hook at the next start", () => {
+  const { send, exit, state } = started();
+  exit(2, 1);
+  exit(MAIN_PID, 0);
+  send({ type: "start" });
+  expect([state().mainPid, state().hookFailure]).toEqual([3, undefined]);
 });
 
 it("runs no PreStop= for a container that has exited", () => {

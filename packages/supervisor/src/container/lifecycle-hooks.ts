@@ -1,7 +1,6 @@
 import type { ContainerHook, ContainerSection, ExecCommand } from "@flotilla/units";
 import type { Prepared } from "../preparation/hook.js";
-import type { ProcessExit, ProcessSpec } from "../runtime.js";
-import { describeExit } from "../service/exit-status.js";
+import type { ProcessSpec } from "../runtime.js";
 import type { ServiceSettings } from "../service/service-settings.js";
 import { credentialText } from "./private-credentials.js";
 
@@ -56,17 +55,6 @@ export function hookProcess(
     ...(workingDirectory && { workingDirectory }),
     ...(privileged && { elevated: "capabilities" }),
   };
-}
-
-/** Warns of a hook that has failed. Nothing else would, because the container keeps running. */
-export function reportHookExit(
-  { path }: HookCommand,
-  exit: ProcessExit,
-  prepared: Prepared | undefined,
-): void {
-  if (exit.type === "exited" && exit.code === 0) return;
-  const hint = "the container's log has its output; a restart runs it again";
-  prepared?.warn?.(`the hook ${path} failed (${describeExit(exit)}); hint: ${hint}`);
 }
 
 /** The error of JSON.parse would quote the secret. */

@@ -142,8 +142,6 @@ export interface Prepared {
   readonly replacements?: readonly PreparedReplacement[] | undefined;
   /** Required if the model's `container` has `cdiDevices`. */
   readonly devices?: PreparedDevices | undefined;
-  /** Receives the failures that do not stop the container. A message may end in `; hint: …`. */
-  readonly warn?: ((message: string) => void) | undefined;
   /** The container or pod fails to start if it cannot have a user namespace, whatever its UserNS=. */
   readonly requiresUserNamespace?: boolean | undefined;
   /** Existing files or FIFOs to which a container's main process appends, in place of the journal. */

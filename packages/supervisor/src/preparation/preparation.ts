@@ -150,7 +150,6 @@ function merge(results: ReadonlyMap<PreparationHook, Prepared>): Prepared {
     network: single("network"),
     volumes: single("volumes"),
     devices: single("devices"),
-    warn: single("warn"),
     replacements: [...results.values()].flatMap((one) => one.replacements ?? []),
     requiresUserNamespace: single("requiresUserNamespace"),
     output: single("output"),

@@ -6,7 +6,6 @@ import { stemOf } from "../container/container-spec.js";
 import { withDockerDevices } from "../container/docker-defaults.js";
 import { CONTAINER_COMMAND } from "../container/image-settings.js";
 import { imageLimits } from "../container/isolation.js";
-import { isHookCommand, reportHookExit } from "../container/lifecycle-hooks.js";
 import type { AdoptedProcess, ProcessExit, ResourceUsage, Runtime, Sandbox } from "../runtime.js";
 import { missedSettings } from "../settings/effects.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
@@ -199,9 +198,6 @@ export class Activation {
       ? { ...command, path: container?.name ?? stemOf(settings.name) }
       : command;
     const running = await this.#output.during(named, () => sandbox.exec({ ...spec, tag }));
-    if (isHookCommand(command)) {
-      void running.exited.then((exit) => reportHookExit(command, exit, this.#options.prepared?.()));
-    }
     this.#processes?.follow(running, spec.path, spec.waitsMs !== undefined);
     return running.pid;
   }

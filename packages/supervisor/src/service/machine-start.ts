@@ -24,6 +24,7 @@ export abstract class StartingMachine extends StoppingMachine {
     this.exit = undefined;
     this.statusText = "";
     this.statusErrno = 0;
+    this.hookFailure = undefined;
     this.notifyState = undefined;
     this.stopAsked = false;
     this.restartAsked = false;

@@ -48,6 +48,7 @@ const KEPT = [
   "exit",
   "statusText",
   "statusErrno",
+  "hookFailure",
   "notifyState",
   "restarts",
   "forgetRestarts",
@@ -90,6 +91,7 @@ export abstract class MachineState {
   protected exit: ProcessExit | undefined;
   protected statusText = "";
   protected statusErrno = 0;
+  protected hookFailure: string | undefined;
   /** The state last reported with sd_notify. It may not apply until a command finishes. */
   protected notifyState: NotifyState | undefined;
   protected restarts = 0;
@@ -168,6 +170,7 @@ export abstract class MachineState {
       reloadResult: this.reloadResult,
       startLimitHit: this.startLimitHit,
       ...(this.isSettingUp && { isSettingUp: true }),
+      ...(this.mainPid > 0 && this.hookFailure && { hookFailure: this.hookFailure }),
       ...(this.#hasFinished && { hasFinished: true }),
     };
   }

@@ -213,6 +213,9 @@ export class ServiceMachine extends StartingMachine {
     this.controlPid = 0;
     const command = queue?.commands[queue.index];
     const skipsRest = result !== "success" && command !== undefined && isHookCommand(command);
+    if (skipsRest && this.sub === "start-post") {
+      this.hookFailure = `the hook ${command.path} failed (${describeExit(exit)})`;
+    }
     if (command?.ignoreFailure) result = "success";
     if (this.sub !== "reload") this.fail(result);
     if (queue && result === "success" && !skipsRest && queue.index + 1 < queue.commands.length) {

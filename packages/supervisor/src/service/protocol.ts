@@ -100,6 +100,7 @@ export interface ServiceSnapshot {
   readonly startLimitHit: boolean;
   /** See `UnitStatus`. */
   readonly isSettingUp?: boolean;
+  readonly hookFailure?: string;
   readonly hasFinished?: boolean;
 }
 

@@ -98,12 +98,7 @@ export const DIFFERENCES: Record<string, readonly Difference[]> = {
       values: { group: "Groups: 0 10 44 " },
     },
   ],
-  hooks: [
-    {
-      reason: "The machine runs the hooks, and up reports a failed one as a warning.",
-      values: { "up with a hook that fails": "" },
-    },
-  ],
+  hooks: [],
   storage: [],
   addresses: [
     {

@@ -252,6 +252,8 @@ const schemas = {
     ),
     /** The container has a process, but its program has not started yet. */
     settingUp: v.exactOptional(v.boolean()),
+    /** Describes the running container's failed `post_start` command. It is also one of the warnings. */
+    hookFailure: v.exactOptional(v.string()),
     /** The result of a failed start job: `dependency`, `canceled`, … */
     notStarted: v.exactOptional(v.string()),
     /** The unit has completed there and is inactive again. Its dependents treat it as active. */

@@ -9,6 +9,8 @@ services:
     environment: [OWN=service, OVERRIDDEN=service]
     volumes: [log:/home/app]
     post_start:
+      # Each command waits for a slow hook.
+      - command: sleep 2
       - command: [sh, -c, 'echo "start $$(id -u) $$PWD $$OWN $$OVERRIDDEN 100%" >>log']
       - command: sh -c 'echo "second $$(id -u):$$(id -g) $$PWD $$OVERRIDDEN $$TOKEN" >>/home/app/log'
         user: root:staff
@@ -45,4 +47,7 @@ EOF
 see 'up with a hook that fails' 'docker compose up -d failing >output 2>&1'
 see 'it names the hook' 'grep -Eq "hook (exited|false failed)" output'
 see 'later hooks are skipped' 'docker compose exec -T failing sh -c "ls /later 2>&1"'
+see 'the next up' 'docker compose up -d failing >&2'
+see 'restart with a hook that fails' 'docker compose restart failing >&2'
+see 'start with a hook that fails' 'docker compose stop failing >&2; docker compose start failing >&2'
 docker compose rm -sf failing

@@ -4,6 +4,7 @@ import { awaitedBy } from "../../../api/explain-state.js";
 import { modelOf } from "../../../state/ties.js";
 import { hasOtherMachine } from "../../../state/unprepared.js";
 import { containerChanges } from "../../pods/index.js";
+import { startOf } from "../plan/hooks.js";
 import { containerName } from "../plan/names.js";
 import type { AwaitStep, Step } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
@@ -55,7 +56,7 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
     const failure = until === "created" ? undefined : blockedStart(unit, run);
     if (failure !== undefined) return { type: "fail", failure };
     for (const container of unit.containers) {
-      const verdict = JUDGES[until](unit, container, step, run);
+      const verdict = hookVerdict(container, step) ?? JUDGES[until](unit, container, step, run);
       if (verdict.type === "failed") return failed(unit, container, verdict.reason, step, run);
       if (verdict.type !== "ready") waiting ??= unit;
       if (keepsCrashing(container)) ifSuperseded ??= superseded(unit);
@@ -140,6 +141,16 @@ const JUDGES: Readonly<Record<"created" | "started" | "ready", Judge>> = {
     return SET_UP_FAILED.includes(answer.value ?? 0) ? CANNOT_RUN : WAITING;
   },
 };
+
+/** As in Docker, a command waits for `post_start` and fails with it, and the container keeps running. */
+function hookVerdict(container: Container, { until, excused }: AwaitStep): Verdict | undefined {
+  const { status, state } = container;
+  const isUp = isOneOf(status, ["starting", "running", "healthy", "unhealthy"]);
+  if (until === "created" || !isUp) return undefined;
+  if (state?.sub === "start-post") return WAITING;
+  if (state?.hookFailure === undefined || excused?.includes(startOf(container))) return undefined;
+  return { type: "failed", reason: `runs, but ${state.hookFailure}` };
+}
 
 /** Tells whether a container's machine lacks something for it, such as a port, and no other can take it. */
 function isUnprepared(unit: ProjectUnit, { state }: Container, run: StepRun): boolean {

@@ -1,5 +1,6 @@
 import type { LifecycleRequest, ServicePlan } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
+import { HOOK_DEADLINE_MS, hasPostStart } from "./hooks.js";
 import { templateOf } from "./names.js";
 import type { Gate, Program, Step } from "./program.js";
 import { ProgramBuilder } from "./program-builder.js";
@@ -63,7 +64,8 @@ export function planLifecycle(request: LifecycleRequest, state: ProjectState): P
     });
     gates.set(service, after);
     if (steps.length === 0) continue;
-    const deadlineMs = action === "stop" ? builder.stopMs : DEFAULT_UPDATE.deadlineMs;
+    const startMs = containers.some(hasPostStart) ? HOOK_DEADLINE_MS : DEFAULT_UPDATE.deadlineMs;
+    const deadlineMs = action === "stop" ? builder.stopMs : startMs;
     const task = builder.add({ service: name, action: own, deadlineMs, after, steps });
     gates.set(service, [{ task, required: true }]);
   }
@@ -235,11 +237,13 @@ function restartSteps(
   if (first === undefined) return steps;
   for (const one of live) builder.note(one, "restart");
   const unit = templateOf(first.name);
+  const hooks: Step = { type: "await", until: "started", units: namesOf(live), mayVanish: true };
   return [
     ...steps,
     ...builder.stopTimeout(live),
     { type: "restart", unit, units: namesOf(live), awaitLast },
     { type: "await-restart", unit },
+    ...(hasPostStart(first) ? [hooks] : []),
   ];
 }
 

@@ -4,6 +4,7 @@ import { NodeError } from "../../../errors.js";
 import { withContainers } from "../../../state/pods.js";
 import { STABLE_MS } from "../controller/readiness.js";
 import { compareService } from "./compare-service.js";
+import { failedStarts } from "./hooks.js";
 import { withJobData } from "./job-data.js";
 import { containerName, instanceLike, templateOf } from "./names.js";
 import { addRemovals, withPodContainers } from "./plan-removal.js";
@@ -287,6 +288,7 @@ function addTasks(builder: ProgramBuilder, change: ServiceChange, context: TaskC
   for (const member of awaited) {
     const containersOf = (keep: (instance: string) => boolean): string[] =>
       wanted.instances.filter(keep).map((instance) => instanceLike(member.unit, instance));
+    const excused = failedStarts(member.service, state.units);
     const step = {
       type: "await",
       until: change.unawaited.includes(member.service) ? "started" : "ready",
@@ -294,6 +296,7 @@ function addTasks(builder: ProgramBuilder, change: ServiceChange, context: TaskC
       known: containersOf((name) => isKnown && ![...plan.add, ...plan.start].includes(name)),
       pods: wanted.model.pod ? wanted.instances : [],
       mayVanish: wanted.isAutoscaled,
+      ...(excused.length > 0 && { excused }),
       ...(jobVolumes && { inputs: { volumes: jobVolumes, ...(files && { files }) } }),
     } as const;
     const after = [{ task: launched, required: true }];

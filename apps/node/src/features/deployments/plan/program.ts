@@ -58,6 +58,8 @@ export interface AwaitStep {
   readonly pods?: readonly string[];
   /** Containers that are known to stay up, because they ran before or an update has monitored them. */
   readonly known?: readonly string[];
+  /** The starts whose `post_start` had failed before. As in Docker, only the command that ran it fails. */
+  readonly excused?: readonly string[];
   /** An autoscaler may remove some. */
   readonly mayVanish?: boolean;
   /** The volumes and the digest of the files to record for the jobs that have completed by its end. */
