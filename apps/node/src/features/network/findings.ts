@@ -12,8 +12,9 @@ import {
 import { isReachable } from "../../api/is-reachable.js";
 import type { NetworkView } from "./attachments.js";
 import { hasProgram } from "./availability.js";
+import { explained } from "./explained.js";
 import type { FullTables } from "./full-tables.js";
-import { explained, type MachineNetwork } from "./machine-network.js";
+import type { MachineNetwork } from "./machine-network.js";
 import { networkSettings } from "./settings.js";
 
 /** Returns an error as a finding about a machine. */

@@ -2,6 +2,7 @@ import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
 import type { Records } from "../../state/records.js";
+import type { Attachment } from "./attachments.js";
 import { NETWORK_KINDS } from "./records.js";
 
 type AttachmentRecord = Records["attachment"];
@@ -19,6 +20,8 @@ export class LocalAttachments {
   /** The address that was assigned last. */
   lastAddress: string | undefined;
   readonly #file: string;
+  /** The entries of `on()`, which is called at each change of any of them. */
+  readonly #located = new WeakMap<AttachmentRecord, Attachment>();
   #all = new Map<string, AttachmentRecord>();
   #isSaved = true;
 
@@ -28,6 +31,15 @@ export class LocalAttachments {
 
   get all(): ReadonlyMap<string, AttachmentRecord> {
     return this.#all;
+  }
+
+  /** Returns the attachments in the form of the view's. `machine` is this machine's ID. */
+  on(machine: string): Attachment[] {
+    return [...this.#all].map(([unit, record]) => {
+      const attachment = this.#located.get(record) ?? { ...record, unit, machine };
+      this.#located.set(record, attachment);
+      return attachment;
+    });
   }
 
   /** Loads the attachments that still exist. If the file is missing or damaged, `fallback` replaces it. */

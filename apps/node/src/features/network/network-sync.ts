@@ -1,0 +1,261 @@
+import { existsSync, mkdirSync } from "node:fs";
+import { messageOf, sleep } from "@flotilla/internal";
+import {
+  gatewayAddress,
+  HostNetwork,
+  type HostState,
+  observeHost,
+  vethName,
+} from "@flotilla/network";
+import type { Logger } from "pino";
+import type { Config } from "../../config/options.js";
+import { NodeError } from "../../errors.js";
+import type { Records } from "../../state/records.js";
+import type { AttachRequest } from "./attach-request.js";
+import { networkRevision } from "./attachments.js";
+import { explained } from "./explained.js";
+import { hostStateOf } from "./host-state.js";
+import { HostSync } from "./host-sync.js";
+import type { LocalAttachments } from "./local-attachments.js";
+import { loadWireguard, peerRecord, storeEndpoints, type Wireguard } from "./own-peer.js";
+import { publishRecords, type RecordTarget, storedAttachments } from "./publish-records.js";
+import { SingleFlight } from "./single-flight.js";
+import { TunnelHealth } from "./tunnel-health.js";
+
+/** The collaborators of {@link NetworkSync}. */
+export interface NetworkSyncOptions extends RecordTarget {
+  readonly config: Config;
+  /** For the network's own files. */
+  readonly stateDirectory: string;
+  readonly attachments: LocalAttachments;
+  /** Called when `failure` or the unreachable machines may have changed. */
+  readonly onChange: () => void;
+  /** Awaited when the host has a new gateway address, before a container uses it. */
+  readonly onGateway: (gateway: string) => Promise<void>;
+  readonly log: Logger;
+}
+
+/** The host's network, and the passes that apply states to it. */
+export interface Started {
+  readonly host: HostNetwork;
+  readonly kernel: HostSync;
+}
+
+/** The pause before a failed write or pass is repeated. */
+const RETRY_MS = 500;
+/** How long a container waits for the leader to lease this machine a subnet. */
+const SUBNET_WAIT_MS = 120_000;
+
+/** Keeps the kernel and the store in step with this machine's attachments and with the cluster. */
+export class NetworkSync {
+  /** Resolves once the view is filled and the attachments are loaded. */
+  readonly started: Promise<Started>;
+  readonly tunnel: TunnelHealth;
+  /** The daemon's ports that its configuration does not name. */
+  boundPorts: readonly number[] = [];
+  readonly #options: NetworkSyncOptions;
+  readonly #abort = new AbortController();
+  readonly #publishing = new SingleFlight(() => this.#publish());
+  #host: HostNetwork | undefined;
+  #kernel: HostSync | undefined;
+  #wireguard: Wireguard | undefined;
+  #peer: Records["networkPeer"] | undefined;
+  #storeEndpoints: HostState["protectedEndpoints"] = [];
+  #gateway: string | undefined;
+  #revision = "";
+  #retry: NodeJS.Timeout | undefined;
+  #startFailure: unknown;
+  #wasFailing = false;
+  #needsSubnet = false;
+
+  constructor(options: NetworkSyncOptions) {
+    this.#options = options;
+    this.tunnel = new TunnelHealth({
+      ...options,
+      tunnelMtu: () => this.#host?.mtu,
+      onChange: () => {
+        this.wake();
+        options.onChange();
+      },
+    });
+    this.started = this.#start();
+    this.started.catch((error: unknown) => {
+      if (this.#abort.signal.aborted) return;
+      this.#startFailure = error;
+      options.log.error({ reason: messageOf(error) }, "cannot start the container network");
+      options.onChange();
+    });
+  }
+
+  /** This machine's description. Read it only after `started`. */
+  get peer(): Records["networkPeer"] {
+    return this.#peer!;
+  }
+
+  /** The last state that was applied to the kernel. */
+  get applied(): HostState | undefined {
+    return this.#kernel?.applied;
+  }
+
+  /** The error that keeps this machine from connecting containers. */
+  get failure(): unknown {
+    if (this.applied?.backend === "wireguard" && this.#wireguard === undefined) {
+      return new NodeError("failed", "the cluster requires WireGuard, which this machine lacks", {
+        hint: "install wireguard-tools, and wireguard-go if the kernel has no WireGuard; then restart flotillad",
+      });
+    }
+    return this.#startFailure ?? this.#kernel?.failure;
+  }
+
+  /** Begins a pass and a write, and repeats them if they fail. */
+  wake(): void {
+    if (this.#abort.signal.aborted || this.#kernel === undefined) return;
+    const steps = [this.#kernel.sync(), this.#publishing.run()];
+    void Promise.allSettled(steps).then(([applied, published]) => {
+      const isFailing = this.failure !== undefined;
+      if (isFailing || this.#wasFailing) this.#options.onChange();
+      this.#wasFailing = isFailing;
+      // A host that was never set up has a lasting fault, and waits for the next check.
+      const isTransient = applied?.status === "rejected" && this.applied !== undefined;
+      if (!(isTransient || published?.status === "rejected") || this.#abort.signal.aborted) return;
+      clearTimeout(this.#retry);
+      this.#retry = setTimeout(() => this.wake(), RETRY_MS);
+    });
+  }
+
+  /** Resolves when the kernel and the store have the present attachments. */
+  async flush(): Promise<void> {
+    await Promise.all([this.#publishing.run(), this.#kernel?.sync()]);
+  }
+
+  /** Looks at the host again, and applies the state that follows. */
+  async observe({ repair }: { readonly repair: boolean }): Promise<void> {
+    const { config } = this.#options;
+    this.#peer = peerRecord(config, await observeHost(), this.#wireguard, this.boundPorts);
+    this.#storeEndpoints = await storeEndpoints(config).catch(() => this.#storeEndpoints);
+    if (this.#abort.signal.aborted) return;
+    this.#kernel?.sync({ repair }).catch(() => undefined);
+    this.wake();
+  }
+
+  /** Waits until the host is set up for this machine's subnet, and returns that. */
+  async subnetFor({ outsideOnly, signal, progress }: AttachRequest): Promise<string> {
+    const { kernel } = await this.started;
+    if (outsideOnly && this.applied === undefined) {
+      this.#needsSubnet = true;
+      this.wake();
+    }
+    const deadline = performance.now() + SUBNET_WAIT_MS;
+    for (let pauseMs = 10; ; pauseMs = Math.min(pauseMs * 2, 250)) {
+      const subnet = this.#options.view.records.subnet.get(this.#options.machineId)?.value.subnet;
+      const isReady = (): boolean =>
+        subnet !== undefined && gatewayAddress(subnet) === this.#gateway;
+      if (!isReady() || this.failure !== undefined) await kernel.sync().catch(() => undefined);
+      if (this.failure !== undefined) throw explained(this.failure);
+      if (isReady()) return kernel.applied!.subnet;
+      if (performance.now() > deadline) {
+        throw new NodeError("failed", "cannot connect the container: this machine has no subnet", {
+          hint: "run flotilla doctor",
+        });
+      }
+      progress?.("waiting for a subnet");
+      await sleep(pauseMs, signal ?? this.#abort.signal);
+      signal?.throwIfAborted();
+      this.#abort.signal.throwIfAborted();
+    }
+  }
+
+  /** Leaves the kernel's state in place for running containers and for the next daemon. */
+  async close(): Promise<void> {
+    this.#abort.abort();
+    this.tunnel[Symbol.dispose]();
+    await this.started.catch(() => undefined);
+    clearTimeout(this.#retry);
+    await Promise.all([this.#kernel?.idle(), this.#publishing.idle()]);
+    this.#save();
+  }
+
+  async #start(): Promise<Started> {
+    const { view, machineId, config, stateDirectory: directory, attachments, log } = this.#options;
+    mkdirSync(directory, { recursive: true, mode: 0o700 });
+    const [observed, wireguard] = await Promise.all([observeHost(), loadWireguard(directory)]);
+    await view.filled(this.#abort.signal);
+    const id = machineId.slice(0, 12);
+    const host = new HostNetwork({ id, wireguardPrivateKey: wireguard?.privateKey });
+    const links = new Set(observed.links.map(({ name }) => name));
+    attachments.load(
+      storedAttachments(this.#options),
+      ({ address }) => links.has(vethName(address)) && existsSync(host.namespacePath(address)),
+    );
+    this.#wireguard = wireguard;
+    this.#peer = peerRecord(config, observed, wireguard, this.boundPorts);
+    this.#storeEndpoints = await storeEndpoints(config).catch(() => []);
+    const desired = (): HostState | undefined => {
+      this.#save();
+      return this.#desired();
+    };
+    const onApplied = (state: HostState): Promise<void> => this.#onApplied(state);
+    const kernel = new HostSync({ host, directory, desired, onApplied, log });
+    for (const { subnet, mtu } of kernel.saved?.peers ?? []) {
+      if (mtu !== undefined) this.tunnel.pathMtus.set(subnet, mtu);
+    }
+    this.#host = host;
+    this.#kernel = kernel;
+    view.onChange(() => {
+      const revision = networkRevision(view);
+      if (revision !== this.#revision) this.wake();
+      this.#revision = revision;
+    });
+    this.wake();
+    this.#options.onChange();
+    return { host, kernel };
+  }
+
+  #desired(): HostState | undefined {
+    const { view, machineId, config, attachments } = this.#options;
+    return hostStateOf(view, {
+      machineId,
+      mtu: config["network-mtu"] === "auto" ? undefined : Number(config["network-mtu"]),
+      pathMtus: this.tunnel.pathMtus,
+      peer: this.peer,
+      attachments: attachments.on(machineId),
+      unreachable: this.tunnel.unreachable,
+      storeEndpoints: this.#storeEndpoints,
+    });
+  }
+
+  async #onApplied(state: HostState): Promise<void> {
+    this.tunnel.refresh();
+    const gateway = gatewayAddress(state.subnet);
+    if (gateway === this.#gateway) return;
+    await this.#options.onGateway(gateway);
+    this.#gateway = gateway;
+  }
+
+  async #publish(): Promise<void> {
+    const { signal } = this.#abort;
+    const peer = { ...this.peer, ...(this.#needsSubnet && { needsSubnet: true }) };
+    const ofUnits = new Map(
+      [...this.#options.attachments.all].filter(
+        ([, each]) => !each.localOnly && (!each.outsideOnly || each.networks.length > 0),
+      ),
+    );
+    try {
+      await publishRecords(this.#options, peer, ofUnits, signal);
+    } catch (error) {
+      if (signal.aborted) return;
+      this.#options.log.warn({ reason: messageOf(error) }, "cannot publish network records");
+      throw error;
+    }
+  }
+
+  /** Each pass begins with this, so the file is never behind the kernel's rules. */
+  #save(): void {
+    try {
+      this.#options.attachments.save();
+    } catch (error) {
+      // A full disk must not stop containers. The next daemon falls back on the store's records.
+      this.#options.log.warn({ reason: messageOf(error) }, "cannot save the attachments");
+    }
+  }
+}
