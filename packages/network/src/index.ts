@@ -17,6 +17,7 @@ export { HostWatch } from "./host/host-watch.js";
 export { observeHost } from "./host/observe.js";
 export { tablesBlockingInput } from "./host/other-firewalls.js";
 export { probePacketSize, probePeer } from "./host/probe.js";
+export { withoutRelay } from "./host/relays.js";
 export { removeNetwork } from "./host/remove-network.js";
 export { detectWireguard, generateWireguardKey, wireguardPublicKey } from "./host/wireguard.js";
 export { DNS_OVERFLOW_PORT, DNS_PORT, STORE_PORT, TUNNEL_PORTS, vethName } from "./names.js";

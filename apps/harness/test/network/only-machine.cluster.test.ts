@@ -76,6 +76,17 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     expect(readFileSync(started, "utf8")).toBe("before\nafter\n");
   });
 
+  it("have them again after the relay was killed", async () => {
+    // The machine has its own processes, so this finds no other relay.
+    const relays = async () => (await n1.exec("pgrep", "-f", "^flotilla-relay")).stdout;
+    const killed = await relays();
+    expect(killed).toMatch(/^\d+\n$/);
+    await n1.exec("sh", "-c", `kill -KILL ${killed}`);
+    await waitFor("another relay", async () => !["", killed].includes(await relays()));
+    await serves("[fd77::1]:8080");
+    expect(n1.daemon.output()).not.toContain("cannot restart the relay");
+  });
+
   it("are not hidden by a subnet, and an unknown external network gets a warning", async () => {
     const other = shellProject(cluster, "other", {
       services: { a: server },

@@ -6,14 +6,21 @@ import { planTable } from "../plan/firewall.js";
 import { planStaleFlows } from "../plan/flows.js";
 import { needsInterfaces } from "../plan/interfaces.js";
 import { findClash, overlayMtu, planLinks, planWireguard, reachablePeers } from "../plan/links.js";
-import { type Container, type HostState, localContainers, serviceRangeOf } from "../state.js";
+import {
+  type Container,
+  type HostState,
+  localContainers,
+  type PublishedPorts,
+  serviceRangeOf,
+} from "../state.js";
 import { commandRunner, type Run, runScript, withInput } from "./commands.js";
 import { Connector } from "./connector.js";
-import { addEndpoints, relayPorts, removeUplinks } from "./endpoints.js";
+import { addEndpoints, removeUplinks } from "./endpoints.js";
 import { Firewall } from "./firewall.js";
 import { deleteFlows } from "./flows.js";
 import { observeHost } from "./observe.js";
 import { allowForwarding } from "./other-firewalls.js";
+import { relayPorts } from "./relays.js";
 
 /** Options of the {@link HostNetwork} constructor. */
 export interface HostNetworkOptions {
@@ -124,8 +131,13 @@ export class HostNetwork {
     if (needsInterfaces(endpoints)) {
       await addEndpoints(this.#run, { ...place, endpoints, serviceRange: serviceRangeOf(state) });
     }
-    if (ipv6Ports.length > 0) await relayPorts(this.#run, address, ipv6Ports);
+    if (ipv6Ports.length > 0) await this.relayPorts(address, ipv6Ports);
     return this.namespacePath(address);
+  }
+
+  /** Starts the relay for a container's IPv6 ports, as {@link connect} does. See also `withoutRelay`. */
+  async relayPorts(address: string, ports: readonly PublishedPorts[]): Promise<void> {
+    await relayPorts(this.#run, address, ports);
   }
 
   /**

@@ -32,6 +32,10 @@ my $index = link_index() or die "$link does not exist\n";
 listen_on(split /,/) for @ranges;
 exit if !%ends;
 add({ socket => $events, read => \&check_link });
+# /proc/net/unix shows this name for as long as the relay runs.
+my $mark;
+socket($mark, AF_UNIX, SOCK_STREAM, 0) && bind($mark, pack 'S x a*', AF_UNIX, "flotilla-relay/$container/$$")
+  or die "cannot create a socket: $!\n";
 
 exit if fork // die "fork: $!\n";
 $0 = "flotilla-relay $container";

@@ -5,6 +5,7 @@ import type { AttachRequest } from "./attach-request.js";
 import { type Attachment, hasOtherReplica } from "./attachments.js";
 import { LocalAttachments } from "./local-attachments.js";
 import { NetworkSync, type NetworkSyncOptions } from "./network-sync.js";
+import { restartRelays } from "./relays.js";
 import { Reservations } from "./reservations.js";
 import { endpointsOf, mainAddressOf } from "./subnets/endpoints.js";
 import { parentCapabilities } from "./subnets/parents.js";
@@ -33,6 +34,8 @@ export class MachineNetwork {
   readonly #gatewayListeners: ((gateway: string) => Promise<void>)[] = [];
   /** The names that this process attached or adopted. */
   readonly #claimed = new Set<string>();
+  /** The names that `attach` has not finished connecting. */
+  readonly #connecting = new Set<string>();
   #repair: NodeJS.Timeout | undefined;
   #needsRepair = false;
   #isUp: (unit: string) => boolean = () => true;
@@ -104,6 +107,7 @@ export class MachineNetwork {
     if (this.#attachments.all.has(name)) await this.detach(name);
     const subnet = await this.#sync.subnetFor(request);
     this.#claimed.add(name);
+    this.#connecting.add(name);
     try {
       const record = await this.#reservations.reserve(request, subnet, this.#sync.peer);
       this.#notify();
@@ -122,6 +126,8 @@ export class MachineNetwork {
     } catch (error) {
       await this.detach(name).catch(() => undefined);
       throw error;
+    } finally {
+      this.#connecting.delete(name);
     }
   }
 
@@ -183,6 +189,7 @@ export class MachineNetwork {
   async #check(): Promise<void> {
     if (this.#watch.takeChange() || this.failure !== undefined) this.#needsRepair = true;
     await this.#releaseEnded();
+    await this.#restartRelays();
     // The names of an external store may have new addresses.
     if (!this.#needsRepair && this.#options.config.store === "embedded") return;
     await this.#observe({ repair: this.#needsRepair });
@@ -194,6 +201,12 @@ export class MachineNetwork {
     for (const unit of [...this.#attachments.all.keys()]) {
       if (!this.#claimed.has(unit) && !this.#isUp(unit)) await this.detach(unit);
     }
+  }
+
+  async #restartRelays(): Promise<void> {
+    const { host } = await this.#sync.started;
+    const connected = this.local().filter(({ unit }) => !this.#connecting.has(unit));
+    await restartRelays(host, connected, this.#options.log);
   }
 
   async #observe(options: { readonly repair: boolean }): Promise<void> {
