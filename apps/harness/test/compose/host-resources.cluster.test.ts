@@ -69,6 +69,9 @@ describe.runIf(canRunNetworkCluster)("a service that uses its machine's resource
     const keys = {
       volumes: ["share:/share", "memory:/memory", "bound:/bound"],
       gpus: "all",
+      devices: ["example.com/gpu=0"],
+      runtime: "nvidia",
+      ports: ["[::1]:8080:80"],
       device_cgroup_rules: ["c 188:* rwm"],
       cgroup: "host",
       pre_stop: [{ command: "true", privileged: true }],
@@ -78,17 +81,30 @@ describe.runIf(canRunNetworkCluster)("a service that uses its machine's resource
       memory: { driver_opts: { type: "tmpfs", device: "tmpfs" } },
       bound: { driver_opts: { type: "none", o: "bind", device: cluster.root } },
     };
-    project.write({ app: script(IDLE, keys) }, { volumes });
+    // Each key has a service of its own, so that no refusal hides another.
+    const services = Object.entries(keys).map(([key, value]) => [
+      key,
+      script(IDLE, { [key]: value, environment: { NVIDIA_VISIBLE_DEVICES: "all" } }),
+    ]);
+    project.write(Object.fromEntries(services), { volumes });
     const { code, stderr } = await project.run("up", "-d");
     expect(code).toBe(1);
     const refused = stderr.split("\n").filter((line) => !line.startsWith("warning:"));
-    for (const key of ["volumes[0]", "volumes[1]", "volumes[2]", ...Object.keys(keys)]) {
-      expect(refused.join("\n")).toContain(`services.app.${key}`);
+    const paths = Object.keys(keys).map((key) => `${key}.${key}`);
+    for (const path of [...paths, ...[0, 1, 2].map((index) => `volumes.volumes[${index}]`)]) {
+      const at = refused.findIndex((line) => line.includes(`services.${path}`));
+      expect(refused[at + 1], path).toMatch(/hint: .*(an admin|without driver_opts)/);
     }
 
-    project.write({ app: script(IDLE, { post_start: [{ command: "touch /started" }] }) });
-    await project.ok("up", "-d");
+    // As the hint says, an admin deploys the service. The credential still deploys the others.
+    const admin = testProject(cluster, "tenant");
+    const app = script(IDLE, { post_start: [{ command: "touch /started" }] });
+    const both = { app, monitor: script(IDLE, { cgroup: "host" }) };
+    for (const one of [admin, project]) one.write(both);
+    await admin.ok("up", "-d", "monitor");
+    await project.ok("up", "-d", "app");
     await project.ok("exec", "-T", "app", "ls", "/started");
+    expect((await project.run("exec", "-T", "monitor", "true")).code).toBe(1);
     await project.ok("down");
   });
 

@@ -115,21 +115,16 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     ]);
   });
 
-  it("are a limited credential's only with a grant", async () => {
-    const services = {
-      web: {
-        ...server,
-        command: "sleep 600",
-        networks: { default: { ipv4_address: "172.21.0.2" } },
-      },
-    };
-    const ci = shellProject(
-      cluster,
-      "ci",
-      { services, networks: subnet("172.21.0.0/24") },
-      {},
-      { isLimited: true },
-    );
+  it.each([
+    ["bridge", "172.21.0", {}],
+    ["macvlan", "172.23.0", { driver_opts: { parent: "eth0", macvlan_mode: "private" } }],
+  ])("of a %s network are a limited credential's only with a grant", async (driver, net, more) => {
+    const networks = { default: { ipv4_address: `${net}.2` } };
+    const services = { web: { ...server, command: "sleep 600", networks } };
+    const pool = { subnet: `${net}.0/24`, gateway: `${net}.254`, ip_range: `${net}.64/26` };
+    const ipam = { config: [{ ...pool, aux_addresses: { nas: `${net}.65` } }] };
+    const model = { services, networks: { default: { driver, ipam, ...more } } };
+    const ci = shellProject(cluster, `ci${driver}`, model, {}, { isLimited: true });
     const { stderr } = await ci.run("flotilla compose up -d");
     const [, create, grant] = /ask an admin to run (.*), and then (.*)/.exec(stderr) ?? [];
     expect((await ci.run(create)).code, stderr).toBe(1);
@@ -137,7 +132,7 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     expect((await ci.run("flotilla compose up -d")).stderr).toContain(`an admin can run ${grant}`);
     await home.ok(grant);
     await ci.ok("flotilla compose up -d");
-    expect(await ci.ok("flotilla compose exec -T web hostname -i")).toBe("172.21.0.2\n");
+    expect(await ci.ok("flotilla compose exec -T web hostname -i")).toBe(`${net}.2\n`);
   });
 
   it("may change, at a boot or afterwards, and the containers run anyway", {

@@ -101,13 +101,27 @@ function missingGrant(
   if (project === undefined || pool === undefined) return undefined;
   const grant = `flotilla project grant ${project} --network ${name}`;
   if (own !== undefined && !view.records.networkPool.has(name)) {
-    const hint = `remove it, or ask an admin to run flotilla docker network create --subnet ${own.subnet} ${name}, and then ${grant}`;
+    const hint = `remove it, or ask an admin to run ${createCommand(name, own)}, and then ${grant}`;
     return [`a limited credential cannot give the network ${name} a subnet`, hint];
   }
   const isGranted = isNetworkGranted(view, project, name);
   if (isGranted || (ip === undefined && pool.driver === undefined)) return undefined;
   const privilege = pool.driver ? `the ${pool.driver} network` : "a fixed address on the network";
   return [`${privilege} ${name} needs a grant`, `an admin can run ${grant}`];
+}
+
+/** The network must get all of these settings, or the unit would be refused again. */
+function createCommand(name: string, pool: NetworkPool): string {
+  const { subnet, gateway, ipRange, reserved = [], driver, parent, mode } = pool;
+  const options = [
+    ...(driver ? [`--driver ${driver}`, `--opt parent=${parent}`] : []),
+    ...(mode ? [`--opt ${driver}_mode=${mode}`] : []),
+    `--subnet ${subnet}`,
+    `--gateway ${gateway}`,
+    ...(ipRange ? [`--ip-range ${ipRange}`] : []),
+    ...reserved.map((address, index) => `--aux-address host${index + 1}=${address}`),
+  ];
+  return `flotilla docker network create ${options.join(" ")} ${name}`;
 }
 
 function poolProblem(

@@ -298,7 +298,7 @@ const REASONS: readonly (readonly [keys: RegExp, ...Problem])[] = [
   [
     /^X-Compose\.(?:Follow|Populate)$/,
     "a path of the machine cannot be mounted",
-    "use a named volume",
+    "use a named volume without driver_opts",
   ],
   [/\.SeccompProfile$/, "the system call filter cannot be turned off", REMOVE],
   [/\.Global$/, "a unit cannot run on every machine", "use replicas"],
