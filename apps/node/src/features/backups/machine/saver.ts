@@ -1,6 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { join, relative, resolve } from "node:path";
-import { anySignal } from "@flotilla/internal";
+import { anySignal, isOneOf } from "@flotilla/internal";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
@@ -33,12 +33,11 @@ import { DUMP_FILE, writeDump } from "./dump.js";
 import { isEmpty, isMissing, mountsTag } from "./host-paths.js";
 import { copiesOf, copyOf, filesIn, hostPathOf } from "./item-files.js";
 import { LocalCopies } from "./local-copies.js";
+import { withPauseLimit } from "./pause-limit.js";
 import { awaitReturn, conditionOf } from "./return.js";
 
 /** The group of the btrfs snapshots that backups read. */
 export const SNAPSHOT_GROUP = "backup";
-/** A service continues after this long, and its backup fails. */
-const STOP_MS = 15 * 60_000;
 const PAUSED = "its data is being backed up";
 /** Each restic takes a while to start, so several run at once while a service is stopped. */
 const STOPPED_CONCURRENCY = 3;
@@ -263,13 +262,15 @@ export class Saver {
     try {
       if (frozen.length === 0) await whilePaused();
       else {
-        await this.#whileFrozen(pause, uncopied, async () => {
+        await this.#whileFrozen(pause, uncopied, async (limit) => {
           await whilePaused();
-          await copies.copyLast();
-          await this.#saveChanges(uncopied, "freeze", drafts);
+          await copies.copyLast(limit);
+          await this.#saveChanges(uncopied, "freeze", drafts, limit);
         });
       }
-      await this.#saveChanges(stopped, "stop", drafts);
+      const saveStopped = (limit: AbortSignal): Promise<void> =>
+        this.#saveChanges(stopped, "stop", drafts, limit);
+      await (running.length > 0 ? withPauseLimit(signal, saveStopped) : saveStopped(signal));
     } finally {
       await pause.resume().catch(() => undefined);
       if (hold) await awaitReturn(this.#parts, hold, serving, this.#job);
@@ -286,11 +287,11 @@ export class Saver {
   async #whileFrozen(
     pause: Pause,
     uploaded: readonly Item[],
-    work: () => Promise<void>,
+    work: (limit: AbortSignal) => Promise<void>,
   ): Promise<void> {
     await pause.settle(this.#job.signal);
     const units = await pause.freeze();
-    await work();
+    await withPauseLimit(this.#job.signal, work);
     const frozenMs = await pause.thaw().catch(async (error: unknown) => {
       for (const item of uploaded) {
         const saved = this.#outcomes.get(item.key);
@@ -309,7 +310,10 @@ export class Saver {
   /** Has the items' writers save what they keep in memory. */
   async #flush(items: readonly Item[]): Promise<void> {
     const before = items.flatMap((item) => item.before ?? []);
-    const flushed = items.filter((item) => item.method === "freeze" || item.before);
+    // A writer that stops saves by itself.
+    const flushed = items.filter(
+      (one) => one.before || isOneOf(one.method, ["freeze", "snapshot"]),
+    );
     for (const unit of this.#servicesOf(flushed)) {
       await this.#parts.data.flusher.flush(unit, before, this.#job.signal);
     }
@@ -329,29 +333,17 @@ export class Saver {
     items: readonly Item[],
     method: Method,
     drafts: ReadonlyMap<string, string>,
+    signal: AbortSignal,
   ): Promise<void> {
-    const { signal } = this.#job;
-    const saveAll = async (limit: AbortSignal): Promise<void> => {
-      const iterator = items.values();
-      const saveNext = async (): Promise<void> => {
-        for (const item of iterator) {
-          const parent = drafts.get(item.key);
-          const options = { signal: limit, ...(parent && { parent, isUrgent: true }) };
-          await this.#attempt([item], () => this.#save(item, method, {}, options));
-        }
-      };
-      await Promise.all(Array.from({ length: STOPPED_CONCURRENCY }, saveNext));
+    const iterator = items.values();
+    const saveNext = async (): Promise<void> => {
+      for (const item of iterator) {
+        const parent = drafts.get(item.key);
+        const options = { signal, ...(parent && { parent, isUrgent: true }) };
+        await this.#attempt([item], () => this.#save(item, method, {}, options));
+      }
     };
-    if (!items.some(({ key }) => drafts.has(key))) return saveAll(signal);
-    const limit = new AbortController();
-    const hint = "give the volume snapshots, or a dump command";
-    const tooLong = new NodeError(
-      "failed",
-      `its units would be paused for more than ${STOP_MS / 60_000} minutes`,
-      { hint },
-    );
-    const timer = setTimeout(() => limit.abort(tooLong), STOP_MS);
-    await saveAll(anySignal([signal, limit.signal])).finally(() => clearTimeout(timer));
+    await Promise.all(Array.from({ length: STOPPED_CONCURRENCY }, saveNext));
   }
 
   async #save(
