@@ -115,6 +115,45 @@ describe("a path inside another", () => {
   });
 });
 
+describe("the backup settings of a subpath", () => {
+  async function partWith(setting: object, request: object, project = "shop") {
+    const world = await startWorld();
+    for (const [id, { value }] of [...world.view.machines]) {
+      const capabilities = [...value.capabilities, "live-capture", "data-map"];
+      await world.put("machine", id, { ...value, capabilities });
+    }
+    const services = [
+      service("web", { lines: "Volume=shop_uploads:/data" }),
+      service("broker", {
+        lines: "Volume=shop_uploads:/queue:subpath=broker",
+        backups: [{ service: "broker", target: "/queue", ...setting }],
+      }),
+    ];
+    await world.up(services);
+    const up = { action: "up", services, ...request };
+    const { program } = await world.deployer.submit(project, randomUUID(), { request: up }, ADMIN);
+    return program.tasks[0].steps[0].job.parts.find(({ name }) => name === "shop_uploads");
+  }
+
+  it("make a checkpoint stop the writers of its volume, unless it opts out", async () => {
+    const pauseWith = async (exclude: string[]) =>
+      (await partWith({ method: "stop" }, { checkpoint: true, checkpointPolicy: { exclude } }))
+        .pause;
+    expect(await pauseWith([])).toBe("stop");
+    expect(await pauseWith(["shop_uploads/broker"])).toBe("freeze");
+  });
+
+  it.for([
+    ["shop", { checkpoint: true }],
+    ["try", { services: [], copy: { from: "shop" } }],
+  ] as const)("have their before command run for project %s", async ([project, request]) => {
+    expect(await partWith({ before: "flush" }, request, project)).toMatchObject({
+      pause: "freeze",
+      before: [{ unit: "shop-broker@1.service", command: "flush" }],
+    });
+  });
+});
+
 it("names the writable uploads that a checkpoint, a rollback and a copy leave out", async () => {
   const world = await startWorld();
   const lines = ["/app/db.json", "/etc/app", "/app/app.yml", "/app/static:ro"]

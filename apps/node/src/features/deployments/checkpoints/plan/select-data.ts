@@ -9,6 +9,7 @@ import {
   type DataRef,
   type Entry,
   entriesOf,
+  hasChoice,
   isFrozenForCopy,
   listUses,
   machineOfData,
@@ -78,8 +79,14 @@ export function selectData(
   const mounted = new Set(
     uses.flatMap((use) => (use.project === project && !use.isRetired ? use.name : [])),
   );
-  const candidates = entriesOf(options, uses)
-    .filter(({ type, name }) => type !== "volume" || splitName(name)[1] === "")
+  const map = new DataMap(options);
+  const entries = entriesOf(options, uses);
+  // A volume is captured whole, so the settings of its subpaths apply to all of it.
+  const subpaths = entries
+    .filter(isSubpath)
+    .filter(({ backup }) => hasChoice(backup) || backup.before);
+  const candidates = entries
+    .filter((entry) => !isSubpath(entry))
     .map((entry): Candidate => {
       const { name, path = name, owner, projects, isWritten, isRetired } = entry;
       const isOwn = owner
@@ -100,13 +107,16 @@ export function selectData(
         ...(reason && { reason }),
       };
     });
-  const nested = nest([...candidates, ...optOuts(exclude, candidates)], new DataMap(options), {
+  const nested = nest([...candidates, ...optOuts(exclude, candidates)], map, {
     merges: (outer, inner) => !isForCopy && !outer.reason && !inner.reason,
     takes: (_, inner) => inner.takesFiles,
   });
   const kept = nested.filter(({ entry }) => entry.reason === undefined);
   const parts = kept.map(({ entry: { entry }, merged, excluded }) => {
-    const inner = merged.flatMap((one) => one.entry ?? []);
+    const inner = [
+      ...merged.flatMap((one) => one.entry ?? []),
+      ...subpaths.filter((one) => map.contains({ ...entry!, excluded }, one)),
+    ];
     const part = {
       ...partOf(entry!, isForCopy || isFrozenForCopy(options.view, entry!, inner), options),
       ...beforeCommands([entry!, ...inner]),
@@ -158,6 +168,10 @@ function usesAround(
     [...coming, ...former, ...deployed].map((one) => [one.name.name, one]),
   );
   return { uses, containers };
+}
+
+function isSubpath({ type, name }: Entry): boolean {
+  return type === "volume" && splitName(name)[1] !== "";
 }
 
 function whyNotKept(
