@@ -1,5 +1,6 @@
 // The routes for deployments, and the bodies that only one of them has.
 
+import type { CopyRequest } from "../copies.js";
 import type { DeploymentPlan } from "./plan.js";
 import type { DeploymentInfo, DeploymentLine } from "./progress.js";
 import type { DeploymentRequest, ServiceSelection, WantedService } from "./requests.js";
@@ -68,6 +69,11 @@ export interface PostPreparation {
    * keeps the last one that worked. The project must exist.
    */
   readonly failed?: boolean;
+  /**
+   * Make a new project a copy at once, so that it stays one if the `up` fails before it is submitted. It has
+   * no effect on a project that is a copy already.
+   */
+  readonly copy?: CopyRequest;
 }
 
 /** Submits a deployment. */

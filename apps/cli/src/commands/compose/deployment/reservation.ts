@@ -1,4 +1,4 @@
-import { type Client, isActiveDeployment } from "@flotilla/client";
+import { type Client, isActiveDeployment, type PostPreparation } from "@flotilla/client";
 import { CliError } from "../../../errors.js";
 import { onInterrupt } from "./follow.js";
 
@@ -18,9 +18,9 @@ export async function reserve(
   api: Client,
   project: string,
   id: string,
-  after: string,
+  body: Pick<PostPreparation, "after" | "copy">,
 ): Promise<Reservation> {
-  await api.deployments.prepare(project, id, { after });
+  await api.deployments.prepare(project, id, body);
   // If a renewal or the cancellation fails, the reservation expires, which the submission reports.
   const quietly = (call: Promise<unknown>): Promise<unknown> => call.catch(() => undefined);
   const lost = new AbortController();

@@ -12,7 +12,7 @@ import { saveLocalPaths } from "../data/local-paths.js";
 import { knowSelection, olderManagers } from "../deployment/dispatch.js";
 import { follow } from "../deployment/follow.js";
 import { reserve } from "../deployment/reservation.js";
-import { isOvertaken, needsNewerManagers, submit } from "../deployment/submit.js";
+import { isOvertaken, managersHave, needsNewerManagers, submit } from "../deployment/submit.js";
 import { Place } from "../deployment/turn.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
 import { readSnapshot } from "./cluster-poller.js";
@@ -150,7 +150,15 @@ async function deploy(
 /** Sends everything that only the client has. Meanwhile no other deployment can retag or delete it. */
 async function prepareAndSubmit(
   invocation: Invocation,
-  { project: { name }, services, data, stored, localPaths, deployments = [] }: ReadProject,
+  {
+    project: { name },
+    services,
+    data,
+    stored,
+    localPaths,
+    machines,
+    deployments = [],
+  }: ReadProject,
   {
     plan,
     request,
@@ -167,7 +175,8 @@ async function prepareAndSubmit(
     place.used();
     return submitted;
   }
-  await using reservation = await reserve(api, name, id, after);
+  const copy = managersHave(machines, "declarations") && request.copy;
+  await using reservation = await reserve(api, name, id, { after, ...(copy && { copy }) });
   place.used();
   if (plan.images.length > 0) {
     const own = { project: name, reservation: { deployment: id, signal: reservation.signal } };

@@ -4,6 +4,7 @@ import type { Caller } from "../../../api/auth/caller.js";
 import { describeError } from "../../../api/http-errors.js";
 import { NodeError } from "../../../errors.js";
 import type { TagDigests } from "../../images/index.js";
+import { planCopy, saveCopy } from "../copies/plan-copy.js";
 import type { Program } from "../plan/program.js";
 import { RouteGuard } from "../protection/route-guard.js";
 import type { Reservation, StoredDeployment } from "../queue/deployment-log.js";
@@ -50,17 +51,25 @@ export class Deployer {
   async prepare(
     project: string,
     id: string,
-    { failed, ...reservation }: PostPreparation,
+    { failed, copy, ...reservation }: PostPreparation,
     caller: Caller,
   ): Promise<StoredDeployment> {
-    const { deployments, view } = this.#parts;
+    const { deployments, ownership, view } = this.#parts;
     await view.refresh();
     if (failed) return this.#recordFailure(project, id, reservation, caller);
-    if (!deployments.find(project, id))
-      return this.#reserve(project, id, "up", caller, reservation);
-    return deployments.update(project, id, (known) =>
-      known.phase === "preparing" ? known : undefined,
-    );
+    if (deployments.find(project, id)) {
+      return deployments.update(project, id, (known) =>
+        known.phase === "preparing" ? known : undefined,
+      );
+    }
+    // If the build fails, a plain `up` must not deploy the project on its source's directories.
+    const isNewCopy = copy !== undefined && ownership.copy(project) === undefined;
+    const change =
+      isNewCopy &&
+      (await planCopy(project, { action: "up", services: [], copy }, caller, this.#parts));
+    const stored = await this.#reserve(project, id, "up", caller, reservation);
+    if (change) await saveCopy(project, change, this.#parts);
+    return stored;
   }
 
   /** Plans, checks and stores a deployment. Throws NodeError before any unit changes if it is refused. */

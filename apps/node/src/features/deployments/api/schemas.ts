@@ -26,6 +26,15 @@ const unit = v.pipe(v.string(), v.check(isValidUnitName, "must be a unit name"))
 const resources = optional(v.record(v.picklist(PROJECT_RESOURCE_KINDS), names));
 const flag = optional(v.boolean());
 const stopTimeoutMs = optional(count(0));
+const copy = optional(
+  v.strictObject({
+    from: v.pipe(v.string(), v.maxLength(128)),
+    checkpointOf: optional(count(1)),
+    hosts: optional(v.pipe(names, v.maxLength(100))),
+    allowEgress: flag,
+    expireMs: optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
+  }),
+);
 
 const selection = {
   services: optional(names),
@@ -120,15 +129,7 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     stopTimeoutMs,
     defines: resources,
     external: resources,
-    copy: optional(
-      v.strictObject({
-        from: v.pipe(v.string(), v.maxLength(128)),
-        checkpointOf: optional(count(1)),
-        hosts: optional(v.pipe(names, v.maxLength(100))),
-        allowEgress: flag,
-        expireMs: optional(v.pipe(v.number(), v.safeInteger(), v.minValue(1))),
-      }),
-    ),
+    copy,
     checkpoint: flag,
     checkpointPolicy: optional(
       v.strictObject({
@@ -199,6 +200,7 @@ export const TurnSchema: v.GenericSchema<unknown, PutTurn> = v.strictObject({ ag
 export const PreparationSchema: v.GenericSchema<unknown, PostPreparation> = v.strictObject({
   after: optional(v.string()),
   failed: flag,
+  copy,
 });
 
 /** The body that submits a deployment. */

@@ -62,6 +62,32 @@ describe("a copy", () => {
     expect((await world.deployer.plan("try", world.up(undefined, 2), ADMIN)).settled).toBe(true);
   });
 
+  it("is one from its reservation on, so a plain up after a failed build is harmless", async () => {
+    const world = await startWithShop();
+    async function failBuild(copy) {
+      const id = randomUUID();
+      await world.deployer.prepare("try", id, { copy: { from: "shop", ...copy } }, ADMIN);
+      await world.deployer.cancel("try", id);
+      await world.settle();
+    }
+    await failBuild({});
+    expect(world.ownership.copy("try")).toMatchObject({ from: "shop", state: "filling" });
+    await world.deploy(world.up());
+    expect(world.file()).toContain("internal=true");
+    expect(world.file()).not.toMatch(/8080|shop\.example/);
+    await failBuild({ allowEgress: true });
+    expect(world.ownership.copy("try")).toMatchObject({ state: "ready", allowEgress: false });
+  });
+
+  it("is not made by the reservation of a caller that may not copy its source", async () => {
+    const world = await startWithShop();
+    const body = { copy: { from: "shop" } };
+    await expect(world.deployer.prepare("try", randomUUID(), body, LIMITED)).rejects.toThrow(
+      "may not copy the data of shop",
+    );
+    expect([world.ownership.copy("try"), world.deployments.list("try")]).toEqual([undefined, []]);
+  });
+
   it("does not get its egress back from a rollback", async () => {
     const world = await startWithShop();
     await world.deploy(world.up({ allowEgress: true }));
