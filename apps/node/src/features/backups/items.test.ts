@@ -4,6 +4,7 @@ import { DataMap, MAP_CAPABILITY } from "../data/index.js";
 import { planRestore } from "./controller/plan-restore.js";
 import { listItems } from "./items.js";
 import { enclosedSource, excludesOf, excludesTag } from "./layers.js";
+import { layersOfItem } from "./recovery/item-layers.js";
 import { backupStatus } from "./status.js";
 
 const ID = "0123456789abcdef";
@@ -105,6 +106,72 @@ describe("the parts of a volume", () => {
   });
 });
 
+describe("a restored cluster", () => {
+  /** The manifest has the present items, and the snapshots are older. */
+  function recovered(cluster, snapshots) {
+    const items = listItems(cluster);
+    const newest = new Map(snapshots.map((one) => [one.item, one]));
+    const { layers, lacking } = layersOfItem(items[0], items, newest);
+    return [...layers.map(({ id, to }) => `${id} at ${to || "."}`), ...lacking];
+  }
+
+  it.for([
+    ["a volume", "data", "data:/queue:subpath=broker", undefined],
+    ["a directory in place", "data", "data:/queue:subpath=broker", "/srv/shop/data"],
+    ["a path", "/srv", "/srv/broker:/queue", undefined],
+  ])("gets the inner files of %s that had their own settings", async ([, name, mount, path]) => {
+    const cluster = await start();
+    const deploy = async (policy: string) => {
+      await cluster.service("shop-app", `Volume=${name}:/data`);
+      await cluster.service("shop-broker", `Volume=${mount}`, policy);
+      if (path) await cluster.link(name, path);
+    };
+    await deploy(`VolumePolicy=${mount.split(":")[0]} backup=live`);
+    const snapshots = backUp(cluster);
+    await deploy("");
+    expect(plan(cluster)).toEqual([`${name} stop`]);
+    expect(recovered(cluster, snapshots)).toEqual([`${name} at .`, `${name}/broker at broker`]);
+    expect(recovered(cluster, snapshots.slice(0, 1))).toEqual([`${name} at .`, "broker"]);
+  });
+
+  it("gets the parts of a volume once, and none that is excluded now", async () => {
+    const cluster = await start();
+    await cluster.unit("app", "Volume=data:/data");
+    const part = (name: string, method: string) =>
+      cluster.unit(name, `Volume=data:/a:subpath=${name}`, `VolumePolicy=data backup=${method}`);
+    await part("cache", "live");
+    await part("log", "live");
+    const snapshots = backUp(cluster);
+    await part("cache", "none");
+    expect(recovered(cluster, snapshots)).toEqual(["data at .", "data/log at log"]);
+  });
+});
+
+describe("one dump command for several paths", () => {
+  const dumps = (cluster) =>
+    listItems(cluster).flatMap(({ name, dump }) => (dump ? `${name} ${dump.unit}` : []));
+
+  it.for([
+    ["data/a", "data/b", "data:/db:subpath=a", "data:/db:subpath=b"],
+    ["data", "data/b", "data:/db", "data:/db:subpath=b"],
+    ["/srv", "/srv/b", "/srv:/db", "/srv/b:/db"],
+  ])("runs in each service that has it: %s and %s", async ([first, second, ...mounts]) => {
+    const cluster = await start();
+    for (const [index, mount] of mounts.entries()) {
+      const policy = `VolumePolicy=${mount.split(":")[0]} backup-command=pg_dumpall`;
+      await cluster.service(`shop-db${index}`, `Volume=${mount}`, policy);
+    }
+    expect(dumps(cluster)).toEqual([`${first} shop-db0.service`, `${second} shop-db1.service`]);
+  });
+
+  it("runs once if one service mounts them all", async () => {
+    const cluster = await start();
+    const mounts = "Volume=data:/db:subpath=db\nVolume=data:/wal:subpath=wal";
+    await cluster.unit("db", mounts, "VolumePolicy=data backup-command=pg_dumpall");
+    expect(plan(cluster)).toEqual(["data dump"]);
+  });
+});
+
 describe("a path inside another project's", () => {
   async function nested() {
     const cluster = await start();
@@ -186,6 +253,24 @@ it("saves anonymous volumes and paths with a method, and lists the rest with a r
     ["anon-b", "its container was removed"],
     ["/etc/other", "it is a path for configuration or temporary files"],
     ["app:/app/db.json", "it is an upload, of which each container has its own copy"],
+  ]);
+});
+
+it("lists a read-only path with a reason, unless it is the system's or is saved", async () => {
+  const cluster = await start();
+  const system = ["/", "/etc/localtime", "/usr/share/zoneinfo", "/lib/modules", "/var/run/a.sock"];
+  const lines = ["/srv/photos/", "/srv/shop/public", ...system]
+    .map((path, index) => `Volume=${path}:/${index}:ro`)
+    .join("\n");
+  await cluster.service("shop-app", "Volume=/srv/shop:/data");
+  await cluster.service("proxy-a", lines);
+  await cluster.service("proxy-b", lines);
+  expect(backupStatus(cluster).items.slice(1)).toMatchObject([
+    { name: "/srv/shop", method: "stop" },
+    {
+      ...{ name: "/srv/photos", method: "none", units: ["proxy-a.service", "proxy-b.service"] },
+      reason: "containers only read it, and no mount gives it a backup method",
+    },
   ]);
 });
 

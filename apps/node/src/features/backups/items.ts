@@ -27,6 +27,7 @@ import {
 } from "../data/index.js";
 import { allModels, copyKey, listVolumes } from "../volumes/index.js";
 import type { BackupContext } from "./context.js";
+import { readOnlyPaths } from "./read-only-paths.js";
 
 /** The key of the cluster's own state among the items. */
 export const CLUSTER = "cluster";
@@ -96,7 +97,8 @@ export function listOmitted(known: Known): Omitted[] {
       (name): Omitted => ({ type: "path", name, machineName, users: [unit], reason }),
     );
   });
-  return [...survey(known, allUses(known)).omitted, ...ofServices];
+  const { items, omitted } = survey(known, allUses(known));
+  return [...omitted, ...readOnlyPaths(known, items), ...ofServices];
 }
 
 /** Lists the paths of the units that have no machine, as they would be on the given one. */

@@ -30,6 +30,9 @@ export interface Layer extends Pick<Source, "id" | "file" | "from"> {
   readonly to: string;
 }
 
+/** Finds the places of data. */
+export type Places = Pick<DataMap, "placeOf">;
+
 /** Returns the value of the tag `excludes`. */
 export function excludesTag(paths: readonly string[]): string {
   return paths.map(encodeURIComponent).join(" ");
@@ -49,13 +52,13 @@ export function isRelativePath(text: string): boolean {
 }
 
 /** Returns the place that a snapshot's data has now. */
-export function placeOfSource(map: DataMap, { item, volume, path = "" }: Source): Place {
+export function placeOfSource(map: Places, { item, volume, path = "" }: Source): Place {
   return map.placeOf(volume ? { name: volume } : { name: path, machine: item.split(":")[1] ?? "" });
 }
 
 /** Returns the newest snapshot that has the files of a place, and their relative path in it. */
 export function newestWith<S extends Source>(
-  map: DataMap,
+  map: Places,
   snapshots: readonly S[],
   place: Place,
 ): { readonly snapshot: S; readonly subpath: string } | undefined {
@@ -93,7 +96,7 @@ export function enclosedSource<S extends Source>(
  * The paths in `apart` belong to other items now. All are relative to the same root as `to`.
  */
 export function layersOf(
-  map: DataMap,
+  map: Places,
   snapshots: readonly Source[],
   source: Source,
   to: string,

@@ -98,11 +98,10 @@ function volumeEntries(known: Known, volume: VolumeInfo, all: readonly Use[]): E
     return [{ ...describe(uses), users: units, reason: IN_MEMORY, isTransient: true }];
   }
   const bySubpath = grouped(uses, ({ subpath = "" }) => subpath);
-  const choices = uses.map(({ backup }) => choiceOf(backup));
-  // If no unit mounts all of it, only a choice that all make applies to all of it.
+  const choices = [...bySubpath.values()].map((own) => choiceOf(fromUses(own).backup));
+  // If no unit mounts all of it, only a choice that all subpaths have applies to all of it.
   const isUniform =
-    !bySubpath.has("") &&
-    (bySubpath.size === 1 || choices.every((one) => isDeepStrictEqual(one, choices[0])));
+    !bySubpath.has("") && choices.every((one) => isDeepStrictEqual(one, choices[0]));
   const whole = describe(isUniform ? uses : (bySubpath.get("") ?? []));
   const parts = [...(isUniform ? [] : bySubpath)]
     .filter(([subpath]) => subpath !== "")
@@ -165,9 +164,12 @@ function fromUses(uses: readonly Use[]): Omit<Entry, "type" | "name" | "machine"
   };
 }
 
-/** Returns the settings that can differ within one volume, in a form that can be compared. */
+/**
+ * Returns the settings that can differ within one volume, in a form that can be compared. One command dumps
+ * other data in each container.
+ */
 export function choiceOf({ method, dump, schedule }: Entry["backup"]): readonly unknown[] {
-  return [method, dump?.command, schedule];
+  return [method, dump?.unit, dump?.command, schedule];
 }
 
 /** Tells whether a file has chosen how data is backed up. */

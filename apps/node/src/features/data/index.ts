@@ -90,7 +90,7 @@ export type { Hold, UnitFilter } from "./machine/holds.js";
 export { InPlace, type Source } from "./machine/in-place.js";
 export { NOT_DATA, requireWhole } from "./machine/marks.js";
 export { mountsWithin } from "./machine/mounts.js";
-export { DataMap, type DataRef, machineOfData } from "./map.js";
+export { DataMap, type DataRef, isHostPath, machineOfData } from "./map.js";
 export { type Nested, nest } from "./nesting.js";
 export { below, isWithin, type Place, relationOf, subpathIn, whyNotData } from "./places.js";
 export {

@@ -33,10 +33,10 @@ export interface StageTask {
   readonly layers?: readonly Layer[];
 }
 
-/** Restores a snapshot beside a path, and calls `install` with the restored file or directory. */
+/** Restores layers beside a path, and calls `install` with the restored file or directory. */
 export async function restoreBeside(
   restic: Restic,
-  { id, file }: RestoreTask["snapshot"],
+  layers: readonly Layer[],
   path: string,
   signal: AbortSignal,
   install: (restored: string) => Promise<void>,
@@ -47,8 +47,8 @@ export async function restoreBeside(
   await erase();
   await mkdir(draft, { recursive: true });
   try {
-    await fillFromLayers(restic, [{ id, to: "" }], draft, signal);
-    await install(file ? join(draft, FILE_ENTRY) : draft);
+    await fillFromLayers(restic, layers, draft, signal);
+    await install(layers[0]?.file ? join(draft, FILE_ENTRY) : draft);
     await runProgram(["sync", "--", dirname(path)], signal);
   } finally {
     await erase();

@@ -15,7 +15,7 @@ import { restoreCommand } from "../controller/restore-advice.js";
 import { IMAGE_FILE } from "../controller/save-cluster.js";
 import { workDirectory } from "../credentials.js";
 import { CLUSTER, type Item, volumeKey } from "../items.js";
-import { hasFiles, type Layer } from "../layers.js";
+import { hasFiles } from "../layers.js";
 import { fillFromLayers } from "../machine/fill.js";
 import { restoreBeside } from "../machine/restore-data.js";
 import { redact } from "../restic/errors.js";
@@ -28,6 +28,7 @@ import {
   withoutIncomplete,
 } from "../restic/snapshots.js";
 import { readStream, restoreFiles } from "../restic/transfer.js";
+import { layersOfItem } from "./item-layers.js";
 import { type NewCopy, type NewMachine, rehome } from "./rehome.js";
 
 /** The inputs of `flotillad init --restore-from`. */
@@ -200,13 +201,10 @@ async function restoreItems(
     say(`Restoring ${name} from ${snapshot.began}`);
     const id = progress[snapshot.id] ?? newCopyId();
     writeJsonFile(file, Object.assign(progress, { [snapshot.id]: id }));
-    const layers = items
-      .filter((one) => one === item || (type === "volume" && splitName(one.name)[0] === name))
-      .flatMap((one): Layer[] => {
-        const own = snapshotOf(one);
-        return own && hasFiles(own) ? [{ ...own, to: splitName(one.name)[1] }] : [];
-      })
-      .sort((a, b) => a.to.length - b.to.length);
+    const { layers, lacking } = layersOfItem(item, items, newest);
+    for (const inner of lacking) {
+      notes.push(`${name} was restored without ${inner}, whose files are in no backup.`);
+    }
     const fill = (directory: string) =>
       fillFromLayers(restic, layers, directory, signal, { pool: path ? undefined : disk.pool });
     if (path === undefined) {
@@ -217,7 +215,7 @@ async function restoreItems(
       if (!snapshot.file) await fill(path).catch(failed(name));
     } else {
       const install = (restored: string) => rename(restored, path);
-      await restoreBeside(restic, snapshot, path, signal, install).catch(failed(name));
+      await restoreBeside(restic, layers, path, signal, install).catch(failed(name));
     }
     copies.set(key, { id, isPooled: path === undefined && (await disk.isInPool({ name, id })) });
   }
