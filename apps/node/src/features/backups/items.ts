@@ -11,6 +11,7 @@ import {
   canCaptureFrozen,
   choiceOf,
   DataMap,
+  databaseFileWriters,
   type Entry,
   entriesOf,
   hasChoice,
@@ -224,9 +225,12 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
   const outerWriters = new Set(writing.flatMap(({ unit }) => (writers.has(unit) ? [] : unit)));
   const reason = whyExcluded(known, entry);
   const { command, unit: file } = (reason === undefined && backup.dump) || {};
-  const method = methodOf(known, entry, merged);
+  const chosen = methodOf(known, entry, merged);
+  const mustStop = databaseFileWriters(known, data).length > 0;
+  const method = chosen === "freeze" && mustStop ? "stop" : chosen;
   const couldFreeze =
     method === "stop" &&
+    !mustStop &&
     !backup.method &&
     !!project &&
     !owner &&

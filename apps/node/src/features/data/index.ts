@@ -80,6 +80,7 @@ export {
   type Prepared,
 } from "./controller/coordinator.js";
 export { canReplaceData } from "./controller/replace-data.js";
+export { databaseFileWriters } from "./database-files.js";
 export { choiceOf, type Entry, entriesOf, hasChoice, splitName } from "./entries.js";
 export { isJob, runningJobs } from "./jobs.js";
 export { type Copy, openCopy } from "./machine/capture/copy.js";
@@ -172,7 +173,7 @@ async function openData(given: FeatureContext, { projects, volumes }: Needs): Pr
   const machine = { disk, holds, flusher, freeze, closing: closing.signal };
   const sessions = new Sessions({ ...context, ...machine });
   const known = { ...context, ownership: projects.ownership };
-  const places = new PlaceReports(context);
+  const places = new PlaceReports({ ...context, volumeDisk: local.disk });
   const requests: Pick<Sessions, "run"> = {
     async run(operation, ...rest) {
       // The plan may be older than a link or a rename, which decide whom to pause.

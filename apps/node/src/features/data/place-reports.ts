@@ -5,6 +5,7 @@ import { sendJson } from "../../api/http-errors.js";
 import { withLimit } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
 import type { FeatureContext, RunningParts } from "../feature.js";
+import type { MountFinder } from "./machine/find-database-files.js";
 import { PlaceReporter } from "./machine/place-reporter.js";
 import { MAP_CAPABILITY } from "./records.js";
 
@@ -15,11 +16,11 @@ const REFRESH_MS = 5_000;
 
 /** Keeps the real paths in the map up to date. */
 export class PlaceReports implements AsyncDisposable {
-  readonly #context: FeatureContext;
+  readonly #context: FeatureContext & MountFinder;
   #reporter: PlaceReporter | undefined;
   #loop: PassLoop | undefined;
 
-  constructor(context: FeatureContext) {
+  constructor(context: FeatureContext & MountFinder) {
     this.#context = context;
   }
 

@@ -20,6 +20,14 @@ export type Relation = "at" | "inside" | "around";
 const CONFIGURATION =
   /^\/docker-entrypoint|\.(?:conf|cfg|cnf|ini|toml|ya?ml|sql|sh|html|template)$|\/Caddyfile$/i;
 
+/** These have no files to keep, and some of their links differ from process to process. */
+const KERNEL_PATH = /^\/(?:dev|proc|sys|run|var\/run|etc\/localtime)(?:\/|$)/;
+
+/** Tells whether the source of a bind mount is an absolute path of ordinary files. */
+export function hasFiles(source: string): boolean {
+  return source.startsWith("/") && !KERNEL_PATH.test(source);
+}
+
 /** Returns a path below another. `subpath` may be empty. */
 export function below(path: string, subpath = ""): string {
   return subpath === "" ? path : posix.join(path, subpath);

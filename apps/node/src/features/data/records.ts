@@ -119,6 +119,8 @@ const dataPlaces = fields({
   links: v.record(v.string(), v.string()),
   /** The mounts of running containers whose directories were renamed, with their present paths. */
   moved: v.array(fields({ unit: v.string(), destination: v.string(), path: v.string() })),
+  /** The single files that containers write to and that may be databases, as paths or `VOLUME/SUBPATH`. */
+  databaseFiles: v.exactOptional(v.array(fields({ unit: v.string(), name: v.string() }))),
 });
 
 /** Record kinds of the data layer. */

@@ -27,10 +27,12 @@ async function start() {
   const parts = {
     ...cluster,
     directory: { path: join(root, "node") },
+    supervisor: { list: () => [], status: () => undefined },
     holds: {
       running: (matches) => [modelOf("db.service", cluster.view, cluster.models)].filter(matches),
       block: () => ({ [Symbol.dispose]: () => {} }),
       spawned: nothing,
+      hold: step("stop", { units: [], since: 0, [Symbol.dispose]: () => steps.push("start") }),
     },
     data: {
       sessions: { isInstalling: () => false },
@@ -57,7 +59,7 @@ async function start() {
     const items = listItems(cluster).map((item) => ({ ...item, method }));
     return new Saver(parts, restic, { tags: {}, items, parents: {} }, job).run();
   };
-  return { steps, save };
+  return { cluster, steps, save };
 }
 
 it("has writers save the data in their memory before it takes a snapshot", async () => {
@@ -80,4 +82,12 @@ it("thaws the writers and fails if the last step of a local copy takes 15 minute
     { error: expect.stringContaining("paused for more than 15 minutes") },
   ]);
   expect(steps).toEqual(["flush", "freeze", "thaw"]);
+});
+
+it("stops the writer of a single database file, although the manager has asked for a freeze", async () => {
+  const { cluster, steps, save } = await start();
+  const databaseFiles = [{ unit: "db.service", name: "data/content" }];
+  await cluster.put("dataPlaces", "m2", { links: {}, moved: [], databaseFiles });
+  await save("freeze");
+  expect(steps).toEqual(["flush", "upload", "stop", "upload", "start"]);
 });

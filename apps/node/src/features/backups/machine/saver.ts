@@ -7,6 +7,7 @@ import { NodeError } from "../../../errors.js";
 import type { Holds, UnitFilter } from "../../data/index.js";
 import {
   DataMap,
+  databaseFileWriters,
   isJob,
   isWithin,
   NOT_DATA,
@@ -223,6 +224,7 @@ export class Saver {
     if (item.method !== "freeze") return item.method as Method;
     const { holds, data } = this.#parts;
     if (holds.running(writerOf(this.#parts, [item])).length === 0) return "stop";
+    if (databaseFileWriters(this.#parts, item).length > 0) return "stop";
     for (const unit of this.#servicesOf([item])) {
       if (await data.flusher.mustStop(unit, item.before ?? [], this.#job.signal)) return "stop";
     }

@@ -6,15 +6,22 @@ import { parseUnit } from "../../../state/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
 import { keptCopies, type MountTable, readMountTable } from "../../volumes/index.js";
 import { DataMap, type DeclaredMount, isHostPath } from "../map.js";
-import { below } from "../places.js";
+import { below, hasFiles } from "../places.js";
 import { resolvePath } from "./files.js";
+import { findDatabaseFiles, type MountFinder } from "./find-database-files.js";
 import { sourceOfMount } from "./mounts.js";
 
 type Report = Records["dataPlaces"];
-type Context = Pick<FeatureContext, "view" | "models" | "store" | "keys" | "machineId">;
+type Context = Pick<FeatureContext, "models" | "store" | "keys" | "machineId"> & MountFinder;
 
-/** These have no files to keep, and some of their links differ from process to process. */
-const KERNEL_PATH = /^\/(?:dev|proc|sys|run|var\/run|etc\/localtime)(?:\/|$)/;
+interface Container {
+  readonly unit: string;
+  readonly mainPid: number;
+  readonly mounts: readonly DeclaredMount[];
+}
+
+/** The report of a machine that has no record. */
+const NOTHING: Required<Report> = { links: {}, moved: [], databaseFiles: [] };
 
 /** Tells the cluster where this machine's paths really are. It stores only those that differ. */
 export class PlaceReporter {
@@ -42,18 +49,21 @@ export class PlaceReporter {
   async #report(): Promise<void> {
     const { view, store, keys, machineId } = this.#context;
     if (!view.connected) return;
-    const report = await this.#observe();
-    const { links = {}, moved = [] } = view.records.dataPlaces.get(machineId)?.value ?? {};
-    if (isDeepStrictEqual(report, { links, moved })) return;
+    const containers = this.#containers();
+    const report = {
+      ...(await this.#observe(containers)),
+      databaseFiles: await findDatabaseFiles(this.#context, containers),
+    };
+    const known = view.records.dataPlaces.get(machineId)?.value;
+    if (isDeepStrictEqual(report, { ...NOTHING, ...known })) return;
     const key = keys.of("dataPlaces", machineId);
-    const isEmpty = Object.keys(report.links).length + report.moved.length === 0;
-    const { revision } = await (isEmpty
+    const { revision } = await (isDeepStrictEqual(report, NOTHING)
       ? store.delete(key)
       : store.put(key, encodeRecord("dataPlaces", report)));
     await view.reaches(revision);
   }
 
-  async #observe(): Promise<Report> {
+  async #observe(containers: readonly Container[]): Promise<Report> {
     const { view, machineId } = this.#context;
     const report: Report = { links: {}, moved: [] };
     const real = new Map<string, string>();
@@ -72,11 +82,10 @@ export class PlaceReporter {
     }: DeclaredMount): Promise<string> | string | undefined => {
       if (!isHostPath(source))
         return linked.has(source) ? below(linked.get(source)!, subpath) : undefined;
-      const hasFiles = source.startsWith("/") && !KERNEL_PATH.test(source);
-      return hasFiles ? resolve(posix.resolve(source)) : undefined;
+      return hasFiles(source) ? resolve(posix.resolve(source)) : undefined;
     };
     let host: MountTable | undefined;
-    for (const { unit, mainPid, mounts } of this.#containers()) {
+    for (const { unit, mainPid, mounts } of containers) {
       let own: MountTable | undefined;
       for (const mount of mounts) {
         const expected = await expectedPath(mount);
@@ -91,7 +100,7 @@ export class PlaceReporter {
     return report;
   }
 
-  #containers(): { unit: string; mainPid: number; mounts: DeclaredMount[] }[] {
+  #containers(): Container[] {
     const { view, models } = this.#context;
     const map = new DataMap(this.#context);
     return this.#supervisor.list().flatMap(({ name, mainPid }) => {

@@ -1,5 +1,6 @@
 import type { UnitModel } from "@flotilla/units";
 import type { FeatureContext } from "../../../feature.js";
+import { databaseFileWriters } from "../../database-files.js";
 import { isJob } from "../../jobs.js";
 import { DataMap, type DataRef } from "../../map.js";
 import type { CheckpointRecord, Part } from "../../records.js";
@@ -75,6 +76,9 @@ export class CaptureShare {
     const before = parts.flatMap((part) => part.before ?? []);
     for (const unit of this.#servicesOf(pausedBy("freeze", this.#copied))) {
       if (await flusher.mustStop(unit, before, this.#signal)) this.#unsaved.add(unit);
+    }
+    for (const part of pausedBy("freeze", this.#copied)) {
+      for (const unit of databaseFileWriters(this.#options, part)) this.#unsaved.add(unit);
     }
     const flushed = this.#servicesOf(parts.filter((one) => one.pause === "freeze" || one.before));
     for (const unit of flushed) await flusher.flush(unit, before, this.#signal);

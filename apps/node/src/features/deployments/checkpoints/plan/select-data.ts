@@ -7,6 +7,7 @@ import {
   below,
   DataMap,
   type DataRef,
+  databaseFileWriters,
   type Entry,
   entriesOf,
   hasChoice,
@@ -117,8 +118,10 @@ export function selectData(
       ...merged.flatMap((one) => one.entry ?? []),
       ...subpaths.filter((one) => map.contains({ ...entry!, excluded }, one)),
     ];
+    const mayFreeze = isForCopy || isFrozenForCopy(options.view, entry!, inner);
+    const freezes = mayFreeze && databaseFileWriters(options, { ...entry!, excluded }).length === 0;
     const part = {
-      ...partOf(entry!, isForCopy || isFrozenForCopy(options.view, entry!, inner), options),
+      ...partOf(entry!, freezes, options),
       ...beforeCommands([entry!, ...inner]),
       ...(excluded.length > 0 && { excluded }),
     };

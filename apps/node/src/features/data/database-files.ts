@@ -1,0 +1,20 @@
+// A database keeps its journal in further files of its directory, such as SQLite's `-wal`. If only its main
+// file is mounted, the journal is in the container's own layer, so no freeze captures it. A stop merges it.
+import type { FeatureContext } from "../feature.js";
+import { DataMap, type DataRef } from "./map.js";
+
+/**
+ * Returns the units that mount a single file of this data that may be a database. They must stop while it is
+ * copied. Plans and machines both go by the machine's report, which that renews before it captures.
+ */
+export function databaseFileWriters(
+  known: Pick<FeatureContext, "view" | "models">,
+  data: DataRef & { readonly machine: string },
+): string[] {
+  const { machine } = data;
+  const { databaseFiles = [] } = known.view.records.dataPlaces.get(machine)?.value ?? {};
+  const map = new DataMap(known);
+  return databaseFiles.flatMap(({ unit, name }) =>
+    map.contains(data, { name, machine }) ? unit : [],
+  );
+}

@@ -1,0 +1,52 @@
+import { constants, open, stat } from "node:fs/promises";
+import type { FeatureContext } from "../../feature.js";
+import type { VolumeDisk } from "../../volumes/index.js";
+import { type DeclaredMount, isHostPath } from "../map.js";
+import { below, hasFiles } from "../places.js";
+
+/** The parts of the daemon that find a mount's files. */
+export interface MountFinder extends Pick<FeatureContext, "view"> {
+  readonly volumeDisk: Pick<VolumeDisk, "pathOf">;
+}
+
+/** As in Git, a file is binary if this much of its beginning has a zero byte. */
+const HEAD_BYTES = 8_000;
+
+/**
+ * Lists the single binary files that containers mount writable, as paths or `VOLUME/SUBPATH`. Users often
+ * mount text files without `:ro`, and those have no journal.
+ */
+export async function findDatabaseFiles(
+  finder: MountFinder,
+  containers: readonly { readonly unit: string; readonly mounts: readonly DeclaredMount[] }[],
+): Promise<{ unit: string; name: string }[]> {
+  const found = [];
+  for (const { unit, mounts } of containers) {
+    for (const mount of mounts.filter(({ writable }) => writable)) {
+      // The mount's source may be missing, or may vanish meanwhile.
+      if (await mountsBinaryFile(finder, mount).catch(() => false))
+        found.push({ unit, name: below(mount.source, mount.subpath) });
+    }
+  }
+  return found;
+}
+
+async function mountsBinaryFile(
+  { view, volumeDisk }: MountFinder,
+  { source, subpath }: DeclaredMount,
+): Promise<boolean> {
+  if (isHostPath(source)) return hasFiles(source) && isBinaryFile(source);
+  const id = view.records.volume.get(source)?.value.id;
+  if (id === undefined || subpath === undefined) return false;
+  const root = volumeDisk.pathOf({ name: source, id });
+  // A volume that stands for a single file is mounted by a subpath that it does not have.
+  return isBinaryFile((await stat(root)).isDirectory() ? below(root, subpath) : root);
+}
+
+async function isBinaryFile(path: string): Promise<boolean> {
+  if (!(await stat(path)).isFile()) return false;
+  // A container may have put a pipe there since.
+  await using file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+  const { buffer, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0);
+  return buffer.subarray(0, bytesRead).includes(0);
+}
