@@ -16,7 +16,11 @@ import { type Projects, projectsFeature } from "../projects/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { imagesWithoutRegistry } from "./archives.js";
 import { AttachedRuns } from "./attached-runs.js";
-import { BUILD_OPTIONS, CONTEXT_CACHE, PARTIAL_CONTEXTS } from "./builds/choose-builder.js";
+import {
+  BUILD_OPTIONS,
+  CONTEXT_CACHE,
+  PARTIAL_CONTEXTS_CAPABILITY,
+} from "./builds/choose-builder.js";
 import { buildSettingsRoutes, readBuildSettings } from "./builds/settings.js";
 import { Catalog } from "./catalog.js";
 import { CatalogWriter } from "./catalog-writer.js";
@@ -243,7 +247,7 @@ async function openImages(
           "trust",
           BUILD_OPTIONS,
           CONTEXT_CACHE,
-          PARTIAL_CONTEXTS,
+          PARTIAL_CONTEXTS_CAPABILITY,
           ...(inEngine
             ? [DOCKER_ENGINE]
             : ["aci", "pods", "cgroup-options", "container-hooks", "volume-options"]),

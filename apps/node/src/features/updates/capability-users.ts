@@ -14,7 +14,7 @@ const OF_UNITS = [
 /** Nothing that is stored depends on these. Each request checks for them, or they describe the machine. */
 const WITHOUT_USERS = [
   ...["build-options", "context-cache", "docker-engine", "freezer", "images", "manager"],
-  ...["no-container-init", "selection", "updates"],
+  ...["no-container-init", "partial-contexts", "selection", "updates"],
   // An earlier release reads the settings in the project's record, and mounts the uploads.
   ...["declarations", "local-paths"],
 ];

@@ -12,7 +12,7 @@ export const BUILD_OPTIONS = "build-options";
 export const CONTEXT_CACHE = "context-cache";
 
 /** A builder with this capability reports when it needs more of a context than the Dockerfile names. */
-export const PARTIAL_CONTEXTS = "partial-contexts";
+export const PARTIAL_CONTEXTS_CAPABILITY = "partial-contexts";
 
 /** Returns the ID of the machine to build on. `self` builds if it can and has space, so that its cache stays useful. */
 export function chooseBuilder(
@@ -47,7 +47,11 @@ export function chooseBuilder(
   ) {
     throw new JobError("context-not-cached", "the builder keeps no build contexts");
   }
-  if (contextCache?.isPartial && builder && !builder.capabilities?.includes(PARTIAL_CONTEXTS)) {
+  if (
+    contextCache?.isPartial &&
+    builder &&
+    !builder.capabilities?.includes(PARTIAL_CONTEXTS_CAPABILITY)
+  ) {
     throw new JobError("context-incomplete", "the builder needs the whole build context");
   }
   if (chosen === undefined && confined) {
