@@ -63,7 +63,6 @@ describe.runIf(canBackUp)("a completed job", { timeout: 600_000 }, () => {
       billing: scheduled("until [ -e /data/go ]; do sleep 0.1; done; echo billed >>/data/bills", [
         DATA,
       ]),
-      // The backup reports its wait only for a job that does not mount the data.
       report: scheduled("until wget -qO- app/bills; do sleep 0.1; done", []),
     };
     const project = shellProject(

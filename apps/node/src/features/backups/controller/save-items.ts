@@ -14,7 +14,7 @@ import type { BackupTags } from "../restic/snapshots.js";
 import type { Director } from "./director.js";
 import type { Claim, Operation } from "./operations.js";
 import { Slots } from "./slots.js";
-import { type Obstacle, obstacleToStop } from "./stop-obstacles.js";
+import { type Obstacle, obstacleToFreeze, obstacleToStop } from "./stop-obstacles.js";
 
 /** The items of one backup. */
 export interface SaveRequest {
@@ -31,15 +31,17 @@ type Attempt =
   | { readonly type: "blocked"; readonly claim: Claim["operation"] }
   | { readonly type: "interrupted"; readonly error: unknown };
 
-/** The time that the groups of one queue may still spend waiting. */
+/** The time that the groups of one queue have spent waiting. */
 interface Budget {
-  leftMs: number;
+  waitedMs: number;
 }
 
 /** Machines that save at the same time. */
 const CONCURRENCY = 4;
 /** Attempts at a group that other operations overtake. */
 const ATTEMPTS = 10;
+/** A freeze harms no job, so it proceeds once its queue has waited this long. */
+const FREEZE_WAIT_MS = 10 * 60_000;
 
 /**
  * Has the machines save items, and returns an outcome for each. A group of items begins when no other
@@ -53,7 +55,7 @@ export async function saveItems(
 ): Promise<ItemOutcome[]> {
   const saver = new GroupSaver(director, request, operation);
   const queues = queuesOf(request.items).map(async (groups) => {
-    const budget = { leftMs: CLAIM_WAIT_MS };
+    const budget = { waitedMs: 0 };
     const outcomes: ItemOutcome[] = [];
     for (const group of groups) outcomes.push(...(await saver.save(group, budget)));
     return outcomes;
@@ -182,12 +184,14 @@ class GroupSaver {
     let shown: string | undefined;
     try {
       await waitUntil(view, signal, () => {
+        const waitedMs = budget.waitedMs + now() - began;
         const obstacle: Obstacle | undefined =
           blockersOf(view, intent)[0] ??
-          (claim === "backup-stop" ? obstacleToStop(this.#director, items) : undefined);
+          (claim === "backup-stop" ? obstacleToStop(this.#director, items) : undefined) ??
+          (waitedMs < FREEZE_WAIT_MS ? obstacleToFreeze(this.#director, items) : undefined);
         if (obstacle === undefined) return true;
         const { what, hint } = obstacle;
-        if (now() - began >= budget.leftMs) {
+        if (waitedMs >= CLAIM_WAIT_MS) {
           throw new NodeError("failed", `it waited ${CLAIM_WAIT_MS / 60_000} minutes for ${what}`, {
             hint,
           });
@@ -198,7 +202,7 @@ class GroupSaver {
         return false;
       });
     } finally {
-      budget.leftMs -= now() - began;
+      budget.waitedMs += now() - began;
     }
   }
 }

@@ -19,6 +19,17 @@ export function obstacleToStop(known: Known, items: readonly Item[]): Obstacle |
 }
 
 /**
+ * Returns a job of which a freeze would capture half the work, or undefined if there is none. A restored
+ * cluster would run that job again, or take it for complete.
+ */
+export function obstacleToFreeze(known: Known, items: readonly Item[]): Obstacle | undefined {
+  const [job] = items.flatMap(({ method, project }) =>
+    method === "freeze" && project !== undefined ? runningJobs(known, project) : [],
+  );
+  return job === undefined ? undefined : { what: `${job} to finish`, hint: "stop that unit" };
+}
+
+/**
  * Finds a job or one-off container of the items' project, which may be using the writers over the network.
  * The items' own machine waits for the jobs that write to them.
  */
