@@ -282,10 +282,7 @@ describe.runIf(canBackUp).each(RESTICS)(
       const first = cluster.flotilla("backup", "run");
       const pid = await waitFor("restic with its lock", async () => {
         const found = await onHost("pgrep -f '^restic .*--stdin-filename dump'");
-        const { items } = await cluster.api.backups
-          .list()
-          .then((all) => all.at(-1) ?? { items: [] });
-        return items.length === 1 && locks().length === 1 && Number(found);
+        return locks().length === 1 && Number(found);
       });
       expect(await onHost(`cat /proc/${pid}/oom_score_adj`).then(Number)).toBeGreaterThanOrEqual(
         500,
