@@ -114,13 +114,18 @@ export class ProjectImages {
     return { project: this.project, createdAt, images, granted: grants?.images ?? [], ...limits };
   }
 
-  /** Throws `not-allowed` if a tag's name is another project's. Takes the free names of its own. */
+  /**
+   * Takes the free names of its own. Throws `not-allowed` for a name that another project has derived
+   * from its own, unless that is granted.
+   */
   async reserve(tags: readonly string[]): Promise<void> {
     const { ownership } = this.#options;
     for (const tag of tags) {
       const isFree = ownership.whyNotClaim(this.project, "image", tag) === undefined;
-      if (!isFree && ownership.ownerOf("image", tag) === undefined) continue;
-      await ownership.claim(this.project, "image", tag);
+      const isPrivate =
+        !ownership.isDerivedImage(this.project, tag) ||
+        ownership.mayUse(this.project, "image", tag);
+      if (isFree || !isPrivate) await ownership.claim(this.project, "image", tag);
     }
   }
 

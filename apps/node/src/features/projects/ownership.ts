@@ -66,6 +66,15 @@ export class Ownership {
     return grants.hosts.some((host) => coversHost(host, owned));
   }
 
+  /**
+   * Tells whether an image has an owner, and a name that is derived from that one's or this project's, as
+   * in `localhost/shop-web`. The project may have a private tag of every other name.
+   */
+  isDerivedImage(project: string, name: string): boolean {
+    const owner = this.ownerOf("image", name);
+    return owner !== undefined && [owner, project].some((one) => inNamespace(one, "image", name));
+  }
+
   /** Tells whether a project may publish every port from `first` to `last`. */
   mayPublish(project: string, protocol: string, first: number, last: number = first): boolean {
     const ranges = (this.project(project)?.grants.ports ?? [])

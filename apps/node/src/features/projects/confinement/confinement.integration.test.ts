@@ -199,6 +199,21 @@ Store=shop
   expect(refusals(content)).toEqual([]);
 });
 
+it("lets a project name an image that another builds, unless that name is derived", async () => {
+  const { confinement, put } = await setUp();
+  const hints = (image) =>
+    confinement
+      .review("shop", [{ name: WEB, content: BASE.replace("localhost/shop-web", image) }])
+      .map(({ hint }) => hint);
+  for (const name of ["docker.io/library/blog-app", "localhost/blog-web"]) {
+    await put("owner", `image/${name}`, { project: "blog" });
+  }
+  expect(hints("blog-app:1")).toEqual([]);
+  expect(hints("localhost/blog-web:1")).toEqual([
+    "an admin can run flotilla project grant shop --image localhost/blog-web",
+  ]);
+});
+
 it("refuses plain services, the default network, and what hides in pins or pods", async () => {
   const { refusals } = await setUp();
   expect(refusals("[Service]\nExecStart=/bin/true\n")).toEqual([`${WEB}:2: ExecStart=`]);

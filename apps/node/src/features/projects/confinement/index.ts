@@ -108,8 +108,9 @@ export class Confinement {
   }
 
   /**
-   * Returns what a confined file names, and its project may no longer use. An image without an owner
-   * counts only if it is one of `images`, because the project keeps the version that it has deployed.
+   * Returns what a confined file names, and its project may no longer use. An image whose name any
+   * project may use counts only if it is one of `images`, because the project keeps the version that it
+   * has deployed.
    */
   revokedIn(unit: string, content: string, images: readonly string[] = []): Revoked[] {
     const { ownership, view } = this.#options;
@@ -261,7 +262,7 @@ export class Confinement {
     const { kind, name, mustOwn } = reference;
     const owner = ownership.ownerOf(kind, name);
     // The images feature looks every other name up among the project's own images.
-    if (kind === "image" && owner === undefined) return undefined;
+    if (kind === "image" && !ownership.isDerivedImage(project, name)) return undefined;
     // A wildcard grant does not cover a host name that a unit outside all projects serves.
     const needsOwner = mustOwn || (kind === "host" && !this.#isGrantedByName(project, name));
     if (!needsOwner && ownership.mayUse(project, kind, name)) return undefined;
@@ -269,7 +270,9 @@ export class Confinement {
     if (reason === undefined) return undefined;
     // Two projects can derive one name by accident, and a grant would hand over the other's data.
     const isClash = owner !== undefined && inNamespace(project, kind, name);
-    const grant = isClash ? `give the ${kind} another name` : ask(`--${kind} ${name}`);
+    const grant = isClash
+      ? `give the ${kind} another name`
+      : ask(`--${kind} ${ownedName(kind, name)}`);
     const hint = kind === "unit" || mustOwn ? "use a name of the project" : grant;
     return [`cannot use ${kind} ${name}: ${reason}`, hint];
   }
