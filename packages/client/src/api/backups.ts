@@ -121,7 +121,7 @@ export interface PostBackupRestore {
   readonly project?: string;
   /** The ID of a backup. Default: the newest copy of each volume. */
   readonly backup?: string;
-  /** A new name for the volume or the project. No such volume may exist. */
+  /** A new name for the volume, or another project, whose own volumes are replaced. */
   readonly as?: string;
   /** The name or ID of the machine, for new volumes and in place of one that is down. */
   readonly machine?: string;

@@ -55,6 +55,21 @@ describe("the restore of a project", () => {
     ]);
   });
 
+  it("replaces the volumes of another project, but only its own", async () => {
+    const cluster = await twoProjects();
+    const snapshots = await backUp(cluster);
+    await cluster.unit("staging-web", "Volume=staging_data:/a", "", "m3");
+    const request = { project: "shop", as: "staging" };
+    expect(() => plan(cluster, snapshots, request)).toThrow("staging_data exists already");
+    await cluster.put("owner", "volume/staging_data", { project: "staging" });
+    expect(plan(cluster, snapshots, request)).toMatchObject({
+      places: ["staging_data m3"],
+      units: ["staging-web.service"],
+    });
+    const single = { volume: "shop_data", as: "staging_data" };
+    expect(() => plan(cluster, snapshots, single)).toThrow("staging_data exists already");
+  });
+
   it("ignores the tags of release b23d775c, which name a project that mounted the data", async () => {
     const cluster = await twoProjects();
     const all = await backUp(cluster);

@@ -110,11 +110,12 @@ export async function restoreSnapshots(
   const { steps } = plan;
   for (const step of steps) requireParts(director, step, isAtomic);
   const map = new DataMap(director);
+  const project = request.project === undefined ? undefined : (request.as ?? request.project);
   const others = steps.flatMap((step) => {
-    const owner = request.project ?? step.item?.project;
+    const owner = project ?? step.item?.project;
     // A plain unit that names the data is its user, and not a bystander.
-    return restartedOthers(map, replacedBy(targetOf(step)), ({ unit, project }) =>
-      owner === undefined ? step.item?.users.includes(unit) === true : project === owner,
+    return restartedOthers(map, replacedBy(targetOf(step)), (user) =>
+      owner === undefined ? step.item?.users.includes(user.unit) === true : user.project === owner,
     );
   });
   const warnings = [
@@ -125,7 +126,6 @@ export async function restoreSnapshots(
   for (const text of new Set(warnings)) {
     await report({ type: "warning", text });
   }
-  const project = request.project === undefined ? undefined : (request.as ?? request.project);
   const resources = [
     ...resourcesOfItems(steps.map(({ type, name, item }) => item ?? { type, name, users: [] })),
     ...resourcesOf("project", project === undefined ? [] : [project]),

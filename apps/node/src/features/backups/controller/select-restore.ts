@@ -94,7 +94,13 @@ export function select<S extends Source>(
     const suffix = project === undefined ? "" : suffixIn(project, whole);
     const name = as === undefined ? whole : as + suffix;
     const outer = part === "" ? present : items.find((one) => one.name === whole);
-    const item = as === undefined ? outer : undefined;
+    // A restore into another project replaces that project's own volumes, as one into its source does.
+    const isTarget =
+      as !== undefined &&
+      project !== undefined &&
+      known.projects.ownership.ownerOf("volume", name) === as;
+    const target = isTarget ? items.find((one) => one.name === name) : undefined;
+    const item = as === undefined ? outer : target;
     const refusal =
       original === volume ? undefined : whyLeftAlone(original, present, owners, request);
     if (refusal !== undefined) refusals.push(refusal);
@@ -105,8 +111,9 @@ export function select<S extends Source>(
       refusals.push(new NodeError("bad-request", `${original} cannot get another name`));
     } else if (type === "volume" && !isVolumeName(name)) {
       throw new NodeError("bad-request", `invalid volume name ${JSON.stringify(name)}`);
-    } else if (as !== undefined && findVolume(known, name) !== undefined) {
-      throw conflict(`volume ${name} exists already`, "choose another name");
+    } else if (as !== undefined && !isTarget && findVolume(known, name) !== undefined) {
+      const foreign = project === undefined ? "" : `, and does not belong to project ${as}`;
+      throw conflict(`volume ${name} exists already${foreign}`, "choose another name");
     } else if (as === undefined && !item && (type === "path" || name.startsWith("anon-"))) {
       // The repository is no authority for paths, because workers write to it.
       const hint = "deploy its unit first; if that unit has no machine, give one with --machine";
