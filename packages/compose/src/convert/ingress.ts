@@ -1,3 +1,4 @@
+import { readIngressRule } from "@flotilla/units";
 import type { KeyPath } from "../model/project.js";
 import type { Service } from "../model/service.js";
 import type { Mapping } from "../model/values.js";
@@ -14,12 +15,15 @@ const OPTIONS = [
 const KEYS = ["host", "path", "port", ...OPTIONS, "allow", "headers", "forward-auth"];
 const FORWARD_AUTH_KEYS = ["service", "port", "uri", "copy-headers", "sign-in"];
 const BASIC_AUTH = "basic-auth=";
+const TWICE_HINT =
+  'remove one entry. The lists of several files are joined; write "ingress: !override" to replace the earlier ones';
 
 /** Converts `x-flotilla.ingress`: one entry or a list, each a string or a mapping. */
 export async function writeIngress(context: ServiceContext): Promise<void> {
   const { project, service, unit } = context;
   const { ingress } = context.extension;
   if (ingress === undefined || ingress === null) return;
+  const routes = new Set<string>();
   for (const [index, entry] of [ingress].flat().entries()) {
     const path = ["x-flotilla", "ingress", ...(Array.isArray(ingress) ? [index] : [])];
     const words =
@@ -33,6 +37,13 @@ export async function writeIngress(context: ServiceContext): Promise<void> {
         continue;
       }
       words.splice(1, 0, port);
+    }
+    const rule = readIngressRule(words);
+    // The unit's own check reports an invalid rule.
+    if (!("message" in rule)) {
+      const route = rule.host + (rule.path === "/" ? "" : rule.path);
+      if (routes.has(route)) unit.refuse(path, `${route} is declared twice`, TWICE_HINT);
+      routes.add(route);
     }
     const at = words.findIndex((word) => word.startsWith(BASIC_AUTH));
     const secret = words[at]?.slice(BASIC_AUTH.length);

@@ -52,6 +52,20 @@ it.each([
 });
 
 it.each([
+  ["web", true],
+  ["api", false],
+])("mentions !override if another project's %s has web's route: %s", (service, isMentioned) => {
+  const claimOf = (compose) =>
+    claimsOf(`${compose.project}.service`, [readIngressRule(["x.test", "1"])], { compose });
+  const services = [
+    { project: "shop", service },
+    { project: "staging", service: "web" },
+  ];
+  const [{ hint }] = buildRoutes(services.flatMap(claimOf)).conflicts;
+  expect(hint.includes("ingress: !override")).toBe(isMentioned);
+});
+
+it.each([
   [["a x.test 1", "b x.test/b 1 tls=off allow=::1"], "serves x.test with tls=auto"],
   [["a x.test 1 cert=c", "a x.test/b 1 cert=d allow=::1"], "with cert=c key=c"],
 ])("closes the younger path of %j, so that the older gets none of its requests", (lines, text) => {

@@ -179,7 +179,11 @@ function takenHint(claim: Claim, other: Claim): string {
   // A copy's data is thrown away, so it must not get a share of the requests.
   if (claim.copyOf ?? copyOf) return `use another host or path, or ${remove}`;
   const share = claim.compose ? "shared: true" : "shared=yes";
-  return `use another host or path, ${remove}, or add ${share} to both to balance over them`;
+  const hint = `use another host or path, ${remove}, or add ${share} to both to balance over them`;
+  // Two projects with the same service are mostly one file with different overrides.
+  const isSameFile =
+    claim.compose !== undefined && claim.compose.service === other.compose?.service;
+  return isSameFile ? `${hint}. In an override file, "ingress: !override" drops this route` : hint;
 }
 
 function removalHint(claim: Claim, { owner, compose }: Claim): string {
