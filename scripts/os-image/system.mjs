@@ -7,6 +7,8 @@ import { output, run } from "./programs.mjs";
 
 const HERE = import.meta.dirname;
 const SUITE = "trixie";
+/** Its Caddy keeps WebSockets open when a route changes. */
+const BACKPORTS = `${SUITE}-backports`;
 
 /** The image also has the packages that every machine needs. */
 const PACKAGES = [
@@ -32,7 +34,9 @@ export async function hostSources() {
   const sources = new Set();
   for (const line of targets.split("\n")) {
     const [, uri, part = ""] = /^Debian (\S+) [a-z]+(-updates|-security)?$/.exec(line) ?? [];
-    if (uri !== undefined) sources.add(`deb ${uri} ${SUITE}${part} main`);
+    if (uri === undefined) continue;
+    sources.add(`deb ${uri} ${SUITE}${part} main`);
+    if (part === "") sources.add(`deb ${uri} ${BACKPORTS} main`);
   }
   if (sources.size > 0) return [...sources].sort();
   throw new Error(
@@ -43,7 +47,11 @@ export async function hostSources() {
 /** Installs the packages into `root`. With `cache`, an earlier result of the same input is reused. */
 export async function bootstrap(root, { sources, include, cache }) {
   const { hostPackageNames } = await import("../../packages/cloud/dist/host-packages/index.js");
-  const args = [[...PACKAGES, ...hostPackageNames("apt"), ...include].join(), ...sources];
+  const hasBackports = sources.some((line) => line.includes(` ${BACKPORTS} `));
+  const ofHost = hostPackageNames("apt").map((name) =>
+    name === "caddy" && hasBackports ? `caddy/${BACKPORTS}` : name,
+  );
+  const args = [[...PACKAGES, ...ofHost, ...include].join(), ...sources];
   const install = () => run("sh", [join(HERE, "bootstrap.sh"), root, ...args]);
   if (cache === undefined) return await install();
 

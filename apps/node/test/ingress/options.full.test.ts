@@ -37,6 +37,28 @@ describe.each(installedBuilds("caddy"))("route options in Caddy $version", ({ pa
       return lines.map((line) => readRequest(line, "m")).find((one) => one.path === path);
     });
 
+  it("keeps a WebSocket open when a route is added, from Caddy 2.7 on", async () => {
+    const server = createServer().on("upgrade", (_, socket) => {
+      socket.write("HTTP/1.1 101 Switching\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+      socket.on("error", () => undefined).pipe(socket);
+    });
+    const backends = [await caddy.backend(server)];
+    await caddy.serve(["chat.test"], { backends });
+    const socket = connect(caddy.port, "127.0.0.1").on("error", () => undefined);
+    onTestFinished(() => void socket.destroy());
+    let received = "";
+    socket.on("data", (chunk) => {
+      received += chunk;
+    });
+    socket.write("GET / HTTP/1.1\r\nHost: chat.test\r\n");
+    socket.write("Connection: Upgrade\r\nUpgrade: websocket\r\n\r\n");
+    await waitFor("the upgrade", () => received.includes(" 101 "));
+    await caddy.serve(["chat.test", "other.test"], { backends });
+    socket.write("after");
+    await waitFor("the echo or the end", () => received.includes("after") || socket.destroyed);
+    expect(received.includes("after")).toBe(caddy.traits.keepsStreams);
+  });
+
   it("redirects with the path and query", async () => {
     await caddy.serve([
       "a.test redirect=https://b.test/",

@@ -1,3 +1,4 @@
+import { CADDY_BACKPORT_FUNCTION } from "./caddy-backport.js";
 import { HOST_PACKAGES, type HostPackage } from "./packages.js";
 
 function findLine({ program, apt, dnf, isOptional, test }: HostPackage): string {
@@ -44,6 +45,8 @@ add() {
     *) output="this system has neither apt-get nor dnf"; false ;;
   esac
 }
+${CADDY_BACKPORT_FUNCTION}
+add_optional() { { [ "$manager $1" = "apt caddy" ] && add_caddy_backport; } || add "$1"; }
 download() { case $1 in ${DOWNLOADS.join(" ")} esac; }
 update_errors=
 if [ "$manager" = apt ] && [ -n "$required$optional" ]; then
@@ -59,7 +62,7 @@ if [ -n "$required" ] && ! add $required; then
   exit 1
 fi
 for package in $optional; do
-  if ! add "$package"; then
+  if ! add_optional "$package"; then
     echo "warning: cannot install $package: $(printf '%s\\n' "$output" | tail -n 1)$(download "$package")" >&2
     [ -z "$update_errors" ] || printf '%s\\n' "$update_errors" | sed 's/^/warning: /' >&2
     update_errors=
