@@ -19,6 +19,7 @@ export type { LocalSupervisor, ServiceControl } from "./local-supervisor.js";
 export type { JournalSettings, SupervisorOptions } from "./options.js";
 export type * from "./preparation/hook.js";
 export type * from "./runtime.js";
+export { removeStalePaths } from "./service/cleanup-paths.js";
 export { type ServiceEnd, shallRestart, shouldRestart } from "./service/restart.js";
 export { machineSize } from "./settings/machine-size.js";
 export type * from "./types.js";

@@ -57,7 +57,15 @@ export class CleanupPaths {
   }
 }
 
-/** Cleans up after an earlier supervisor, except for the `kept` units, which still run. */
+/**
+ * Deletes the credentials and runtime directories that the units of an earlier supervisor in `directory`
+ * have left, except for the `kept` units, which still run. A new supervisor does this itself.
+ *
+ * @example
+ * ```ts
+ * await removeStalePaths("/var/lib/example/units", []);
+ * ```
+ */
 export async function removeStalePaths(directory: string, kept: readonly string[]): Promise<void> {
   const units = await readdir(join(directory, FOLDER)).catch(() => []);
   const read = async (unit: string): Promise<CleanupRecord> =>

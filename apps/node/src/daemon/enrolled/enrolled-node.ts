@@ -1,11 +1,13 @@
-import { anySignal, sleep } from "@flotilla/internal";
+import { anySignal, messageOf, sleep } from "@flotilla/internal";
 import { KvError } from "@flotilla/kv";
+import { openDataDirectory } from "../../config/data-directory.js";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { clusterKeyPath, KeyFiles } from "../../features/secrets/index.js";
 import { limited } from "../../limited.js";
 import { createNode } from "../node.js";
 import type { FlotillaNode, RunningNode } from "../running-node.js";
+import { removeRuntimeState } from "../runtime-state.js";
 import { isExpulsion, MembershipMonitor, type RestartReason } from "./membership-monitor.js";
 import { type EnrolledOptions, prepareStart } from "./prepare-start.js";
 
@@ -93,13 +95,26 @@ export class EnrolledNode implements FlotillaNode {
       }
     } catch (error) {
       if (error === signal.reason) return;
-      if (isExpulsion(error)) await this.#takeNode()?.drain();
+      const node = isExpulsion(error) ? this.#takeNode() : undefined;
+      await node?.drain();
       if (NodeError.is(error) && error.code === "machine-removed") {
         enrollment.deleteAuthorityKey();
         await new KeyFiles(clusterKeyPath(read()["data-dir"])).deleteAll();
         enrollment.storeAccess.deleteCredentials();
+        if (node === undefined) await this.#removeEarlierUnits();
       }
       throw error;
+    }
+  }
+
+  /** A machine that was removed while its daemon was down has no node that could stop its units. */
+  async #removeEarlierUnits(): Promise<void> {
+    const { read, log } = this.#options;
+    try {
+      using directory = openDataDirectory(read()["data-dir"], read()["cluster-id"]);
+      await removeRuntimeState(directory);
+    } catch (error) {
+      log.warn({ reason: messageOf(error) }, "cannot clean up after this machine's units");
     }
   }
 
