@@ -12,9 +12,11 @@ export function ownScript(): string {
   return realpathSync(process.argv[1] ?? "");
 }
 
-/** Recognizes the installation by the path of this process's script. */
-export function findInstallation(): Installation {
-  const script = ownScript();
+/** An installed command that runs the current slot's in its place passes its script in this variable. */
+export const INSTALLED_SCRIPT = "FLOTILLAD_INSTALLED";
+
+/** Recognizes an installation by the path of its script, by default that of this process. */
+export function findInstallation(script: string = ownScript()): Installation {
   const [, root] = /^(.*\/)lib\/flotilla\/bin\/flotillad$/s.exec(script) ?? [];
   if (root !== undefined && existsSync(join(root, "lib/flotilla/node"))) {
     const type = existsSync(join(root, "lib/flotilla/os")) ? "os-image" : "archive";

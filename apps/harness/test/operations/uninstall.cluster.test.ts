@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { canCreateNetworks } from "@flotilla/test-support";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { REPOSITORY } from "../../src/cluster/executables.js";
-import { run } from "../run.js";
+import { runIsolated } from "./isolated.js";
 
 const ID = "0123456789abcdef0123456789abcdef";
 
@@ -17,16 +17,7 @@ function stoppedMachine() {
   for (const path of [data, accessLog]) mkdirSync(path, { recursive: true });
   writeFileSync(join(data, "machine-id"), `${ID}\n`);
   writeFileSync(join(accessLog, "access.log"), "{}\n");
-  /** Runs a command that sees none of this host's logs, services, cgroups and runtime files. */
-  const isolated = (...command: string[]) => {
-    const script = `mount --bind "$0" /var/log
-      for path in /run /dev/shm /sys/fs/cgroup /var/cache /var/lib /etc/systemd; do
-        [ ! -d $path ] || mount -t tmpfs tmpfs $path
-      done
-      exec "$@"`;
-    const env = { HOME: root, XDG_CONFIG_HOME: root };
-    return run("unshare", ["--mount", "--net", "sh", "-ec", script, logs, ...command], { env });
-  };
+  const isolated = (...command: string[]) => runIsolated(root, logs, command);
   const flotillad = [process.execPath, join(REPOSITORY, "bin/flotillad")];
   const uninstall = (...flags: string[]) =>
     isolated(...flotillad, "uninstall", `--data-dir=${data}`, ...flags);

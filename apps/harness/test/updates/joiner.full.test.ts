@@ -8,7 +8,7 @@ it("gives the cluster's release to an npm installation that joins after a rollba
   const site = untilFinished(new UpdateSite());
   const installing = installPackage(site.root);
   const [n1] = await site.cluster(1);
-  await site.publish("1.0.0");
+  await site.publish("1.0.0", site.archive("1.0.0", '[ "$1" != join ] || echo 1.0.0 >&2'));
   await n1.api.updates.start({ version: "1.0.0", ...LIMITS });
   await settled(n1, "1.0.0");
   await site.publish("2.0.0", site.archive("2.0.0", "exit 1"));
@@ -25,6 +25,9 @@ it("gives the cluster's release to an npm installation that joins after a rollba
   for (const list of [machines, await n1.api.machines()]) {
     expect(list.map(({ version }) => version)).toEqual(["1.0.0", "1.0.0"]);
   }
+
+  const help = await n2.flotillad("join", `--data-dir=${n2.data}`, "--help");
+  expect(help).toMatchObject({ code: 0, stderr: "1.0.0\n" });
 
   await n2.daemon.kill();
   await waitFor("the daemon to die with its command", () =>

@@ -1,7 +1,10 @@
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { canCreateNetworks } from "@flotilla/test-support";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { GLOBAL_UNIT, type Machine } from "../membership/machines.js";
+import { runIsolated } from "../operations/isolated.js";
+import { run } from "../run.js";
 import { committed, UpdateSite } from "./support.js";
 
 const site = new UpdateSite();
@@ -59,3 +62,30 @@ it("refuses a downgrade and a release for another architecture", async () => {
   await site.publish("3.0.0", undefined, { architecture: "mips" });
   await expect(n1.api.updates.start({ version: "3.0.0" })).rejects.toThrow(/no release 3.0.0 for/);
 });
+
+it("runs the current release for the installed commands", async () => {
+  const mark = 'echo "$(basename "$0") of 4.0.0" >&2';
+  await site.publish("4.0.0", site.archive("4.0.0", mark));
+  await n1.ok("update", "start", "4.0.0", ...LIMITS);
+  for (const verb of ["init", "join", "check", "uninstall"]) {
+    const { stderr } = await n2.flotillad(verb, "--data-dir", n2.data, "--help");
+    expect(stderr).toBe("flotillad of 4.0.0\n");
+  }
+  // Another machine of the same host has not been updated.
+  expect((await n2.flotillad("join", `--data-dir=${n2.home}/new`, "--help")).stderr).toBe("");
+  const env = { ...n2.env, FLOTILLA_DATA_DIR: n2.data };
+  const cli = await run(join(site.bin, "flotilla"), ["--help"], { env });
+  expect(cli.stderr).toBe("flotilla of 4.0.0\n");
+});
+
+it.runIf(canCreateNetworks())(
+  "uninstalls the installed commands from the current release",
+  async () => {
+    await site.stopAll();
+    const uninstall = [join(site.bin, "flotillad"), "uninstall", "--delete-data", "--force"];
+    const places = [`--data-dir=${n2.data}`, `--system-root=${n2.home}/root`];
+    const { stdout } = await runIsolated(n2.home, n2.home, [...uninstall, ...places]);
+    expect(stdout).toContain(`Removed the programs from ${dirname(site.bin)}.`);
+    expect([readdirSync(site.bin), existsSync(n2.data)]).toEqual([[], false]);
+  },
+);

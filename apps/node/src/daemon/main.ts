@@ -12,6 +12,7 @@ import { protectFromOom } from "../oom-score.js";
 import { type Environment, type Invocation, parseArguments } from "./arguments.js";
 import { compactHeapSoon } from "./compact-heap.js";
 import { type ConfigSource, configSource } from "./config-source.js";
+import { runCurrentRelease } from "./current-release.js";
 import { isHostShuttingDown } from "./host-shutdown.js";
 import type { FlotillaNode } from "./running-node.js";
 
@@ -26,6 +27,8 @@ const EXIT_REMOVED = 78;
  * 78 removed from the cluster.
  */
 export async function main(argv: readonly string[], environment: Environment): Promise<number> {
+  const delegated = await runCurrentRelease(argv, environment);
+  if (delegated !== undefined) return delegated;
   let invocation: Invocation;
   try {
     invocation = parseArguments(argv);

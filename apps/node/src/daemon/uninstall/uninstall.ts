@@ -1,16 +1,16 @@
 import { existsSync, readdirSync, realpathSync } from "node:fs";
 import { rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { createRuntime } from "@flotilla/container";
-import { type DataDirectory, openDataDirectory } from "../../config/data-directory.js";
+import { openDataDirectory } from "../../config/data-directory.js";
 import { loadConfig } from "../../config/load-config.js";
 import { NodeError } from "../../errors.js";
 import { proxyPaths } from "../../features/ingress/index.js";
 import { releaseHost } from "../../features/network/index.js";
-import { findInstallation } from "../../installation.js";
+import { findInstallation, INSTALLED_SCRIPT } from "../../installation.js";
 import { readIfPresent } from "../../pki/files.js";
 import { shellWord } from "../../shell-word.js";
 import type { Environment, HostCommand, Invocation } from "../arguments.js";
+import { removeRuntimeState } from "../runtime-state.js";
 import { LocalContext } from "../setup/local-context.js";
 import { say } from "../setup/report.js";
 import { readSavedSetup } from "../setup/saved-setup.js";
@@ -32,7 +32,7 @@ export async function uninstall(
   { flags }: Invocation,
   environment: Environment,
 ): Promise<void> {
-  const installation = findInstallation();
+  const installation = findInstallation(environment[INSTALLED_SCRIPT]);
   if (installation.type === "os-image") {
     throw new NodeError("failed", "cannot uninstall: Flotilla is part of this operating system", {
       hint: "remove the machine with flotilla machine remove, and install another system",
@@ -87,6 +87,7 @@ async function removeMachine(
   // This throws if a daemon still runs without the service.
   using directory = openDataDirectory(path, readIfPresent(join(path, "cluster-id"))?.trim() ?? "");
   await removeRuntimeState(directory);
+  await removeSharedCgroup();
   if (existsSync(join(path, "network")) && (await releaseHost(id))) {
     say("Removed the container network and its firewall rules.");
   }
@@ -128,21 +129,6 @@ async function removeService(
   if (!service?.isInstalled) return;
   say(`Stopping ${service.name} and its units.`);
   await service.remove();
-}
-
-/** Kills the units that wait for adoption, and deletes their cgroups and the files in memory. */
-async function removeRuntimeState({ runtime, machineId }: DataDirectory): Promise<void> {
-  if (existsSync(runtime)) {
-    const options = { directory: runtime, cgroupParent: `flotilla/${machineId}`, oci: "none" };
-    await (await createRuntime(options))[Symbol.asyncDispose]();
-  }
-  await removeSharedCgroup();
-  for (const parent of ["/run", "/dev/shm"].filter((path) => existsSync(path))) {
-    for (const name of readdirSync(parent)) {
-      if (!name.startsWith("flotilla-") || !name.endsWith(`-${machineId}`)) continue;
-      await rm(join(parent, name), { recursive: true, force: true });
-    }
-  }
 }
 
 /** Removes the cgroup `flotilla` from each hierarchy, unless another machine on this host uses it. */

@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { KnownFinding } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import { ociArchitecture } from "@flotilla/update";
 import type { ChannelSource } from "@flotilla/update/channels";
 import { PassLoop } from "../../pass-loop.js";
@@ -12,6 +13,7 @@ import { UPDATES_CAPABILITY } from "./context.js";
 import { ChannelController } from "./controller/channel-controller.js";
 import { UpdateController } from "./controller/update-controller.js";
 import { updateFindings } from "./findings.js";
+import { redirectInstalledCommands } from "./installed-commands.js";
 import { launchedSlots, launcherPath } from "./launcher.js";
 import { predecessorOf } from "./previous-release.js";
 import { UPDATE_KINDS } from "./records.js";
@@ -39,6 +41,7 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
   const { view, directory, peers, member } = given;
   const context = { ...given, log: given.log.child({ part: "updates" }) };
   const slots = launchedSlots(directory.path) ?? (await bootedSlots(directory.path));
+  if (slots?.kind === "directory") redirectCommands(context);
   const releases = new ReleaseStore(
     context,
     resolve(directory.path, "releases"),
@@ -81,6 +84,14 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
       await Promise.all(tasks.map((task) => task[Symbol.asyncDispose]()));
     },
   };
+}
+
+function redirectCommands({ directory, log }: FeatureContext): void {
+  try {
+    redirectInstalledCommands(directory.path);
+  } catch (error) {
+    log.warn({ reason: messageOf(error) }, "the installed commands will not follow updates");
+  }
 }
 
 function bypassFindings({ config, directory }: FeatureContext): KnownFinding[] {
