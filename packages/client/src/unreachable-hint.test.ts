@@ -17,6 +17,13 @@ it("names the firewall if a machine is silent", () => {
   expect(unreachableHint(["https://10.0.0.1:49153: no answer in 2 s"])).toContain("firewall");
 });
 
+it.each(["connect ECONNREFUSED", "connect EHOSTUNREACH", "getaddrinfo ENOTFOUND"])(
+  "names no loopback address to a remote user after %s",
+  (reason) => {
+    expect(unreachableHint([`https://10.0.0.1:49153: ${reason}`])).not.toContain("127.0.0.1");
+  },
+);
+
 it("suggests a context only if the default endpoint refuses the connection", () => {
   const hint = (url: string) => unreachableHint([`${url}: connect ECONNREFUSED`]);
   expect(hint("http://127.0.0.1:49153")).toContain("flotilla machine init");

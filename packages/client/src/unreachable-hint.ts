@@ -1,6 +1,7 @@
 import { X509Certificate } from "node:crypto";
 
 const UNKNOWN_CA = /self-signed certificate|unable to (get|verify)|certificate signature failure/;
+const MACHINE_GONE = /^https:.*(ECONNREFUSED|EHOSTUNREACH|ETIMEDOUT|no answer in)/;
 
 /** Hints, by the pattern of the connection error that they apply to. */
 const HINTS: readonly (readonly [what: RegExp, hint: string])[] = [
@@ -40,23 +41,26 @@ const HINTS: readonly (readonly [what: RegExp, hint: string])[] = [
  * client's own.
  */
 export function unreachableHint(reasons: readonly string[], certificate?: unknown): string {
-  const lockedOut = reasons.some((one) => UNKNOWN_CA.test(one)) && lockedOutHint(certificate);
-  if (lockedOut) return lockedOut;
+  // A context has the CA that issued it. Another CA file would not help, because its certificate is old too.
+  const lockedOut = reasons.some((one) => UNKNOWN_CA.test(one)) && replacement(certificate);
+  if (lockedOut) return `the cluster has rotated its CA, or was recreated. ${lockedOut}`;
   const reason = reasons.at(-1) ?? "";
-  const known = HINTS.find(([what]) => what.test(reason))?.[1];
-  return (
-    known ?? "check that flotillad is running; the default API endpoint is http://127.0.0.1:49153"
-  );
+  const hint =
+    HINTS.find(([what]) => what.test(reason))?.[1] ??
+    "check that the machine is up, and that flotillad is running there";
+  const outdated = MACHINE_GONE.test(reason) && replacement(certificate);
+  if (!outdated) return hint;
+  return `${hint}. If the machine was replaced, this context needs the new addresses. ${outdated}`;
 }
 
-/** A context has the CA that issued it. Another CA file would not help, because its certificate is old too. */
-function lockedOutHint(pem: unknown): string | undefined {
+/** Says how to replace a certificate that `flotilla context create` has issued. */
+function replacement(pem: unknown): string | undefined {
   if (typeof pem !== "string" && !(pem instanceof Uint8Array)) return undefined;
   const { subject, issuer } = new X509Certificate(pem);
   const [, role, name] = /^OU=(read|deploy|admin)\nCN=([\w.@-]+)$/.exec(subject) ?? [];
   if (role === undefined || !/^O=flotilla$/im.test(issuer)) return undefined;
   const limit = role === "admin" ? "" : " (with --project, if it was limited to one)";
-  return `the cluster has rotated its CA, or was recreated. On a manager, run flotilla context create ${name} --role ${role}${limit}, and run the command that it prints here`;
+  return `On a manager, run flotilla context create ${name} --role ${role}${limit}, and run the command that it prints here`;
 }
 
 /** Returns an error's reason in one line, without OpenSSL's source locations and error numbers. */

@@ -7,6 +7,8 @@ const ADVICE: readonly FindingCode[] = [
   "no-backups",
   "backup-stops-services",
   "stateful-unit-can-move",
+  "replicas-on-one-machine",
+  "context-outdated",
   "ingress-no-acme",
   "network-unencrypted",
   "mixed-versions",

@@ -32,6 +32,7 @@ export const FINDING_CODES = {
   },
   Data: {
     "stateful-unit-can-move": "A unit keeps data on its machine, but is not tied to it.",
+    "replicas-on-one-machine": "A shared volume keeps all replicas of a service on one machine.",
     "data-machine-down": "A unit waits for the machine that has its data.",
     "data-split": "A unit needs data that lies on different machines.",
     "data-shared": "Two projects keep their data in one directory.",
@@ -140,6 +141,8 @@ export const FINDING_CODES = {
     "key-rotation-unfinished": "A rotation of the secrets' key has not finished.",
     "ca-rotation-unfinished": "A rotation of the CA has not finished.",
     "ca-outdated": "A machine has missed the rotation of the CA.",
+    "context-outdated":
+      "A `deploy` credential knows at most one of three or more managers, or none.",
     "contexts-locked-out": "Some contexts have missed the rotation of the CA.",
   },
   "Updates of Flotilla": {

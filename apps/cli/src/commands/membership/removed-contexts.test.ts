@@ -29,6 +29,7 @@ async function removeM1(known: number[]) {
   writeContexts(environment, { current: "prod", contexts: { prod: PROD, other: OTHER } });
   const { context, printed } = contextOf({
     cluster: async () => ({ machine: "id3" }),
+    doctor: async () => ({ findings: [] }),
     membership: { members: async () => members, remove: async () => {} },
   });
   const machine = new Command();

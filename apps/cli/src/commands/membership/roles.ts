@@ -11,6 +11,7 @@ import { type Columns, rowsText } from "../../output/rows.js";
 import { mayHaveRules, readLogins } from "../../ssh/logins.js";
 import { poll } from "../../units/wait.js";
 import { blocking, type GivenWaitOptions, waitOptions } from "../wait-options.js";
+import { warnOfCredentials } from "./outdated-credentials.js";
 import { type Removal, updateContexts } from "./removed-contexts.js";
 import { forgetMachines, listUnenrolled } from "./unenrolled.js";
 
@@ -171,7 +172,9 @@ async function change(
     updateContexts(context, options.environment, removal);
     await undoFirewalls(context, removal, options);
   }
-  if (options.block) advise(context, members, goal === "removed" ? targets : []);
+  if (!options.block) return;
+  advise(context, members, goal === "removed" ? targets : []);
+  if (targets.some(({ role }) => role === "manager")) await warnOfCredentials(context);
 }
 
 async function undoFirewalls(

@@ -13,6 +13,7 @@ import { CA_ROTATION_CAPABILITY, rotationStatus } from "./ca-rotation/state.js";
 import { recordOwnAddresses } from "./controller/addresses.js";
 import { backUpAuthority } from "./controller/authority-backup.js";
 import { VoterController } from "./controller/voter-controller.js";
+import { credentialFindings } from "./findings.js";
 import { certificateRoutes } from "./routes/certificate-routes.js";
 import type { MembershipContext } from "./routes/context.js";
 import { enrollmentRoutes } from "./routes/enrollment-routes.js";
@@ -93,7 +94,12 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
       ...(isManager ? [MANAGER_CAPABILITY] : []),
       ...(isEnrolled ? [CA_ROTATION_CAPABILITY] : []),
     ],
-    checks: { cluster: () => caFindings(rotationStatus(view, Date.now())) },
+    checks: {
+      cluster: () => [
+        ...caFindings(rotationStatus(view, Date.now())),
+        ...credentialFindings(view, Date.now()),
+      ],
+    },
     start({ router }) {
       const storeMembers = context.member.isForeign ? undefined : context.member.members;
       const parts: MembershipContext = {

@@ -15,6 +15,7 @@ import type { VolumeContext } from "./context.js";
 import { keptCopies } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";
 import { activeMove } from "./placement.js";
+import { replicaFindings } from "./replica-findings.js";
 import { type AdviceContext, homesOf, wayOut } from "./way-out.js";
 
 /** Finds units that may lose their data or wait for it, failed moves and orphaned copies. */
@@ -50,7 +51,7 @@ export function clusterFindings(context: VolumeContext & AdviceContext): KnownFi
       hint: "the data is where it was; fix the cause and repeat the command",
     });
   }
-  return [...findings, ...orphanFindings(listVolumes(context))];
+  return [...findings, ...replicaFindings(context), ...orphanFindings(listVolumes(context))];
 }
 
 /** Reports each orphaned copy. While the copy in effect is unavailable, one of them may be the way out. */

@@ -39,6 +39,8 @@ const schemas = {
     revoked: v.exactOptional(v.boolean()),
     /** The generation of the CA that last issued it; 1 if absent. */
     generation: v.exactOptional(v.number()),
+    /** The URLs of the managers' APIs that its holder was given. */
+    endpoints: v.exactOptional(v.array(v.string())),
   }),
   /** One record, `current`: the last rotation of the CA. It has no private key. */
   authority: fields({

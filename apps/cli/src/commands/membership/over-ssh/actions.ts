@@ -12,6 +12,7 @@ import { type Environment, type GlobalOptions, sshOptions } from "../../../globa
 import type { Output } from "../../../output/output.js";
 import { printable } from "../../../output/printable.js";
 import { readLogins, saveLogin } from "../../../ssh/logins.js";
+import { warnOfCredentials } from "../outdated-credentials.js";
 import { closedWarning, limitWarning, ufwWarning, webServerWarning } from "./obstacles.js";
 import {
   daemonSettings,
@@ -146,9 +147,10 @@ export async function add(
   labels: readonly string[],
   options: SetupOptions,
   command: Command,
-  { api, files, output }: Context,
+  context: Context,
   environment: Environment,
 ): Promise<void> {
+  const { api, files, output } = context;
   const run = { ...startRun(options, command, environment), output };
   daemonSettings(options, new Set(labels).size);
   // This fails early without a cluster or the role admin.
@@ -160,6 +162,7 @@ export async function add(
     const machine = await join(run, plan, api, files.caFile);
     await outcomes.add(machine, resultLine(machine));
   }
+  await warnOfCredentials(context);
 }
 
 async function clusterOf({ environment, ssh }: Run, api: Client): Promise<ExistingCluster> {

@@ -35,6 +35,7 @@ async function removeM3({ flags = [], down = [], hasUfw = true, more = [], forme
   });
   const { context, printed } = contextOf({
     cluster: async () => ({ machine: "id1" }),
+    doctor: async () => ({ findings: [] }),
     membership: { members: async () => [...members, ...more], remove: async () => {} },
   });
   const machine = new Command();

@@ -64,6 +64,7 @@ function serverWith({ cluster = "ours", state = "up", data = "/var/lib/flotilla"
   const member = { id: ID, name: "m2", ip: "10.0.0.2", role: "worker", state };
   const { context, printed } = contextOf({
     cluster: async () => ({ clusterId: "ours" }),
+    doctor: async () => ({ findings: [] }),
     membership: {
       members: async () => (cluster === "ours" ? [member] : []),
       joinTokens: async () => [],

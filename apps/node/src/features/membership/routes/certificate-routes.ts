@@ -69,7 +69,9 @@ export function certificateRoutes(router: Router, context: MembershipContext): v
         .slice(0, deletionsMax(store))
         .map(([each]) => deleteOp(keys.of("client", each)));
       const key = keys.of("client", id);
-      const success = [putOp(key, encodeRecord("client", { ...record, generation })), ...expired];
+      const endpoints = managerAddresses(await table.list(signal)).map(({ api }) => api);
+      const stored = encodeRecord("client", { ...record, generation, endpoints });
+      const success = [putOp(key, stored), ...expired];
       // Overwriting a record would undo its revocation.
       const result = await store.txn({ compare: [unchanged(key, 0)], success }, { signal });
       if (!result.succeeded) {
@@ -83,7 +85,7 @@ export function certificateRoutes(router: Router, context: MembershipContext): v
         ...record,
         certificate: await issueCertificate(authority, contents),
         ca: bundle,
-        endpoints: managerAddresses(await table.list(signal)).map(({ api }) => api),
+        endpoints,
       };
       await view.reaches(result.revision);
       sendJson(response, 200, issued);
