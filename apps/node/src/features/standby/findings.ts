@@ -1,7 +1,9 @@
 import { type KnownFinding, machineDown, unitDown } from "@flotilla/client";
 import { blockersOf, resourcesOf } from "../../state/claims.js";
 import { nameOfMachine } from "../../state/roster.js";
+import { SNAPSHOT_CAPABILITY } from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
+import { type GroupFacts, REPLACE_AFTER_MS, seconds } from "./controller/next-step.js";
 import { observe } from "./controller/observe.js";
 import type { StandbyGroup } from "./groups.js";
 import { SNAPSHOT_GROUP } from "./records.js";
@@ -61,14 +63,32 @@ function findingOf(context: StandbyContext, group: StandbyGroup): KnownFinding |
       causedBy,
     };
   }
-  const hint =
-    group.unprotected.length > 0
-      ? "give all volumes of its units a standby; flotilla volume ls shows where an anonymous one is mounted"
-      : facts.isFenced
-        ? "it needs two active machines that have btrfs-progs and can run its units"
-        : `stop and start flotillad on ${primary}, or reboot it`;
+  const hint = missingHint(context, group, facts);
   const what = `it cannot fail over: ${problem}`;
   return { severity: "warning", code: "standby-missing", where, what, hint, causedBy };
+}
+
+/** Says how a volume gets a standby again. The cases are in the order of the status's problems. */
+function missingHint({ view }: StandbyContext, group: StandbyGroup, facts: GroupFacts): string {
+  const primary = nameOfMachine(view, group.primary);
+  if (!view.machines.get(group.primary)?.value.capabilities?.includes(SNAPSHOT_CAPABILITY)) {
+    return `install btrfs-progs on ${primary}, and restart flotillad there`;
+  }
+  if (group.unprotected.length > 0) {
+    return "give all volumes of its units a standby; flotilla volume ls shows where an anonymous one is mounted";
+  }
+  const standby = facts.standby?.machine;
+  if (standby !== undefined && facts.obstacleOn(standby) === undefined) {
+    return `stop and start flotillad on ${primary}, or reboot it`;
+  }
+  const candidate = facts.candidate();
+  if (candidate !== undefined) {
+    return `wait: within ${seconds(REPLACE_AFTER_MS)}, the cluster starts a new standby on ${nameOfMachine(view, candidate)}; flotilla volume ls shows when it is complete`;
+  }
+  const isDown = standby !== undefined && !view.machines.has(standby);
+  const mayReturn = isDown && !view.records.member.get(standby)?.value.removed;
+  const start = mayReturn ? `start ${nameOfMachine(view, standby)}, or ` : "";
+  return `${start}add a machine with flotilla machine add USER@HOST; a standby needs an active machine that has btrfs-progs and can run the volume's units`;
 }
 
 /** A drain tries again until it succeeds, so only a finding shows what it waits for. */

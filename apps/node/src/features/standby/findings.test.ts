@@ -1,0 +1,36 @@
+import { expect, it } from "vitest";
+import { startBackupState } from "../../../test/support/backup-state.js";
+import { SNAPSHOT_CAPABILITY } from "../volumes/index.js";
+import { clusterFindings } from "./findings.js";
+import { StandbyGroups } from "./groups.js";
+
+/** The volume has failed over from m1 to m2, and m1 is still down. */
+async function afterFailover() {
+  const cluster = await startBackupState();
+  for (const [id, { value }] of [...cluster.view.machines]) {
+    const capabilities = [...value.capabilities, SNAPSHOT_CAPABILITY];
+    await cluster.put("machine", id, { ...value, capabilities });
+  }
+  await cluster.unit("db", "Volume=rows:/rows", "VolumePolicy=rows standby=yes");
+  const standby = { machine: "m1", maxLossMs: 10_000 };
+  await cluster.put("volume", "rows", { ...cluster.value("volume", "rows"), standby });
+  await cluster.remove("machine", "m1");
+  const member = { describe: () => ({ members: [] }) };
+  const findings = () =>
+    clusterFindings({ ...cluster, member, groups: new StandbyGroups(cluster) });
+  return { ...cluster, findings };
+}
+
+it("says after a failover that the cluster makes a new standby, and where", async () => {
+  expect((await afterFailover()).findings()).toMatchObject([
+    { code: "standby-missing", hint: expect.stringMatching(/^wait: .* new standby on m3;/) },
+  ]);
+});
+
+it("says which machine to start, or to add one, if no other can take the standby", async () => {
+  const cluster = await afterFailover();
+  await cluster.put("machine", "m3", { ...cluster.value("machine", "m3"), capabilities: [] });
+  expect(cluster.findings()).toMatchObject([
+    { code: "standby-missing", hint: expect.stringMatching(/^start m1, or add a machine with/) },
+  ]);
+});
