@@ -33,7 +33,7 @@ export function writeAutoscale(context: ServiceContext): ConvertedService["autos
     refuse(PATH, "a target is missing", "add cpu: 60 or memory: 70");
   }
   for (const { key, base, resource } of TARGETS) {
-    if (given[key] === undefined || unit.has(base)) continue;
+    if (given[key] === undefined || unit.values(base).length > 0) continue;
     const message = "it is a percentage of a reservation or limit, and the service has none";
     refuse([...PATH, key], message, `set deploy.resources.reservations.${resource}`);
   }

@@ -101,7 +101,7 @@ async function convertServices(shared: ProjectContext): Promise<ConvertedService
   const { project, options, report, legacy } = shared;
   const pods = PodWriter.plan(project, report);
   const awaited = awaitedJobs(project);
-  const services: ConvertedService[] = [];
+  const drafts = new Map<ServiceContext, Draft>();
   for (const name of dependencyOrder(project)) {
     const service = project.services[name]!;
     const pod = pods.get(name);
@@ -118,8 +118,14 @@ async function convertServices(shared: ProjectContext): Promise<ConvertedService
     };
     const replicas = pod?.replicas ?? replicasOf(service);
     const own = { name, service, extension, mode, replicas, pod, unit, needs };
-    services.push(await convertService({ ...shared, ...own }));
+    const context = { ...shared, ...own };
+    drafts.set(context, await convertService(context));
   }
+  const contexts = [...drafts.keys()];
+  const services = [...drafts].map(([context, draft]) => {
+    writeFencing(context, contexts);
+    return { ...draft, content: context.unit.finish(draft.unit) };
+  });
   const finished = new Map(
     [...new Set(pods.values())].map((one) => [
       one,
@@ -132,7 +138,10 @@ async function convertServices(shared: ProjectContext): Promise<ConvertedService
   });
 }
 
-async function convertService(context: ServiceContext): Promise<ConvertedService> {
+/** A service whose file still lacks the lines that depend on the other services of its pod. */
+type Draft = Omit<ConvertedService, "content">;
+
+async function convertService(context: ServiceContext): Promise<Draft> {
   const { project, name, mode, replicas, unit, needs } = context;
   const stem = unitStem(project, name);
   checkServiceKeys(context);
@@ -154,7 +163,6 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
   writeRestart(context);
   writeResources(context);
   writePlacement(context);
-  writeFencing(context);
   const dependencies = writeDependencies(context);
   await writeIngress(context);
   writeStore(context);
@@ -171,7 +179,6 @@ async function convertService(context: ServiceContext): Promise<ConvertedService
     service: name,
     file: `${stem}.container`,
     unit: `${stem}.service`,
-    content: unit.finish(`${stem}.service`),
     instances: (mode === "global" ? [""] : numbers).map((number) => `${stem}${number}.service`),
     ...(autoscale && { autoscale }),
     ...(timer && { timer }),

@@ -82,6 +82,11 @@ export class PodWriter {
     return true;
   }
 
+  /** Returns the values that its services have given to a key of the pod's file. */
+  values(key: UnitKey): string[] {
+    return this.#unit.values(key);
+  }
+
   /** Makes a service a container of the pod, and refuses what a pod cannot do. */
   add({ name, service, mode, unit }: ServiceContext): void {
     const { owner } = this;

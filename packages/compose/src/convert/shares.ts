@@ -66,16 +66,25 @@ export function refusePolicies(
 
 /**
  * Makes a partitioned machine stop a service that writes to a share, before the cluster starts it
- * elsewhere. A service that cannot fail over keeps running. Call it after the placement is written.
+ * elsewhere. A service that cannot fail over keeps running. Any service can tie its pod to a machine, so
+ * call it after the mounts and the placement of `all` services are written.
  */
-export function writeFencing(context: ServiceContext): void {
-  const { mode, needs, unit } = context;
+export function writeFencing(context: ServiceContext, all: readonly ServiceContext[]): void {
   const written = sharesOf(context).find(([mount, , one]) => !mount.read_only && !one.isReadOnly);
-  const staysPut =
+  if (written && !staysPut(context, all))
+    context.unit.raw("X-Flotilla.WhenCutOff", "stop", written[1]);
+}
+
+function staysPut(context: ServiceContext, all: readonly ServiceContext[]): boolean {
+  const { mode, pod, unit } = context;
+  const placed = pod ?? unit;
+  const machines = placed.values("X-Flotilla.Machine").flatMap((names) => names.split(/\s+/));
+  const hasVolume = ({ needs }: ServiceContext): boolean =>
+    needs.volumes.size > 0 || needs.externals.some(({ kind }) => kind === "volume");
+  return (
     mode === "global" ||
-    needs.volumes.size > 0 ||
-    needs.externals.some(({ kind }) => kind === "volume") ||
-    unit.has("X-Flotilla.Sticky", "yes") ||
-    unit.has("X-Flotilla.Machine");
-  if (written && !staysPut) unit.raw("X-Flotilla.WhenCutOff", "stop", written[1]);
+    (pod ? all.filter((one) => one.pod === pod) : [context]).some(hasVolume) ||
+    placed.values("X-Flotilla.Sticky").at(-1) === "yes" ||
+    new Set(machines).size === 1
+  );
 }

@@ -65,11 +65,11 @@ export class UnitWriter {
     this.once("X-Fleet.MachineMetadata", `flotilla.${capability}=yes`, from);
   }
 
-  /** Tells whether a key has been added, with this value if one is given. */
-  has(key: UnitKey, value?: string): boolean {
-    if (value !== undefined) return this.#written.has(`${key}=${value}`);
+  /** Returns the values that a key has been given, in unit syntax. */
+  values(key: UnitKey): string[] {
     const [section = "", name] = key.split(".");
-    return this.#sections.get(section)?.some(({ text }) => text.startsWith(`${name}=`)) ?? false;
+    const lines = this.#sections.get(section)?.filter(({ text }) => text.startsWith(`${name}=`));
+    return (lines ?? []).map(({ text }) => text.slice(`${name}=`.length));
   }
 
   /** Adds a value of a key that takes no quotes, unless the value is undefined. */

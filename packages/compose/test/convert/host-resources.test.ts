@@ -35,8 +35,27 @@ describe("driver_opts", () => {
     ["volumes: [data:/data, /srv/a:/a]", "keep"],
     ["volumes: [data:/data]\nx-flotilla: { machine: a }", "keep"],
     ["volumes: [data:/data]\ndeploy: { mode: global }", "keep"],
+    ["volumes: [data:/data]\nx-flotilla: { machine: a b }", "stop"],
   ])("fences only a writer that can fail over: %j", async (keys, whenCutOff) => {
     const { model } = await convert(withVolume(NFS, keys));
+    expect(model("web").flotilla.whenCutOff).toBe(whenCutOff);
+  });
+
+  it.each([
+    ["", "", "stop"],
+    ["x-flotilla: { sticky: true }", "", "keep"],
+    ["x-flotilla: { machine: a }", "", "keep"],
+    ["", "x-flotilla: { machine: a }", "keep"],
+    ["", "volumes: [/srv/a:/a]", "keep"],
+    ["", "volumes: [plain:/plain]", "keep"],
+    ["x-flotilla: { machine: a }", "x-flotilla: { machine: b }", "stop"],
+    ["x-flotilla: { sticky: true }", "x-flotilla: { sticky: false }", "stop"],
+  ])("fences a writer only if its pod can fail over: %j, %j", async (own, mate, whenCutOff) => {
+    const { model } = await convert(`
+services:
+  web: { image: localhost/web, volumes: [data:/data], ${own} }
+  side: { image: localhost/side, network_mode: "service:web", ${mate} }
+volumes: { data: { driver_opts: ${NFS} }, plain: }`);
     expect(model("web").flotilla.whenCutOff).toBe(whenCutOff);
   });
 
