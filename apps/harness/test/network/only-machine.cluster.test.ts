@@ -158,6 +158,15 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     n1.start();
     await serves("10.77.0.101:8080");
     await apiAnswersAt("10.77.0.101");
+    // The context of the user who ran `machine init` here relies on this.
+    const statusOnLoopback = async (path: string) => {
+      const verified = ["--noproxy", "*", "--cacert", join(n1.data, "pki/ca.crt")];
+      const status = ["-s", "-o", "/dev/null", "-w", "%{http_code}"];
+      return (await n1.exec("curl", ...verified, ...status, `https://127.0.0.1:49153${path}`))
+        .stdout;
+    };
+    expect(await statusOnLoopback("/health")).toBe("200");
+    expect(await statusOnLoopback("/flotilla/v1/machines")).toBe("401");
 
     // httpd forks for each request, and the child may outlive its answer.
     const pidOf = async () => (await n1.exec("pgrep", "--oldest", "-x", "httpd")).stdout;
@@ -165,6 +174,7 @@ describe.skipIf(!canRunNetworkCluster)("the addresses of a cluster's only machin
     expect(pid).toMatch(/^\d+\n$/);
     await lease(n1.ip);
     await apiAnswersAt(n1.ip);
+    expect(await statusOnLoopback("/health")).toBe("000");
     expect([await get(`${n1.ip}:8080`), await pidOf()]).toEqual(["kept\n", pid]);
   });
 });

@@ -22,6 +22,8 @@ import type { Allow, Router } from "./router.js";
 export interface ApiServerOptions {
   readonly router: Router;
   readonly address: Address;
+  /** Also serves that port on 127.0.0.1 if it is free there, with the same TLS and authorization. */
+  readonly alsoOnLoopback?: boolean;
   /** Path of the unix socket, for this machine's own user. */
   readonly socket: string;
   /** Enables HTTPS on the TCP address. */
@@ -32,6 +34,8 @@ export interface ApiServerOptions {
   readonly authenticator: Pick<Authenticator, "check">;
   readonly log: Logger;
 }
+
+type TcpServer = Server | TlsServer;
 
 /** Linux's limit on the path of a unix socket (unix(7)), including the terminating NUL. */
 const SOCKET_PATH_LIMIT = 108;
@@ -52,7 +56,8 @@ const TIMES = { headersTimeout: 60_000, requestTimeout: 0 };
 
 /** Serves the API on a TCP address and a unix socket. */
 export class ApiServer implements AsyncDisposable {
-  readonly #servers: readonly [Server | TlsServer, Server];
+  /** The last one is the listener on loopback. */
+  readonly #servers: readonly [tcp: TcpServer, local: Server, ...TcpServer[]];
   readonly #options: ApiServerOptions;
   /** Repeats the authorization of each request that is in progress over TCP. */
   readonly #checks = new Map<ServerResponse, () => void>();
@@ -97,16 +102,19 @@ export class ApiServer implements AsyncDisposable {
         return caller;
       });
     };
-    const tcp =
-      tls === undefined
-        ? createServer(TIMES, overTcp)
-        : createTlsServer({ ...TIMES, ...secure(tls) }, overTcp);
+    const tcpServer = (): TcpServer => {
+      const server =
+        tls === undefined
+          ? createServer(TIMES, overTcp)
+          : createTlsServer({ ...TIMES, ...secure(tls) }, overTcp);
+      server.prependListener("connection", () => this.renew(options.currentTls?.()));
+      return server;
+    };
     const local = createServer(TIMES, (request, response) => {
       void handle(request, response, () => LOCAL_CALLER);
     });
     this.#tls = tls;
-    tcp.prependListener("connection", () => this.renew(options.currentTls?.()));
-    this.#servers = [tcp, local];
+    this.#servers = [tcpServer(), local, ...(options.alsoOnLoopback ? [tcpServer()] : [])];
     for (const server of this.#servers) limitConnections(server, CONNECTION_LIMIT, options.log);
     this.#options = options;
     this.#address = options.address;
@@ -143,10 +151,11 @@ export class ApiServer implements AsyncDisposable {
 
   /** Uses this certificate for new connections. A plain HTTP listener is left unchanged. */
   renew(tls: ApiTls | undefined): void {
-    const [tcp] = this.#servers;
-    if (tls === undefined || tls === this.#tls || !("setSecureContext" in tcp)) return;
+    if (tls === undefined || tls === this.#tls) return;
     this.#tls = tls;
-    tcp.setSecureContext(secure(tls));
+    for (const server of this.#servers) {
+      if ("setSecureContext" in server) server.setSecureContext(secure(tls));
+    }
   }
 
   /** Aborts streaming responses whose caller has lost its access. Calls are coalesced. */
@@ -189,8 +198,14 @@ export class ApiServer implements AsyncDisposable {
   }
 
   async #listen(): Promise<void> {
-    const [tcp, local] = this.#servers;
+    const [tcp, local, loopback] = this.#servers;
     this.#address = await listen(tcp, this.#options.address, "listen-api");
+    if (loopback !== undefined) {
+      // Another program's use of the port must not keep the containers from starting.
+      await listen(loopback, { ...this.#address, host: "127.0.0.1" }, "listen-api").catch((error) =>
+        this.#options.log.warn({ reason: messageOf(error) }, "cannot serve the API on loopback"),
+      );
+    }
     // The data directory is locked by this process, so a socket found there has no listener.
     rmSync(this.#options.socket, { force: true });
     await new Promise<void>((resolve, reject) => {

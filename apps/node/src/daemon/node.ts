@@ -61,6 +61,8 @@ export interface NodeOptions {
   readonly signal: AbortSignal;
   /** Set if the cluster is known to be running, as in a change of role. It turns `restart-grace` and `offline-start` off. */
   readonly clusterIsRunning?: boolean;
+  /** Also serves the API on 127.0.0.1, with the same TLS and authorization. */
+  readonly apiOnLoopback?: boolean;
 }
 
 /** Timeout of the store probe during shutdown, in milliseconds. */
@@ -185,6 +187,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const api = await ApiServer.start({
     router: routes.router,
     address: parseAddress(config["listen-api"]),
+    alsoOnLoopback: options.apiOnLoopback === true,
     socket: directory.socket,
     tls: access.tls,
     currentTls: () => access.tls,

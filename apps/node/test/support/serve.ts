@@ -13,7 +13,8 @@ export async function serve(
   {
     log = pino({ level: "silent" }),
     authenticator = { check: () => LOCAL_CALLER },
-  }: Partial<Pick<ApiServerOptions, "log" | "authenticator">> = {},
+    ...more
+  }: Partial<Pick<ApiServerOptions, "log" | "authenticator" | "address" | "alsoOnLoopback">> = {},
 ): Promise<ApiServer> {
   const directory = mkdtempSync(join(tmpdir(), "flotilla-api-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -24,6 +25,7 @@ export async function serve(
     tls: undefined,
     authenticator,
     log,
+    ...more,
   });
   onTestFinished(() => api[Symbol.asyncDispose]());
   return api;

@@ -8,6 +8,7 @@ import { limited } from "../../limited.js";
 import { createNode } from "../node.js";
 import type { FlotillaNode, RunningNode } from "../running-node.js";
 import { removeRuntimeState } from "../runtime-state.js";
+import { hasMoved } from "./follow-address.js";
 import { isExpulsion, MembershipMonitor, type RestartReason } from "./membership-monitor.js";
 import { type EnrolledOptions, prepareStart } from "./prepare-start.js";
 
@@ -129,7 +130,8 @@ export class EnrolledNode implements FlotillaNode {
     monitoring.catch(() => undefined);
     try {
       const clusterIsRunning = this.#first !== undefined || Boolean(enrollment.state.joiningStore);
-      const node = (await createNode({ config, log, signal, clusterIsRunning })) as RunningNode;
+      const options = { config, log, signal, clusterIsRunning, apiOnLoopback: hasMoved(config) };
+      const node = (await createNode(options)) as RunningNode;
       this.#node = node;
       this.#first ??= { machineId, apiUrl: node.apiUrl, socket: node.socket, dns: node.dns };
       monitor.node = node;

@@ -45,6 +45,15 @@ export async function hasBetterAddress(config: Config): Promise<boolean> {
 }
 
 /**
+ * Tells whether the API has followed the machine to another network address. No context has that one, so
+ * the machine's own users then need the API on loopback.
+ */
+export function hasMoved(config: Config): boolean {
+  const { host } = parseAddress(config["listen-api"]);
+  return host === readSavedSetup(config["data-dir"])?.currentAddress && !isLoopback(host);
+}
+
+/**
  * Gives the only machine of a cluster the address that it has now, as after a new lease of DHCP. It
  * returns to the address of its set-up whenever it has that. Other machines would lose one that moved.
  */

@@ -57,7 +57,7 @@ export function contextOwner(environment: Environment): ContextOwner | undefined
   };
 }
 
-/** Puts the loopback address first, which stays valid if the machine gets another address. */
+/** Puts the loopback address first, on which the API answers if the machine has got another address. */
 export function throughLoopback(context: NamedContext): NamedContext {
   const [first = ""] = context.endpoint?.split(",") ?? [];
   return { ...context, endpoint: `https://127.0.0.1:${new URL(first).port},${context.endpoint}` };
