@@ -39,6 +39,15 @@ export const POD_SITUATIONS: Record<string, Scenario> = {
     ],
     { machines: 3 },
   ),
+  "a service leaves its pod in an up that names only it": situation(
+    { web: server(), db: server({ joins: "web" }), side: server({ joins: "web" }) },
+    [
+      edit("side", { joins: null }),
+      succeed("compose up --no-deps side"),
+      succeed("docker restart shop-web-1"),
+      succeed("docker restart shop-db-1"),
+    ],
+  ),
   "single services of a pod are started": situation(
     { web: server(), side: server({ joins: "web" }) },
     [

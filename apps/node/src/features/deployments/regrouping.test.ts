@@ -106,3 +106,56 @@ describe("a service that joins or leaves a pod", () => {
     });
   });
 });
+
+describe("the other services of a pod that a service leaves", () => {
+  const declared = ["vpn", "app", "other"].map((service) => ({ service }));
+  const started = ({ events }) => events.filter((one) => one.startsWith("start ")).sort();
+  async function deployed() {
+    const world = await startWorld();
+    await world.up([pod({ vpn: {}, app: {}, other: {} })]);
+    return world;
+  }
+
+  it.each([
+    ["an orphan's pod", [service("web")], { declared, remove: ["vpn"] }, "app, other"],
+    ["the pod", [service("app")], { declared }, "other, vpn"],
+    ["the pod, for an earlier client", [service("app")], { partial: true }, "vpn"],
+    ["a container", [pod({ vpn: {}, other: {} })], { declared }, "app"],
+  ])("are not removed by a request that would remove %s", async (_, services, more, lost) => {
+    const world = await deployed();
+    await expect(world.up(services, more)).rejects.toMatchObject({
+      message: expect.stringContaining(`without removing ${lost}:`),
+    });
+  });
+
+  it("are removed once the file no longer has them", async () => {
+    const world = await deployed();
+    await world.up([service("app")], { declared: [{ service: "app" }], partial: true });
+    expect(Object.keys(world.files()).sort()).toEqual(["shop-app@.service", "shop-app@1.service"]);
+  });
+
+  it.each([
+    [["other"], [pod({ vpn: {}, other: {} })], ["app@1", "vpn-pod@1", "vpn@1"]],
+    [["other"], [service("vpn"), service("other")], ["app@1", "vpn@1"]],
+    [["vpn", "other"], [pod({ vpn: {}, other: {} })], ["app@1"]],
+  ])("run or stay stopped as before, after a stop of %s", async (services, rest, running) => {
+    const world = await deployed();
+    await world.deploy({ action: "stop", services });
+    const more = { declared, inactive: ["vpn", "other"] };
+    expect((await world.up([service("app"), ...rest], more)).phase).toBe("done");
+    await world.tick();
+    expect(started(world)).toEqual(running.map((one) => `start ${one} v1`).sort());
+    expect(world.files()).toHaveProperty(["shop-other@1.service"]);
+  });
+
+  it("survive a rollback that does not select them", async () => {
+    const world = await startWorld();
+    const more = { declared: [{ service: "other", profiles: ["debug"] }, { service: "vpn" }] };
+    await world.up([service("vpn"), service("other")], more);
+    await world.up([pod({ vpn: {}, other: {} })], more);
+    await world.deploy({ action: "stop", services: ["other"] });
+    expect((await world.deploy({ action: "rollback" })).phase).toBe("done");
+    expect(started(world)).toEqual(["start vpn@1 v1"]);
+    expect(world.files()).toHaveProperty(["shop-other@1.service"]);
+  });
+});

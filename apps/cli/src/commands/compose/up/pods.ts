@@ -1,3 +1,4 @@
+import type { UnitInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { withPodContainers } from "@flotilla/units";
 
@@ -7,13 +8,40 @@ export interface Deployment extends ConvertedService {
   readonly members?: readonly ConvertedService[];
 }
 
-/** Adds the other services of each selected service's pod. */
+/** Returns the services of each deployed pod of a project. */
+export function deployedPods(units: readonly UnitInfo[], project: string): string[][] {
+  return byPod(
+    units.flatMap(({ compose, pod }) =>
+      compose?.project === project ? { service: compose.service, pod } : [],
+    ),
+  );
+}
+
+/**
+ * Adds the services that share a pod with a selected one, in the file or in the cluster. A pod is deployed
+ * as a whole, so the pod that a service leaves needs its new file too.
+ */
 export function withPodMates(
   all: readonly ConvertedService[],
   isSelected: (service: string) => boolean,
+  deployed: readonly (readonly string[])[],
 ): ConvertedService[] {
-  const pods = new Set(all.flatMap(({ service, pod }) => (isSelected(service) && pod?.unit) || []));
-  return all.filter(({ service, pod }) => isSelected(service) || (pod && pods.has(pod.unit)));
+  const wanted = byPod(all.map(({ service, pod }) => ({ service, pod: pod?.unit })));
+  const pods = [...wanted, ...deployed];
+  const found = new Set(all.map(({ service }) => service).filter(isSelected));
+  // The loop also visits the services that it adds.
+  for (const service of found) {
+    for (const mate of pods.filter((pod) => pod.includes(service)).flat()) found.add(mate);
+  }
+  return all.filter(({ service }) => found.has(service));
+}
+
+function byPod(members: readonly { service: string; pod: string | undefined }[]): string[][] {
+  const pods = new Map<string, string[]>();
+  for (const { service, pod } of members) {
+    if (pod !== undefined) pods.set(pod, [...(pods.get(pod) ?? []), service]);
+  }
+  return [...pods.values()];
 }
 
 /** Replaces the services of each pod with the pod, which takes the place and the name of its owner. */

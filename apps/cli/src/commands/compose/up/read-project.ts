@@ -1,4 +1,4 @@
-import type { DeploymentInfo, ImageInfo, MachineInfo, UnitInfo } from "@flotilla/client";
+import type { DeploymentInfo, ImageInfo, MachineInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
@@ -15,7 +15,7 @@ import { StoredFiles } from "../stored-files.js";
 import type { Snapshot } from "./cluster-poller.js";
 import { copyRequest, imagesOf } from "./copy.js";
 import type { UpOptions } from "./options.js";
-import { withPodMates } from "./pods.js";
+import { deployedPods, withPodMates } from "./pods.js";
 
 /** The Compose files, and the services that the command names. */
 export interface Selection {
@@ -35,7 +35,7 @@ export interface ReadProject {
   readonly binds: readonly PlannedBind[];
   readonly localPaths: LocalPathsPlan | undefined;
   readonly orphans: readonly DeployedService[];
-  /** Services that are not selected, and are converted only because their pod is deployed with them. */
+  /** Services that are not selected, and are deployed only because they share a pod, or have done so. */
   readonly inactive: readonly string[];
   /** The deployed services of inactive profiles that share a pod with an active one. */
   readonly mates: readonly string[];
@@ -68,7 +68,8 @@ export async function readProject(
     api.units(),
     api.states(),
   ]);
-  const mates = deployments ? inactiveMates(loaded.project, units) : [];
+  const pods = deployedPods(units, name);
+  const mates = deployments ? inactiveMates(loaded.project, pods) : [];
   const whole = await withServices(
     invocation,
     loaded.project,
@@ -95,7 +96,7 @@ export async function readProject(
   const state = { units, states, stored, machines, recreates: isForced, copy };
   const data = await ProjectData.open(invocation, project, state);
   const isSelected = options.deps ? (service: string): boolean => selected.has(service) : isNamed;
-  const services = withPodMates(data.conversion.services, isSelected);
+  const services = withPodMates(data.conversion.services, isSelected, pods);
   const inactive = services.map(({ service }) => service).filter((one) => !isSelected(one));
   const localPaths = deployments && (await data.localPaths(project, services));
   const binds = withLocalPaths(await data.binds(services), localPaths);
@@ -120,15 +121,11 @@ export async function readProject(
 
 /** Without such a service, its pod would be converted to something else, and replaced. */
 function inactiveMates(
-  { name, services, disabledServices }: Project,
-  units: readonly UnitInfo[],
+  { services, disabledServices }: Project,
+  pods: readonly (readonly string[])[],
 ): string[] {
-  const own = units.filter(({ compose }) => compose?.project === name);
-  const mates = own.flatMap(({ compose: { service = "" } = {}, pod }) => {
-    const owner = own.find((one) => one.name === pod)?.compose?.service ?? "";
-    return disabledServices.includes(service) && Object.hasOwn(services, owner) ? service : [];
-  });
-  return [...new Set(mates)];
+  const active = pods.filter((pod) => pod.some((one) => Object.hasOwn(services, one)));
+  return [...new Set(active.flat())].filter((one) => disabledServices.includes(one));
 }
 
 /** Adds services of inactive profiles, unless they cannot be loaded, as for lack of an `env_file`. */

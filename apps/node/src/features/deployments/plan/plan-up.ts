@@ -8,6 +8,7 @@ import { failedStarts } from "./hooks.js";
 import { withJobData } from "./job-data.js";
 import { containerName, instanceLike, templateOf } from "./names.js";
 import { addRemovals, withPodContainers } from "./plan-removal.js";
+import { keepingStopped, refuseLostMates, withPodMates } from "./pod-mates.js";
 import type { Gate, Program } from "./program.js";
 import { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
@@ -52,8 +53,8 @@ type Milestones = Map<string, { readonly launched: number; readonly ready: numbe
 export function planUp(target: Target, state: ProjectState): Program {
   const { remove = [], unselected = [], inactive = unselected, restores } = target;
   const builder = new ProgramBuilder(target);
-  const selected = readAll(target, state).filter(({ members }) =>
-    members.some(({ service }) => !unselected.includes(service)),
+  const selected = withPodMates(readAll(target, state), unselected, state).map((one) =>
+    keepingStopped(one, inactive, state),
   );
   const all = withJobData(selected, target, state);
   const regrouping = new Regrouping(all, state);
@@ -108,6 +109,7 @@ export function planUp(target: Target, state: ProjectState): Program {
   builder.runs.push(...templates.map(({ name, content }) => ({ name, content, instances: 0 })));
   if (builder.services.some(({ action }) => action !== "none")) builder.cleanUp();
   const program = builder.build({ settled, restores });
+  refuseLostMates(program.plan.containers, names, target, state);
   return { ...program, plan: { ...program.plan, warnings: target.warnings ?? [] } };
 }
 
