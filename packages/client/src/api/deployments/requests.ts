@@ -64,8 +64,8 @@ export interface UpRequest {
    */
   readonly partial?: boolean;
   /**
-   * Every service of the Compose file, also those of inactive profiles. Those in `services` have their
-   * `profiles`. The managers need the capability `declarations`.
+   * Every service of the Compose file, also those of inactive profiles. Each has its
+   * `profiles` if the client knows them. The managers need the capability `declarations`.
    */
   readonly declared?: readonly {
     readonly service: string;

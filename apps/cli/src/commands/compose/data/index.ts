@@ -72,6 +72,8 @@ interface PlacedConversion {
 /** A project converted for one cluster, with the places of its data. */
 export class ProjectData {
   readonly conversion: Conversion;
+  /** The project with all profiles, if some are inactive and their services can be loaded. */
+  readonly wholeProject: Project | undefined;
   readonly #invocation: Invocation;
   readonly #stored: StoredFiles;
   readonly #facts: DataFacts;
@@ -89,8 +91,10 @@ export class ProjectData {
     facts: DataFacts,
     local: MachineInfo | undefined,
     { conversion, suits }: PlacedConversion,
+    wholeProject: Project | undefined,
     coming: readonly string[] = [],
   ) {
+    this.wholeProject = wholeProject;
     this.#coming = coming;
     this.conversion = conversion;
     this.#suits = suits;
@@ -151,7 +155,7 @@ export class ProjectData {
       .filter((group) => local !== undefined && !canRunOn(local, group, first.suits))
       .flatMap(({ services }) => services.map(({ service }) => service));
     const placed = elsewhere.length === 0 ? first : await place(elsewhere);
-    return new ProjectData(invocation, stored, facts, local, placed, coming);
+    return new ProjectData(invocation, stored, facts, local, placed, wholeProject, coming);
   }
 
   /** Tells whether a volume exists, even if no machine has created its directory yet. */

@@ -72,12 +72,13 @@ function wantedService(
   };
 }
 
-/** The command states the profiles only of the services that it deploys. */
-function declaredServices({ project, services }: ReadProject): NonNullable<UpRequest["declared"]> {
-  const deployed = new Set(services.map(({ service }) => service));
+/** A rollback needs the profiles of the inactive services, which an earlier release may have deployed. */
+function declaredServices({ project, data }: ReadProject): NonNullable<UpRequest["declared"]> {
+  const known = new Map(Object.entries({ ...data.wholeProject?.services, ...project.services }));
   return [...Object.keys(project.services), ...project.disabledServices].map((service) => {
-    if (!deployed.has(service)) return { service };
-    const { profiles = [], expose: exposed = [] } = project.services[service] ?? {};
+    const definition = known.get(service);
+    if (definition === undefined) return { service };
+    const { profiles = [], expose: exposed = [] } = definition;
     return { service, profiles, ...(exposed.length > 0 && { exposed }) };
   });
 }

@@ -13,7 +13,7 @@ import type { UnattendedUp } from "./unattended.js";
 
 type Source = Pick<Parts, "view" | "models" | "ownership">;
 
-/** Returns the statement of an `up`. It concerns only the services that the request deploys. */
+/** Returns the statement of an `up`. It has settings only for the services that the request deploys. */
 export function statementOfUp(
   project: string,
   request: UnattendedUp,

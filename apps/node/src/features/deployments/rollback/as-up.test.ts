@@ -96,3 +96,37 @@ describe("warns as an up does", () => {
     expect(warnings).toContainEqual(expect.stringContaining(warning));
   });
 });
+
+describe("a service that an earlier release has deployed", () => {
+  const adminer = service("adminer");
+  const declared = [
+    { service: "web", profiles: [] },
+    { service: "adminer", profiles: ["debug"] },
+  ];
+
+  it("stays stopped while its profiles are unknown", async () => {
+    const world = await startWorld();
+    await world.up([web(1), adminer]);
+    await world.deploy({ action: "stop", services: ["adminer"] });
+    await world.up([web(2)]);
+    await world.deploy({ action: "rollback" });
+    expect(started(world)).toEqual(["start web@1 v1"]);
+  });
+
+  it("is restored if it is the one that has changed", async () => {
+    const world = await startWorld();
+    for (const version of [1, 2]) await world.up([web(version), adminer]);
+    await world.deploy({ action: "stop", services: ["web"] });
+    await world.deploy({ action: "rollback" });
+    expect(started(world)).toEqual(["start web@1 v1"]);
+  });
+
+  it("has the profiles that a later up has stated", async () => {
+    const world = await startWorld();
+    await world.up([web(1), adminer]);
+    await world.deploy({ action: "down" });
+    await world.up([web(2)], { declared });
+    await world.deploy({ action: "rollback" });
+    expect(started(world)).toEqual(["start web@1 v1"]);
+  });
+});

@@ -22,7 +22,12 @@ import { isDown, type ProjectState } from "../plan/project-state.js";
 import type { RestoredService } from "../plan/wanted.js";
 import { declaredService } from "./declared-service.js";
 import { refuseMissing } from "./missing-parts.js";
-import { finishedServices, inactiveServices, type Selector } from "./selection.js";
+import {
+  finishedServices,
+  inactiveServices,
+  type Selector,
+  unchangedServices,
+} from "./selection.js";
 
 /** The parts of the daemon that {@link rollbackTarget} uses. */
 export interface RollbackOptions
@@ -92,24 +97,26 @@ export function leftAlone(
   options: RollbackOptions,
 ): string[] {
   const { services } = specOf(project, revision, options);
-  if (!isUnattended) return inactiveServices(services, { units, profiles, attempted });
-  return services.flatMap(({ service }) => (attempted.includes(service) ? [] : service));
+  if (isUnattended)
+    return services.flatMap(({ service }) => (attempted.includes(service) ? [] : service));
+  const unchanged = unchangedServices(services, revision.groups, deployedGroups(project, options));
+  return inactiveServices(services, { units, profiles, attempted }, unchanged);
 }
 
-/** A revision of an earlier release has only files. Its services get their present profiles and settings. */
+/** An earlier release has stored neither profiles nor settings. Its services get their present ones. */
 function specOf(
   project: string,
   { spec, groups }: StoredRevision,
   options: RollbackOptions,
 ): ProjectSpec {
-  if (spec !== undefined) return spec;
   const { applied } = declarationOf(project, options);
-  const services = importServices(project, groups).map(({ spec: imported }) => {
-    const { profiles, settings } =
-      applied.services.find((one) => one.service === imported.service) ?? {};
-    return { ...imported, ...(profiles && { profiles }), ...(settings && { settings }) };
+  const present = new Map(applied.services.map((one) => [one.service, one]));
+  const stored = spec?.services ?? importServices(project, groups).map((one) => one.spec);
+  const services = stored.map((one) => {
+    const { profiles, settings } = present.get(one.service) ?? {};
+    return { ...(profiles && { profiles }), ...(!spec && settings && { settings }), ...one };
   });
-  return { ...applied, services };
+  return { ...(spec ?? applied), services };
 }
 
 /** Returns those of the named services whose pod, if they have one, has no others. */

@@ -18,11 +18,13 @@ export interface Selector {
 
 /**
  * Returns the services of inactive profiles. As in an `up`, those that others need are selected. So are
- * those that are in use, because the command that started them had their profile.
+ * those that are in use, because the command that started them had their profile. A service whose profiles
+ * are unknown counts as inactive if it is `unchanged`, and was stopped while others kept running.
  */
 export function inactiveServices(
   services: readonly ServiceSpec[],
   { units, profiles: active, attempted }: Selector,
+  unchanged: readonly ServiceSpec[],
 ): string[] {
   const isInUse = (service: string): boolean =>
     units.some(
@@ -33,20 +35,33 @@ export function inactiveServices(
           : one.role === "container" &&
             (isLive(one) || (attempted.includes(service) && !hasExited(one)))),
     );
-  const selected = new Set(
-    services.filter(
-      ({ service, profiles = [] }) =>
-        profiles.length === 0 ||
-        active.some((one) => one === "*" || profiles.includes(one)) ||
-        isInUse(service),
-    ),
-  );
+  const containers = units.filter(({ role }) => role === "container");
+  const isProjectUp = containers.some(isLive);
+  const isActive = (spec: ServiceSpec): boolean => {
+    const { service, profiles } = spec;
+    if (active.includes("*")) return true;
+    if (profiles) return profiles.length === 0 || profiles.some((one) => active.includes(one));
+    const isStopped = containers.some((one) => one.service === service && one.desired === "loaded");
+    return !(isStopped && isProjectUp && unchanged.includes(spec));
+  };
+  const selected = new Set(services.filter((one) => isActive(one) || isInUse(one.service)));
   // The loop also visits the services that it adds.
   for (const { dependsOn } of selected) {
     const needed = dependsOn.flatMap(({ service, optional }) => (optional ? [] : service));
     for (const other of services) if (needed.includes(other.service)) selected.add(other);
   }
   return services.flatMap((one) => (selected.has(one) ? [] : one.service));
+}
+
+/** Returns the services that are deployed in the version that `groups` have. */
+export function unchangedServices(
+  services: readonly ServiceSpec[],
+  groups: readonly UnitGroup[],
+  deployed: readonly UnitGroup[],
+): ServiceSpec[] {
+  const changed = changedServices(deployed, groups);
+  const same = groups.flatMap(({ name, service }) => (changed.includes(service) ? [] : name));
+  return services.filter((one) => same.includes(deployedUnit(one)));
 }
 
 /** Returns the services whose command has finished in the version that `groups` have. It does not run again. */
@@ -56,10 +71,8 @@ export function finishedServices(
   deployed: readonly UnitGroup[],
   units: readonly ProjectUnit[],
 ): string[] {
-  const changed = changedServices(deployed, groups);
-  const same = groups.flatMap(({ name, service }) => (changed.includes(service) ? [] : name));
-  return services
-    .filter((one) => one.kind === "service" && same.includes(deployedUnit(one)))
+  return unchangedServices(services, groups, deployed)
+    .filter(({ kind }) => kind === "service")
     .map(({ service }) => service)
     .filter((service) => {
       const own = units.filter((one) => one.service === service && one.role === "container");
