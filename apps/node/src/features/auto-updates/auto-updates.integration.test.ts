@@ -304,6 +304,86 @@ describe("automatic updates", () => {
   });
 });
 
+describe("an automatic update of a pod", () => {
+  const DATA = "HealthCmd=true\nVolume=shop_uploads:/uploads";
+  const started = ({ events }) => events.filter((one) => /^start (?!.*-pod)/.test(one));
+  /** A pod of `web`, which asks for updates, and of others. The first service owns it. */
+  function podOf(members: Record<string, object>, setting = "hourly") {
+    const names = Object.keys(members);
+    const containers = Object.entries(members).map(([name, more]) => ({
+      file: `shop-${name}@.container`,
+      content: (name === "web" ? app(name, setting, more) : service(name, more)).content.replace(
+        "Network=shop_default",
+        `Pod=shop-${names[0]}@.pod`,
+      ),
+    }));
+    const head = `[Pod]\nNetwork=shop_default\n[X-Compose]\nProject=shop\nService=${names[0]}\n`;
+    return { ...service(`${names[0]}-pod`), content: withPodContainers(head, containers) };
+  }
+  async function withStopped(name: string, services) {
+    const world = await startWatching(services);
+    await world.deploy({ action: "stop", services: [name] });
+    world.registry.digest = SECOND;
+    return world;
+  }
+
+  it("starts neither a stopped nor a finished service", async () => {
+    const world = await withStopped("side", [podOf({ web: {}, side: {}, seed: { act: "exit" } })]);
+    await world.nextHour();
+    expect([started(world), world.digests()]).toEqual([["start web@1 v1"], new Set([SECOND])]);
+  });
+
+  it("does not happen for a service that is stopped", async () => {
+    const world = await withStopped("web", [podOf({ side: {}, web: {} })]);
+    await world.nextHour();
+    expect([world.events, world.digests(), world.findings()]).toEqual([[], new Set([IMAGE]), []]);
+  });
+
+  it("waits while one of its containers is unhealthy", async () => {
+    const world = await startWatching([podOf({ web: {}, side: {} })]);
+    const state = world.view.states.get("shop-web@1.service").get("m1").value;
+    await world.put("state", "shop-web@1.service/m1", { ...state, health: "unhealthy" });
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect(world.findings()).toMatchObject([
+      { what: expect.stringContaining("shop-web@1.service is not healthy") },
+    ]);
+  });
+
+  it.each([
+    ["code", {}],
+    ["data", { lines: DATA }],
+  ])("leaves a service stopped when it restores the %s", async (_, web) => {
+    const world = await withStopped("side", [podOf({ side: {}, web })]);
+    // The simulated machine would make the container healthy in the next tick.
+    await world.nextHour(async () => {
+      const name = "shop-web@1.service";
+      const { content, hash } = world.view.units.get(name).value;
+      const state = world.view.states.get(name).get("m1").value;
+      if (!content.includes(SECOND) || state.hash !== hash) return;
+      const failed = { active: "failed", health: "unhealthy", ended: launchOf(world.view, name) };
+      await world.put("state", `${name}/m1`, { ...state, ...failed });
+    });
+    expect(world.findings()[0].what).toMatch(web.lines ? /data were restored/ : /was restored/);
+    expect(new Set(started(world))).toEqual(new Set(["start web@1 v1"]));
+  });
+
+  it("leaves a service stopped when its checkpoint fails", async () => {
+    const world = await withStopped("side", [podOf({ web: { lines: DATA }, side: {} })]);
+    world.hooks.around = (name, work) =>
+      name === "copy m1" ? Promise.reject(new Error("no room")) : work();
+    await world.nextHour();
+    await world.tick();
+    expect(started(world)).toEqual(["start web@1 v1"]);
+  });
+
+  it("is suggested for the service that has the image, not for the pod's owner", async () => {
+    const world = await withStopped("side", [podOf({ side: {}, web: {} }, "notify hourly")]);
+    await world.nextHour();
+    expect(world.findings()[0].hint).toMatch(/--no-deps web$/);
+  });
+});
+
 describe("a failed automatic update", () => {
   const DATA = "HealthCmd=true\nVolume=shop_uploads:/uploads";
   const uploads = (world) => world.data()[1];

@@ -2,21 +2,21 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { withContainers } from "../../state/pods.js";
 import { describeConditions, unmetConditions } from "../../state/start-conditions.js";
 import { parseUnit } from "../../state/unit-models.js";
-import type { UnitGroup } from "../projects/index.js";
+import { groupsOf } from "./members.js";
+import type { Watch } from "./watches.js";
 
 /**
  * Returns why an update could fail whatever its image. The new version would be blamed for that, and
- * the data rolled back. `watchers` are the running services that ask for it, and `users` all that get it.
+ * the data rolled back.
  */
-export function obstacleOf(
-  watchers: readonly UnitGroup[],
-  users: readonly UnitGroup[],
-  view: ClusterView,
-): string | undefined {
-  const units = watchers.flatMap((group) => Object.keys(group.units));
+export function obstacleOf({ watchers, replaced }: Watch, view: ClusterView): string | undefined {
+  // The update of a pod waits for all of its running services.
+  const groups = groupsOf(watchers);
+  const units = replaced.flatMap(({ group, units }) => (groups.includes(group) ? units : []));
   const unhealthy = units.find((unit) => !isHealthy(unit, view));
   if (unhealthy !== undefined) return `${unhealthy} is not healthy`;
-  const models = users
+  // It also waits for the conditions of the pod's stopped services.
+  const models = groupsOf(replaced)
     .flatMap(({ name, content }) => parseUnit(name, content).model ?? [])
     .flatMap(withContainers);
   for (const model of models) {

@@ -23,13 +23,7 @@ import { availableNotice, blockedNotice, failedNotice } from "./findings.js";
 import { obstacleOf } from "./obstacles.js";
 import type { Attempt, AutoUpdateRecord, ImageRecord } from "./records.js";
 import { type Recourse, recourseOf, weaker } from "./recourse.js";
-import {
-  rolledBackDigests,
-  runningGroups,
-  servicesToUpdate,
-  type Watch,
-  watchesOf,
-} from "./watches.js";
+import { rolledBackDigests, servicesToUpdate, type Watch, watchesOf } from "./watches.js";
 
 /** The parts of the daemon that {@link Updater} uses. */
 export interface UpdaterOptions
@@ -80,7 +74,7 @@ export class Updater {
     if (deploymentsOf(this.#project).some(({ phase }) => isOneOf(phase, ["preparing", "running"])))
       return;
     const groups = deployedGroups(this.#project, this.#options);
-    const watches = watchesOf(groups);
+    const watches = watchesOf(groups, view);
     const images = Object.fromEntries(
       watches.map(({ reference, pinned }) => {
         const { notice, ...rest } = stored?.images[reference] ?? { checkedAt: now(), tried: [] };
@@ -123,9 +117,8 @@ export class Updater {
       return save({ ...checked, ...lasting });
     if (watch.notify)
       return save({ ...checked, notice: availableNotice(this.#project, watch, digest) });
-    const watchers = runningGroups(watch.groups);
-    if (watchers.length === 0) return save({ ...checked, ...lasting });
-    const obstacle = obstacleOf(watchers, watch.users, view);
+    if (watch.watchers.length === 0) return save({ ...checked, ...lasting });
+    const obstacle = obstacleOf(watch, view);
     if (obstacle === undefined)
       return this.#update(withImage(record, reference, checked), watch, digest, deployed);
     const blocked = blockedNotice(watch, obstacle);
@@ -185,12 +178,13 @@ export class Updater {
       const request = {
         action: "up",
         services: [...services.updated, ...services.dependants],
+        inactive: services.inactive,
         checkpoint: true,
         isUnattended: true,
         images: { [reference]: digest },
         // A pod is replaced whole, and its other containers have not asked for an update.
         keptImages: Object.fromEntries(
-          watch.users.flatMap(({ content }) => [...pinnedImages(content)]),
+          watch.users.flatMap(({ group }) => [...pinnedImages(group.content)]),
         ),
         stopFirst: recourse.type === "data" ? recourse.stopFirst : [],
       } as const;
@@ -236,10 +230,10 @@ export class Updater {
   }
 
   async #finish(record: AutoUpdateRecord, attempt: Attempt, verdict: Verdict): Promise<void> {
-    const { deploymentsOf, tags, log, now } = this.#options;
+    const { view, deploymentsOf, tags, log, now } = this.#options;
     const { reference, digest, previous, id } = attempt;
     const project = this.#project;
-    const watches = watchesOf(deployedGroups(project, this.#options));
+    const watches = watchesOf(deployedGroups(project, this.#options), view);
     const { pinned = previous } = watches.find((one) => one.reference === reference) ?? {};
     const isCurrent = deploymentsOf(project).at(-1)?.id === id;
     if (verdict.type === "updated" && isCurrent) {

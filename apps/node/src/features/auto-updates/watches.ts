@@ -1,18 +1,13 @@
 import { splitPins, type WantedService } from "@flotilla/client";
-import { formatReference, tryParseReference } from "@flotilla/image/reference";
+import { tryParseReference } from "@flotilla/image/reference";
 import { type AutoUpdate, parseUnitFile, readAutoUpdate, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { isConfined } from "../../state/confined.js";
-import { parseUnit } from "../../state/unit-models.js";
 import type { UnitResolver } from "../../state/unit-resolver.js";
 import { declaredService } from "../deployments/index.js";
-import {
-  describeServices,
-  type ProjectSettings,
-  type StoredRevision,
-  type UnitGroup,
-} from "../projects/index.js";
+import type { ProjectSettings, StoredRevision, UnitGroup } from "../projects/index.js";
+import { groupsOf, type Member, membersOf } from "./members.js";
 
 /** An image tag that services of a project ask to have checked. */
 export interface Watch {
@@ -20,10 +15,12 @@ export interface Watch {
   readonly reference: string;
   /** The digest that those services have. */
   readonly pinned: string;
-  /** The templates and global units of those services. */
-  readonly groups: readonly UnitGroup[];
+  /** Those of them that are not stopped. */
+  readonly watchers: readonly Member[];
   /** All services that use the tag. The stopped ones count only if none runs. */
-  readonly users: readonly UnitGroup[];
+  readonly users: readonly Member[];
+  /** The services that an update starts again: the running users, and those that run in their pods. */
+  readonly replaced: readonly Member[];
   readonly schedules: readonly string[];
   /** One of them wants only a finding, so none is updated. */
   readonly notify: boolean;
@@ -43,26 +40,34 @@ export const autoUpdateResolver: UnitResolver = async ({ name, model, content })
 };
 
 /** Returns the tags that a project's services ask to have checked. */
-export function watchesOf(groups: readonly UnitGroup[]): Watch[] {
+export function watchesOf(groups: readonly UnitGroup[], view: ClusterView): Watch[] {
+  if (!groups.some(({ content }) => content.includes("AutoUpdate="))) return [];
   const watches = new Map<string, Watch>();
-  const running = runningGroups(groups);
+  const members = membersOf(groups, view);
+  const running = members.filter(({ isStopped }) => !isStopped);
   // A stopped service keeps its digest through updates, so that of a running one overrides it.
-  const ordered = [...groups.filter((group) => !running.includes(group)), ...running];
-  for (const group of ordered.filter(({ content }) => content.includes("AutoUpdate="))) {
-    for (const { model, content, reference } of containersOf(group)) {
-      const setting = settingOf(content);
-      const pinned = splitPins(group.content).pins[`image:${reference}`];
-      if (!setting || "message" in setting || whyNot(model, setting) || !pinned) continue;
-      const known = watches.get(reference);
-      const users = usersOf(running, reference);
-      watches.set(reference, {
-        ...{ reference, pinned, groups: [...(known?.groups ?? []), group] },
-        users: users.length > 0 ? users : usersOf(groups, reference),
-        schedules: [...(known?.schedules ?? []), setting.calendar],
-        notify: setting.notify || known?.notify === true,
-        isConfined: usersOf(groups, reference).some(({ content }) => isConfined(content)),
-      });
-    }
+  for (const member of [...members.filter(({ isStopped }) => isStopped), ...running]) {
+    const { group, model, content, reference, isStopped } = member;
+    const setting = settingOf(content);
+    if (!reference || !setting || "message" in setting || whyNot(model, setting)) continue;
+    const pinned = splitPins(group.content).pins[`image:${reference}`];
+    if (!pinned) continue;
+    const known = watches.get(reference);
+    const all = members.filter((one) => one.reference === reference);
+    const users = all.filter((one) => !one.isStopped);
+    const groups = groupsOf(users);
+    watches.set(reference, {
+      ...{
+        reference,
+        pinned,
+        watchers: [...(known?.watchers ?? []), ...(isStopped ? [] : [member])],
+      },
+      users: users.length > 0 ? users : all,
+      replaced: running.filter((one) => groups.includes(one.group)),
+      schedules: [...(known?.schedules ?? []), setting.calendar],
+      notify: setting.notify || known?.notify === true,
+      isConfined: all.some((one) => isConfined(one.group.content)),
+    });
   }
   return [...watches.values()];
 }
@@ -89,6 +94,8 @@ export interface UpdateServices {
   readonly updated: WantedService[];
   /** Those that `depends_on` restarts after them. They keep their files. */
   readonly dependants: WantedService[];
+  /** The services that stay stopped, even if their pod is deployed. */
+  readonly inactive: string[];
 }
 
 /** Returns the services that an update of a tag deploys, with the settings of the last `up`. */
@@ -98,7 +105,8 @@ export function servicesToUpdate(
   settings: ProjectSettings["services"],
   view: ClusterView,
 ): UpdateServices {
-  const running = runningGroups(groups);
+  const members = membersOf(groups, view);
+  const running = members.filter(({ isStopped }) => !isStopped);
   const wanted = (group: UnitGroup): WantedService => {
     const { content, timer, update, ...rest } = declaredService(group, groups, settings, view);
     return {
@@ -109,12 +117,12 @@ export function servicesToUpdate(
       update: { ...update, revert: false },
     };
   };
-  const users = usersOf(running, reference);
+  const users = groupsOf(running.filter((one) => one.reference === reference));
   const affected = new Set(users);
   // The loop also visits the groups that it adds.
   for (const group of affected) {
-    const names = describeServices([group]).map(({ service }) => service);
-    for (const other of running) {
+    const names = running.filter((one) => one.group === group).map(({ service }) => service);
+    for (const other of groupsOf(running)) {
       const { restartsAfter = [] } = settings[other.name] ?? {};
       if (restartsAfter.some((name) => names.includes(name))) affected.add(other);
     }
@@ -123,33 +131,10 @@ export function servicesToUpdate(
   return {
     updated: users.map(wanted),
     dependants: dependants.map((group) => ({ ...wanted(group), recreate: "never" })),
+    inactive: members.flatMap((one) =>
+      one.isStopped && affected.has(one.group) ? one.service : [],
+    ),
   };
-}
-
-/** Returns the services that are not stopped. */
-export function runningGroups(groups: readonly UnitGroup[]): UnitGroup[] {
-  return groups
-    .filter(({ name }) => !name.endsWith(".timer"))
-    .filter((group) => Object.values((timerOf(group, groups) ?? group).units).includes("launched"));
-}
-
-function timerOf({ service }: UnitGroup, groups: readonly UnitGroup[]): UnitGroup | undefined {
-  return groups.find((one) => one.service === service && one.name.endsWith(".timer"));
-}
-
-function usersOf(groups: readonly UnitGroup[], reference: string): UnitGroup[] {
-  return groups.filter((group) => containersOf(group).some((one) => one.reference === reference));
-}
-
-function containersOf({
-  name,
-  content,
-}: UnitGroup): { model: UnitModel; content: string; reference: string }[] {
-  const { model } = parseUnit(name, content);
-  return (model?.pod?.containers ?? (model ? [{ model, content }] : [])).flatMap((one) => {
-    const reference = tryParseReference(one.model.container?.image ?? "");
-    return reference ? { ...one, reference: formatReference(reference) } : [];
-  });
 }
 
 function settingOf(content: string): ReturnType<typeof readAutoUpdate> | undefined {

@@ -36,7 +36,7 @@ import { DEPLOYMENT_KINDS, DEPLOYMENTS_CAPABILITY } from "./records.js";
 import { workingGroups } from "./rollback/working-groups.js";
 import { deploymentRoutes } from "./routes.js";
 
-export { templateOf } from "./plan/names.js";
+export { instanceLike, templateOf } from "./plan/names.js";
 export type { ProjectUnit } from "./plan/project-reader.js";
 export { updateStopOf } from "./plan/update-stop.js";
 export { isJob } from "./plan/wanted.js";

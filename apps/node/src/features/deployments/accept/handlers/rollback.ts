@@ -63,7 +63,9 @@ async function readTarget(
 ): Promise<PlanRequest> {
   const state = { project, units: parts.reader.units(project, { isLimited: !!caller.project }) };
   const { tasks = [] } = parts.deployments.failedUp(project)?.record ?? {};
-  const scope = { ...given, attempted: tasks.map(({ service }) => service) };
+  // The task that updates a pod has the name of its owner, which need not have been selected.
+  const attempted = tasks.flatMap(({ service, unit }) => (unit === undefined ? service : []));
+  const scope = { ...given, attempted };
   const number = given.data
     ? (await chooseCheckpoint(project, given.revision, parts)).revision
     : given.revision;

@@ -6,7 +6,7 @@ import { hasFailed, hasWorked, retainedBy, type StoredRevision } from "../../../
 import { afterStopping, stoppedFirst, type UnattendedUp } from "../../accept/unattended.js";
 import type { DataJob, Program, Step } from "../../plan/program.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
-import { hasStatus, type ProjectState } from "../../plan/project-state.js";
+import { hasStatus, isLive, type ProjectState } from "../../plan/project-state.js";
 import { changesFile } from "../../plan/service-steps.js";
 import type { UpdateStop } from "../../plan/update-stop.js";
 import { isJob, readWanted, type Wanted } from "../../plan/wanted.js";
@@ -59,7 +59,7 @@ export async function withCheckpoint(
   const retains = retainedBy([last]).references;
   const units = unitResults(state, options);
   const job = { project, verb, revision, parts, retains, units, ...workersOf(parts, state) };
-  const { data, undo } = checkpointSteps(job, stoppedFirst(request, state));
+  const { data, undo } = checkpointSteps(job, stoppedFirst(request, state), state);
   const extended = withDataFirst(program, {
     data,
     undo: [...removalOfNew(program), ...undo],
@@ -100,9 +100,13 @@ function requireRestorable(
 function checkpointSteps(
   job: DataJob & UpdateStop,
   stopped: readonly ProjectUnit[],
+  { units }: ProjectState,
 ): { data: Step[]; undo: Step[] } {
   if (stopped.length === 0) return { data: [{ type: "data", job }], undo: [] };
   const whole = stopped.filter(({ pod }) => pod === undefined).map(({ name }) => name);
+  const keeps = units.flatMap((one) =>
+    whole.includes(one.pod ?? "") && !isLive(one) ? one.name : [],
+  );
   const updateStop = { project: job.project, revision: job.revision };
   return {
     data: [
@@ -111,7 +115,7 @@ function checkpointSteps(
       { type: "await", until: "stopped", units: stopped.map(({ name }) => name) },
       { type: "data", job },
     ],
-    undo: [{ type: "put", units: whole, desired: "launched" }],
+    undo: [{ type: "put", units: whole, desired: "launched", ...(keeps.length > 0 && { keeps }) }],
   };
 }
 

@@ -76,9 +76,13 @@ export function restoredUnits(
     return { ...one, desired: Object.fromEntries(desired) };
   });
   const empty = { ...state, units: [] };
+  const isIdle = (name: string): boolean => !runs(name) && staysStopped(name);
   const inactive = readAll(target, empty)
-    .flatMap(({ members }) => members)
-    .filter(({ model }) => model.container?.pod?.startsWithPod === false)
+    .flatMap(({ model, members }) => (model.pod ? members : []))
+    .filter(
+      ({ model, instances }) =>
+        model.container?.pod?.startsWithPod === false || instances.every(isIdle),
+    )
     .map(({ service }) => service);
   const fresh = planUp({ ...target, services, remove: [], inactive }, empty);
 
