@@ -1,6 +1,8 @@
 import { messageOf, sleep } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
-import type { VolumeContext } from "./context.js";
+import { type VolumeContext, waitUntil } from "./context.js";
+import { convertedBy, isWarmingConversion } from "./conversion.js";
+import { convertLive } from "./convert-live.js";
 import type { CopyName } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";
 import type { VolumeMove } from "./placement.js";
@@ -13,10 +15,12 @@ export interface CopySource {
   digest(machine: string, copy: CopyName, signal: AbortSignal): Promise<string>;
 }
 
+type MovedVolume = VolumeMove["volumes"][number];
+
 /** Pauses between attempts, in milliseconds. The source's daemon may be restarting. */
 const RETRY_MS = [500, 1_000, 2_000, 4_000, 8_000, 15_000, 15_000];
 
-/** Fetches and verifies the volumes that are being moved to this machine, one per move at a time. */
+/** Fetches and verifies the volumes that are being moved to this machine, and converts its own. */
 export class Fetcher {
   readonly #context: VolumeContext;
   readonly #local: LocalVolumes;
@@ -49,33 +53,58 @@ export class Fetcher {
     }
     for (const [id, { value: move }] of moves) {
       if (move.to !== machineId || move.failure !== undefined || this.#running.has(id)) continue;
-      if (move.warming) continue;
+      if (move.warming && !isWarmingConversion(move)) continue;
       const abort = new AbortController();
       this.#running.set(id, abort);
-      void this.#fetchAll(move, abort.signal);
+      const isHeld = (): boolean => {
+        const current = view.records.volumeMove.get(id)?.value;
+        return current !== undefined && !current.warming && current.failure === undefined;
+      };
+      void this.#copyAll(move, isHeld, abort.signal);
     }
   }
 
-  async #fetchAll({ volumes }: VolumeMove, signal: AbortSignal): Promise<void> {
+  async #copyAll(move: VolumeMove, isHeld: () => boolean, signal: AbortSignal): Promise<void> {
+    const converted = convertedBy(move);
+    // The units stop only when all of these are precopied, so they cannot take turns.
+    for (const volume of converted) {
+      void this.#report(volume, this.#convert(volume, isHeld, signal), signal);
+    }
+    for (const volume of move.volumes) {
+      if (!volume.fetch || volume.snapshot || converted.includes(volume)) continue;
+      if (!(await this.#report(volume, this.#fetch(volume, signal), signal))) return;
+    }
+  }
+
+  /** Records a new copy once it is made, or why it was not. Returns whether it was. */
+  async #report(volume: MovedVolume, made: Promise<void>, signal: AbortSignal): Promise<boolean> {
     const { log } = this.#context;
-    for (const volume of volumes.filter(({ fetch, snapshot }) => fetch && !snapshot)) {
-      const error = await this.#fetch(volume, signal).then(() => undefined, messageOf);
-      if (error !== undefined && signal.aborted) return;
-      // The move waits for this record, so only its end stops the attempts.
-      do {
-        try {
-          await this.#local.announce(volume, { ...volume.owner, ...(error && { error }) });
-          break;
-        } catch (cause) {
-          log.warn({ volume: volume.name, reason: messageOf(cause) }, "cannot record a volume");
-          await sleep(1_000, signal);
-        }
-      } while (!signal.aborted);
-      if (error !== undefined) return;
-    }
+    const error = await made.then(() => undefined, messageOf);
+    if (error !== undefined && signal.aborted) return false;
+    // The move waits for this record, so only its end stops the attempts.
+    do {
+      try {
+        await this.#local.announce(volume, { ...volume.owner, ...(error && { error }) });
+        break;
+      } catch (cause) {
+        log.warn({ volume: volume.name, reason: messageOf(cause) }, "cannot record a volume");
+        await sleep(1_000, signal);
+      }
+    } while (!signal.aborted);
+    return error === undefined;
   }
 
-  async #fetch(volume: VolumeMove["volumes"][number], signal: AbortSignal): Promise<void> {
+  async #convert(volume: MovedVolume, isHeld: () => boolean, signal: AbortSignal): Promise<void> {
+    // An earlier daemon may have completed it.
+    if (await this.#local.disk.has(volume)) return;
+    const plain = { name: volume.name, id: volume.previous!.id };
+    const conversion = { plain, converted: volume, isHeld };
+    if (await convertLive(this.#context, this.#local, conversion, signal)) return;
+    await waitUntil(this.#context.view, signal, isHeld);
+    await this.#fetch(volume, signal);
+  }
+
+  async #fetch(volume: MovedVolume, signal: AbortSignal): Promise<void> {
     const { name, previous = { machine: "", id: "" } } = volume;
     const args = [previous.machine, { name, id: previous.id }, signal] as const;
     // A copy gets its name only after it was verified.

@@ -17,7 +17,7 @@ import { anonymousName, type CopyName, isStaged, keptCopies, newCopyId } from ".
 import type { LocalVolumes, Use } from "./local-volumes.js";
 import type { MemoryVolumes } from "./memory-volumes.js";
 import { activeMove } from "./placement.js";
-import { needsConversion, policiesOf } from "./policy.js";
+import { needsConversion, snapshotVolumes } from "./policy.js";
 import { createSubpath } from "./subpath.js";
 import { FILE_ENTRY } from "./volume-disk.js";
 
@@ -65,9 +65,8 @@ export class VolumeHook implements PreparationHook {
     const conversionDeadline = performance.now() + CONVERSION_MS;
     for (;;) {
       await waitUntil(this.#context.view, signal, () => {
-        const mayWait = performance.now() < conversionDeadline;
-        const obstacle =
-          this.#obstacle(model, names) ?? (mayWait ? this.#comingConversion(model) : undefined);
+        const mayBegin = performance.now() < conversionDeadline;
+        const obstacle = this.#obstacle(model, names) ?? this.#comingConversion(model, mayBegin);
         if (obstacle !== undefined) progress(`waiting: ${obstacle}`);
         return obstacle === undefined;
       });
@@ -127,11 +126,12 @@ export class VolumeHook implements PreparationHook {
   }
 
   /** The conversion is a move, which would stop the unit a second time. */
-  #comingConversion(model: UnitModel): string | undefined {
-    const { volume } =
-      policiesOf(model).find(
-        (one) => one.snapshots && needsConversion(this.#context, one.volume),
-      ) ?? {};
+  #comingConversion(model: UnitModel, mayBegin: boolean): string | undefined {
+    const isComing = (name: string): boolean =>
+      mayBegin || activeMove(this.#context.view, { units: [], volumes: [name] }) !== undefined;
+    const volume = snapshotVolumes(model).find(
+      (name) => needsConversion(this.#context, name) && isComing(name),
+    );
     return volume && `volume ${volume} is about to get snapshots`;
   }
 

@@ -15,6 +15,7 @@ import { conflict } from "./context.js";
 import { Binder } from "./controller/binder.js";
 import { Converter } from "./controller/converter.js";
 import { MoveController } from "./controller/move-controller.js";
+import { isWarmingConversion, PRECOPY_CAPABILITY } from "./conversion.js";
 import type { CopyName } from "./copies.js";
 import { watchEmptyCopies } from "./empty-copies.js";
 import { Fetcher } from "./fetcher.js";
@@ -58,7 +59,7 @@ export {
   timeOfId,
 } from "./copies.js";
 export { hasEmptyCopy } from "./empty-copies.js";
-export { ifMissing } from "./files.js";
+export { entriesOf, ifMissing } from "./files.js";
 export { homeTopic } from "./followers.js";
 export { LiveCopy } from "./live-copy/live-copy.js";
 export { canCopyLive, tracksWrites } from "./live-copy/tracks-writes.js";
@@ -119,6 +120,10 @@ export const volumesFeature: FeatureDefinition<Volumes> = {
     volumes: (view) => volumesWith(view, () => true),
     [LINK_CAPABILITY]: (view) => volumesWith(view, ({ path }) => path !== undefined),
     [SNAPSHOT_CAPABILITY]: (view) => volumesWith(view, ({ snapshots }) => snapshots === true),
+    [PRECOPY_CAPABILITY]: ({ records }) =>
+      [...records.volumeMove.values()]
+        .flatMap(({ value }) => (isWarmingConversion(value) ? value.volumes : []))
+        .map(({ name }) => `the conversion of volume ${name}`),
   },
   open: openVolumes,
 };
@@ -155,6 +160,7 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
   let snapshotReports: PassLoop | undefined;
   let emptyCopies: AsyncDisposable | undefined;
   const binder = new Binder(context);
+  const converter = new Converter(context);
   const sizes = new VolumeSizes(disk, closing.signal);
   const annotations: VolumeAnnotation[] = [];
   return {
@@ -175,7 +181,13 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
       return { thaw: () => frozen.thaw().finally(resumeProbes) };
     },
     beforePlan: (leadership) => binder.run(leadership),
-    capabilities: ["volumes", LINK_CAPABILITY, ...(pool.isAvailable ? [SNAPSHOT_CAPABILITY] : [])],
+    rolloutGate: converter,
+    capabilities: [
+      "volumes",
+      LINK_CAPABILITY,
+      PRECOPY_CAPABILITY,
+      ...(pool.isAvailable ? [SNAPSHOT_CAPABILITY] : []),
+    ],
     hooks: [hook],
     unitRoutes: {
       explain({ name }) {
@@ -226,7 +238,7 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
       snapshotReports.wake();
       sizes.serve(router);
       running.engine?.addController("moves", new MoveController(context));
-      running.engine?.addController("conversions", new Converter(context));
+      running.engine?.addController("conversions", converter);
       local.start();
       emptyCopies = watchEmptyCopies(context, local);
       new Fetcher(context, local, copySource(parts)).start(closing.signal);

@@ -1,4 +1,4 @@
-import { messageOf } from "@flotilla/internal";
+import { messageOf, sleep } from "@flotilla/internal";
 import { NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
 import { encodeRecord, type Records } from "../../state/records.js";
@@ -84,6 +84,28 @@ export class LocalVolumes implements AsyncDisposable {
       success: [putOp(key, encodeRecord("volumeCopy", { ...known?.value, ...record, ...kind }))],
     });
     await view.reaches(revision);
+  }
+
+  /** Reports that the conversion of a copy to the one with this ID lacks only the last changes. */
+  async reportPrecopied(copy: CopyName, id: string, signal: AbortSignal): Promise<void> {
+    const { store, keys, view, machineId, log } = this.#context;
+    const name = copyKey(copy, machineId);
+    const key = keys.of("volumeCopy", name);
+    // The move waits for this record, so only its end stops the attempts.
+    while (!signal.aborted) {
+      const known = view.records.volumeCopy.get(name);
+      if (known === undefined || known.value.precopied === id) return;
+      try {
+        const { revision } = await store.txn({
+          compare: [unchanged(key, known.modRevision)],
+          success: [putOp(key, encodeRecord("volumeCopy", { ...known.value, precopied: id }))],
+        });
+        await view.reaches(revision, signal);
+      } catch (error) {
+        log.warn({ volume: copy.name, reason: messageOf(error) }, "cannot record a volume");
+        await sleep(1_000, signal);
+      }
+    }
   }
 
   /** Deletes a copy that was prepared and never took effect. */

@@ -77,7 +77,7 @@ function dataTie(model: UnitModel, view: ClusterView): Tie | undefined {
   const unit = model.name.name;
   const volumes = volumesOf(model);
   const move = activeMove(view, { units: [unit], volumes });
-  if (move !== undefined && !move.warming) {
+  if (move !== undefined && !move.warming && (move.stopsFirst?.includes(unit) ?? true)) {
     const target = machines.get(move.to)?.value.name ?? move.to;
     return { reason: `its data is being moved to ${target}` };
   }

@@ -22,6 +22,28 @@ export function policyOf(known: Known, volume: string): VolumePolicy {
   return Object.assign({ volume }, ...given, { snapshots: given.some((one) => one.snapshots) });
 }
 
+/** Returns the volumes that a unit's file asks snapshots for. */
+export function snapshotVolumes(model: UnitModel | undefined): string[] {
+  return (model ? policiesOf(model) : []).flatMap((one) => (one.snapshots ? one.volume : []));
+}
+
+/** Returns the volumes that the new file of a running rollout asks snapshots for. */
+export function snapshotVolumesOfRollout({ view, models }: Known, name: string): string[] {
+  const rollout = view.rollouts.get(name)?.value;
+  if (rollout?.phase !== "running") return [];
+  const { hash, contents, units } = rollout;
+  const content = contents[hash] ?? "";
+  if (!content.includes("VolumePolicy")) return [];
+  return units.flatMap((unit) => snapshotVolumes(models.get(unit, { hash, content }).model));
+}
+
+/** Tells whether a unit asks for snapshots of a volume, or is about to get a file that does. */
+export function wantsSnapshots(known: Known, volume: string): boolean {
+  const isComing = (rollout: string): boolean =>
+    snapshotVolumesOfRollout(known, rollout).includes(volume);
+  return policyOf(known, volume).snapshots || [...known.view.rollouts.keys()].some(isComing);
+}
+
 /** Tells whether a volume is a plain directory on a machine that could give it the snapshots it asks for. */
 export function needsConversion(known: Known, name: string): boolean {
   const { records, machines } = known.view;
@@ -29,7 +51,7 @@ export function needsConversion(known: Known, name: string): boolean {
   const copy = home && records.volumeCopy.get(copyKey({ name, id: home.id }, home.machine))?.value;
   if (!home || !copy || copy.snapshots || copy.path || copy.discard) return false;
   const isCapable = machines.get(home.machine)?.value.capabilities?.includes(SNAPSHOT_CAPABILITY);
-  return isCapable === true && policyOf(known, name).snapshots;
+  return isCapable === true && wantsSnapshots(known, name);
 }
 
 /** Refuses a policy that would have no effect, or that would keep its unit from running. */

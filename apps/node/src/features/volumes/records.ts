@@ -49,6 +49,8 @@ const volumeCopy = fields({
   empty: v.exactOptional(v.boolean()),
   /** The standby snapshot that the copy was made from. */
   base: v.exactOptional(copyId),
+  /** A conversion has copied all but the last changes, for the new copy with this ID. */
+  precopied: v.exactOptional(copyId),
   /** When another copy took its place, in milliseconds since the epoch. Those of one move share it. */
   replacedAt: v.exactOptional(v.number()),
   /** The reason why a move could not make this copy. It has no data. */
@@ -76,8 +78,10 @@ const volumeMove = fields({
       owner: v.exactOptional(fields({ unit: v.string(), destination: v.string() })),
     }),
   ),
-  /** The units still run, while the target receives snapshots. */
+  /** The units still run, while the target receives snapshots or makes the first copy of a conversion. */
   warming: v.exactOptional(v.boolean()),
+  /** Only these workers stop so far. The other units keep serving until they have. */
+  stopsFirst: v.exactOptional(v.array(v.string())),
   /** The target promotes this standby snapshot. The previous copies stay, as orphans. */
   failover: v.exactOptional(fields({ snapshot: copyId, ...loss })),
   /** The move was abandoned, and has no effect any more. `at` is in milliseconds since the epoch. */

@@ -74,11 +74,7 @@ export class VolumeDisk {
   /** Creates a copy. `fill` writes and syncs its content; if that fails, nothing remains. */
   async create(copy: CopyName, fill?: (directory: string) => Promise<void>): Promise<void> {
     if (this.pool.isAvailable && this.#wantsSnapshots(copy.name)) {
-      return this.#createInPool(copy, async (scratch) => {
-        await this.pool.btrfs("subvolume", "create", scratch);
-        await chmod(scratch, 0o755);
-        await fill?.(scratch);
-      });
+      return this.createSubvolume(copy, fill);
     }
     const path = this.pathOf(copy);
     const scratch = await this.#newScratchPath();
@@ -93,6 +89,15 @@ export class VolumeDisk {
       throw error;
     }
     await Promise.all([dirname(path), this.#root, dirname(this.#root)].map(syncPath));
+  }
+
+  /** Like {@link VolumeDisk.create}, but in the pool even if no unit asks for snapshots yet. */
+  createSubvolume(copy: CopyName, fill?: (directory: string) => Promise<void>): Promise<void> {
+    return this.#createInPool(copy, async (scratch) => {
+      await this.pool.btrfs("subvolume", "create", scratch);
+      await chmod(scratch, 0o755);
+      await fill?.(scratch);
+    });
   }
 
   /** Creates a writable copy from the snapshot at this path. */

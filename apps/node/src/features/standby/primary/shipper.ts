@@ -168,8 +168,10 @@ export class Shipper implements AsyncDisposable {
       rounds = 0,
     } = progress.move === move?.id ? progress : {};
     if (released) return Infinity;
-    const isFinal = move !== undefined && !move.warming;
-    if (isFinal && volumes.some(this.#isInUse)) return steadyNow() + 50;
+    const isInUse = volumes.some(this.#isInUse);
+    // The units that serve until the workers have stopped still need a current standby.
+    const isFinal = move !== undefined && !move.warming && !(move.stopsFirst && isInUse);
+    if (isFinal && isInUse) return steadyNow() + 50;
     const last = this.#last.get(volumes[0]!);
     const isUrgent = move !== undefined && failures === 0 && (isFinal || rounds < 2);
     if (last?.signature === signature && !isUrgent && last.nextAt > steadyNow()) return last.nextAt;

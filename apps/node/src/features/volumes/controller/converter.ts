@@ -2,20 +2,25 @@ import { randomUUID } from "node:crypto";
 import { messageOf } from "@flotilla/internal";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
+import type { RolloutGate } from "../../../engine/rollouts/gate.js";
+import type { RolloutStep } from "../../../engine/rollouts/next-step.js";
+import { NodeError } from "../../../errors.js";
 import { claimFence } from "../../../state/claims.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp } from "../../../state/registry.js";
 import { modelOf } from "../../../state/ties.js";
 import { TrackedNames } from "../../../state/tracked-names.js";
 import { moveBlockers } from "../claims.js";
-import { activeMove } from "../placement.js";
-import { needsConversion, policiesOf } from "../policy.js";
+import { attempt } from "../context.js";
+import { isPrecopied, isWarmingConversion } from "../conversion.js";
+import { activeMove, type VolumeMove } from "../placement.js";
+import { needsConversion, policyOf, snapshotVolumes, snapshotVolumesOfRollout } from "../policy.js";
 import { unchangedVolumes } from "../routes/volume-changes.js";
 import type { VolumeControllerOptions } from "./binder.js";
 import { planMove } from "./plan-move.js";
 
-/** Puts plain volumes that ask for snapshots on btrfs, by a move to their own machine. */
-export class Converter implements Controller {
+/** Begins the conversions of plain volumes that ask for snapshots, and holds their rollouts back. */
+export class Converter implements Controller, RolloutGate {
   readonly #options: VolumeControllerOptions;
   readonly #units: TrackedNames;
   /** By volume, the copy whose conversion was started. A move stops units, so a failed one is not repeated. */
@@ -27,37 +32,68 @@ export class Converter implements Controller {
   }
 
   async run(leadership: number): Promise<undefined> {
-    const { view, keys, log } = this.#options;
-    for (const name of new Set([...this.#units.current()].flatMap((unit) => this.#wanted(unit)))) {
-      const home = view.records.volume.get(name)?.value;
-      if (home === undefined || this.#tried.get(name) === home.id) continue;
-      const moves = [...view.records.volumeMove.values()].flatMap(({ value }) => value.volumes);
-      if (moves.some((one) => one.name === name) || !needsConversion(this.#options, name)) continue;
-      try {
-        const start = { units: [], volumes: [name] };
-        const move = planMove(this.#options, start, home.machine, { force: true });
-        const volumes = move.volumes.map((one) => one.name);
-        if (activeMove(view, { units: move.units, volumes }) !== undefined) continue;
-        // A deployment has asked for the conversion, and is complete only with it.
-        const isBlocked = moveBlockers(view, move).some(
-          ({ operation }) => operation !== "deployment" && operation !== "data-rollback",
-        );
-        if (isBlocked) continue;
-        const fence = claimFence(this.#options);
-        const record = putOp(keys.of("volumeMove", randomUUID()), encodeRecord("volumeMove", move));
-        const { succeeded } = await commit(this.#options, leadership, {
-          compare: [...unchangedVolumes(this.#options), fence.compare],
-          success: [record, fence.write],
-        });
-        if (succeeded) this.#tried.set(name, home.id);
-      } catch (error) {
-        log.warn({ volume: name, reason: messageOf(error) }, "cannot convert a volume");
-      }
+    const { view, log } = this.#options;
+    const wanted = new Set([
+      ...[...this.#units.current()].flatMap((unit) => this.#wanted(unit)),
+      ...[...view.rollouts.keys()].flatMap((name) => snapshotVolumesOfRollout(this.#options, name)),
+    ]);
+    for (const name of this.#tried.keys()) if (!wanted.has(name)) this.#tried.delete(name);
+    for (const name of wanted) {
+      await this.#begin(name, leadership).catch((error: unknown) =>
+        log.warn({ volume: name, reason: messageOf(error) }, "cannot convert a volume"),
+      );
     }
   }
 
+  /** Replaces no unit while a conversion that the new file asks for can copy without a stop. */
+  admit(name: string, step: RolloutStep): RolloutStep {
+    if (step.type !== "replace") return step;
+    const { view } = this.#options;
+    const isCopying = (volume: string): boolean => {
+      const move =
+        activeMove(view, { units: [], volumes: [volume] }) ?? attempt(() => this.#plan(volume));
+      if (move === undefined || NodeError.is(move)) return false;
+      return isWarmingConversion(move) && !isPrecopied(view, move);
+    };
+    return snapshotVolumesOfRollout(this.#options, name).some(isCopying) ? { type: "wait" } : step;
+  }
+
+  async #begin(name: string, leadership: number): Promise<void> {
+    const { view, keys } = this.#options;
+    const move = this.#plan(name);
+    if (move === undefined) return;
+    const { id } = view.records.volume.get(name)!.value;
+    const fence = claimFence(this.#options);
+    const record = putOp(keys.of("volumeMove", randomUUID()), encodeRecord("volumeMove", move));
+    const { succeeded } = await commit(this.#options, leadership, {
+      compare: [...unchangedVolumes(this.#options), fence.compare],
+      success: [record, fence.write],
+    });
+    if (succeeded) this.#tried.set(name, id);
+  }
+
+  /** Returns the move that converts a volume, if it can begin now. Throws NodeError if it is impossible. */
+  #plan(name: string): VolumeMove | undefined {
+    const { view } = this.#options;
+    const home = view.records.volume.get(name)?.value;
+    if (home === undefined || this.#tried.get(name) === home.id) return undefined;
+    const moved = [...view.records.volumeMove.values()].flatMap(({ value }) => value.volumes);
+    if (moved.some((one) => one.name === name) || !needsConversion(this.#options, name))
+      return undefined;
+    const start = { units: [], volumes: [name] };
+    const move = planMove(this.#options, start, home.machine, { force: true });
+    const volumes = move.volumes.map((one) => one.name);
+    // A move that stops the units at once must wait for their new file, or they would restart twice.
+    if (!move.warming && !policyOf(this.#options, name).snapshots) return undefined;
+    if (activeMove(view, { units: move.units, volumes }) !== undefined) return undefined;
+    // A deployment has asked for the conversion, and is complete only with it.
+    const isBlocked = moveBlockers(view, move).some(
+      ({ operation }) => operation !== "deployment" && operation !== "data-rollback",
+    );
+    return isBlocked ? undefined : move;
+  }
+
   #wanted(unit: string): string[] {
-    const model = modelOf(unit, this.#options.view, this.#options.models);
-    return (model ? policiesOf(model) : []).flatMap((one) => (one.snapshots ? one.volume : []));
+    return snapshotVolumes(modelOf(unit, this.#options.view, this.#options.models));
   }
 }

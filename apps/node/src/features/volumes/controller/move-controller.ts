@@ -6,10 +6,12 @@ import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import { downMachines } from "../../../state/roster.js";
 import { holdsNothing, runOf } from "../../../state/run.js";
 import { modelOf, volumesOf } from "../../../state/ties.js";
+import { isPrecopied, isWarmingConversion } from "../conversion.js";
 import { copyKey } from "../copies.js";
 import type { VolumeMove } from "../placement.js";
+import { policyOf, wantsSnapshots } from "../policy.js";
 import type { VolumeControllerOptions } from "./binder.js";
-import { nextStep } from "./next-step.js";
+import { type MoveFacts, nextStep } from "./next-step.js";
 import { markWrites, switchWrites } from "./switch-writes.js";
 
 /** A failed move is kept this long, for `doctor` and to discard copies that arrive late. */
@@ -65,15 +67,43 @@ export class MoveController implements Controller {
       isUp: (machine) => view.machines.has(machine),
       newCopy: (volume) => view.records.volumeCopy.get(copyKey(volume, to))?.value,
       unitsHaveStopped: this.#haveStopped(move),
+      workersHaveStopped: this.#haveStopped({ units: move.stopsFirst ?? [], volumes: [] }),
+      conversion: this.#conversionOf(move),
     });
     if (step.type === "wait") return [];
-    log.info({ ...step, to, volumes: volumes.map(({ name }) => name) }, "ending a move");
-    if (step.type !== "fail") return [...switchWrites(this.#options, move), deleteOp(key)];
-    const failed = { ...move, failure: { reason: step.reason, at: Date.now() } };
-    return [putOp(key, encodeRecord("volumeMove", failed))];
+    log.info({ ...step, to, volumes: volumes.map(({ name }) => name) }, "move step");
+    const put = (record: VolumeMove): RequestOp[] => [
+      putOp(key, encodeRecord("volumeMove", record)),
+    ];
+    switch (step.type) {
+      case "stop-units": {
+        const { warming: _warming, ...stopping } = move;
+        return put(stopping);
+      }
+      case "stop-rest": {
+        const { stopsFirst: _stopsFirst, ...stopping } = move;
+        return put(stopping);
+      }
+      case "switch":
+        return [...switchWrites(this.#options, move), deleteOp(key)];
+      case "withdraw":
+        return [deleteOp(key)];
+      case "fail":
+        return put({ ...move, failure: { reason: step.reason, at: Date.now() } });
+    }
   }
 
-  #haveStopped({ units, volumes }: VolumeMove): boolean {
+  /** A stop before a unit has its new file would be followed by the rollout's own. */
+  #conversionOf(move: VolumeMove): MoveFacts["conversion"] {
+    if (!isWarmingConversion(move)) return undefined;
+    const known = this.#options;
+    const names = move.volumes.map(({ name }) => name);
+    if (!names.some((name) => wantsSnapshots(known, name))) return "unwanted";
+    const isAsked = names.some((name) => policyOf(known, name).snapshots);
+    return isAsked && isPrecopied(known.view, move) ? "due" : "early";
+  }
+
+  #haveStopped({ units, volumes }: Pick<VolumeMove, "units" | "volumes">): boolean {
     const { view, models } = this.#options;
     const names = new Set(volumes.map(({ name }) => name));
     return [...view.schedule.keys(), ...view.states.keys()].every((unit) => {

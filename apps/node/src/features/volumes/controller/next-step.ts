@@ -9,18 +9,28 @@ export interface MoveFacts {
   newCopy(volume: VolumeMove["volumes"][number]): Records["volumeCopy"] | undefined;
   /** No unit that uses the data is placed or loaded anywhere. */
   readonly unitsHaveStopped: boolean;
+  /** The same for the units that stop first. */
+  readonly workersHaveStopped?: boolean;
+  /**
+   * Present while a conversion warms. It is `due` once it is precopied and a unit asks for its snapshots,
+   * and `unwanted` if the rollout that asked for them has ended before that.
+   */
+  readonly conversion?: "early" | "due" | "unwanted" | undefined;
 }
 
 /** The next step of a move. */
 export type MoveStep =
   | { readonly type: "wait" | "switch" }
+  /** Ends the warming, lets the units after the workers stop, or forgets a move that has stopped none. */
+  | { readonly type: "stop-units" | "stop-rest" | "withdraw" }
   | { readonly type: "fail"; readonly reason: string };
 
 /**
  * Decides the next step of a move. Until `switch`, the old copy is untouched and remains the valid one,
  * so failing is always safe. A machine reports a fetched copy only after it has verified it.
  */
-export function nextStep({ to, volumes, warming }: VolumeMove, facts: MoveFacts): MoveStep {
+export function nextStep(move: VolumeMove, facts: MoveFacts): MoveStep {
+  const { to, volumes, warming, stopsFirst } = move;
   if (!facts.isUp(to)) return { type: "fail", reason: "the target machine went down" };
   let isComplete = facts.unitsHaveStopped && !warming;
   for (const volume of volumes) {
@@ -34,7 +44,10 @@ export function nextStep({ to, volumes, warming }: VolumeMove, facts: MoveFacts)
     }
     isComplete = false;
   }
-  return { type: isComplete ? "switch" : "wait" };
+  if (isComplete) return { type: "switch" };
+  if (facts.conversion === "due") return { type: "stop-units" };
+  if (facts.conversion === "unwanted") return { type: "withdraw" };
+  return { type: !warming && stopsFirst && facts.workersHaveStopped ? "stop-rest" : "wait" };
 }
 
 const FAILOVERS_KEPT = 5;

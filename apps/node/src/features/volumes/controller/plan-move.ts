@@ -3,9 +3,11 @@ import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { hostDataOf } from "../../../state/local-data.js";
 import { nameOfMachine } from "../../../state/roster.js";
+import { workersAmong } from "../../../state/stop-order.js";
 import { isSticky, modelOf } from "../../../state/ties.js";
 import { allModels } from "../catalog.js";
 import { conflict } from "../context.js";
+import { canPrecopy, convertedBy } from "../conversion.js";
 import { keptCopies, newCopyId, type VolumeCopy } from "../copies.js";
 import { connectedGroup, type DataGroup, usersByVolume, type VolumeMove } from "../placement.js";
 import { needsConversion } from "../policy.js";
@@ -73,8 +75,16 @@ export function planMove(
     return home?.machine === to && home.directoryId === view.machines.get(to)?.value.directoryId;
   };
   const isDone = volumes.length === 0 && sticky.every(isHome);
-  const warming = volumes.some(({ snapshot }) => snapshot);
-  return { to, volumes, units: isDone ? [] : [...group.units], ...(warming && { warming }) };
+  const move = { to, volumes, units: isDone ? [] : [...group.units] };
+  const converted = convertedBy(move);
+  const isConversion =
+    converted.length > 0 && volumes.every((one) => !one.fetch || converted.includes(one));
+  const warming = volumes.some(({ snapshot }) => snapshot) || (isConversion && canPrecopy(view));
+  const stopsFirst = workersAmong(all)
+    .map(({ name }) => name.name)
+    .filter((unit) => move.units.includes(unit));
+  const hasOrder = stopsFirst.length > 0 && stopsFirst.length < move.units.length;
+  return { ...move, ...(warming && { warming }), ...(hasOrder && { stopsFirst }) };
 }
 
 /** Returns the copies that take effect without copying, by volume. A new ID stands for an empty one. */

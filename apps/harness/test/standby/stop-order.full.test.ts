@@ -1,0 +1,80 @@
+import { waitFor } from "@flotilla/test-support";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { shellProject } from "../compose/project.js";
+import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
+import { canRunStandby, SLOWLY, settled } from "./support.js";
+
+const shell = (script: string, more: object) => ({
+  ...{ image: BUSYBOX, init: true, command: ["sh", "-c", script], volumes: ["uploads:/uploads"] },
+  ...more,
+});
+/** The worker's last job needs the site for a while. */
+const JOB =
+  "for i in 1 2 3 4 5 6; do sleep 0.5; timeout 10 wget -qO- http://web:8080/ || echo down; done";
+const SERVICES = {
+  web: shell("mkdir -p /www; echo ok >/www/index.html; exec httpd -f -p 8080 -h /www", {
+    "x-flotilla": { ingress: { host: "shop.example.com", port: 8080, tls: "off" } },
+  }),
+  worker: shell(
+    `finish() { (${JOB}) >>/uploads/answers; exit; }; trap finish TERM; sleep 9999 & wait`,
+    {
+      stop_grace_period: "2m",
+    },
+  ),
+};
+
+describe.runIf(canRunStandby)(
+  "a site serves until its worker has stopped",
+  { timeout: 600_000 },
+  () => {
+    let cluster: NetworkCluster;
+    let project: ReturnType<typeof shellProject>;
+    let count = 0;
+
+    /** Starts a project on n2, and returns the name of its volume. */
+    async function up(policy: object): Promise<string> {
+      const name = `p${++count}`;
+      project = shellProject(cluster, name, {
+        services: SERVICES,
+        volumes: { uploads: { "x-flotilla": policy } },
+      });
+      await project.ok(
+        "flotilla machine cordon n1; flotilla compose up -d; flotilla machine uncordon n1",
+      );
+      return `${name}_uploads`;
+    }
+    const answers = () =>
+      waitFor(
+        "the worker",
+        () => project.ok("flotilla compose exec -T worker cat /uploads/answers"),
+        SLOWLY,
+      );
+
+    beforeAll(async () => {
+      cluster = await startNetworkCluster({ machines: 2, workers: 1 });
+      await cluster.buildBusybox();
+    }, 600_000);
+    afterEach(() => project.ok("flotilla compose down -v -t 1"), 300_000);
+    afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+    it("in a move", async () => {
+      await cluster.ok("volume", "move", await up({}), "n1");
+      expect(await answers()).toBe("ok\n".repeat(6));
+    });
+
+    it("in a shutdown", async () => {
+      await up({});
+      await cluster.machines[1].restartDaemon("SIGTERM");
+      expect(await answers()).toBe("ok\n".repeat(6));
+    });
+
+    it("in a shutdown that hands its volume to the standby", async () => {
+      const volume = await up({ standby: true });
+      await settled(cluster, volume);
+      await cluster.machines[1].restartDaemon("SIGTERM");
+      expect(await answers()).toBe("ok\n".repeat(6));
+      const { primary, standby } = await settled(cluster, volume);
+      expect([primary.name, standby.failovers ?? []]).toEqual(["n1", []]);
+    });
+  },
+);

@@ -1,0 +1,44 @@
+/**
+ * A *conversion* puts a plain volume on btrfs, by a move to its own machine. Its units restart once:
+ *
+ * 1. The leader records the move as `warming` as soon as a rollout brings a file that asks for snapshots,
+ *    and holds that rollout back (`Converter`).
+ * 2. The machine copies the volume while its units run, and reports `precopied` (`convertLive`).
+ * 3. The rollout continues. Once a unit has the new file, the leader ends the warming, which stops the units.
+ * 4. The machine copies the last changes, syncs, and reports the new copy. The leader switches to it.
+ *
+ * The plain copy is only read, and stays in effect until the switch. After a crash, the copy starts again.
+ */
+
+import type { ClusterView } from "../../state/cluster-view.js";
+import { copyKey } from "./copies.js";
+import type { VolumeMove } from "./placement.js";
+
+/** The machine can take every part in a conversion that warms. */
+export const PRECOPY_CAPABILITY = "live-conversion";
+
+/** Tells whether conversions can warm. A leader of an earlier release would never end the warming. */
+export function canPrecopy({ machines }: ClusterView): boolean {
+  return [...machines.values()].every(({ value }) =>
+    value.capabilities?.includes(PRECOPY_CAPABILITY),
+  );
+}
+
+/** Returns the volumes of a move that stay on their machine, and are copied to btrfs. */
+export function convertedBy({ to, volumes }: VolumeMove): VolumeMove["volumes"] {
+  return volumes.filter(({ fetch, previous }) => fetch && previous?.machine === to);
+}
+
+/** Tells whether a move is a conversion whose units still run. The feature `standby` warms other moves. */
+export function isWarmingConversion({ warming, failure, volumes }: VolumeMove): boolean {
+  return warming === true && failure === undefined && !volumes.some(({ snapshot }) => snapshot);
+}
+
+/** Tells whether the units of a conversion gain nothing by running longer. */
+export function isPrecopied(view: ClusterView, move: VolumeMove): boolean {
+  const isReported = convertedBy(move).every(({ name, id, previous }) => {
+    const key = copyKey({ name, id: previous!.id }, move.to);
+    return view.records.volumeCopy.get(key)?.value.precopied === id;
+  });
+  return isReported || !canPrecopy(view);
+}
