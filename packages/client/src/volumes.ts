@@ -8,11 +8,13 @@ import type {
   OwnPaths,
   PathIdentity,
   PostMove,
+  PostUploadWrites,
   PromoteQuery,
   Promotion,
   PutVolume,
   RemoveVolumeQuery,
   RestoreQuery,
+  UploadWrites,
   VolumeInfo,
   VolumeSnapshot,
   VolumesQuery,
@@ -53,6 +55,11 @@ export class VolumeClient {
   /** Identifies a file or directory of a machine. */
   identify(body: MachinePath, options: CallOptions = {}): Promise<PathIdentity> {
     return call(this.#connection, "POST /flotilla/v1/path-identity", { ...options, body });
+  }
+
+  /** Lists the files that containers have written to their copies of uploads on a machine. */
+  uploadWrites(body: PostUploadWrites, options: CallOptions = {}): Promise<UploadWrites[]> {
+    return call(this.#connection, "POST /flotilla/v1/upload-writes", { ...options, body });
   }
 
   /** Returns a project's local paths on a machine, given by its ID. */

@@ -270,7 +270,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
     GET /volume-snapshots, POST /volume-snapshots/:id/restore, DELETE /volume-snapshots/:id,
     GET /backups, POST /backups, POST /backups/verify, POST /backups/restore,
     GET /backup-dumps/:name, GET /backup-files, GET /backup-files/:name, POST /own-paths/check,
-    GET /local-paths/:name/:machine, PUT /local-paths/:name/:machine,
+    GET /local-paths/:name/:machine, PUT /local-paths/:name/:machine, POST /upload-writes,
     PUT /networks/:name, DELETE /networks/:name,
     POST /images/push, POST /images/load, POST /images/prune,
     GET /image-archive, GET /aci, POST /aci, POST /signatures, POST /signatures/target`),

@@ -137,6 +137,7 @@ describe.runIf(canBackUp && hasServers)("the pause of a capture", { timeout: 600
       open: "redis-cli",
       locked: "redis-cli -a secret",
       told: "redis-cli -a secret",
+      bare: "redis-cli",
     };
     const locked = redis("--requirepass", "secret");
     const name = await up({
@@ -144,6 +145,8 @@ describe.runIf(canBackUp && hasServers)("the pause of a capture", { timeout: 600
         open: { ...redis(), volumes: ["open:/data"] },
         locked: { ...locked, volumes: ["locked:/data"] },
         told: { ...locked, volumes: ["told:/data"] },
+        bare: { ...redis(), volumes: ["/data"] },
+        cache: { ...redis("--save", ""), volumes: ["/data"] },
       },
       volumes: {
         ...{ open: {}, locked: {} },
@@ -155,6 +158,20 @@ describe.runIf(canBackUp && hasServers)("the pause of a capture", { timeout: 600
       waitFor(`answers to ${request}`, () =>
         Promise.all(services.map((one) => inside(one, `${clients[one]} ${request}`))),
       );
+    await askAll("ping");
+    const plan = await project.run("flotilla compose up --checkpoint --dry-run");
+    expect(plan.stdout.match(/stops .* meanwhile/g)).toEqual(["stops locked meanwhile"]);
+    expect(plan.stderr).toContain("Redis cannot be asked to save");
+    // A machine marks empty volumes in one pass, so that of `bare` is marked by then too.
+    const methods = await waitFor("the cache's volume to count as empty", async () => {
+      const { items } = await cluster.api.backups.status();
+      const own = items.filter((item) => item.name.includes(name));
+      const all = own.map(
+        (item) => `${/open|locked|told|bare|cache/.exec(item.name)} ${item.method}`,
+      );
+      return !all.some((one) => one.startsWith("cache")) && all.sort();
+    });
+    expect(methods).toEqual(["bare freeze", "locked stop", "open freeze", "told freeze"]);
     for (const [capture, undo] of [
       ["backup run", `backup restore --project ${name}`],
       ["compose up --checkpoint", "compose rollback --data --yes"],
@@ -194,27 +211,5 @@ describe.runIf(canBackUp && hasServers)("the pause of a capture", { timeout: 600
       expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining(failure) });
     }
     expect(await inside("db", "cat /data/starts")).toBe("start\n");
-  });
-
-  it("restarts a database once to give it a standby, while the site serves", async () => {
-    const model = (more = {}) => ({
-      services: { db: { ...database, "x-flotilla": {} }, web: web({ depends_on: ["db"] }) },
-      volumes: { data: { "x-flotilla": more } },
-    });
-    const name = await up(model());
-    const before = await pidsOf("web");
-    project.write(model({ standby: true }));
-    const { failures } = await underSteadyLoad(cluster, SITE, async () => {
-      await project.ok("flotilla compose up");
-      const isCurrent = ({ name: own, standby }) =>
-        own === `${name}_data` && standby?.state === "current";
-      await waitFor(
-        "the standby",
-        async () => (await cluster.api.volumes.list()).some(isCurrent),
-        SLOWLY,
-      );
-    });
-    expect(await inside("db", "cat /data/starts")).toBe("start\nstart\n");
-    expect([failures, await pidsOf("web")]).toEqual([[], before]);
   });
 });

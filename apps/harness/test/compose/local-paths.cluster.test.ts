@@ -69,6 +69,10 @@ describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machi
     };
     const app = shellProject(cluster, "bound", bound, { "data/a": "old" });
     await app.ok("flotilla compose up; flotilla compose exec -T web sh -c 'printf new >/data/a'");
+    const one = "printf run >/data/b; cat /other/b";
+    expect(await app.ok(`flotilla compose run --rm -T -v ./data:/other web sh -c '${one}'`)).toBe(
+      "run",
+    );
     await app.ok("flotilla compose down -v");
     expect(app.read("data/a")).toBe("new");
   });
@@ -85,6 +89,40 @@ describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machi
     expect(await app.ok(SEEN)).toBe("2alight");
     await app.ok("rm -r app.conf rules; flotilla docker restart kept");
     expect(await app.ok(SEEN)).toBe("1alight");
+    await app.ok("flotilla compose down");
+  });
+
+  it("is not switched while only its upload has what the container wrote", async () => {
+    const uploaded = { "./ui.yml": "upload", "./themes": "upload" };
+    const withThemes = (binds: object) => {
+      const { services, ...rest } = model("saved", binds);
+      const volumes = [...services.web.volumes, "./themes:/etc/themes"];
+      return { ...rest, services: { web: { ...services.web, volumes } } };
+    };
+    const app = shellProject(cluster, "saved", withThemes(uploaded), { ...FILES, "themes/a": "a" });
+    const save = "printf dark >/etc/ui.yml; printf b >/etc/themes/b";
+    await app.ok(`flotilla compose up; flotilla compose exec -T web sh -c '${save}'`);
+    app.write(withThemes({ "./ui.yml": "in-place", "./themes": "in-place" }));
+    const { code, stderr } = await app.run("flotilla compose up");
+    expect(code).toBe(1);
+    expect(stderr).toContain("web has written ./ui.yml only to its upload on n1");
+    expect(stderr).toContain("web has written ./themes/b only to its upload on n1");
+
+    await app.ok(/flotilla compose stop \w+/.exec(stderr)[0]);
+    const [keep] = /cp -aT \S+ \S+ui\.yml/.exec(stderr);
+    const [discard] = /rm -r \S+themes\S+/.exec(stderr);
+    const followed = await cluster.machines[0].exec("sh", "-ec", `${keep}; ${discard}`);
+    expect(followed).toMatchObject({ code: 0 });
+    await app.ok("flotilla compose up");
+    expect([await app.ok(SEEN), await app.ok("ls themes")]).toEqual(["1adark", "a\n"]);
+    await app.ok("printf blue >ui.yml; flotilla compose up");
+    const { items } = await cluster.api.backups.status();
+    expect(items.filter(({ units }) => units.includes("saved-web@1.service"))).toContainEqual(
+      expect.objectContaining({
+        name: `${app.directory}/ui.yml`,
+        reason: expect.stringContaining("it is mounted in place"),
+      }),
+    );
     await app.ok("flotilla compose down");
   });
 });

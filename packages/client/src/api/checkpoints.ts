@@ -19,6 +19,8 @@ export interface CheckpointData {
   readonly method: "snapshot" | "copy";
   /** Whether the containers that write to it are frozen or stopped meanwhile. */
   readonly pause: "freeze" | "stop";
+  /** One of them runs a Redis that cannot be asked to save its keys, and saves them when it stops. */
+  readonly stopsToSave?: boolean;
   /** The services that write to it. */
   readonly writers: readonly string[];
 }

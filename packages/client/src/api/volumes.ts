@@ -160,6 +160,24 @@ export interface LocalMount {
   readonly storedAs: string;
 }
 
+/** The writable uploads to search on one machine. */
+export interface PostUploadWrites {
+  /** The machine's ID. */
+  readonly machine: string;
+  /** Each is `UNIT.LABEL`: the template or global unit of a service, and the label of the mount's target. */
+  readonly uploads: readonly string[];
+}
+
+/** The files that one container has created or changed in its copy of an upload. */
+export interface UploadWrites {
+  /** One of the names that were asked for. */
+  readonly upload: string;
+  /** The directory on the machine. Its entry `content` is the copy. */
+  readonly directory: string;
+  /** At most 1,000. A path is relative to the copy, and empty if that is a file. */
+  readonly files: readonly { readonly path: string; readonly sha256: string }[];
+}
+
 /** The paths in a project's folder that its services are about to write to in place. */
 export interface OwnPaths {
   readonly project: string;
@@ -247,6 +265,12 @@ export interface VolumeRoutes {
   };
   /** Identifies a path of a machine that has the capability `volume-links`. It changes nothing. */
   "POST /flotilla/v1/path-identity": { role: "deploy"; takes: MachinePath; gives: PathIdentity };
+  /** Lists containers' writes to uploads on a machine that has the capability `local-paths`. It changes nothing. */
+  "POST /flotilla/v1/upload-writes": {
+    role: "deploy";
+    takes: PostUploadWrites;
+    gives: UploadWrites[];
+  };
   /** Returns what the last `up` of a project on a machine, given by its ID, has recorded. */
   "GET /flotilla/v1/local-paths/:name/:machine": { role: "deploy"; gives: LocalPathsInfo };
   /** Sets the paths that a machine mounts for a project, from each container's next start on. */

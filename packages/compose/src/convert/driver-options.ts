@@ -76,13 +76,8 @@ function checkShare(
 /**
  * Replaces the mounts of each volume that binds a directory by bind mounts of that directory. They keep
  * two traits of a volume: the directory must exist, and it is filled from the image while it is empty.
- *
- * @example
- * ```ts
- * withBoundVolumes(project).services["web"]?.volumes; // [{ type: "bind", source: "/srv/a", … }]
- * ```
  */
-export function withBoundVolumes(project: Project): Project {
+export function withBoundVolumes<T extends Pick<Project, "services" | "volumes">>(project: T): T {
   const bound = (mount: Mount): Mount => {
     const volume = mount.type === "volume" ? project.volumes[mount.source ?? ""] : undefined;
     const storage = storageOf(volume);
@@ -104,6 +99,30 @@ export function withBoundVolumes(project: Project): Project {
     service.volumes ? { ...service, volumes: service.volumes.map(bound) } : service,
   ]);
   return { ...project, services: Object.fromEntries(services) };
+}
+
+/** A path that a service mounts. */
+export interface BindMount {
+  readonly service: string;
+  readonly source: string;
+  readonly target: string;
+  readonly readOnly: boolean;
+}
+
+/**
+ * Lists the bind mounts of a project's services, including the volumes whose `driver_opts` bind a directory.
+ *
+ * @example
+ * ```ts
+ * bindMountsOf(project); // [{ service: "web", source: "/srv/a", target: "/data", readOnly: false }]
+ * ```
+ */
+export function bindMountsOf(project: Pick<Project, "services" | "volumes">): BindMount[] {
+  return Object.entries(withBoundVolumes(project).services).flatMap(([service, { volumes = [] }]) =>
+    volumes.flatMap(({ type, source, target, read_only: readOnly = false }) =>
+      type === "bind" && source !== undefined ? { service, source, target, readOnly } : [],
+    ),
+  );
 }
 
 /** Tells whether a bind mount stands for a volume, which is filled from the image while it is empty. */

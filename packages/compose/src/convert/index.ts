@@ -1,6 +1,7 @@
 export { convertProject } from "./convert-project.js";
-export { withBoundVolumes } from "./driver-options.js";
+export { type BindMount, bindMountsOf } from "./driver-options.js";
 export { copyOptions, localFiles, OPEN_TO_ALL } from "./local-files.js";
 export { bindVolumePrefix, isSharedUploadVolume, storedFilePrefix } from "./names.js";
 export { formatKeyPath } from "./report.js";
 export type * from "./types.js";
+export { writableUploadName } from "./upload-mounts.js";

@@ -15,6 +15,18 @@ import { UPLOAD_DIRECTORY, writeVolume } from "./volume-line.js";
 const UPLOADS = `%C/${UPLOAD_DIRECTORY}/%n`;
 
 /**
+ * Returns the name of the directory in which a unit's machine keeps its copy of a writable upload.
+ *
+ * @example
+ * ```ts
+ * writableUploadName("shop-web@1.service", "/etc/ui.yml"); // "shop-web@1.service.etc-ui.yml-…"
+ * ```
+ */
+export function writableUploadName(unit: string, target: string): string {
+  return `${unit}.${labelOf(absolute(target))}`;
+}
+
+/**
  * Mounts a local path whose content travels with the unit. A small read-only file becomes a config
  * file. Anything else becomes an archive that is unpacked before each start, because config files
  * cannot be written or executed, or hide a directory. `targets` lists all of the service's mounts.
@@ -62,9 +74,7 @@ export async function writeUpload(
     unit.raw("X-Flotilla.Config", `${file},type=credential,target=${credential}`, path);
     return `%d/${credential}`;
   });
-  const directory = isWritable
-    ? `${UPLOADS}.${labelOf(absolute(mount.target))}`
-    : `${UPLOADS}/${number}`;
+  const directory = isWritable ? writableUploadName(UPLOADS, mount.target) : `${UPLOADS}/${number}`;
   const run = (script: string): string => `/bin/sh -c ${quoteArgument(script)} ${directory}`;
   const release = isWritable ? run(UPLOAD_SCRIPTS.release) : `/bin/rm -rf ${UPLOADS}`;
   unit.once("Service.ExecStopPost", `-${release}`);

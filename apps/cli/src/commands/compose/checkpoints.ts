@@ -51,12 +51,19 @@ export function pauseWarning({ checkpoint }: CheckpointChanges): string | undefi
   const services = [...new Set(slow.flatMap(({ writers }) => writers))];
   if (services.length === 0) return undefined;
   const verb = services.length === 1 ? "does" : "do";
-  const advice = isLong
-    ? "x-flotilla: { snapshots: true } on a volume makes that pause a moment"
-    : "x-flotilla: { backup: freeze } on a volume freezes its containers instead of stopping them";
+  const advice = adviceFor(slow, isLong);
   return printable(
     `warning: ${services.join(", ")} ${verb} not serve while the data is copied; ${advice}`,
   );
+}
+
+function adviceFor(slow: readonly CheckpointData[], isLong: boolean): string {
+  // A snapshot would lack the keys that such a Redis has not saved.
+  if (slow.some(({ stopsToSave }) => stopsToSave))
+    return "Redis cannot be asked to save; x-flotilla: { backup: { before: COMMAND } } on its volume, with a command that saves, freezes it instead";
+  return isLong
+    ? "x-flotilla: { snapshots: true } on a volume makes that pause a moment"
+    : "x-flotilla: { backup: freeze } on a volume freezes its containers instead of stopping them";
 }
 
 /** Returns the row of data that is left out. */

@@ -1,7 +1,7 @@
 import type { Project } from "@flotilla/compose";
-import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
+import { type BindPlan, bindMountsOf, type ConvertedService } from "@flotilla/compose/convert";
 import { printable } from "../../output/printable.js";
-import { mountsPaths, ProjectData } from "./data/index.js";
+import { ProjectData } from "./data/index.js";
 import { deployedServices } from "./deployed.js";
 import { managersHave } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
@@ -51,9 +51,10 @@ export async function provideService(
   ]);
   const state = { stored, machines, units, states };
   // A volume outlasts the container, so only the services themselves decide which paths get one.
-  const treated = mountsPaths(original)
-    ? (await ProjectData.open(invocation, original, state)).conversion.binds
-    : [];
+  const treated =
+    bindMountsOf(original).length > 0
+      ? (await ProjectData.open(invocation, original, state)).conversion.binds
+      : [];
   const project = change(treated);
   const data = await ProjectData.open(invocation, project, { ...state, binds: treated });
   const { services } = data.conversion;

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
 import type { Mount, Project } from "@flotilla/compose";
-import type { BindPlan } from "@flotilla/compose/convert";
+import { type BindPlan, bindMountsOf } from "@flotilla/compose/convert";
 import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
@@ -102,9 +102,7 @@ function asProjectMount(
   // Each container has its own copy of an upload, whose origin is the local path.
   const { action, isShared } = binds.find((one) => one.source === source) ?? {};
   if (action === "upload" && !isShared) return undefined;
-  const isMounted = Object.values(project.services).some(({ volumes = [] }) =>
-    volumes.some((one) => one.type === "bind" && !one.read_only && one.source === source),
-  );
+  const isMounted = bindMountsOf(project).some((one) => !one.readOnly && one.source === source);
   return isMounted ? { type: "bind", source, target, read_only } : undefined;
 }
 

@@ -27,6 +27,7 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "POST /flotilla/v1/own-paths/check",
   "POST /flotilla/v1/docker-socket/plan",
   "POST /flotilla/v1/path-identity",
+  "POST /flotilla/v1/upload-writes",
   "POST /flotilla/v1/plan",
   "POST /flotilla/v1/projects/:name/check",
   "POST /flotilla/v1/projects/:name/resources/check",

@@ -3,6 +3,7 @@ import { PassLoop } from "../../pass-loop.js";
 import { dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { imagesFeature } from "../images/index.js";
+import { localPathsFeature } from "../local-paths/index.js";
 import { poolsFeature } from "../pools/index.js";
 import { projectsFeature } from "../projects/index.js";
 import { secretsFeature } from "../secrets/index.js";
@@ -33,6 +34,7 @@ export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
   kinds: BACKUP_KINDS,
   constraint: backupClaims,
   needs: {
+    localPaths: localPathsFeature,
     data: dataFeature,
     secrets: secretsFeature,
     volumes: volumesFeature,

@@ -22,12 +22,15 @@ import {
   machineOfData,
   type Nested,
   nest,
+  redisOf,
   splitName,
+  stopsToSave,
   type Use,
   usesOfUnit,
 } from "../data/index.js";
 import { allModels, copyKey, listVolumes } from "../volumes/index.js";
 import type { BackupContext } from "./context.js";
+import { withLocalPaths } from "./local-paths.js";
 import { readOnlyPaths } from "./read-only-paths.js";
 
 /** The key of the cluster's own state among the items. */
@@ -99,7 +102,7 @@ export function listOmitted(known: Known): Omitted[] {
     );
   });
   const { items, omitted } = survey(known, allUses(known));
-  return [...omitted, ...readOnlyPaths(known, items), ...ofServices];
+  return [...withLocalPaths(known, items, omitted), ...readOnlyPaths(known, items), ...ofServices];
 }
 
 /** Lists the paths of the units that have no machine, as they would be on the given one. */
@@ -162,11 +165,10 @@ function survey(known: Known, uses: readonly Use[]): { items: Item[]; omitted: O
   return { items: lasting.map((one) => describe(known, map, one)), omitted };
 }
 
-/** Images declare many volumes that stay empty. */
-function isEmpty({ view }: Known, { name, id = "", machine, owner }: Entry): boolean {
-  return (
-    !!owner && view.records.volumeCopy.get(copyKey({ name, id }, machine))?.value.empty === true
-  );
+/** Images declare many volumes that stay empty. Others are empty only until their container is asked to save. */
+function isEmpty({ view }: Known, { name, id = "", machine, owner, backup }: Entry): boolean {
+  if (!owner || backup.before || redisOf(view, machine, owner.unit)?.keepsKeys) return false;
+  return view.records.volumeCopy.get(copyKey({ name, id }, machine))?.value.empty === true;
 }
 
 /** An anonymous volume can be restored only for its unit, and a backup would wait for a one-off to end. */
@@ -225,8 +227,11 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
   const outerWriters = new Set(writing.flatMap(({ unit }) => (writers.has(unit) ? [] : unit)));
   const reason = whyExcluded(known, entry);
   const { command, unit: file } = (reason === undefined && backup.dump) || {};
+  const commands = beforeCommands([entry, ...merged]);
   const chosen = methodOf(known, entry, merged);
-  const mustStop = databaseFileWriters(known, data).length > 0;
+  const mustStop =
+    databaseFileWriters(known, data).length > 0 ||
+    stopsToSave(known, { ...data, ...(owner && { owner }), ...commands });
   const method = chosen === "freeze" && mustStop ? "stop" : chosen;
   const couldFreeze =
     method === "stop" &&
@@ -241,7 +246,7 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
     ...{ ...data, key: keyOf(entry), type: entry.type === "volume" ? "volume" : "path" },
     ...{ machineName: machine && nameOfMachine(known.view, machine), users, writers: [...writers] },
     method,
-    ...beforeCommands([entry, ...merged]),
+    ...commands,
     ...(couldFreeze && { couldFreeze }),
     ...(id !== undefined && { id }),
     ...(owner && { owner }),

@@ -31,7 +31,12 @@ async function start({ content = DATABASE, isInPlace = false, options = "" }) {
   const services = [service("app", { lines: `Volume=${name}:/app.db:subpath=content${options}` })];
   await world.up(services);
   const reporter = new PlaceReporter(
-    { ...world, machineId: "m1", volumeDisk: { pathOf: (copy) => join(root, copy.name) } },
+    {
+      ...world,
+      machineId: "m1",
+      flusher: { describeRedis: async () => undefined },
+      volumeDisk: { pathOf: (copy) => join(root, copy.name) },
+    },
     {
       list: () => [{ name: UNIT, mainPid: 0 }],
       content: () => world.view.units.get(UNIT).value.content,

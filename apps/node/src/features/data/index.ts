@@ -71,7 +71,14 @@ import {
 import { dataRoutes } from "./routes.js";
 import { sharingFindings } from "./sharing.js";
 
-export { beforeCommands, canCaptureFrozen, canFreeze, isFrozenForCopy } from "./capture-choice.js";
+export {
+  beforeCommands,
+  canCaptureFrozen,
+  canFreeze,
+  isFrozenForCopy,
+  redisOf,
+  stopsToSave,
+} from "./capture-choice.js";
 export { commitWrites } from "./controller/commit-writes.js";
 export {
   type CaptureJob,
@@ -173,11 +180,12 @@ async function openData(given: FeatureContext, { projects, volumes }: Needs): Pr
   const machine = { disk, holds, flusher, freeze, closing: closing.signal };
   const sessions = new Sessions({ ...context, ...machine });
   const known = { ...context, ownership: projects.ownership };
-  const places = new PlaceReports({ ...context, volumeDisk: local.disk });
+  const places = new PlaceReports({ ...context, ...machine, volumeDisk: local.disk });
   const requests: Pick<Sessions, "run"> = {
     async run(operation, ...rest) {
-      // The plan may be older than a link or a rename, which decide whom to pause.
-      if (operation === "prepare") await places.refresh([context.machineId]);
+      // The plan may be older than a link, a rename or the start of a Redis, which decide whom to pause.
+      if (operation === "prepare" || operation === "estimate")
+        await places.refresh([context.machineId]);
       return sessions.run(operation, ...rest);
     },
   };

@@ -5,8 +5,7 @@ import { sendJson } from "../../api/http-errors.js";
 import { withLimit } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
 import type { FeatureContext, RunningParts } from "../feature.js";
-import type { MountFinder } from "./machine/find-database-files.js";
-import { PlaceReporter } from "./machine/place-reporter.js";
+import { PlaceReporter, type ReporterContext } from "./machine/place-reporter.js";
 import { MAP_CAPABILITY } from "./records.js";
 
 const ROUTE = "POST /flotilla/v1/local/data-places";
@@ -16,11 +15,11 @@ const REFRESH_MS = 5_000;
 
 /** Keeps the real paths in the map up to date. */
 export class PlaceReports implements AsyncDisposable {
-  readonly #context: FeatureContext & MountFinder;
+  readonly #context: FeatureContext & ReporterContext;
   #reporter: PlaceReporter | undefined;
   #loop: PassLoop | undefined;
 
-  constructor(context: FeatureContext & MountFinder) {
+  constructor(context: FeatureContext & ReporterContext) {
     this.#context = context;
   }
 

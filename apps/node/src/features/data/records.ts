@@ -121,11 +121,15 @@ const dataPlaces = fields({
   moved: v.array(fields({ unit: v.string(), destination: v.string(), path: v.string() })),
   /** The single files that containers write to and that may be databases, as paths or `VOLUME/SUBPATH`. */
   databaseFiles: v.exactOptional(v.array(fields({ unit: v.string(), name: v.string() }))),
+  /** The containers that have data in the memory of a Redis: see `RedisFacts`. */
+  redis: v.exactOptional(
+    v.array(fields({ unit: v.string(), mustStop: v.boolean(), keepsKeys: v.boolean() })),
+  ),
 });
 
 /** Record kinds of the data layer. */
 export const CHECKPOINT_KINDS = {
-  /** By machine: its paths that are not where units and volumes say. Absent if there are none. */
+  /** By machine: its data that is not where units and volumes say. Absent if there is none. */
   dataPlaces: {
     folder: "data-places",
     schema: dataPlaces,

@@ -5,9 +5,13 @@ import { deleteOp } from "../../state/registry.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type ProjectLeftovers, type Projects, projectsFeature } from "../projects/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
+import { volumesFeature } from "../volumes/index.js";
 import { localPathsHook } from "./hook.js";
 import { LOCAL_PATH_KINDS, LOCAL_PATHS_CAPABILITY } from "./records.js";
 import { localPathRoutes } from "./routes.js";
+import { uploadWriteRoutes } from "./upload-writes.js";
+
+export { mountsInEffect } from "./in-effect.js";
 
 interface Needs extends Readonly<Record<string, Feature>> {
   readonly projects: Projects;
@@ -18,13 +22,16 @@ interface Needs extends Readonly<Record<string, Feature>> {
 export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
   name: "local-paths",
   kinds: LOCAL_PATH_KINDS,
-  needs: { projects: projectsFeature, secrets: secretsFeature },
+  needs: { projects: projectsFeature, secrets: secretsFeature, volumes: volumesFeature },
   async open(context, { projects }) {
     projects.leftovers.push(leftoversOf(context));
     return {
       capabilities: [LOCAL_PATHS_CAPABILITY],
       hooks: [localPathsHook(context)],
-      start: ({ router }) => localPathRoutes(router, { ...context, ownership: projects.ownership }),
+      start({ router }) {
+        localPathRoutes(router, { ...context, ownership: projects.ownership });
+        uploadWriteRoutes(router, context);
+      },
     };
   },
 };

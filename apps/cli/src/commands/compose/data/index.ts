@@ -10,13 +10,13 @@ import type {
 import type { Project } from "@flotilla/compose";
 import {
   type BindPlan,
+  bindMountsOf,
   type Conversion,
   type ConvertedService,
   type ConvertOptions,
   convertProject,
   localFiles,
   OPEN_TO_ALL,
-  withBoundVolumes,
 } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
@@ -113,7 +113,7 @@ export class ProjectData {
   ): Promise<ProjectData> {
     const { context } = invocation;
     const { stored, machines, units, states, recreates, binds } = state;
-    const hasBinds = mountsPaths(project);
+    const hasBinds = bindMountsOf(project).length > 0;
     const [volumes, deployed, own, wholeProject, coming, subnets] = await Promise.all([
       context.api.volumes.list(),
       deployedFiles(context.api, project.name, units),
@@ -393,13 +393,6 @@ export class ProjectData {
     );
     return current.find((id) => able.some((one) => one.id === id)) ?? able[0]?.id;
   }
-}
-
-/** Tells whether a service of the project has a bind mount, or a volume that binds a directory. */
-export function mountsPaths(project: Project): boolean {
-  return Object.values(withBoundVolumes(project).services).some(({ volumes }) =>
-    volumes?.some(({ type }) => type === "bind"),
-  );
 }
 
 async function subnetsFor(

@@ -21,15 +21,19 @@ async function isDue({ change, web = {}, job = {}, unit = {} }) {
   writeFileSync(join(root, "db/1.sql"), "");
   const mounts = (paths) => ({
     volumes: Object.entries(paths).map(([path, access]) => ({
-      type: "bind",
-      source: join(root, path),
+      ...(access === "volume"
+        ? { type: "volume", source: "bound" }
+        : { type: "bind", source: join(root, path) }),
       read_only: access === "ro",
     })),
   });
   const name = "a-migrate@1.service";
   const read = async (units) => {
     const all = await readJobFiles({
-      project: { services: { migrate: mounts({ db: "rw" }), web: mounts(web) } },
+      project: {
+        services: { migrate: mounts({ db: "rw" }), web: mounts(web) },
+        volumes: { bound: { driver_opts: { o: "bind", device: join(root, "db/data") } } },
+      },
       services: [{ service: "migrate", mode: "job", instances: [name], ...job }],
       binds: [{ source: join(root, "db"), services: ["migrate"] }],
       units,
@@ -62,6 +66,7 @@ it.each([
   ["a new mount point", { change: (root) => mkdirSync(join(root, "db/cache")) }],
   ["a fetch", { change: synced("db/.git/FETCH_HEAD") }],
   ["data in an inner path", { change: synced("db/data/rows"), web: { "db/data": "rw" } }],
+  ["data that driver_opts bind", { change: synced("db/data/rows"), web: { "db/data": "volume" } }],
   ["a new file if it has a schedule", { change: migration, job: { timer: {} } }],
   ["a new file if it has not completed", { change: migration, unit: { finishedAt: undefined } }],
 ])("does not run a job again for %s", async (_, situation) => {

@@ -3,11 +3,11 @@ import { lstat, readdir, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { UnitInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
-import type { BindPlan, ConvertedService } from "@flotilla/compose/convert";
+import { type BindPlan, bindMountsOf, type ConvertedService } from "@flotilla/compose/convert";
 
 /** The sources of {@link readJobFiles}. */
 export interface JobSources {
-  readonly project: Pick<Project, "services">;
+  readonly project: Pick<Project, "services" | "volumes">;
   readonly services: readonly ConvertedService[];
   /** The paths that this machine uses in place. Their times come from the same clock as a job's end. */
   readonly binds: readonly Pick<BindPlan, "source" | "services">[];
@@ -44,12 +44,10 @@ function recordedDigest(run: UnitInfo["run"]): string | undefined {
   return run?.type === "succeeded" && run.as === "job" ? run.inputs?.files : undefined;
 }
 
-function pathsWrittenByOthers({ services }: JobSources["project"], job: string): string[] {
-  return Object.entries(services)
-    .flatMap(([name, { volumes = [] }]) => (name === job ? [] : volumes))
-    .flatMap(({ type, source, read_only }) =>
-      type === "bind" && source !== undefined && !read_only ? resolve(source) : [],
-    );
+function pathsWrittenByOthers(project: JobSources["project"], job: string): string[] {
+  return bindMountsOf(project).flatMap(({ service, source, readOnly }) =>
+    service === job || readOnly ? [] : resolve(source),
+  );
 }
 
 /**

@@ -7,6 +7,7 @@ import type { PlannedBind } from "../data/bind-rows.js";
 import { ProjectData } from "../data/index.js";
 import { type JobFiles, readJobFiles } from "../data/job-inputs.js";
 import { type LocalPathsPlan, withLocalPaths } from "../data/local-paths.js";
+import { refuseAbandonedWrites } from "../data/upload-writes.js";
 import { type DeployedService, deployedServices, isInOthersPod } from "../deployed.js";
 import { deploymentsOn } from "../deployment/submit.js";
 import type { Invocation } from "../invocation.js";
@@ -100,6 +101,15 @@ export async function readProject(
   const inactive = services.map(({ service }) => service).filter((one) => !isSelected(one));
   const localPaths = deployments && (await data.localPaths(project, services));
   const binds = withLocalPaths(await data.binds(services), localPaths);
+  if (localPaths) {
+    await refuseAbandonedWrites(api, {
+      project,
+      services,
+      binds,
+      machines,
+      known: localPaths.known,
+    });
+  }
   const relinked = new Set([...data.usersOfRelinked(binds), ...(localPaths?.switched ?? [])]);
   const inputs = options.start === false ? [] : data.inPlaceHere(binds);
   const jobFiles = await readJobFiles({ project, services, binds: inputs, units });

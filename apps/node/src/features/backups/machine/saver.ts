@@ -194,7 +194,7 @@ export class Saver {
   }
 
   async #methodOf(item: Item): Promise<Method> {
-    const { volumes, supervisor } = this.#parts;
+    const { volumes, supervisor, data } = this.#parts;
     const source = await this.#sourceOf(item);
     if (item.method === "snapshot") {
       if (item.type !== "volume" || !(await volumes.pool.holds(copyOf(item)))) {
@@ -216,7 +216,11 @@ export class Saver {
     const isLeftOver =
       volumes.local.usersOf(copyOf(item)).length === 0 &&
       unitStatus(supervisor, item.owner.unit)?.active === "active";
-    return isLeftOver || (await readdir(source)).length === 0 ? "live" : this.#pauseOf(item);
+    if (isLeftOver) return "live";
+    const hasData =
+      (await readdir(source)).length > 0 ||
+      (await data.flusher.describeRedis(item.owner.unit, this.#job.signal))?.keepsKeys;
+    return hasData ? this.#pauseOf(item) : "live";
   }
 
   /** Data that nothing writes to needs no local copy, and a freeze must lose no data. */

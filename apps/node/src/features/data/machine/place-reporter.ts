@@ -7,12 +7,20 @@ import type { FeatureContext } from "../../feature.js";
 import { keptCopies, type MountTable, readMountTable } from "../../volumes/index.js";
 import { DataMap, type DeclaredMount, isHostPath } from "../map.js";
 import { below, hasFiles } from "../places.js";
+import type { Flusher } from "./capture/flusher.js";
 import { resolvePath } from "./files.js";
 import { findDatabaseFiles, type MountFinder } from "./find-database-files.js";
 import { sourceOfMount } from "./mounts.js";
 
 type Report = Records["dataPlaces"];
-type Context = Pick<FeatureContext, "models" | "store" | "keys" | "machineId"> & MountFinder;
+
+/** The parts of the daemon that {@link PlaceReporter} uses. */
+export type ReporterContext = Pick<FeatureContext, "models" | "store" | "keys" | "machineId"> &
+  MountFinder & {
+    readonly flusher: Pick<Flusher, "describeRedis">;
+    /** Aborts when the daemon ends. */
+    readonly closing: AbortSignal;
+  };
 
 interface Container {
   readonly unit: string;
@@ -21,17 +29,17 @@ interface Container {
 }
 
 /** The report of a machine that has no record. */
-const NOTHING: Required<Report> = { links: {}, moved: [], databaseFiles: [] };
+const NOTHING: Required<Report> = { links: {}, moved: [], databaseFiles: [], redis: [] };
 
-/** Tells the cluster where this machine's paths really are. It stores only those that differ. */
+/** Tells the cluster where this machine's paths really are, if they differ, and which data is in memory. */
 export class PlaceReporter {
-  readonly #context: Context;
+  readonly #context: ReporterContext;
   readonly #supervisor: Pick<LocalSupervisor, "list" | "content">;
   /** A report that has not begun. Callers share it, so at most two are in progress. */
   #waiting: Promise<void> | undefined;
   #turn: Promise<unknown> = Promise.resolve();
 
-  constructor(context: Context, supervisor: Pick<LocalSupervisor, "list" | "content">) {
+  constructor(context: ReporterContext, supervisor: Pick<LocalSupervisor, "list" | "content">) {
     this.#context = context;
     this.#supervisor = supervisor;
   }
@@ -53,6 +61,7 @@ export class PlaceReporter {
     const report = {
       ...(await this.#observe(containers)),
       databaseFiles: await findDatabaseFiles(this.#context, containers),
+      redis: await this.#findRedis(containers),
     };
     const known = view.records.dataPlaces.get(machineId)?.value;
     if (isDeepStrictEqual(report, { ...NOTHING, ...known })) return;
@@ -61,6 +70,18 @@ export class PlaceReporter {
       ? store.delete(key)
       : store.put(key, encodeRecord("dataPlaces", report)));
     await view.reaches(revision);
+  }
+
+  async #findRedis(containers: readonly Container[]): Promise<NonNullable<Report["redis"]>> {
+    const { view, flusher, closing } = this.#context;
+    const withAnonymous = new Set(keptCopies(view).map(({ unit }) => unit));
+    const found = [];
+    for (const { unit, mounts } of containers) {
+      const hasData = withAnonymous.has(unit) || mounts.some(({ writable }) => writable);
+      const facts = hasData ? await flusher.describeRedis(unit, closing) : undefined;
+      if (facts !== undefined) found.push({ unit, ...facts });
+    }
+    return found;
   }
 
   async #observe(containers: readonly Container[]): Promise<Report> {

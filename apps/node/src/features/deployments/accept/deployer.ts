@@ -36,15 +36,25 @@ export class Deployer {
 
   /** Plans a deployment, and changes nothing. The machines check a rollback's data, or estimate a pause. */
   async plan(project: string, request: Request, caller: Caller): Promise<DeploymentPlan> {
-    const { program, copy } = await this.#plan(project, request, caller);
-    const { coordinator } = this.#parts;
-    const plan = { ...program.plan, ...(copy?.plan && { copy: copy.plan }) };
-    const step = program.tasks.flatMap(({ steps }) => steps).find((one) => one.type === "data");
-    if (step && plan.restoresData) await coordinator.check(step.job);
-    if (!step || !plan.checkpoint || plan.restoresData) return plan;
+    const { coordinator, view } = this.#parts;
+    const planOf = ({ program, copy }: Planned): DeploymentPlan => ({
+      ...program.plan,
+      ...(copy?.plan && { copy: copy.plan }),
+    });
+    const places = view.versionOf("dataPlaces");
+    const planned = await this.#plan(project, request, caller);
+    const { tasks, plan: first } = planned.program;
+    const step = tasks.flatMap(({ steps }) => steps).find((one) => one.type === "data");
+    if (step && first.restoresData) await coordinator.check(step.job);
+    if (!step || !first.checkpoint || first.restoresData) return planOf(planned);
     // The estimate differs each time, so it is no part of the digest.
     const pauseMs = await coordinator.estimatePause(step.job);
-    return pauseMs ? { ...plan, checkpoint: { ...plan.checkpoint, pauseMs } } : plan;
+    // The machines have looked at their data for it, and may have found that a writer must stop.
+    await view.refresh();
+    const isStale = view.versionOf("dataPlaces") !== places;
+    const plan = planOf(isStale ? await this.#plan(project, request, caller) : planned);
+    const { checkpoint } = plan;
+    return pauseMs && checkpoint ? { ...plan, checkpoint: { ...checkpoint, pauseMs } } : plan;
   }
 
   /** Reserves a project for an `up`, renews the reservation, or records an `up` that has failed. */

@@ -4,14 +4,26 @@ import { unitStatus } from "../../../../agent/unit-status.js";
 import { NodeError } from "../../../../errors.js";
 import { withLimit } from "../../../../limited.js";
 import type { BeforeCommand } from "../../records.js";
-import { PROBE_SCRIPT, redisPorts, SAVE_SCRIPT } from "./redis.js";
+import { FIRST_SAVE_MS, PROBE_SCRIPT, RULES_SCRIPT, redisPorts, SAVE_SCRIPT } from "./redis.js";
 
 const COMMAND_MS = 10 * 60_000;
 const PROBE_MS = 30_000;
+/** A probe starts a process in the container, so its result is reused for this long. */
+const PROBE_AGE_MS = 5 * 60_000;
+
+/** How a capture must treat a container that runs Redis or one of its relatives. */
+export interface RedisFacts {
+  /** It cannot be asked to save, so only a stop or a `before` command saves its keys. */
+  readonly mustStop: boolean;
+  /** It is no mere cache, so even an empty volume of it stands for data. */
+  readonly keepsKeys: boolean;
+}
 
 /** Has containers write to disk what they keep in memory, before their data is captured. */
 export class Flusher {
   readonly #pipes: string;
+  /** By unit and main process. */
+  readonly #probed = new Map<string, { readonly at: number; readonly facts: RedisFacts }>();
   #supervisor: LocalSupervisor | undefined;
 
   /** `pipes` is a private directory for the commands' output. */
@@ -34,6 +46,28 @@ export class Flusher {
     if (ports.length === 0) return false;
     if (!ports.every((port) => port !== undefined)) return true;
     return (await this.#run(unit, [PROBE_SCRIPT, "sh", ...ports], PROBE_MS, signal)) !== undefined;
+  }
+
+  /** Describes the Redis that a unit runs, if it runs one. The answer may be a few minutes old. */
+  async describeRedis(unit: string, signal: AbortSignal): Promise<RedisFacts | undefined> {
+    for (const [key, { at }] of this.#probed) {
+      if (performance.now() - at > PROBE_AGE_MS) this.#probed.delete(key);
+    }
+    const { mainPid, startedAt = 0 } = unitStatus(this.#supervisor!, unit) ?? {};
+    const ports = await this.#redisPorts(unit);
+    if (ports.length === 0) return undefined;
+    // A server shows its port only once it listens.
+    const key = `${unit} ${mainPid} ${ports}`;
+    const known = this.#probed.get(key);
+    if (known !== undefined) return known.facts;
+    const mustStop = await this.mustStop(unit, [], signal);
+    const rules = [RULES_SCRIPT, "sh", ...ports.flatMap((port) => port ?? [])];
+    // Without access to its rules, only the time shows that a server never saves.
+    const keepsKeys = mustStop
+      ? Date.now() - startedAt < FIRST_SAVE_MS
+      : (await this.#run(unit, rules, PROBE_MS, signal)) === undefined;
+    this.#probed.set(key, { at: performance.now(), facts: { mustStop, keepsKeys } });
+    return { mustStop, keepsKeys };
   }
 
   /** Runs a unit's `before` commands. Without any, it has Redis save if it can. Throws if that fails. */

@@ -20,6 +20,15 @@ for port; do
 export const PROBE_SCRIPT: string = `${CONNECT}
 done`;
 
+/** Takes ports, and succeeds if one of the servers has rules for saving. */
+export const RULES_SCRIPT: string = `${CONNECT}
+  [ "$rules" = save ] || exit 0
+done
+exit 1`;
+
+/** With its default rules, a server that has keys saves them within this time after its start. */
+export const FIRST_SAVE_MS = 3_600_000;
+
 /**
  * Takes ports, and has each server save as it would if it stopped. One without rules for saving is a cache,
  * or has an append-only file. A dump would bring a cache's old keys back at its next start.

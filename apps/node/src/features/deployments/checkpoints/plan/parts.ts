@@ -9,6 +9,7 @@ import {
   type Entry,
   MAP_CAPABILITY,
   type Part,
+  stopsToSave,
 } from "../../../data/index.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import type { PlanOptions } from "./select-data.js";
@@ -86,6 +87,9 @@ export function describeParts(
     return {
       ...{ name, machineName: nameOfMachine(options.view, machine), method, pause },
       ...(path && path !== name && { path }),
+      ...(units.length > 0 &&
+        pause === "stop" &&
+        stopsToSave(options, part) && { stopsToSave: true }),
       writers: [...new Set([...own.map(({ service }) => service), ...others])],
     };
   });

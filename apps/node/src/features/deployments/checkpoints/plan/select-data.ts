@@ -17,6 +17,7 @@ import {
   nest,
   type Part,
   splitName,
+  stopsToSave,
   type Use,
   usesOfUnit,
 } from "../../../data/index.js";
@@ -118,13 +119,14 @@ export function selectData(
       ...merged.flatMap((one) => one.entry ?? []),
       ...subpaths.filter((one) => map.contains({ ...entry!, excluded }, one)),
     ];
-    const mayFreeze = isForCopy || isFrozenForCopy(options.view, entry!, inner);
-    const freezes = mayFreeze && databaseFileWriters(options, { ...entry!, excluded }).length === 0;
-    const part = {
-      ...partOf(entry!, freezes, options),
+    const scope = {
       ...beforeCommands([entry!, ...inner]),
       ...(excluded.length > 0 && { excluded }),
     };
+    const mayFreeze = isForCopy || isFrozenForCopy(options.view, entry!, inner);
+    const data = { ...entry!, ...scope };
+    const mustStop = databaseFileWriters(options, data).length > 0 || stopsToSave(options, data);
+    const part = { ...partOf(entry!, mayFreeze && !mustStop, options), ...scope };
     return covering(
       part,
       merged.map(({ name }) => name),

@@ -1,0 +1,61 @@
+import { join } from "node:path";
+import { json } from "node:stream/consumers";
+import type { PostUploadWrites, UploadWrites } from "@flotilla/client";
+import * as v from "valibot";
+import { checked } from "../../api/checked.js";
+import { sendJson } from "../../api/http-errors.js";
+import { type Call, type Router, readJson } from "../../api/router.js";
+import type { FeatureContext } from "../feature.js";
+import { entriesOf, runProgram } from "../volumes/index.js";
+
+const LOCAL_ROUTE = "POST /flotilla/v1/local/upload-writes";
+const UPLOADS = "/var/cache/flotilla-compose";
+const FILES_MAX = 1_000;
+/** Hashing a large cache takes a while. */
+const RESPONSE_MS = 120_000;
+
+/** `version` is written after the upload is unpacked: see `UPLOAD_SCRIPTS`. Files may vanish meanwhile. */
+const HASH_WRITTEN = `cd "$0" && [ -s version ] || exit 0
+find content -type f -cnewer version -print0 | head -zn ${FILES_MAX} | xargs -0r sha256sum -z -- || :`;
+
+const RequestSchema = v.strictObject({
+  machine: v.string(),
+  uploads: v.pipe(v.array(v.string()), v.maxLength(1_000)),
+});
+
+/** Adds the routes that list what containers have written to their copies of uploads. */
+export function uploadWriteRoutes(router: Router, { machineId, peers }: FeatureContext): void {
+  const bodyOf = async ({ request }: Pick<Call, "request">): Promise<PostUploadWrites> =>
+    checked(RequestSchema, await readJson(request));
+  router
+    .on("POST /flotilla/v1/upload-writes", async (call) => {
+      const [body, { signal }] = [await bodyOf(call), call];
+      const request = { route: LOCAL_ROUTE, body, signal, timeoutMs: RESPONSE_MS } as const;
+      const writes =
+        body.machine === machineId
+          ? await findWrites(body.uploads, signal)
+          : ((await json(await peers.open(body.machine, request))) as UploadWrites[]);
+      sendJson(call.response, 200, writes);
+    })
+    .on(LOCAL_ROUTE, async (call) => {
+      sendJson(call.response, 200, await findWrites((await bodyOf(call)).uploads, call.signal));
+    });
+}
+
+async function findWrites(
+  uploads: readonly string[],
+  signal: AbortSignal,
+): Promise<UploadWrites[]> {
+  const found: UploadWrites[] = [];
+  for (const name of (await entriesOf(UPLOADS)).sort()) {
+    const upload = name.replace(/@[^.]+\./, "@.");
+    if (!uploads.includes(upload)) continue;
+    const directory = join(UPLOADS, name);
+    const output = await runProgram(["sh", "-c", HASH_WRITTEN, directory], signal);
+    const files = [...output.matchAll(/([0-9a-f]{64}) {2}content\/?([^\0]*)/g)].map(
+      ([, sha256 = "", path = ""]) => ({ path, sha256 }),
+    );
+    if (files.length > 0) found.push({ upload, directory, files });
+  }
+  return found;
+}
