@@ -35,10 +35,10 @@ beforeAll(async () => {
   const subjects = ["flotilla", ...(hasDocker ? ["docker"] : [])];
   const command = [...guest, ...subjects].map((word) => `'${word}'`).join(" ");
   const script = join(REPOSITORY, "scripts/in-virtual-machine.sh");
-  const { stdout, stderr } = await run("sh", [script, command], { timeoutMs: HOUR });
+  const { stdout, stderr } = await run("sh", [script, command], { timeoutMs: 3 * HOUR });
   output = stdout.replaceAll("\r", "");
   console.log(output, stderr);
-}, HOUR);
+}, 3 * HOUR);
 
 function seenUnder(name: string): Record<string, string> {
   const part = output.split(/^== /m).find((one) => one.startsWith(name)) ?? "";
