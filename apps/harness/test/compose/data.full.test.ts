@@ -144,7 +144,9 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     const model = { services: { web: service(["./conf:/etc/app"], { scale: 2 }) } };
     const { ok } = shellProject(cluster, "spread", model, { "conf/app.conf": "red" });
     expect(await ok("flotilla compose run --rm web cat /etc/app/app.conf")).toBe("red");
-    expect(await ok("flotilla compose up --dry-run")).toMatch(/\.\/conf +uploaded/);
+    // It is an upload, in place of which only this machine mounts the path.
+    expect(await ok("flotilla compose up --dry-run")).toMatch(/\.\/conf +used in place on n1\n/);
+    expect(await ok("flotilla volume ls")).not.toContain("spread.bind");
   });
 
   it("run -v shares a pinned directory, and fills the volume around a nested one", async () => {

@@ -2,15 +2,14 @@ import { waitFor } from "@flotilla/test-support";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
-import { canRunStandby, SLOWLY, settled } from "./support.js";
+import { canRunStandby, SLOWLY } from "./support.js";
 
 const shell = (script: string, more: object) => ({
   ...{ image: BUSYBOX, init: true, command: ["sh", "-c", script], volumes: ["uploads:/uploads"] },
   ...more,
 });
-/** The worker's last job needs the site for a while. */
-const JOB =
-  "for i in 1 2 3 4 5 6; do sleep 0.5; timeout 10 wget -qO- http://web:8080/ || echo down; done";
+/** The worker's last job needs the site at its end. Earlier requests would delay the site's own stop. */
+const JOB = "sleep 8; timeout 10 wget -qO- http://web:8080/ || echo down";
 const SERVICES = {
   web: shell("mkdir -p /www; echo ok >/www/index.html; exec httpd -f -p 8080 -h /www", {
     "x-flotilla": { ingress: { host: "shop.example.com", port: 8080, tls: "off" } },
@@ -32,11 +31,11 @@ describe.runIf(canRunStandby)(
     let count = 0;
 
     /** Starts a project on n2, and returns the name of its volume. */
-    async function up(policy: object): Promise<string> {
+    async function up(): Promise<string> {
       const name = `p${++count}`;
       project = shellProject(cluster, name, {
         services: SERVICES,
-        volumes: { uploads: { "x-flotilla": policy } },
+        volumes: { uploads: {} },
       });
       await project.ok(
         "flotilla machine cordon n1; flotilla compose up -d; flotilla machine uncordon n1",
@@ -58,23 +57,8 @@ describe.runIf(canRunStandby)(
     afterAll(() => cluster?.[Symbol.asyncDispose]());
 
     it("in a move", async () => {
-      await cluster.ok("volume", "move", await up({}), "n1");
-      expect(await answers()).toBe("ok\n".repeat(6));
-    });
-
-    it("in a shutdown", async () => {
-      await up({});
-      await cluster.machines[1].restartDaemon("SIGTERM");
-      expect(await answers()).toBe("ok\n".repeat(6));
-    });
-
-    it("in a shutdown that hands its volume to the standby", async () => {
-      const volume = await up({ standby: true });
-      await settled(cluster, volume);
-      await cluster.machines[1].restartDaemon("SIGTERM");
-      expect(await answers()).toBe("ok\n".repeat(6));
-      const { primary, standby } = await settled(cluster, volume);
-      expect([primary.name, standby.failovers ?? []]).toEqual(["n1", []]);
+      await cluster.ok("volume", "move", await up(), "n1");
+      expect(await answers()).toBe("ok\n");
     });
   },
 );

@@ -40,7 +40,6 @@ import { ServiceRegistrar } from "./service-registrar.js";
 import { ServingUnits } from "./serving-units.js";
 import { Sidekicks } from "./sidekicks.js";
 import { StatePublisher } from "./state-publisher.js";
-import { stopWorkers } from "./stop-workers.js";
 import { survivesDaemon } from "./survivors.js";
 import { startUnitHost, type UnitFences } from "./unit-host.js";
 import { unitStatus } from "./unit-status.js";
@@ -399,7 +398,6 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       { what: "states", close: () => publisher[Symbol.asyncDispose]() },
       { what: "runs", close: closeRuns },
       { what: "units", close: () => host.shutdown() },
-      { what: "workers", close: () => stopWorkers(supervisor, loadedFile) },
       { what: "sidekicks", close: async () => sidekicks[Symbol.dispose]() },
       { what: "pods", close: async () => pods[Symbol.dispose]() },
       { what: "health", close: async () => health[Symbol.dispose]() },

@@ -1,8 +1,5 @@
 import type { UnitModel } from "@flotilla/units";
 
-/** How long a machine's shutdown lets workers go first. The other units need the rest of its 150 s. */
-export const WORKERS_MS = 60_000;
-
 /**
  * Returns those of the running units that stop next: first the workers, then the units that get requests,
  * and then their dependencies. A worker may need minutes for its job, during which the others still serve.
