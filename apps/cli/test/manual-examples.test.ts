@@ -14,6 +14,8 @@ const PAGES = readdirSync(join(REPOSITORY, "docs"), { recursive: true })
   .map((name) => `docs/${name}`);
 /** The top-level keys of the examples for other programs: Prometheus and OpenStack's client. */
 const FOREIGN_KEYS = ["scrape_configs", "clouds"];
+/** The file to which an example with `!override` applies. */
+const BASE_FILE = "services:\n  web:\n    image: nginx\n";
 
 const blocks = ["README.md", ...PAGES].flatMap((page) => {
   const source = readFileSync(join(REPOSITORY, page), "utf8");
@@ -47,7 +49,7 @@ it("the pages have examples", () => {
 });
 
 it.each(blocks)("the example at $place loads", async ({ text }) => {
-  const keys = Object.keys(parse(text));
+  const keys = Object.keys(parse(text, { logLevel: "error" }));
   if (text.startsWith("#cloud-config")) {
     // The reader fills in a line with an ellipsis.
     const isComplete = ({ line }) => !text.split("\n")[line - 1].includes("…");
@@ -55,7 +57,9 @@ it.each(blocks)("the example at $place loads", async ({ text }) => {
   } else if (!FOREIGN_KEYS.includes(keys[0])) {
     const cwd = mkdtempSync(join(tmpdir(), "example-"));
     onTestFinished(() => rmSync(cwd, { recursive: true }));
-    writeFileSync(join(cwd, "compose.yaml"), asComposeFile(text));
+    const isOverride = text.includes("!override");
+    writeFileSync(join(cwd, "compose.yaml"), isOverride ? BASE_FILE : asComposeFile(text));
+    if (isOverride) writeFileSync(join(cwd, "compose.override.yaml"), text);
     writeFileSync(join(cwd, "web.env"), "");
     const project = await loadProject({ cwd, environment: { SMTP_PASSWORD: "secret" } });
     await expect(convertProject(project, { files })).resolves.toBeDefined();
