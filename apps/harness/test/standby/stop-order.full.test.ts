@@ -2,7 +2,7 @@ import { waitFor } from "@flotilla/test-support";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { shellProject } from "../compose/project.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
-import { canRunStandby, SLOWLY } from "./support.js";
+import { canRunStandby, SLOWLY, settled } from "./support.js";
 
 const shell = (script: string, more: object) => ({
   ...{ image: BUSYBOX, init: true, command: ["sh", "-c", script], volumes: ["uploads:/uploads"] },
@@ -31,11 +31,11 @@ describe.runIf(canRunStandby)(
     let count = 0;
 
     /** Starts a project on n2, and returns the name of its volume. */
-    async function up(): Promise<string> {
+    async function up(policy = {}): Promise<string> {
       const name = `p${++count}`;
       project = shellProject(cluster, name, {
         services: SERVICES,
-        volumes: { uploads: {} },
+        volumes: { uploads: { "x-flotilla": policy } },
       });
       await project.ok(
         "flotilla machine cordon n1; flotilla compose up -d; flotilla machine uncordon n1",
@@ -59,6 +59,21 @@ describe.runIf(canRunStandby)(
     it("in a move", async () => {
       await cluster.ok("volume", "move", await up(), "n1");
       expect(await answers()).toBe("ok\n");
+    });
+
+    it("in a shutdown", async () => {
+      await up();
+      await cluster.machines[1].restartDaemon("SIGTERM");
+      expect(await answers()).toBe("ok\n");
+    });
+
+    it("in a shutdown that hands its volume to the standby", async () => {
+      const volume = await up({ standby: true });
+      await settled(cluster, volume);
+      await cluster.machines[1].restartDaemon("SIGTERM");
+      expect(await answers()).toBe("ok\n");
+      const { primary, standby } = await settled(cluster, volume);
+      expect([primary.name, standby.failovers ?? []]).toEqual(["n1", []]);
     });
   },
 );

@@ -43,6 +43,7 @@ import { StatePublisher } from "./state-publisher.js";
 import { survivesDaemon } from "./survivors.js";
 import { startUnitHost, type UnitFences } from "./unit-host.js";
 import { unitStatus } from "./unit-status.js";
+import { workersHaveStopped } from "./workers-first.js";
 
 export interface MachineUnitsOptions {
   readonly config: Config;
@@ -279,6 +280,8 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     async beforeStop(name) {
       const content = supervisor.content(name) ?? "";
       const model = /Volume|Mount|Sticky/.test(content) && parseUnit(name, content).model;
+      const isShuttingDown = view.machines.get(machineId)?.value.schedulable === false;
+      if (model && isShuttingDown) await workersHaveStopped(model, supervisor, loadedModel);
       await Promise.all([withdraw(name), model && hasHome(model) && options.saveState?.()]);
     },
     ttlSeconds: config["machine-ttl"],
