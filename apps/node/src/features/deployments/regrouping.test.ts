@@ -94,6 +94,20 @@ describe("a service that joins or leaves a pod", () => {
     expect(home("db@1")).toEqual(homeOn("m3"));
   });
 
+  it.each([
+    ["m9", "volume shop_side is on m9, which is down"],
+    ["m2", "volume shop_db is on m1, but shop_side is on m2"],
+  ])("stops nothing if the pod could not reach a volume on %s", async (machine, reason) => {
+    const world = await startWorld();
+    const [db, side] = ["db", "side"].map((name) => ({ lines: `Volume=shop_${name}:/data` }));
+    await world.up([service("db", db), service("side", side)]);
+    await world.put("machine", "m2", { ...world.view.machines.get("m1").value, id: "m2" });
+    await world.put("volume", "shop_db", { ...homeOn("m1"), id: "1".repeat(16) });
+    await world.put("volume", "shop_side", { ...homeOn(machine), id: "2".repeat(16) });
+    await expect(world.up([pod({ db, side })])).rejects.toThrow(reason);
+    expect(world.events).toEqual([]);
+  });
+
   it("is refused if another service of the pod keeps data elsewhere", async () => {
     const world = await startWorld();
     world.resolvers.push(async (request) => refuseSplitPod(request, world.view) ?? {});

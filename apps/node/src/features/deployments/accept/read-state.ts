@@ -20,6 +20,10 @@ export async function readState(
     volumes: new Map(),
     digestOf: (reference) => chosenDigest(staged, reference) ?? digestOf(reference, caller, scope),
     dataIdOf: (volume) => dataIdOf(view, volume),
+    homeOf(volume) {
+      const home = view.records.volume.get(volume)?.value;
+      return home && { name: home.machineName, isUp: view.machines.has(home.machine) };
+    },
     boundsOf: (template) => view.records.autoscaler.get(template)?.value.policy,
     settings: () => settingsOf(declarationOf(project, parts).applied).services,
     incomingFile(unit) {

@@ -58,6 +58,7 @@ export function planUp(target: Target, state: ProjectState): Program {
   );
   const all = withJobData(selected, target, state);
   const regrouping = new Regrouping(all, state);
+  regrouping.refuseUnplaceable(state);
   const names = all.flatMap(({ members }) => members.map(({ service }) => service));
   // The update of a pod removes the containers that its file no longer has.
   const unwanted = state.units.filter(

@@ -17,6 +17,8 @@ export interface ProjectState {
   digestOf(reference: string): string | undefined;
   /** Returns an ID of the data that a volume has now. */
   dataIdOf(volume: string): string;
+  /** Returns the machine that has a volume, if any does yet. */
+  homeOf(volume: string): { readonly name: string; readonly isUp: boolean } | undefined;
   /** Returns the bounds that were set for a template through the API. */
   boundsOf(template: string): { readonly min: number; readonly max: number } | undefined;
   /** Returns the declared settings of the services, by template or global unit. */

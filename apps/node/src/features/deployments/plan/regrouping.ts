@@ -1,4 +1,5 @@
 import { NodeError } from "../../../errors.js";
+import { volumesOf } from "../../../state/ties.js";
 import { instanceLike, templateOf } from "./names.js";
 import { destroySteps } from "./plan-removal.js";
 import type { Gate, Step } from "./program.js";
@@ -56,6 +57,14 @@ export class Regrouping {
     this.units = this.#predecessors.flatMap((one) => one.units);
   }
 
+  /** Throws NodeError if no machine could run the new units. Unlike an update, this change is not reverted. */
+  refuseUnplaceable(state: ProjectState): void {
+    const running = this.#predecessors.filter(({ units }) => units.some(isLive));
+    for (const wanted of running.flatMap(({ successors }) => successors)) {
+      refuseUnreachableData(wanted, state);
+    }
+  }
+
   /** Returns the services that must come before this one, because those that it stops wait for them. */
   needsOf(wanted: Wanted): Wanted[] {
     const stopped = this.#of(wanted).flatMap(({ successors }) => successors);
@@ -103,6 +112,29 @@ export class Regrouping {
     }
     return [...found];
   }
+}
+
+function refuseUnreachableData({ service, model }: Wanted, state: ProjectState): void {
+  const homes = volumesOf(model).flatMap((volume) => {
+    const home = state.homeOf(volume);
+    return home ? { ...home, volume } : [];
+  });
+  const refusal = (reason: string, hint: string): NodeError =>
+    new NodeError("project-conflict", `cannot change the pod of ${service}: ${reason}`, { hint });
+  const down = homes.find(({ isUp }) => !isUp);
+  if (down !== undefined) {
+    throw refusal(
+      `volume ${down.volume} is on ${down.name}, which is down`,
+      `repeat this once ${down.name} is back`,
+    );
+  }
+  const [first] = homes;
+  const other = homes.find(({ name }) => name !== first?.name);
+  if (first === undefined || other === undefined) return;
+  throw refusal(
+    `volume ${first.volume} is on ${first.name}, but ${other.volume} is on ${other.name}`,
+    `run flotilla volume move ${other.volume} ${first.name} first`,
+  );
 }
 
 /**
