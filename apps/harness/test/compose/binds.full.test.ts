@@ -4,11 +4,10 @@ import {
   mkdirSync,
   readFileSync,
   renameSync,
-  rmSync,
   utimesSync,
   writeFileSync,
 } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { Readable } from "node:stream";
 import { splitPins } from "@flotilla/client";
 import { waitFor } from "@flotilla/test-support";
@@ -77,9 +76,12 @@ describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_00
     writeFileSync(app.path("sql/2.sql"), "2\n");
     await app.ok("up");
     expect(applied()).toBe("1\n1\n2\n");
-    writeFileSync(app.path("data/row"), "");
     await app.ok("up");
     expect(applied()).toBe("1\n1\n2\n");
+    // A directory that another service mounts too may also hold a job's inputs.
+    writeFileSync(app.path("data/row"), "");
+    await app.ok("up");
+    expect(applied()).toBe("1\n1\n2\n1\n2\n");
     await app.ok("down", "-v");
   });
 
@@ -161,8 +163,8 @@ describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_00
     await app.ok("up", "app");
     expect(await app.sh("app", "cat /app/config/app.ini")).toBe("3");
     const [, previous] = /they are in (\S+)/.exec(await app.ok("logs", "app"));
-    expect(readFileSync(join(previous, "app.ini"), "utf8")).toBe("12");
-    rmSync(dirname(previous), { recursive: true });
+    const { home } = await cluster.machineOf("far-app@1.service");
+    expect(readFileSync(join(home, previous, "app.ini"), "utf8")).toBe("12");
     await app.ok("down");
   });
 
