@@ -6,6 +6,7 @@ import { loadConfig } from "../../config/load-config.js";
 import { NodeError } from "../../errors.js";
 import { proxyPaths } from "../../features/ingress/index.js";
 import { releaseHost } from "../../features/network/index.js";
+import { UPLOADS_DIRECTORY } from "../../features/projects/index.js";
 import { findInstallation, INSTALLED_SCRIPT } from "../../installation.js";
 import { readIfPresent } from "../../pki/files.js";
 import { shellWord } from "../../shell-word.js";
@@ -22,7 +23,6 @@ type UninstallCommand = Extract<HostCommand, { type: "uninstall" }>;
 
 /** The set-up over SSH leaves this file, and this comment in ufw's rules. */
 const SET_UP_LOCK = "/run/flotilla-setup.lock";
-const UPLOADS = "/var/cache/flotilla-compose";
 const CGROUPS = "/sys/fs/cgroup";
 const UFW_COMMENT = `comment=${Buffer.from("flotilla").toString("hex")}`;
 
@@ -92,8 +92,8 @@ async function removeMachine(
     say("Removed the container network and its firewall rules.");
   }
   // A writable upload may hold what a container has written.
-  await rmdir(UPLOADS).catch(
-    () => existsSync(UPLOADS) && say(`Kept the uploaded files in ${UPLOADS}.`),
+  await rmdir(UPLOADS_DIRECTORY).catch(
+    () => existsSync(UPLOADS_DIRECTORY) && say(`Kept the uploaded files in ${UPLOADS_DIRECTORY}.`),
   );
   const context = new LocalContext(environment, join(resolve(given), "api.sock"));
   if (await unmountPool(path)) say("Unmounted the volume pool.");

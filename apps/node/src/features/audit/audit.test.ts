@@ -194,6 +194,7 @@ describe("routes", () => {
       lanes.filter((one) => one.isGet === isGet && one.lane === wanted).map(({ action }) => action);
     expect(actions(false, undefined).sort()).toEqual([
       "deployments homes create",
+      "deployments machines create",
       "deployments plan",
       "deployments prepare",
       "deployments turn delete",
@@ -205,6 +206,7 @@ describe("routes", () => {
       "projects check",
       "projects resources check",
       "signatures target",
+      "upload-writes create",
     ]);
     expect(actions(true, "logs")).toContain("logs");
     expect(actions(true, "changes")).toEqual(

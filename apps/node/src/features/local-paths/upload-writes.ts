@@ -6,10 +6,10 @@ import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Call, type Router, readJson } from "../../api/router.js";
 import type { FeatureContext } from "../feature.js";
+import { UPLOADS_DIRECTORY } from "../projects/index.js";
 import { entriesOf, runProgram } from "../volumes/index.js";
 
 const LOCAL_ROUTE = "POST /flotilla/v1/local/upload-writes";
-const UPLOADS = "/var/cache/flotilla-compose";
 const FILES_MAX = 1_000;
 /** Hashing a large cache takes a while. */
 const RESPONSE_MS = 120_000;
@@ -47,10 +47,10 @@ async function findWrites(
   signal: AbortSignal,
 ): Promise<UploadWrites[]> {
   const found: UploadWrites[] = [];
-  for (const name of (await entriesOf(UPLOADS)).sort()) {
+  for (const name of (await entriesOf(UPLOADS_DIRECTORY)).sort()) {
     const upload = name.replace(/@[^.]+\./, "@.");
     if (!uploads.includes(upload)) continue;
-    const directory = join(UPLOADS, name);
+    const directory = join(UPLOADS_DIRECTORY, name);
     const output = await runProgram(["sh", "-c", HASH_WRITTEN, directory], signal);
     const files = [...output.matchAll(/([0-9a-f]{64}) {2}content\/?([^\0]*)/g)].map(
       ([, sha256 = "", path = ""]) => ({ path, sha256 }),

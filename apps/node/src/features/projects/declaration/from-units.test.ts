@@ -21,7 +21,6 @@ const GENERATED = [
 const EXCEPTIONS = [
   // These run on workers or below the features, where no declaration is at hand.
   "agent/health/first-starts.ts",
-  "daemon/uninstall/uninstall.ts",
   "features/images/layer-ids.ts",
   "features/volumes/controller/homes.ts",
   "features/volumes/controller/host-path-sharers.ts",

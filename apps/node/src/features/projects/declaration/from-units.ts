@@ -31,6 +31,8 @@ export type NamedFile = Pick<UnitGroup, "name" | "content">;
 
 /** Compose unpacks uploads into this directory of the machine's cache. */
 const UPLOADS = "/flotilla-compose/";
+/** That directory on a machine whose flotillad runs as root. */
+export const UPLOADS_DIRECTORY = "/var/cache/flotilla-compose";
 /** Ends the name of a volume that holds one version of an upload. */
 const UPLOAD_VERSION = /\.v[0-9a-f]{16}$/;
 

@@ -7,6 +7,7 @@ export {
   isGeneratedFile,
   isInProjectFolder,
   isUploadSource,
+  UPLOADS_DIRECTORY,
 } from "./from-units.js";
 export { changesDeclaration, policyAfter, type Statement } from "./pending.js";
 export {
