@@ -22,7 +22,6 @@ export { inNamespace, resourceId, resourcesOf } from "./resources.js";
 export {
   changedServices,
   deployedGroups,
-  describeServices,
   RECREATE_MARK,
   type UnitGroup,
   versionOf,
