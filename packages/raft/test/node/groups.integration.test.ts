@@ -38,6 +38,14 @@ function membersOf(made: readonly GrpcTransport[]): Member[] {
   return made.map((one, at) => member(at + 1, `127.0.0.1:${one.addresses[0]!.port}`));
 }
 
+/** Asks a group's leader to make way for a member, and returns the ID of the one that led. */
+async function handOver(group: readonly Group[], to: number): Promise<number> {
+  const leader = await leaderOf(group);
+  const { id } = leader.status();
+  if (id !== to) await leader.transferLeadership(to);
+  return id;
+}
+
 /** Groups by number, in each the members 1, 2 and 3. */
 async function openGroups(
   transport: (id: number, group: number) => Transport,
@@ -78,9 +86,9 @@ describe("groups of a process", () => {
     const before = sockets();
     const made = await transports({ metrics });
     const groups = await openGroups((id, group) => made[id - 1]!.group(group), membersOf(made));
+    // On a busy machine, the process that opens its groups last may win no election.
+    for (const id of [1, 2, 3]) await expect.poll(() => handOver(groups[id]!, id)).toBe(id);
     const leaders = await Promise.all(groups.map((group) => leaderOf(group)));
-    const leading = leaders.map((leader) => leader.status().id);
-    expect(new Set(leading)).toEqual(new Set([1, 2, 3]));
     // Control and appends from each of three to each other, a gRPC stream and a plain socket each, seen
     // from both ends.
     expect(sockets() - before).toBeLessThanOrEqual(48);
