@@ -171,9 +171,11 @@ const OPERATIONS: Record<string, Operation> = {
   },
   "a rollback": {
     async run(world) {
-      await world.up([service("other", { version: 2 })]);
+      const names = ["other", ...namesOf(SERVICES), ...STATES.map((state) => `owner-${state}`)];
+      const declared = names.map((name) => ({ service: name, profiles: [] }));
+      await world.up([service("other", { version: 2 })], { declared });
       const { revision } = world.view.records.project.get("shop").value;
-      await world.up([service("other", { version: 3 })]);
+      await world.up([service("other", { version: 3 })], { declared });
       await world.deploy({ action: "rollback", revision });
       expect(world.files()["shop-other@1.service"]).toContain("V=2");
     },
