@@ -2,10 +2,11 @@
 # Runs a shell command, here, on Debian's own kernel with systemd as PID 1:
 #   scripts/in-virtual-machine.sh 'npx vitest run test/limits.integration.test.ts'
 # Not every machine has a kernel with all controllers of cgroup v2. The virtual one sees this machine's files,
-# and what it writes is gone with it. It has an empty disk, /dev/vda, and no network. Needs
-# root on Debian 12, and installs the packages of install-vm-tools.sh.
+# and what it writes is gone with it. It has an empty disk, /dev/vda, no network, and one CPU unless
+# GUEST_CPUS is set. Needs root on Debian 12, and installs the packages of install-vm-tools.sh.
 set -eu
 command=$1
+cpus=${GUEST_CPUS:-1}
 scripts=$(dirname "$0")
 cache=$scripts/../.cache/debian-kernel
 
@@ -13,6 +14,10 @@ fail() { echo "$*" >&2; exit 1; }
 [ "$(id -u)" = 0 ] || fail "the virtual machine is to read all of this machine's files: needs root"
 sh "$scripts/install-vm-tools.sh"
 
+# Several guests may start at once.
+mkdir -p "$(dirname "$cache")"
+exec 9>"$cache.lock"
+flock 9
 # The kernel is unpacked only: nothing is installed, and this machine boots as before.
 if [ ! -d "$cache/boot" ]; then
   rm -rf "$cache.partial" && mkdir -p "$cache.partial"
@@ -25,6 +30,7 @@ fi
 # With this index, a command that links the modules to /lib/modules has them loaded on demand.
 version=$(ls "$cache/lib/modules")
 [ -e "$cache/lib/modules/$version/modules.dep" ] || depmod -b "$cache" "$version"
+exec 9>&-
 
 work=$(mktemp -d)
 files=
@@ -84,14 +90,22 @@ while [ ! -S "$work/files" ]; do
 done
 truncate -s 512M "$work/disk"
 # A machine that is virtual itself may have a /dev/kvm that runs only kernels made for it.
-accelerator="-accel tcg,thread=multi,tb-size=1024"
-if [ -w /dev/kvm ] && grep -qwE "vmx|svm" /proc/cpuinfo; then accelerator="-accel kvm"; fi
-qemu-system-x86_64 $accelerator -cpu max -smp 2 -m 2G \
+if [ -w /dev/kvm ] && grep -qwE "vmx|svm" /proc/cpuinfo; then
+  accelerator="-accel kvm"
+elif [ "$cpus" = 1 ]; then
+  # The guest's clock counts instructions, so that its own time limits hold on a busy host.
+  accelerator="-accel tcg,tb-size=1024 -icount shift=1"
+else
+  # With that clock, the kernel hangs as it starts its second CPU.
+  accelerator="-accel tcg,thread=multi,tb-size=1024"
+fi
+# Without the kernel's last two options, QEMU translates the code of every new process again.
+qemu-system-x86_64 $accelerator -cpu qemu64 -smp "$cpus" -m 2G \
   -object memory-backend-memfd,id=memory,size=2G,share=on -numa node,memdev=memory \
   -chardev socket,id=files,path="$work/files" -device vhost-user-fs-pci,chardev=files,tag=host \
   -drive file="$work/disk",format=raw,if=virtio \
   -kernel "$cache"/boot/vmlinuz-* -initrd "$work/first.cpio" \
-  -append "console=ttyS1 panic=-1" \
+  -append "console=ttyS1 panic=-1 norandmaps mitigations=off" \
   -nodefaults -no-reboot -display none \
   -serial stdio -serial file:"$work/console" -serial file:"$work/status" </dev/null
 [ -s "$work/status" ] || { cat "$work/console" >&2; fail "the virtual machine ended before the command did"; }

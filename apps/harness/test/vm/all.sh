@@ -14,8 +14,8 @@ run_in_turn() {
   done
 }
 
-# The first two share a Debian installation, which only one of them may create.
-run_in_turn debian debian-server shares &
+# The last two share a Debian installation, which only one of them may create.
+run_in_turn shares debian debian-server &
 run_in_turn debian-11 os-image arm64 &
 wait
 cat "$summary"
