@@ -15,6 +15,14 @@ export const POD_SITUATIONS: Record<string, Scenario> = {
       fail("compose up"),
     ],
   ),
+  "a sidecar is removed while its service gets a bad version": situation(
+    { web: server(), side: server({ joins: "web" }) },
+    [
+      edit("side", { isRemoved: true }),
+      edit("web", { setting: 2, fault: "crash" }),
+      fail("compose up"),
+    ],
+  ),
   "a sidecar joins and leaves a service with a path of its machine": situation(
     {
       first: job(),

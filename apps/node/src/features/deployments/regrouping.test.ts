@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { pod, service, startWorld } from "../../../test/support/deployment-world.js";
 import { Binder } from "../volumes/controller/binder.js";
 import { refuseSplitPod } from "../volumes/pod-homes.js";
+import { DEFAULT_UPDATE } from "./plan/project-state.js";
 
 const STICKY = "[X-Flotilla]\nSticky=yes\n";
 const DATA = "Volume=/srv/db:/data";
@@ -32,6 +33,44 @@ describe("a service that joins or leaves a pod", () => {
     expect((await world.up([...shapes[to], migrate(3)])).phase).toBe("done");
     const order = world.events.filter((one) => /^up migrate|^(stop|up) web@/.test(one));
     expect(order).toEqual(["up migrate@1 v3", "stop web@1", "up web@1 v1"]);
+  });
+
+  const bad = { version: 2, act: "fail" };
+  const [web, side, other] = ["web", "side", "other"].map((name) => service(name));
+  it.each([
+    ["leaves", [pod({ web: {}, side: {} })], [service("web", bad), side]],
+    ["is left alone", [pod({ web: {}, side: {} })], [service("web", bad)]],
+    ["leaves a service that works", [pod({ web: {}, side: {} })], [web, service("side", bad)]],
+    ["forms a pod", [web, side], [pod({ web: {}, side: bad })]],
+    ["joins a pod", [pod({ web: {}, other: {} }), side], [pod({ web: {}, other: {}, side: bad })]],
+    ["changes pods", [pod({ web: {}, side: {} }), other], [web, pod({ other: {}, side: bad })]],
+  ])("returns to its previous shape and version if it %s and fails", async (_, from, to) => {
+    const world = await startWorld();
+    await world.up(from);
+    const files = world.files();
+    const { phase, failure, versions } = await world.up(to);
+    expect(phase).toBe("failed");
+    expect(failure.message).toMatch(/; it was rolled back$/);
+    expect(world.files()).toEqual(files);
+    expect(versions.filter((one) => one.version === "new" || one.status !== "healthy")).toEqual([]);
+    expect(versions).toContainEqual(expect.objectContaining({ version: "previous" }));
+  });
+
+  it("does not start a stopped container when it returns to its previous shape", async () => {
+    const world = await startWorld();
+    await world.up([pod({ web: {}, side: {} })]);
+    await world.deploy({ action: "stop", services: ["side"] });
+    await world.up([service("web", bad)]);
+    await world.tick();
+    expect(world.events.filter((one) => /^up (web|side)@/.test(one))).toEqual(["up web@1 v1"]);
+  });
+
+  it("keeps its new shape after a failure if its updates are not rolled back", async () => {
+    const world = await startWorld();
+    await world.up([pod({ web: {}, side: {} })]);
+    const update = { ...DEFAULT_UPDATE, revert: false };
+    const { versions } = await world.up([service("web", { ...bad, update })]);
+    expect(versions).toMatchObject([{ service: "web", version: "new", status: "failed" }]);
   });
 
   it("is recreated with the pod's other containers, as the plan says", async () => {

@@ -9,9 +9,9 @@ import { setProjectTags, type TagDigests } from "../../images/index.js";
 import { type Declaration, declarationWrite, type Reading } from "../../projects/index.js";
 import { withoutPending } from "../controller/declarations.js";
 import { putOps } from "../controller/write-steps.js";
-import type { Program } from "../plan/program.js";
+import type { Program, Task } from "../plan/program.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
-import type { DeploymentRecord } from "../records.js";
+import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { admit } from "./admission.js";
 import { claimsOfProgram, existingResources } from "./claims.js";
 import type { Accepted, Admitted, Reserved } from "./handlers/handler.js";
@@ -155,11 +155,7 @@ export function handOver(
 ): Promise<StoredDeployment> {
   const { project, id } = stored;
   const { restores, checkpoint } = program.plan;
-  const tasks = program.tasks.map(({ after: _, unless: _unless, steps: _steps, ...task }) => ({
-    ...task,
-    state: "waiting" as const,
-    step: 0,
-  }));
+  const tasks = program.tasks.map(newTaskRecord);
   const submitted = {
     action: request.action,
     author: caller.name,
@@ -174,6 +170,11 @@ export function handOver(
     refuseEnded({ id, record });
     return { ...record, ...submitted, phase: isHeld ? "preparing" : "running" };
   });
+}
+
+function newTaskRecord(task: Task): TaskRecord {
+  const { after: _, unless: _unless, steps: _steps, revert: _revert, ...described } = task;
+  return { ...described, state: "waiting", step: 0 };
 }
 
 /** Throws NodeError if a deployment was cancelled or abandoned before its submission. */

@@ -28,6 +28,7 @@ import { workingGroups } from "../rollback/working-groups.js";
 import { failureSince } from "./await-containers.js";
 import { awaitDependencies } from "./await-dependencies.js";
 import { concludeDeclaration } from "./declarations.js";
+import { dueRevert, withReverts } from "./reverts.js";
 import { failureOf, runStep } from "./run-step.js";
 import { servingServices } from "./served.js";
 import { type Effects, type Outcome, StepMemory } from "./step-run.js";
@@ -178,7 +179,10 @@ export class DeploymentController implements Controller {
     let tasks = this.#noteHealth(stored, program, progress);
     let waitMs = CHECK_MS;
     const crashing = new Map<number, DeploymentFailure>();
-    for (const [index, task] of program.tasks.entries()) {
+    for (const [index, planned] of program.tasks.entries()) {
+      const revert = dueRevert(planned, tasks);
+      const task = revert ? { ...planned, steps: revert.steps } : planned;
+      const source = { task, files: revert?.files ?? program.files, runs: program.runs };
       for (let own = tasks[index]; own !== undefined && !hasEnded(own); own = tasks[index]) {
         const gate = gateOf(task, tasks);
         if (gate === "closed") break;
@@ -193,7 +197,7 @@ export class DeploymentController implements Controller {
           waitMs = 0;
           break;
         }
-        const outcome = this.#look(stored, program, index, own.step, progress, leadership);
+        const outcome = this.#look(stored, source, index, own.step, progress, leadership);
         const isFirstUse = usesStaged(task.steps[own.step], program, stored.record);
         const next = afterOutcome(own, task, outcome);
         if (next !== own) tasks = tasks.with(index, next);
@@ -216,9 +220,12 @@ export class DeploymentController implements Controller {
     if (crashing.size > 0 && this.#options.deployments.queue.list(stored.project).length > 0) {
       tasks = afterGivingWay(tasks, crashing);
     }
-    if (tasks.every(hasEnded))
-      await this.#finish(stored, program, this.#lookAgain(stored, program, tasks), leadership);
-    else if (tasks !== stored.record.tasks) await this.#write(stored, { tasks }, leadership);
+    if (tasks.every(hasEnded)) {
+      const ended = withReverts(stored.project, program, tasks);
+      await this.#finish(stored, program, this.#lookAgain(stored, program, ended), leadership);
+    } else if (tasks !== stored.record.tasks) {
+      await this.#write(stored, { tasks }, leadership);
+    }
     return waitMs;
   }
 
@@ -261,14 +268,13 @@ export class DeploymentController implements Controller {
 
   #look(
     stored: StoredDeployment,
-    { tasks, files, runs }: Program,
+    { task, files, runs }: Pick<Program, "files" | "runs"> & { readonly task: Task },
     index: number,
     position: number,
     { memories }: Progress,
     term: number,
   ): Outcome {
     const { project, id, key, modRevision } = stored;
-    const task = tasks[index] as Task;
     const step = task.steps[position];
     if (step === undefined) return { type: "next" };
     // Grants and limits may have changed since the submission, or other units may have used them up.

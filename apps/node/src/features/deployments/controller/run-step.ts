@@ -26,6 +26,11 @@ export function failureOf({ code, message, hint, diagnostics }: NodeError): Depl
   return { code, message, ...(hint && { hint }), ...(diagnostics && { details: diagnostics }) };
 }
 
+/** Returns the end of a failure's message for a service that has its previous version again. */
+export function rolledBack(hasData: boolean): string {
+  return `it was rolled back${hasData ? ", but the data in volumes was not" : ""}`;
+}
+
 function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: StepRun): Outcome {
   const { view, memory, effects, project, fence } = run;
   const after = (work: () => Promise<unknown>): Outcome =>
@@ -85,8 +90,7 @@ function awaitRollout(
   const { phase, reason, failure } = rollout;
   if (phase === (isOwn ? "done" : "reverted")) return { type: "next" };
   const isReverted = phase === "reverted";
-  const data = hasData ? ", but the data in volumes was not" : "";
-  const outcome = isReverted ? `it was rolled back${data}` : "the update is stopped";
+  const outcome = isReverted ? rolledBack(hasData) : "the update is stopped";
   return {
     type: "fail",
     isReverted,

@@ -15,7 +15,10 @@ export function versionsAfter(program: Program, units: readonly ProjectUnit[]): 
   for (const unit of units.filter(({ role }) => role === "container")) {
     // The file that a deployment writes is that of the pod.
     const whole = byName.get(unit.pod ?? unit.name) ?? unit;
-    const file = changed.has(whole.service) ? program.files[templateOf(whole.name)] : undefined;
+    // A service that was to change its shape has no new file for its old units.
+    const file = changed.has(whole.service)
+      ? (program.files[templateOf(whole.name)] ?? "")
+      : undefined;
     for (const container of unit.containers) {
       const { version, content } = versionOn(container, whole, file);
       const entry = { service: unit.service, version, ...imageOf(unit, content) };

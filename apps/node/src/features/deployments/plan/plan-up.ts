@@ -106,6 +106,9 @@ export function planUp(target: Target, state: ProjectState): Program {
     addTasks(builder, change, { target, state: rest, first, milestones, regrouping });
     settled &&= plan.action === "none" && (target.until === "created" || isUp(change, state));
   }
+  if (target.until !== "created") {
+    regrouping.addReverts(builder, state, (wanted) => reachesData(wanted, all, state));
+  }
   const templates = removed.filter(({ role }) => role === "template");
   builder.runs.push(...templates.map(({ name, content }) => ({ name, content, instances: 0 })));
   if (builder.services.some(({ action }) => action !== "none")) builder.cleanUp();

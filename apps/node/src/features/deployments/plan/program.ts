@@ -109,6 +109,14 @@ export interface Gate {
   readonly required: boolean;
 }
 
+/** The way back for services that change shape, which no rollout can revert. */
+export interface Revert {
+  readonly steps: readonly Step[];
+  /** The files that the steps write. */
+  readonly files: Program["files"];
+  readonly hasData: boolean;
+}
+
 /** A sequence of steps for one service. Tasks run concurrently, as far as their gates allow. */
 export interface Task
   extends Pick<
@@ -119,6 +127,8 @@ export interface Task
   /** The task is given up, even in progress, as soon as one of these has not succeeded. */
   readonly unless?: readonly number[];
   readonly steps: readonly Step[];
+  /** Takes the place of `steps` if the first task of `after` has begun, and not all have succeeded. */
+  readonly revert?: Revert;
 }
 
 /** A plan, and the tasks that carry it out. */

@@ -2,16 +2,17 @@ import { NodeError } from "../../../errors.js";
 import { volumesOf } from "../../../state/ties.js";
 import { instanceLike, templateOf } from "./names.js";
 import { destroySteps } from "./plan-removal.js";
+import { planRevert } from "./plan-revert.js";
 import type { Gate, Step } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { isLive, type ProjectState } from "./project-state.js";
 import { dependenciesOf, type Wanted } from "./wanted.js";
 
-/** A template or a pod whose services are wanted in another shape. */
+/** The templates and pods whose services are wanted in another shape. They are replaced together. */
 interface Predecessor {
   readonly units: readonly ProjectUnit[];
-  /** Several if a pod is split. */
+  /** Several if a pod is split. No other predecessor has one of them. */
   readonly successors: readonly Wanted[];
   /** The task that destroys it, once that is planned. */
   task?: number;
@@ -20,7 +21,7 @@ interface Predecessor {
 /** The part of a service's task that makes room for its new units. */
 export interface HandOver {
   readonly steps: readonly Step[];
-  /** The earlier tasks that have made room. */
+  /** The earlier task that has made room. */
   readonly after: readonly Gate[];
   /** The other services that the steps stop. The task waits for their conditions too. */
   readonly others: readonly Wanted[];
@@ -49,15 +50,16 @@ export class Regrouping {
       if ((isInPod || wanted.model.pod) && template !== wanted.unit) templates.add(template);
     }
     this.#all = all;
-    this.#predecessors = [...templates].map((template) => {
+    const each = [...templates].map((template) => {
       const own = units.filter(({ name, pod }) => templateOf(pod ?? name) === template);
       const successors = new Set(own.flatMap(({ service }) => wantedAs.get(service) ?? []));
       return { units: own, successors: [...successors] };
     });
+    this.#predecessors = joinedBySuccessors(each);
     this.units = this.#predecessors.flatMap((one) => one.units);
   }
 
-  /** Throws NodeError if no machine could run the new units. Unlike an update, this change is not reverted. */
+  /** Throws NodeError if no machine could run the new units, so that the old ones are not stopped in vain. */
   refuseUnplaceable(state: ProjectState): void {
     const running = this.#predecessors.filter(({ units }) => units.some(isLive));
     for (const wanted of running.flatMap(({ successors }) => successors)) {
@@ -67,7 +69,7 @@ export class Regrouping {
 
   /** Returns the services that must come before this one, because those that it stops wait for them. */
   needsOf(wanted: Wanted): Wanted[] {
-    const stopped = this.#of(wanted).flatMap(({ successors }) => successors);
+    const stopped = this.#of(wanted)?.successors ?? [];
     return stopped
       .flatMap(({ model }) => dependenciesOf(model, this.#all))
       .filter((one) => !this.#withDependencies(one).some((each) => stopped.includes(each)));
@@ -75,7 +77,7 @@ export class Regrouping {
 
   /** Returns the machine of each instance: that of its container with data, or else of its owner. */
   machinesOf(wanted: Wanted): Record<string, string> {
-    const before = this.#of(wanted).flatMap(({ units }) => units);
+    const before = this.#of(wanted)?.units ?? [];
     const rank = ({ model, service }: ProjectUnit): number =>
       2 * Number((model?.container?.volumes.length ?? 0) > 0) + Number(service === wanted.service);
     return Object.fromEntries(
@@ -91,17 +93,41 @@ export class Regrouping {
 
   /** Plans the removal of a service's old units as part of the builder's next task. */
   handOver(wanted: Wanted, builder: ProgramBuilder): HandOver {
-    const all = this.#of(wanted);
-    const after = all.flatMap(({ task }) => (task === undefined ? [] : { task, required: true }));
-    const left = all.filter(({ task }) => task === undefined);
-    for (const one of left) one.task = builder.tasks.length;
-    const units = left.flatMap((one) => one.units);
-    const others = left.flatMap(({ successors }) => successors).filter((one) => one !== wanted);
-    return { steps: units.length === 0 ? [] : destroySteps(builder, units), after, others };
+    const predecessor = this.#of(wanted);
+    if (predecessor === undefined) return { steps: [], after: [], others: [] };
+    const { units, successors, task } = predecessor;
+    if (task !== undefined) return { steps: [], after: [{ task, required: true }], others: [] };
+    predecessor.task = builder.tasks.length;
+    const others = successors.filter((one) => one !== wanted);
+    return { steps: destroySteps(builder, units), after: [], others };
   }
 
-  #of(wanted: Wanted): Predecessor[] {
-    return this.#predecessors.filter(({ successors }) => successors.includes(wanted));
+  /** Adds the tasks that bring the old units back if a successor fails. It follows the services' tasks. */
+  addReverts(
+    builder: ProgramBuilder,
+    state: ProjectState,
+    hasData: (wanted: Wanted) => boolean,
+  ): void {
+    for (const { units, successors, task: handOver } of this.#predecessors) {
+      const mayRevert = successors.every(({ update }) => update.revert);
+      if (handOver === undefined || !mayRevert || !units.some(isLive)) continue;
+      const services = successors.flatMap(({ members }) => members.map(({ service }) => service));
+      const others = builder.tasks.flatMap(({ service }, index) =>
+        index > handOver && services.includes(service) ? index : [],
+      );
+      builder.add({
+        service: "",
+        action: "none",
+        deadlineMs: builder.stopMs,
+        after: [handOver, ...others].map((task) => ({ task, required: false })),
+        steps: [],
+        revert: { ...planRevert(units, successors, state), hasData: successors.some(hasData) },
+      });
+    }
+  }
+
+  #of(wanted: Wanted): Predecessor | undefined {
+    return this.#predecessors.find(({ successors }) => successors.includes(wanted));
   }
 
   #withDependencies(wanted: Wanted): Wanted[] {
@@ -112,6 +138,20 @@ export class Regrouping {
     }
     return [...found];
   }
+}
+
+function joinedBySuccessors(all: readonly Predecessor[]): Predecessor[] {
+  let joined: Predecessor[] = [];
+  for (const next of all) {
+    const linked = joined.filter(({ successors }) =>
+      successors.some((one) => next.successors.includes(one)),
+    );
+    const parts = [...linked, next];
+    const units = parts.flatMap((one) => one.units);
+    const successors = [...new Set(parts.flatMap((one) => one.successors))];
+    joined = [...joined.filter((one) => !linked.includes(one)), { units, successors }];
+  }
+  return joined;
 }
 
 function refuseUnreachableData({ service, model }: Wanted, state: ProjectState): void {
