@@ -80,11 +80,9 @@ export async function followTutorial([first, ...steps]: Step[]): Promise<void> {
 
   const [home, project] = ["home", "hello"].map((name) => join(cluster.root, name));
   for (const directory of [home, project]) mkdirSync(directory);
-  // On a busy machine, the proxy may open port 443 only after the command has returned.
-  const retry = "--retry 20 --retry-delay 1 --retry-connrefused";
   const prelude = `exec 2>&1; cd '${project}'; export HOME='${home}'; unset XDG_CONFIG_HOME
     flotilla() { '${process.execPath}' '${FLOTILLA}' "$@"; }
-    curl() { command curl -sS ${retry} --noproxy '*' --cacert '${pebble.rootFile}' --connect-to ::${server.ip} "$@"; }`;
+    curl() { command curl -sS --noproxy '*' --cacert '${pebble.rootFile}' --connect-to ::${server.ip} "$@"; }`;
   const onLaptop = async (command: string) => {
     const [enter, ...args] = [...cluster.client.enter, "sh", "-c", `${prelude}\n${command}`];
     const { code, stdout } = await run(enter, args, { timeoutMs: 300_000 });

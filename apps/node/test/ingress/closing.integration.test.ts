@@ -165,13 +165,16 @@ it("warns if a unit's next file opens a protected path", async () => {
 });
 
 /** Starts a machine's proxy with a Caddy that accepts every configuration. */
-async function startProxy(state, more = {}) {
+async function startProxy(state, { beforeLoad, ...more } = {}) {
   const machineId = randomBytes(16).toString("hex");
   const paths = proxyPaths(machineId);
   mkdirSync(paths.home);
   let config = "null";
   const admin = createServer(async (request, response) => {
-    if (request.method === "POST") config = await text(request);
+    if (request.method === "POST") {
+      await beforeLoad?.();
+      config = await text(request);
+    }
     response.end(config);
   });
   await once(admin.listen(paths.adminSocket), "listening");
@@ -190,6 +193,25 @@ async function startProxy(state, more = {}) {
   const record = () => state.view.records.ingressProxy.get(machineId)?.value;
   return { port, record, config: () => config };
 }
+
+it.runIf(canWriteToRun)("says that a proxy is loading until Caddy has a new route", async () => {
+  const { view, routes, put, ...rest } = await cluster();
+  const deploy = (...rules) =>
+    put("unit", "a.service", { content: file(...rules), hash: `${rules}` });
+  const proxy = () => ingressInfo(view, routes, 0).proxies[0];
+  let held: Promise<unknown> | undefined;
+  await deploy("a.test 1");
+  const { config } = await startProxy({ view, routes, ...rest }, { beforeLoad: () => held });
+  expect((await waitFor("the proxy's record", proxy)).loading).toBeUndefined();
+
+  const caddy = new EventTarget();
+  held = once(caddy, "ready");
+  await deploy("a.test 1", "b.test 1");
+  expect(proxy().loading).toBe(true);
+  caddy.dispatchEvent(new Event("ready"));
+  await waitFor("the end of the load", () => !proxy().loading);
+  expect(config()).toContain("b.test");
+});
 
 it.runIf(canWriteToRun)("reports a container that publishes Caddy's port", async () => {
   const state = await cluster();

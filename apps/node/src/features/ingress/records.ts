@@ -113,6 +113,8 @@ const schemas = {
     dropsUnderscores: v.exactOptional(v.boolean()),
     /** This version of Caddy has the PROXY protocol. */
     knowsProxies: v.exactOptional(v.boolean()),
+    /** The `routesDigest` of Caddy's configuration, or empty before the first. Earlier releases lack it. */
+    routes: v.exactOptional(v.string()),
     problem: v.exactOptional(
       fields({ code: openCode<FindingCode>(), message: v.string(), hint: v.string() }),
     ),

@@ -10,12 +10,14 @@ import { routeId } from "./proxy/backend-files.js";
 import { NOT_GRANTED, PROXY_SETTINGS } from "./records.js";
 import { isRevoked } from "./revoked-routes.js";
 import { type Route, routeName, rulesByHost } from "./route-table.js";
+import { routesDigest } from "./routes-digest.js";
 
 /** Describes the cluster's ingress. `now` is in milliseconds since the epoch. */
 export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: number): IngressInfo {
   const all = routes.table().routes;
   const rules = rulesByHost(all);
   const internalCa = view.records.ingressSigner.get("ca")?.value.public;
+  const digest = routesDigest(view, all);
   return {
     routes: all.map((route) => {
       const { host, path, redirect, basicAuth: secret } = route.rule;
@@ -33,11 +35,12 @@ export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: numbe
       return { host, path, owners, backends, ...(certificate && { certificate }), ...options };
     }),
     proxies: [...view.records.ingressProxy].map(([machine, { value }]) => {
-      const { http, https, problem } = value;
+      const { http, https, problem, routes: loaded = digest } = value;
       return {
         machine,
         http,
         https,
+        ...(loaded !== digest && !problem && { loading: true }),
         ...(problem && { error: problem.message, errorCode: problem.code }),
       };
     }),

@@ -36,6 +36,22 @@ it("names the machine whose port is taken, without polling", async () => {
   expect(printed).not.toContain("no machine runs Caddy");
 });
 
+it("waits until the proxies have loaded the routes", async () => {
+  const answers = [{ loading: true }, { loading: true }, {}];
+  const { context } = contextOf({
+    machines: async () => [{ id: "m1", name: "first", capabilities: ["ingress"] }],
+    units: async () => [],
+    states: async () => [],
+    network: async () => ({ attachments: [] }),
+    ingress: {
+      info: async () => ({ routes: [], proxies: [{ machine: "m1", ...answers.shift() }] }),
+    },
+  });
+  const plan = { project: "shop", services: [{ service: "web", action: "create" }], orphans: [] };
+  await printSummary(context, plan, [WEB], { isLimited: true });
+  expect(answers).toEqual([]);
+});
+
 it("names the command that gets a public name of the project a real certificate", async () => {
   const route = (host, owner, needsAcme) => ({
     host,

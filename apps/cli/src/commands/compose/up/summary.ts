@@ -145,6 +145,7 @@ function judgeIngress(
     able - broken.filter(({ errorCode }) => errorCode === "ingress-port-taken").length;
   const lacksCertificate = own.some(({ certificate }) => certificate?.state === "pending");
   const lacksUsers = own.some(({ users, closed }) => users?.checked === false && !closed);
-  const isPending = hopeful > 0 && (lacksCertificate || lacksUsers || running.length < hopeful);
+  const serving = running.filter(({ loading }) => !loading);
+  const isPending = hopeful > 0 && (lacksCertificate || lacksUsers || serving.length < hopeful);
   return { isPending, problems };
 }

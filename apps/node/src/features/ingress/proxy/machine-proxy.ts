@@ -19,6 +19,7 @@ import { covers, isProtected } from "../protection.js";
 import { PROXY_SETTINGS } from "../records.js";
 import { isRevoked, servedRule } from "../revoked-routes.js";
 import { routeName, rulesByHost } from "../route-table.js";
+import { routesDigest } from "../routes-digest.js";
 import { authFolder, BackendFiles, makeReadable, routeFolder } from "./backend-files.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
 import { bootstrapConfig, caddyConfig, hasOnlyHttpChallenges } from "./caddy-config.js";
@@ -62,6 +63,8 @@ interface Session extends CaddyTraits {
   listening: readonly string[];
   /** The text of its configuration. */
   loaded: string;
+  /** The `routesDigest` of that configuration. */
+  routes?: string;
   thumbprint?: string | undefined;
   /**
    * An earlier release has configured it so. A reload can reset requests, and an update must not, so
@@ -218,6 +221,7 @@ export class MachineProxy {
     if (all.length === 0) return undefined;
     this.#session ??= await this.#openSession(pid);
     const session = this.#session;
+    const digest = routesDigest(view, all);
     const secure = [...rulesByHost(all)].filter(([, { tls }]) => tls !== "off");
     const { pairs, error } = await this.#keyCache.resolve(
       secure.map(([host]) => [host, view.records.ingressCertificate.get(host)?.value.issued]),
@@ -261,6 +265,7 @@ export class MachineProxy {
       await loadConfig(this.#paths.adminSocket, json, this.#closing.signal);
       Object.assign(session, { loaded: json, listening, thumbprint });
     }
+    session.routes = digest;
     const message = error ?? loginError;
     if (message === undefined) return undefined;
     const hint = "check that a manager with the cluster key is reachable";
@@ -299,6 +304,7 @@ export class MachineProxy {
     const record = encodeRecord("ingressProxy", {
       http,
       https,
+      routes: this.#session?.routes ?? "",
       ...(thumbprint && { thumbprint }),
       ...(problem && { problem }),
       ...(this.#session && {

@@ -215,8 +215,9 @@ export function ingress({ routes, proxies, internalCa }: IngressInfo, scope: Sco
       })),
     // Caddy's other errors can quote any host name.
     proxies: proxies.map((proxy) => {
-      const { machine, http, https, errorCode } = proxy;
-      return errorCode === "ingress-port-taken" ? proxy : { machine, http, https };
+      const { machine, http, https, errorCode, loading } = proxy;
+      const shown = { machine, http, https, ...(loading && { loading }) };
+      return errorCode === "ingress-port-taken" ? proxy : shown;
     }),
     acme: {},
     ...(internalCa && { internalCa }),
