@@ -8,7 +8,7 @@ import { INGRESS_UNIT } from "@flotilla/client";
 import { freePorts, waitFor } from "@flotilla/test-support";
 import { canWriteToRun } from "@flotilla/test-support/abilities";
 import { pino } from "pino";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { ClusterRoutes } from "../../src/features/ingress/cluster-routes.js";
 import { loginController } from "../../src/features/ingress/controller/login-controller.js";
 import { revocationController } from "../../src/features/ingress/controller/revocation-controller.js";
@@ -213,11 +213,11 @@ it.runIf(canWriteToRun)("says that a proxy is loading until Caddy has a new rout
   expect(config()).toContain("b.test");
 });
 
-it.runIf(canWriteToRun)("reports a container that publishes Caddy's port", async () => {
+it.runIf(canWriteToRun)("reports once that a container publishes Caddy's port", async () => {
   const state = await cluster();
   await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
   let ports = [];
-  const local = () => [{ unit: "old-nginx@1.service", ports }];
+  const local = vi.fn(() => [{ unit: "old-nginx@1.service", ports }]);
   const network = { unreachable: new Set(), onChange: () => () => undefined, local };
   const { port, record } = await startProxy(state, { network });
   const mapping = { host: port, container: 80, count: 1, protocol: "tcp" };
@@ -231,6 +231,11 @@ it.runIf(canWriteToRun)("reports a container that publishes Caddy's port", async
     code: "ingress-port-taken",
     hint: expect.stringContaining("old-nginx@1.service"),
   });
+  // The proxy reads the ports in each pass, and writes its record only if that has changed.
+  const { revision } = state.view;
+  local.mockClear();
+  await waitFor("another pass", () => local.mock.calls.length > 1);
+  expect(state.view.revision).toBe(revision);
   ports = [];
   await waitFor("the end of the problem", () => record().problem === undefined);
 });

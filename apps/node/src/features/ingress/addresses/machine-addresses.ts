@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
@@ -190,7 +191,7 @@ export class MachineAddresses {
     const record = encodeRecord("ingressCandidate", { addresses });
     if (Object.keys(addresses).length === 0) {
       if (known) await view.reaches((await store.delete(key, { signal })).revision, signal);
-    } else if (known === undefined || encodeRecord("ingressCandidate", known) !== record) {
+    } else if (!isDeepStrictEqual(known, JSON.parse(record))) {
       await view.reaches((await store.put(key, record, { lease, signal })).revision, signal);
     }
   }

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { chmod, rm, symlink, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { INGRESS_UNIT, type IngressBackend } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
@@ -301,7 +302,7 @@ export class MachineProxy {
     const thumbprint = this.#session?.thumbprint;
     const problem =
       this.#problem ?? publishedPortProblem(this.#session?.listening ?? [], network?.local() ?? []);
-    const record = encodeRecord("ingressProxy", {
+    const record = {
       http,
       https,
       routes: this.#session?.routes ?? "",
@@ -311,10 +312,11 @@ export class MachineProxy {
         dropsUnderscores: this.#session.dropsUnderscores,
         knowsProxies: this.#session.knowsProxies,
       }),
-    });
-    if (known !== undefined && encodeRecord("ingressProxy", known) === record) return;
+    };
+    if (isDeepStrictEqual(known, record)) return;
     const signal = this.#limit();
-    await view.reaches((await store.put(key, record, { lease, signal })).revision, signal);
+    const value = encodeRecord("ingressProxy", record);
+    await view.reaches((await store.put(key, value, { lease, signal })).revision, signal);
   }
 
   #limit(): AbortSignal {
