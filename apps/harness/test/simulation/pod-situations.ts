@@ -2,6 +2,9 @@
 import type { Scenario } from "./scenario.js";
 import { edit, fail, job, run, server, situation, succeed, wait } from "./situations.js";
 
+const BAD = { setting: 2, fault: "crash" };
+const site = { host: "shop.example.com" };
+
 export const POD_SITUATIONS: Record<string, Scenario> = {
   "a sidecar is added while the migration fails": situation(
     {
@@ -17,10 +20,43 @@ export const POD_SITUATIONS: Record<string, Scenario> = {
   ),
   "a sidecar is removed while its service gets a bad version": situation(
     { web: server(), side: server({ joins: "web" }) },
+    [edit("side", { isRemoved: true }), edit("web", BAD), fail("compose up")],
+  ),
+  "a bad sidecar joins a pod that has a protected route": situation(
+    {
+      front: server({ routes: [site] }),
+      web: server({ routes: [{ ...site, path: "/admin", hasPassword: true }] }),
+      other: server({ joins: "web" }),
+      side: server(),
+    },
+    [edit("side", { joins: "web", ...BAD }), fail("compose up")],
+  ),
+  "a bad sidecar drops its path as it joins a service on another machine": situation(
+    { web: server({ data: "host" }), side: server({ data: "host" }) },
+    [edit("side", { joins: "web", data: null, ...BAD }), fail("compose up"), wait(20)],
+    { machines: 3 },
+  ),
+  "a pod is split in vain after its migration was removed": situation(
+    {
+      migrate: job(),
+      web: server({ dependsOn: { migrate: "completed_successfully" } }),
+      side: server({ joins: "web" }),
+    },
     [
-      edit("side", { isRemoved: true }),
-      edit("web", { setting: 2, fault: "crash" }),
-      fail("compose up"),
+      edit("migrate", { isRemoved: true }),
+      edit("side", { joins: null }),
+      edit("web", BAD),
+      fail("compose up --remove-orphans"),
+    ],
+  ),
+  "a service that hangs after it has left its pod is killed": situation(
+    { web: server(), side: server({ joins: "web" }) },
+    [
+      edit("side", { joins: null }),
+      edit("web", { setting: 2, fault: "hang" }),
+      run("compose up", 8),
+      succeed("compose kill web"),
+      wait(10),
     ],
   ),
   "a sidecar joins and leaves a service with a path of its machine": situation(

@@ -194,24 +194,27 @@ async function startProxy(state, { beforeLoad, ...more } = {}) {
   return { port, record, config: () => config };
 }
 
-it.runIf(canWriteToRun)("says that a proxy is loading until Caddy has a new route", async () => {
-  const { view, routes, put, ...rest } = await cluster();
-  const deploy = (...rules) =>
-    put("unit", "a.service", { content: file(...rules), hash: `${rules}` });
-  const proxy = () => ingressInfo(view, routes, 0).proxies[0];
-  let held: Promise<unknown> | undefined;
-  await deploy("a.test 1");
-  const { config } = await startProxy({ view, routes, ...rest }, { beforeLoad: () => held });
-  expect((await waitFor("the proxy's record", proxy)).loading).toBeUndefined();
+it.runIf(canWriteToRun)(
+  "says that a proxy is loading until Caddy has a new protection",
+  async () => {
+    const { view, routes, put, ...rest } = await cluster();
+    const deploy = (...rules) =>
+      put("unit", "a.service", { content: file(...rules), hash: `${rules}` });
+    const proxy = () => ingressInfo(view, routes, 0).proxies[0];
+    let held: Promise<unknown> | undefined;
+    await deploy("a.test 1");
+    const { config } = await startProxy({ view, routes, ...rest }, { beforeLoad: () => held });
+    expect((await waitFor("the proxy's record", proxy)).loading).toBeUndefined();
 
-  const caddy = new EventTarget();
-  held = once(caddy, "ready");
-  await deploy("a.test 1", "b.test 1");
-  expect(proxy().loading).toBe(true);
-  caddy.dispatchEvent(new Event("ready"));
-  await waitFor("the end of the load", () => !proxy().loading);
-  expect(config()).toContain("b.test");
-});
+    const caddy = new EventTarget();
+    held = once(caddy, "ready");
+    await deploy("a.test 1 allow=192.0.2.7");
+    expect(proxy().loading).toBe(true);
+    caddy.dispatchEvent(new Event("ready"));
+    await waitFor("the end of the load", () => !proxy().loading);
+    expect(config()).toContain("192.0.2.7");
+  },
+);
 
 it.runIf(canWriteToRun)("reports once that a container publishes Caddy's port", async () => {
   const state = await cluster();

@@ -140,7 +140,7 @@ export interface IngressProxy {
   /** Listen addresses, `[IP]:PORT`. */
   readonly http: string;
   readonly https: string;
-  /** Caddy has yet to load a new route or a first certificate. Absent on older nodes. */
+  /** Caddy has yet to load a new or changed route, or a first certificate. Absent on older nodes. */
   readonly loading?: boolean;
   /** The reason why Caddy does not have the current configuration. */
   readonly error?: string;

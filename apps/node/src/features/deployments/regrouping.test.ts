@@ -43,6 +43,11 @@ describe("a service that joins or leaves a pod", () => {
     ["leaves a service that works", [pod({ web: {}, side: {} })], [web, service("side", bad)]],
     ["forms a pod", [web, side], [pod({ web: {}, side: bad })]],
     ["joins a pod", [pod({ web: {}, other: {} }), side], [pod({ web: {}, other: {}, side: bad })]],
+    [
+      "moves to a pod that exists",
+      [pod({ web: {}, side: {} }), pod({ other: {}, third: {} })],
+      [service("web", bad), pod({ other: {}, third: {}, side: {} })],
+    ],
     ["changes pods", [pod({ web: {}, side: {} }), other], [web, pod({ other: {}, side: bad })]],
   ])("returns to its previous shape and version if it %s and fails", async (_, from, to) => {
     const world = await startWorld();
@@ -54,6 +59,26 @@ describe("a service that joins or leaves a pod", () => {
     expect(world.files()).toEqual(files);
     expect(versions.filter((one) => one.version === "new" || one.status !== "healthy")).toEqual([]);
     expect(versions).toContainEqual(expect.objectContaining({ version: "previous" }));
+  });
+
+  it("takes one replica at a time out of a pod that it has failed to join", async () => {
+    const world = await startWorld();
+    const instances = [1, 2].map((number) => `shop-web-pod@${number}.service`);
+    await world.up([{ ...pod({ web: {}, other: {} }), instances }, side]);
+    await world.up([{ ...pod({ web: {}, other: {}, side: bad }), instances }]);
+    expect(world.events).toContain("up side@1 v1");
+    const order = world.events.filter((one) => /^(stop|up) web@/.test(one)).join();
+    expect(order).toMatch(/^(stop web@(\d),up web@\2 v1,?)+$/);
+  });
+
+  it("loses its new schedule when it returns to its pod", async () => {
+    const world = await startWorld();
+    await world.up([pod({ web: {}, report: { job: true } })]);
+    const content = `[Timer]\nOnCalendar=daily\nUnit=shop-report@1.service\n[X-Compose]\nProject=shop\nService=report\n`;
+    const report = service("report", { job: true, timer: { unit: "shop-report.timer", content } });
+    const files = world.files();
+    expect((await world.up([report, service("web", bad)])).phase).toBe("failed");
+    expect(world.files()).toEqual(files);
   });
 
   it("does not start a stopped container when it returns to its previous shape", async () => {

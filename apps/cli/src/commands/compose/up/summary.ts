@@ -25,6 +25,7 @@ export interface Endpoints {
 
 /** How long to wait for the proxies and first certificates, in milliseconds. */
 const INGRESS_MS = 60_000;
+const OUTDATED = "its proxy does not serve the current routes";
 
 /** Reads everything that the summary needs, in one round trip. */
 export async function readEndpoints(
@@ -129,8 +130,9 @@ function judgeIngress(
     // A caller that is limited to a project sees the proxies, but not the states of their unit.
     return !broken.includes(proxy) && (isLimited || state?.active === "active");
   });
+  const loading = running.filter((proxy) => proxy.loading);
   const problems = [
-    ...broken.map(({ machine, error = "its proxy does not serve the current routes" }) => {
+    ...[...broken, ...loading].map(({ machine, error = OUTDATED }) => {
       return `${machines.find(({ id }) => id === machine)?.name ?? machine}: ${error}`;
     }),
     ...own.flatMap(({ host, certificate: { state = "valid", error } = {} }) =>
@@ -145,7 +147,7 @@ function judgeIngress(
     able - broken.filter(({ errorCode }) => errorCode === "ingress-port-taken").length;
   const lacksCertificate = own.some(({ certificate }) => certificate?.state === "pending");
   const lacksUsers = own.some(({ users, closed }) => users?.checked === false && !closed);
-  const serving = running.filter(({ loading }) => !loading);
-  const isPending = hopeful > 0 && (lacksCertificate || lacksUsers || serving.length < hopeful);
+  const serving = running.length - loading.length;
+  const isPending = hopeful > 0 && (lacksCertificate || lacksUsers || serving < hopeful);
   return { isPending, problems };
 }

@@ -182,7 +182,8 @@ export class DeploymentController implements Controller {
     for (const [index, planned] of program.tasks.entries()) {
       const revert = dueRevert(planned, tasks);
       const task = revert ? { ...planned, steps: revert.steps } : planned;
-      const source = { task, files: revert?.files ?? program.files, runs: program.runs };
+      // As with a rollout, the way back is open whatever the project's limits are now.
+      const source = revert ? { task, files: revert.files, runs: [] } : { ...program, task };
       for (let own = tasks[index]; own !== undefined && !hasEnded(own); own = tasks[index]) {
         const gate = gateOf(task, tasks);
         if (gate === "closed") break;

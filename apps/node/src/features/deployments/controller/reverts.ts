@@ -10,21 +10,30 @@ export function dueRevert({ after, revert }: Task, all: readonly TaskRecord[]): 
   return hasBegun && watched.some(({ state }) => state !== "done") ? revert : undefined;
 }
 
-/** Marks the failed tasks of an ended program whose services have their old units again. */
+/** Adds the outcome of their revert to the failed tasks of a program that has ended. */
 export function withReverts(project: string, program: Program, all: TaskRecord[]): TaskRecord[] {
   let tasks = all;
   for (const [index, task] of program.tasks.entries()) {
     const revert = dueRevert(task, all);
-    if (revert === undefined || all[index]?.state !== "done") continue;
+    const result = all[index];
+    if (revert === undefined || result === undefined || result.state === "skipped") continue;
+    const outcome = result.failure
+      ? `it cannot be rolled back: ${result.failure.message}`
+      : rolledBack(revert.hasData);
     for (const gate of task.after) {
       const own = all[gate.task];
-      if (own?.failure === undefined || own.state === "reverted") continue;
+      // The message of a reverted update says so already.
+      if (own?.failure === undefined || (own.state === "reverted" && !result.failure)) continue;
       const failure = {
         ...own.failure,
-        message: `${own.failure.message}; ${rolledBack(revert.hasData)}`,
+        message: `${own.failure.message}; ${outcome}`,
         hint: `flotilla compose -p ${project} logs ${own.service} shows more`,
       };
-      tasks = tasks.with(gate.task, { ...own, state: "reverted", failure });
+      tasks = tasks.with(gate.task, {
+        ...own,
+        state: result.failure ? "failed" : "reverted",
+        failure,
+      });
     }
   }
   return tasks;

@@ -8,6 +8,9 @@ import { awaitContainers, inTime } from "./await-containers.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
 import { awaitEarlierUpdate, isMoving, writeStep } from "./write-steps.js";
 
+/** `kill` records its stop only after the container has ended, and within this time. */
+const KILL_RECORD_MS = 1_000;
+
 /** Looks at a step once. A refusal fails the task; any other error is thrown, to be retried. */
 export function runStep(step: Step, run: StepRun): Outcome {
   try {
@@ -44,6 +47,8 @@ function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: Ste
       return isMoving(view.rollouts.get(step.unit)?.value)
         ? awaitEarlierUpdate(run)
         : { type: "next" };
+    case "refuse-stopped":
+      return refuseStopped(step.units, run);
     case "await-rollout":
       return awaitRollout(step, run);
     case "await-restart":
@@ -59,6 +64,17 @@ function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: Ste
         }
       });
   }
+}
+
+function refuseStopped(units: readonly string[], run: StepRun): Outcome {
+  const { view, reader, project, memory, nowMs } = run;
+  const stopped = units.find((name) => view.desired.get(name)?.value.state === "loaded");
+  if (stopped !== undefined) {
+    const message = `${reader.unit(project, stopped)?.shown ?? stopped} was stopped meanwhile`;
+    return { type: "fail", failure: { code: "superseded", message } };
+  }
+  const leftMs = memory.sinceMs + KILL_RECORD_MS - nowMs;
+  return leftMs > 0 ? { type: "wait", ms: leftMs } : { type: "next" };
 }
 
 /** The rollout enforces its own deadlines. */

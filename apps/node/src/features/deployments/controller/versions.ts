@@ -9,7 +9,9 @@ import { changesFile } from "../plan/service-steps.js";
 
 /** Says which version each service has once a program has ended. Equal containers share an entry. */
 export function versionsAfter(program: Program, units: readonly ProjectUnit[]): ServiceVersion[] {
-  const changed = new Set(program.plan.services.filter(changesFile).map(({ service }) => service));
+  const { services, containers } = program.plan;
+  const replaced = containers.filter(({ action }) => action === "replace");
+  const changed = new Set([...services.filter(changesFile), ...replaced].map((one) => one.service));
   const byName = new Map(units.map((unit) => [unit.name, unit]));
   const versions = new Map<string, ServiceVersion>();
   for (const unit of units.filter(({ role }) => role === "container")) {

@@ -62,7 +62,7 @@ export function putOps(
   step: Omit<StepOf<"put">, "type" | "units">,
   { keys, view, files, id }: Pick<StepRun, "keys" | "view" | "files" | "id">,
 ): RequestOp[] {
-  const { desired: state, file, again, completedAt, hasRun, exited = [], updateStop } = step;
+  const { desired: state, file, again, completedAt, hasRun, updateStop } = step;
   refuseUnreadable(unreadableOfUnit(view, unit));
   const known = view.units.get(unit)?.value;
   const content = file === undefined ? known?.content : files[file];
@@ -101,7 +101,7 @@ export function putOps(
   };
   ops.push(putOp(keys.desired(unit), encodeRecord("desired", record)));
   const kept = keptOps(unit, content, step.keeps ?? [], { keys, view });
-  return [...ops, ...kept, ...exitedOps(unit, content, exited, { keys, view, id })];
+  return [...ops, ...kept, ...containerRunOps(unit, content, step, { keys, view, id })];
 }
 
 /** A service keeps its machine when it joins or leaves a pod. */
@@ -134,19 +134,22 @@ function keptOps(
   });
 }
 
-function exitedOps(
+/** Records the runs of a pod's containers as begun or as ended. */
+function containerRunOps(
   pod: string,
   content: string,
-  exited: readonly string[],
+  { begun = [], exited = [] }: Pick<StepOf<"put">, "begun" | "exited">,
   { keys, view, id }: Pick<StepRun, "keys" | "view" | "id">,
 ): RequestOp[] {
-  const model = exited.length === 0 ? undefined : parseUnit(pod, content).model;
+  const names = [...begun, ...exited];
+  const model = names.length === 0 ? undefined : parseUnit(pod, content).model;
   if (model?.pod === undefined) return [];
   return model.pod.containers.flatMap((container) => {
     const { name } = container.model.name;
-    if (!exited.includes(name)) return [];
+    if (!names.includes(name)) return [];
     const file = containerFile(container, model, { content, hash: unitHash(content) });
-    const lastRun = { launch: `${file.hash}/${id}`, exit: { code: 0, failed: false } };
+    const end = exited.includes(name) && { exit: { code: 0, failed: false } };
+    const lastRun = { launch: `${file.hash}/${id}`, ...end };
     const run = { state: "launched", run: id, lastRun } as const;
     return [
       putOp(keys.unit(name), encodeRecord("unit", file)),
@@ -158,14 +161,14 @@ function exitedOps(
   });
 }
 
-function destroy({ units }: StepOf<"destroy">, run: StepRun): Outcome {
+function destroy({ units, keepsHomes }: StepOf<"destroy">, run: StepRun): Outcome {
   const { keys, view } = run;
   // Templates and timers go first, or they could bring an instance back.
   const sources = units.filter((name) => /@\.|\.timer$/.test(name));
   const instances = units.flatMap((name) => (name.includes("@.") ? instancesOf(name, view) : []));
   const all = new Set([...sources, ...units, ...instances]);
   const writes = [...all].map((name) => [
-    ...homeToContainers(name, run),
+    ...(keepsHomes ? [] : homeToContainers(name, run)),
     ...destroyOps(keys, name),
   ]);
   return { type: "next", writes };

@@ -21,6 +21,8 @@ export type WriteStep =
       readonly completedFor?: string;
       /** Records the run as begun. As after a reboot, it then waits for no service that is stopped. */
       readonly hasRun?: boolean;
+      /** Containers of the pod whose run is recorded as begun. */
+      readonly begun?: readonly string[];
       /** Containers of the pod that are recorded as having exited successfully, so that they stay stopped. */
       readonly exited?: readonly string[];
       /** Containers of these pods that keep their own desired state, instead of taking their pod's. */
@@ -30,8 +32,13 @@ export type WriteStep =
       /** Records that the units are stopped for an update, and not because a user has asked. */
       readonly updateStop?: UpdateStop;
     }
-  /** A template takes all of its instances with it. */
-  | { readonly type: "destroy"; readonly units: readonly string[] }
+  | {
+      /** A template takes all of its instances with it. */
+      readonly type: "destroy";
+      readonly units: readonly string[];
+      /** A sticky pod does not hand its machine to its containers, which keep their earlier ones. */
+      readonly keepsHomes?: boolean;
+    }
   /** Forgets the rollouts of these units that have not ended well. Their replicas stay as they are. */
   | { readonly type: "end-rollouts"; readonly units: readonly string[] }
   | { readonly type: "drop-checkpoints"; readonly ids: readonly string[] }
@@ -88,6 +95,8 @@ export type Step =
   | DataStep
   /** Waits until the unit has no rollout in progress. */
   | { readonly type: "await-idle"; readonly unit: string }
+  /** Fails if a user has stopped one of these containers. */
+  | { readonly type: "refuse-stopped"; readonly units: readonly string[] }
   /** Each follows the step that began it. */
   | { readonly type: "await-restart"; readonly unit: string }
   | {

@@ -115,13 +115,17 @@ export class Regrouping {
       const others = builder.tasks.flatMap(({ service }, index) =>
         index > handOver && services.includes(service) ? index : [],
       );
+      const launched = others
+        .flatMap((index) => builder.tasks[index]?.steps ?? [])
+        .flatMap((step) => (step.type === "await" && step.until !== "gone" ? step.units : []));
+      const revert = planRevert({ replaced: units, successors, launched }, state);
       builder.add({
         service: "",
         action: "none",
         deadlineMs: builder.stopMs,
         after: [handOver, ...others].map((task) => ({ task, required: false })),
         steps: [],
-        revert: { ...planRevert(units, successors, state), hasData: successors.some(hasData) },
+        revert: { ...revert, hasData: successors.some(hasData) },
       });
     }
   }
