@@ -110,7 +110,7 @@ sub ends_of {
   }
   return ('vsock', map { (unpack 'S S L L', $_)[3, 2] } getpeername $connection, getsockname $connection)
     if $domain == AF_VSOCK;
-  my @ends = map { $domain == AF_INET ? unpack_sockaddr_in($_) : unpack_sockaddr_in6($_) }
+  my @ends = map { $domain == AF_INET ? unpack_sockaddr_in($_) : (unpack_sockaddr_in6($_))[0, 1] }
     getpeername $connection, getsockname $connection;
   my ($port, $host, $own_port, $own_host) = @ends;
   return ($domain == AF_INET ? 'inet' : 'inet6', map { (inet_ntop($domain, $_->[0]), $_->[1]) }

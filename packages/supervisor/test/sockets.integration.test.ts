@@ -2,8 +2,10 @@ import { once } from "node:events";
 import { existsSync, readFileSync, statSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createRuntime, type Listener } from "@flotilla/container";
+import { freePorts } from "@flotilla/test-support";
 import { parseExecLine } from "@flotilla/units";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createSupervisor } from "../src/index.js";
@@ -185,6 +187,24 @@ describe.skipIf(CANNOT_SHARE)("socket activation", () => {
       .poll(() => supervisor.list().map(({ name }) => name))
       .toEqual(["e@.service", "e.socket"]);
   });
+
+  it.each(["127.0.0.1:", ""])(
+    "Accept=yes: serves a connection to %sPORT, and names its peer",
+    async (prefix) => {
+      const { supervisor } = await startReal();
+      const [port] = await freePorts(1);
+      await supervisor.load(
+        "e@.service",
+        "[Service]\nStandardInput=socket\nExecStart=/bin/sh -c 'echo $$REMOTE_ADDR $$REMOTE_PORT'\n",
+      );
+      await supervisor.load("e.socket", `[Socket]\nListenStream=${prefix}${port}\nAccept=yes\n`);
+      await supervisor.start("e.socket");
+      const client = connect(port, "127.0.0.1");
+      await once(client, "connect");
+      const expected = `127.0.0.1 ${client.localPort}\n`;
+      expect(await text(client)).toBe(expected);
+    },
+  );
 
   it("Accept=yes: a service for each connection, up to MaxConnections=, over a killed supervisor", async () => {
     const directory = await temporaryDirectory();

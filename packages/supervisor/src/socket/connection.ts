@@ -13,7 +13,7 @@ export function handConnection({ id, peer, close }: Connection): HandedConnectio
 
 function variablesOf(peer: Connection["peer"]): Readonly<Record<string, string>> {
   if (peer.family === "unix") return {};
-  const host = peer.family === "vsock" ? `vsock:${peer.cid}` : peer.host;
+  const host = peer.family === "vsock" ? `vsock:${peer.cid}` : plain(peer.host);
   return { REMOTE_ADDR: host, REMOTE_PORT: `${peer.port}` };
 }
 
