@@ -15,6 +15,12 @@ import { readVolumes } from "./volumes.js";
 /** Keys in which `${NAME}` is replaced when the container starts, or is plain text. */
 const WITH_VARIABLES = /^(?:Exec|Entrypoint|Environment|HealthCmd|Label)$/;
 
+const FILE_REFERENCES = new Map([
+  ["Network", /^([^:]+)\.network(?=:|$)/],
+  ["Volume", /^([\w%-][^:/]*)\.volume(?=:)/],
+  ["Mount", /(?<=(?:^|,)(?:source|src)=)([^,/]+)\.volume(?=,|$)/],
+]);
+
 /** Warnings that mean that a value was dropped. */
 const DROPPED = /^(?:bad-value|unknown-specifier|bad-specifier)$/;
 
@@ -78,11 +84,24 @@ export function checkLine(
       : read === undefined
         ? undefined
         : check(read);
-  if (refusal === undefined) return undefined;
+  if (refusal === undefined) return unreadFile(line);
   return {
     code: "unsupported-value",
     message: `${key}=${value}: ${refusal[0]}.`,
     hint: refusal[1],
+  };
+}
+
+/** Quadlet would take the settings of a network or a volume from the file that the value names. */
+function unreadFile({ key, value }: AssignmentNode): ValueProblem | undefined {
+  const [file, name] = FILE_REFERENCES.get(key)?.exec(value) ?? [];
+  if (file === undefined) return undefined;
+  const example = key === "Network" ? `, as in Network=${name}:internal=true` : "";
+  return {
+    code: "unread-file",
+    severity: "warning",
+    message: `${file} is not read, so its settings do not apply.`,
+    hint: `Write ${name} instead, and give any settings in this unit${example}.`,
   };
 }
 

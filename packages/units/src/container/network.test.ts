@@ -15,6 +15,15 @@ describe("the network keys of a container", () => {
     });
   });
 
+  it.each([
+    ["Network=back.network", "back.network"],
+    ["Volume=data.volume:/data", "data.volume"],
+    ["Mount=type=volume,source=data.volume,destination=/data", "data.volume"],
+  ])("warn that the Quadlet file in %s is not read", (line, file) => {
+    const message = `${file} is not read, so its settings do not apply.`;
+    expect(load(`${line}\n`).diagnostics).toMatchObject([{ severity: "warning", message }]);
+  });
+
   it("are merged by network, with specifiers expanded and names in lower case", () => {
     const { unit, diagnostics } = load(`Network=front.network:alias=WWW,alias=web-%i
 Network=back:internal=true
@@ -26,7 +35,7 @@ ContainerName=shop_web
 PublishPort=127.0.0.1:8000-8001:80-81/udp
 PublishPort=443
 `);
-    expect(diagnostics).toEqual([]);
+    expect(diagnostics).toMatchObject([{ code: "unread-file" }]);
     expect(unit?.container).toMatchObject({
       network: "bridge",
       networks: [
