@@ -1,3 +1,4 @@
+import { KvError } from "@flotilla/kv";
 import { expect, it } from "vitest";
 import { errorText } from "./errors.js";
 
@@ -8,4 +9,9 @@ it.each([
   const error = new Error(`etcdserver: permission denied: ${reason}`);
   error.name = "KvError";
   expect(errorText(error)).toContain("on a manager, or with an admin context");
+});
+
+it("points to the store's majority only if the store does not answer", () => {
+  expect(errorText(new KvError("no-leader"))).toContain("majority");
+  expect(errorText(new KvError("compacted"))).not.toContain("hint");
 });

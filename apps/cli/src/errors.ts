@@ -57,8 +57,14 @@ export function errorText(error: unknown): string {
       "  hint: the store requires a client certificate: give --ca-file, --cert-file and " +
         "--key-file",
     );
-  } else if (error instanceof Error && error.name === "KvError") {
+  } else if (isStoreOutage(error)) {
     lines.push("  hint: run flotilla doctor to check that a majority of the store's members is up");
   }
   return lines.join("\n");
+}
+
+/** The store's client is not imported for this, because most commands do not need it. */
+function isStoreOutage(error: unknown): boolean {
+  const isOfStore = error instanceof Error && error.name === "KvError" && "status" in error;
+  return isOfStore && (error.status === "Unavailable" || error.status === "DeadlineExceeded");
 }
