@@ -35,6 +35,7 @@ it("does not wait for restarts with --no-wait", async () => {
   const asked: unknown[] = [];
   const { context, printed } = contextOf({
     unit: async (name: string) => ({ name, desired: name === "a.service" ? "loaded" : "launched" }),
+    states: async () => [],
     put: async (name: string, body: object) => asked.push([name, body]),
     restart: async (name: string, options: object) => asked.push([name, options]),
   });
@@ -44,6 +45,25 @@ it("does not wait for restarts with --no-wait", async () => {
     ["b.service", { wait: false }],
   ]);
   expect(printed).toEqual(["a", "b"].map((name) => `Triggered unit ${name}.service restart`));
+});
+
+it("restarts a loaded unit that its socket has started", async () => {
+  const asked: string[] = [];
+  let state = "loaded";
+  const { context } = contextOf({
+    unit: async (name: string) => ({ name, desired: state, current: state }),
+    states: async () => [{ name: "a.service", active: "active" }],
+    put: async (_: string, { desired }) => {
+      state = desired;
+    },
+    restart: async () => {
+      asked.push(`restart while ${state}`);
+      return { machine: "113f16a7cafe", result: "done" };
+    },
+    machines: async () => [],
+  });
+  await restart(context, ["a"], {});
+  expect(asked).toEqual(["restart while launched"]);
 });
 
 it("restarts the other units if one is missing, then fails", async () => {

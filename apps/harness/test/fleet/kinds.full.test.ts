@@ -134,6 +134,20 @@ describe("every type of unit that fleet took", () => {
     await untilSub("reads.service", "dead");
   });
 
+  it("a service that a target has started is restarted, and is stopped after a start", async () => {
+    const [member] = await fleet.machines(1);
+    const pidOf = async (name) => (await member.api.status(name))[0].mainPid;
+    await fleet.ok("load", fleet.unit("one.service"), fleet.unit("two.service"));
+    await fleet.ok("start", fleet.file("all.target", "[Unit]\nWants=one.service two.service\n"));
+    for (const name of ["one.service", "two.service"]) await untilSub(name, "running");
+    const before = await pidOf("one.service");
+    await fleet.ok("restart", "one.service");
+    expect([0, before]).not.toContain(await pidOf("one.service"));
+    await fleet.ok("start", "two.service");
+    await fleet.ok("stop", "two.service");
+    expect(await pidOf("two.service")).toBe(0);
+  });
+
   it("scopes are refused, as systemd has no files of them", async () => {
     await fleet.machines(1);
     const { code, stderr } = await fleet.run("start", fleet.file("a.scope", "[Unit]\n"));
