@@ -21,6 +21,7 @@ import {
 } from "../units/outcome.js";
 import { podsFirst, withTheirContainers } from "../units/pod-arguments.js";
 import { podFileOf } from "../units/pod-files.js";
+import { isStartedByOther, takeOver } from "../units/take-over.js";
 import { type UnitArgument, unitArgument } from "../units/unit-argument.js";
 import {
   dropInOwner,
@@ -77,7 +78,7 @@ export async function lowerState(
   options: DesireOptions,
 ): Promise<void> {
   const units = await attemptAll(context, args, (own, { name: { name } }) =>
-    take(own, name, desired),
+    take(own, name, desired, options),
   );
   const done = await report(context, units, desired, options);
   if (done.length === 0) return;
@@ -89,6 +90,7 @@ async function take(
   context: UnitContext,
   name: string,
   desired: DesiredState,
+  options: DesireOptions,
 ): Promise<UnitInfo | undefined> {
   const known = await context.api.findUnit(name);
   if (known === undefined) {
@@ -102,6 +104,7 @@ async function take(
       hint: instancesHint("stop", name),
     });
   }
+  if (desired === "loaded" && isStartedByOther(known)) await takeOver(context, name, options);
   return (await context.api.put(name, { desired })).unit;
 }
 

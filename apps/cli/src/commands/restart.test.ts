@@ -35,7 +35,6 @@ it("does not wait for restarts with --no-wait", async () => {
   const asked: unknown[] = [];
   const { context, printed } = contextOf({
     unit: async (name: string) => ({ name, desired: name === "a.service" ? "loaded" : "launched" }),
-    states: async () => [],
     put: async (name: string, body: object) => asked.push([name, body]),
     restart: async (name: string, options: object) => asked.push([name, options]),
   });
@@ -49,10 +48,10 @@ it("does not wait for restarts with --no-wait", async () => {
 
 it("restarts a loaded unit that its socket has started", async () => {
   const asked: string[] = [];
+  const states = [{ active: "active" }];
   let state = "loaded";
   const { context } = contextOf({
-    unit: async (name: string) => ({ name, desired: state, current: state }),
-    states: async () => [{ name: "a.service", active: "active" }],
+    unit: async (name: string) => ({ name, desired: state, current: state, states }),
     put: async (_: string, { desired }) => {
       state = desired;
     },

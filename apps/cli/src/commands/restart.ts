@@ -3,6 +3,7 @@ import { CliError } from "../errors.js";
 import { Progress } from "../output/terminal.js";
 import { addressOf, attempt, placeText, type UnitContext } from "../units/outcome.js";
 import { beginRestart } from "../units/rolling-restart.js";
+import { isStartedByOther, takeOver } from "../units/take-over.js";
 import { poll, shareBefore, timedOut, untilReached, type WaitOptions } from "../units/wait.js";
 import { reportStarts } from "./report-starts.js";
 
@@ -79,21 +80,22 @@ async function restartOne(
   { block = true, ...options }: RestartOptions,
 ): Promise<UnitInfo | undefined> {
   const { api, warn, outcomes } = context;
-  const { desired } = await api.unit(name);
+  const known = await api.unit(name);
+  if (isStartedByOther(known)) await takeOver(context, name, options);
+  const desired = isStartedByOther(known) ? "launched" : known.desired;
   if (desired === "inactive") {
     warn(`WARNING: unit ${name} is inactive and was not restarted; start it with flotilla start`);
     await outcomes.add({ unit: name, result: "unchanged" });
     return undefined;
   }
-  // A socket, a timer or a dependency may have started a unit that is only loaded.
-  const isStopped = desired === "loaded" && !(await isActive(api, name));
   if (desired === "loaded") await api.put(name, { desired: "launched" });
-  if (isStopped && block) return untilReached(context, name, "launched", options);
-  if (desired === "loaded" && !isStopped) await untilLaunched(context, name, options);
+  else if (!block) await api.restart(name, { wait: false });
   if (!block) {
-    if (!isStopped) await api.restart(name, { wait: false });
     await outcomes.add({ unit: name, result: "triggered" }, `Triggered unit ${name} restart\n`);
     return undefined;
+  }
+  if (desired === "loaded") {
+    return untilReached(context, name, "launched", options);
   }
   const { machine, result } = await restarted(api, name, options);
   if (result !== "done") {
@@ -107,24 +109,6 @@ async function restartOne(
   const text = `Unit ${name} launched${await placeText(context, where)}\n`;
   await outcomes.add({ unit: name, result: "launched", ...where }, text);
   return undefined;
-}
-
-async function isActive(api: Client, name: string): Promise<boolean> {
-  return (await api.states()).some((state) => state.name === name && state.active === "active");
-}
-
-/** A machine restarts only the units that it has launched. */
-function untilLaunched(
-  context: UnitContext,
-  name: string,
-  options: WaitOptions,
-): Promise<UnitInfo> {
-  return poll(context, `${name} to be launched`, options, async () => {
-    const unit = await context.api.unit(name);
-    return (unit.current ?? unit.desired) === "launched"
-      ? { value: unit }
-      : { waiting: "its machine has not answered" };
-  });
 }
 
 /** The longest delay that a Node timer supports: about 24 days. */

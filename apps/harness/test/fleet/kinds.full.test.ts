@@ -134,7 +134,7 @@ describe("every type of unit that fleet took", () => {
     await untilSub("reads.service", "dead");
   });
 
-  it("a service that a target has started is restarted, and is stopped after a start", async () => {
+  it("a service that a target has started can be restarted and stopped", async () => {
     const [member] = await fleet.machines(1);
     const pidOf = async (name) => (await member.api.status(name))[0].mainPid;
     await fleet.ok("load", fleet.unit("one.service"), fleet.unit("two.service"));
@@ -143,7 +143,6 @@ describe("every type of unit that fleet took", () => {
     const before = await pidOf("one.service");
     await fleet.ok("restart", "one.service");
     expect([0, before]).not.toContain(await pidOf("one.service"));
-    await fleet.ok("start", "two.service");
     await fleet.ok("stop", "two.service");
     expect(await pidOf("two.service")).toBe(0);
   });
