@@ -127,6 +127,14 @@ describe("a service that joins or leaves a pod", () => {
     await expect(world.up(three)).rejects.toThrow("cannot start third without");
   });
 
+  it("is not scaled down with --no-recreate, and says so", async () => {
+    const world = await startWorld();
+    await world.up([service("web", { replicas: 2 }), side]);
+    await expect(world.up([{ ...pod({ web: {}, side: {} }), recreate: "never" }])).rejects.toThrow(
+      "cannot scale web without",
+    );
+  });
+
   it("stays on its machine", async () => {
     const world = await startWorld();
     await world.up([service("web")]);

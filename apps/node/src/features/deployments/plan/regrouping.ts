@@ -183,7 +183,7 @@ function refuseUnreachableData({ service, model }: Wanted, state: ProjectState):
 
 /**
  * Tells whether `--no-recreate` must leave a service out, because its pod has other members than the deployed
- * one. Throws NodeError if a container that the request asks for would then not run.
+ * one. Throws NodeError if other containers would then run than the request asks for.
  */
 export function keepsShape(
   wanted: Wanted,
@@ -196,14 +196,13 @@ export function keepsShape(
     (pod) => unitOf(pod) && wanted.members.some(({ unit }) => !unitOf(instanceLike(unit, pod))),
   );
   if (!gainsMember && new Regrouping([wanted], state).units.length === 0) return false;
-  const isMissing = (name: string): boolean => {
-    const unit = unitOf(name);
-    return unit === undefined || !isLive(unit);
-  };
-  const missing = wanted.members.find(
-    ({ service, instances }) => !inactive.includes(service) && instances.some(isMissing),
-  );
-  if (missing === undefined) return true;
-  const message = `cannot start ${missing.service} without recreating containers: a service joins or leaves its pod`;
-  throw new NodeError("project-conflict", message, { hint: "run up without --no-recreate" });
+  const live = state.units.filter((one) => one.role === "container" && isLive(one));
+  for (const { service, instances } of wanted.members) {
+    const running = live.filter((one) => one.service === service).map(({ name }) => name);
+    const isComplete = instances.every((name) => running.includes(name));
+    if (inactive.includes(service) || (isComplete && running.length === instances.length)) continue;
+    const message = `cannot ${isComplete ? "scale" : "start"} ${service} without recreating containers: a service joins or leaves its pod`;
+    throw new NodeError("project-conflict", message, { hint: "run up without --no-recreate" });
+  }
+  return true;
 }
