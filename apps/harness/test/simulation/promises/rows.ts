@@ -106,6 +106,10 @@ export function watchRows(world: World): void {
     if (own.length > 1 || !source || command.has("--checkpoint-of") || source.permits.length > 0)
       return;
     if (kindOf(source) === "unkept" || source.replacements.length > 0) return;
+    // A service that was removed by name takes its anonymous volumes out of the project.
+    const removal = new RegExp(` (down|rm) .*\\b${source.name}\\b`);
+    const hasRemoved = (one) => one.project === source.project && removal.test(one.line);
+    if (kindOf(source) === "anonymous" && world.commands.some(hasRemoved)) return;
     if (
       command.output
         .split("\n")
