@@ -52,7 +52,7 @@ it.each([1, 2])(
       const before = containers();
       const request = { action: "up", services: servicesOf(one), remove: ["b"] };
       const plan = await world.plan(request).catch((error) => {
-        expect(error.message).toMatch(/^cannot (add replicas of|start) . without recreating/);
+        expect(error.message).toMatch(/^cannot (add replicas of|start|scale) . without recreating/);
       });
       if (plan === undefined) continue;
       const context = JSON.stringify(one);
