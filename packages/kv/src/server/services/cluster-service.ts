@@ -77,7 +77,7 @@ export class ClusterService {
 
   async remove(id: bigint, options?: RequestOptions): Promise<readonly StoreMemberInfo[]> {
     await this.#checkCaller(options);
-    const member = this.#known(id);
+    const member = await this.#find(id, options);
     if (!member.learner) await this.#checkRemove(member.id);
     await this.#change(
       (options) => this.#backend.log.removeMember(member.id, options),
@@ -92,7 +92,7 @@ export class ClusterService {
     options?: RequestOptions,
   ): Promise<readonly StoreMemberInfo[]> {
     await this.#checkCaller(options);
-    const member = this.#known(id);
+    const member = await this.#find(id, options);
     checkUrls(peerUrls);
     await this.#change(
       (options) => {
@@ -115,7 +115,7 @@ export class ClusterService {
     options?: RequestOptions & { readonly forwarded?: boolean },
   ): Promise<readonly StoreMemberInfo[]> {
     await this.#checkCaller(options);
-    const member = this.#known(id);
+    const member = await this.#find(id, options);
     if (!member.learner) throw new KvError("member-not-learner");
     const { log, limits } = this.#backend;
     if (!log.isLeader) {
@@ -191,6 +191,13 @@ export class ClusterService {
   async #checkCaller(options: RequestOptions | undefined): Promise<void> {
     this.#backend.checkNotLearner();
     await this.#backend.guard.checkAdmin(options?.caller);
+  }
+
+  /** A member that was added through another server may not have reached this one yet. */
+  async #find(id: bigint, options: RequestOptions | undefined): Promise<Member> {
+    const isKnown = this.#backend.log.members().some((one) => publicId(one.id) === id);
+    if (!isKnown) await this.#backend.readBarrier(options?.signal);
+    return this.#known(id);
   }
 
   #known(id: bigint): Member {
