@@ -1,5 +1,6 @@
-// Runs before each test file. It records the file's CPU time for the report.
-import { afterAll, inject, vi } from "vitest";
+// Runs before each test file. It separates the file from earlier ones, and records its CPU time for the report.
+import { readFileSync } from "node:fs";
+import { afterAll, expect, inject, vi } from "vitest";
 import { cpuSeconds } from "../cpu-time.mjs";
 
 // The same directory as in a run of that workspace alone.
@@ -9,6 +10,13 @@ process.chdir(inject("workspace") ?? ".");
 // from this file's probes, which run earlier.
 vi.unstubAllEnvs();
 vi.unstubAllGlobals();
+
+// Files also share their modules. A mock reaches only modules that load after it, and stays in them, so a
+// file with mocks gets its own. Doing this for all files would import each package again for each of them.
+if (readFileSync(expect.getState().testPath, "utf8").includes("vi.mock(")) {
+  vi.resetModules();
+  afterAll(() => void vi.resetModules());
+}
 
 const before = cpuSeconds();
 // Hooks run in reverse order, so the file's own have stopped its processes by now.

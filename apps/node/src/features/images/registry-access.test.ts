@@ -1,4 +1,5 @@
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, vi } from "vitest";
+import { accessOptions } from "./registry-access.js";
 
 // A test must not write to /etc/docker. The image package tests how that directory is read.
 vi.mock("@flotilla/image/registry", () => ({
@@ -7,10 +8,6 @@ vi.mock("@flotilla/image/registry", () => ({
 }));
 
 it("adds the machine's certificates and login to the cluster's", async () => {
-  // Test files share their modules, so another one may have loaded this without the mock.
-  vi.resetModules();
-  onTestFinished(() => void vi.resetModules());
-  const { accessOptions } = await import("./registry-access.js");
   const logins = [{ "a.test": "caller" }, { "a.test": "cluster" }];
   const { tls, fallbackCredentials } = accessOptions({ logins, cas: { "a.test": "cluster" } });
   expect(await tls("a.test")).toEqual({ ca: ["certs.d of a.test", "cluster"], client: "client" });

@@ -10,17 +10,13 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { RESERVE_BYTES } from "../../volumes/index.js";
 import { CheckpointDisk } from "./checkpoint-disk.js";
 
 const DATA_BYTES = 4 << 20;
 const ID = "0000000000aaaaaa";
 const { signal } = new AbortController();
-
-// Test files share their modules, and a mock applies only to those that are loaded after it.
-vi.hoisted(() => vi.resetModules());
-afterAll(() => void vi.resetModules());
 
 const space = vi.hoisted(() => ({ free: 0 }));
 vi.mock("../../volumes/snapshots/pool-file.js", async (original) => ({

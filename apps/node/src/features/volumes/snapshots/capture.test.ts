@@ -1,4 +1,5 @@
-import { afterAll, expect, it, vi } from "vitest";
+import { expect, it, vi } from "vitest";
+import { Capturer } from "./capture.js";
 
 const calls = vi.hoisted(() => [] as string[]);
 vi.mock("./freezer.js", () => ({
@@ -6,11 +7,6 @@ vi.mock("./freezer.js", () => ({
   freezeCgroups: async () => async () => {},
   snapshotFrozen: async (cgroups) => calls.push(cgroups.length > 0 ? "freeze" : "snapshot"),
 }));
-
-// Test files share modules, so another may have loaded this one with the real freezer.
-vi.resetModules();
-const { Capturer } = await import("./capture.js");
-afterAll(() => vi.resetModules());
 
 it.each([
   [
