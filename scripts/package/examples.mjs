@@ -156,15 +156,15 @@ const CHECKS = {
     const js =
       "import { createRequire as requireOf } from 'node:module'; const require = requireOf(import.meta.url);";
     await build({
-      ...{
-        config: false,
-        silent: true,
-        entry: [election],
-        outDir,
-        format: "esm",
-        splitting: false,
-      },
-      ...{ noExternal: [/./], banner: { js }, outExtension: () => ({ js: ".mjs" }) },
+      config: false,
+      silent: true,
+      entry: [election],
+      outDir,
+      format: "esm",
+      splitting: false,
+      noExternal: [/./],
+      banner: { js },
+      outExtension: () => ({ js: ".mjs" }),
     });
     const second = project.start([node, join(outDir, "election.mjs"), url]);
 

@@ -57,8 +57,11 @@ describe.each(NPMS)("npm $version", { timeout: 600_000 }, ({ PATH }) => {
     const commands = files.map((file) => installCommands(file, url));
     expect(commands.map(({ length }) => length)).not.toContain(0);
     const env = {
-      ...{ PATH, HOME: cwd, npm_config_registry: "http://127.0.0.1:1" },
-      ...{ npm_config_audit: "false", npm_config_update_notifier: "false" },
+      PATH,
+      HOME: cwd,
+      npm_config_registry: "http://127.0.0.1:1",
+      npm_config_audit: "false",
+      npm_config_update_notifier: "false",
     };
     const distinct = new Map(commands.flat().map((words) => [words.join(), words]));
     for (const [index, words] of [...distinct.values()].entries()) {

@@ -55,8 +55,14 @@ export function generateUserData(options: GenerateOptions): string {
           runcmd: [
             ["sh", "-ec", INSTALL_PACKAGES_SCRIPT],
             [
-              ...["sh", "-ec", INSTALL_AND_JOIN, "flotilla-install"],
-              ...[image.archiveUrl, image.archiveSha256, "/usr/local", TOKEN_FILE],
+              "sh",
+              "-ec",
+              INSTALL_AND_JOIN,
+              "flotilla-install",
+              image.archiveUrl,
+              image.archiveSha256,
+              "/usr/local",
+              TOKEN_FILE,
               ...(metadata ? [`--metadata=${metadata}`] : []),
             ],
           ],

@@ -2,8 +2,12 @@ import { describe, expect, it } from "vitest";
 import { decideService, type ScalerState } from "../src/service-scaling/index.js";
 
 const POLICY = {
-  ...{ min: 2, max: 20, cpu: 60 },
-  ...{ intervalMs: 15_000, upWindowMs: 30_000, downWindowMs: 300_000 },
+  min: 2,
+  max: 20,
+  cpu: 60,
+  intervalMs: 15_000,
+  upWindowMs: 30_000,
+  downWindowMs: 300_000,
 };
 
 /** A number is a measured CPU percentage; a string is another state. */

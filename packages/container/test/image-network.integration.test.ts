@@ -27,7 +27,9 @@ describe.each(CASES)("a container on %s with user namespace %s", (oci, userNames
     const before = readFileSync("/proc/sys/net/core/somaxconn", "utf8");
     await start(
       {
-        ...{ network, userNamespace, hostname: "web-1" },
+        network,
+        userNamespace,
+        hostname: "web-1",
         sysctls: { "net.core.somaxconn": "777", "kernel.msgmax": "9000" },
         capabilities: { add: ["CAP_NET_RAW"] },
         dns: { servers: ["10.77.0.254"], search: [], options: ["ndots:0"] },

@@ -13,7 +13,10 @@ it("yields a service's configuration once for each change", async () => {
   await using primary = await register(store, { ...db, id: "z", config: { url: "one" } });
   expect(await next()).toEqual({ url: "one" });
   await using _standby = await register(store, {
-    ...{ ...db, id: "a", priority: 20, config: { url: "standby", role: "replica" } },
+    ...db,
+    id: "a",
+    priority: 20,
+    config: { url: "standby", role: "replica" },
   });
   const changed = next();
   await primary.setConfig({ url: "two" });

@@ -410,8 +410,12 @@ it("plans nothing after its plan is applied", () => {
 it("treats undefined options as unset", () => {
   const state = stateOf({ a: {} }, { "a.service": {}, "b.service": {} });
   const defaults = {
-    ...{ requests: undefined, priority: undefined, affinity: undefined },
-    ...{ spread: undefined, failedOn: undefined, finished: undefined },
+    requests: undefined,
+    priority: undefined,
+    affinity: undefined,
+    spread: undefined,
+    failedOn: undefined,
+    finished: undefined,
   };
   const units = state.units.map((unit) => ({ ...unit, ...defaults }) as unknown as typeof unit);
   expect(plan({ ...state, units })).toEqual(plan(state));

@@ -76,7 +76,9 @@ export class EmergencyActions {
       status && action.startsWith("exit") ? exitStatusOf(settings, key, status) : undefined;
     this.#log(unit, `Executing ${key}=${action}: ${reason}.`);
     this.#act({
-      ...{ action, unit, reason },
+      action,
+      unit,
+      reason,
       ...(exitStatus !== undefined && { exitStatus }),
       ...(action.startsWith("reboot") && rebootArgument !== undefined && { rebootArgument }),
     });

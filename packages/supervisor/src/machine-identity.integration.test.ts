@@ -9,8 +9,16 @@ it("resolves specifiers to the values that uname and id print", () => {
     "uname -r; uname -n; id -u; id -un; id -gn",
   ).split("\n");
   expect(machineSpecifiers()).toMatchObject({
-    ...{ t: "/run", S: "/var/lib", C: "/var/cache", L: "/var/log", E: "/etc" },
-    ...{ v: release, H: host, U: uid, u: user, g: group },
+    t: "/run",
+    S: "/var/lib",
+    C: "/var/cache",
+    L: "/var/log",
+    E: "/etc",
+    v: release,
+    H: host,
+    U: uid,
+    u: user,
+    g: group,
     b: expect.stringMatching(/^[0-9a-f]{32}$/),
     o: osRelease()["ID"] ?? "",
   });

@@ -29,19 +29,27 @@ export function machineSpecifiers(): MachineSpecifiers {
   const [short = host] = host.split(".");
   const system = osRelease();
   const values: Readonly<Record<string, string | undefined>> = {
-    ...{ t: "/run", S: "/var/lib", C: "/var/cache", L: "/var/log", E: "/etc" },
-    ...{ T: "/tmp", V: "/var/tmp" },
+    t: "/run",
+    S: "/var/lib",
+    C: "/var/cache",
+    L: "/var/log",
+    E: "/etc",
+    T: "/tmp",
+    V: "/var/tmp",
     ...accountSpecifiers(),
-    ...{ H: host, l: short, q: variablesOf("/etc/machine-info")["PRETTY_HOSTNAME"] || short },
+    H: host,
+    l: short,
+    q: variablesOf("/etc/machine-info")["PRETTY_HOSTNAME"] || short,
     m: text("/etc/machine-id").trim() || undefined,
     b: bootId().replaceAll("-", ""),
-    ...{ v: release(), a: architecture() },
-    ...{ o: system["ID"] ?? "", w: system["VERSION_ID"] ?? "", W: system["VARIANT_ID"] ?? "" },
-    ...{
-      B: system["BUILD_ID"] ?? "",
-      M: system["IMAGE_ID"] ?? "",
-      A: system["IMAGE_VERSION"] ?? "",
-    },
+    v: release(),
+    a: architecture(),
+    o: system["ID"] ?? "",
+    w: system["VERSION_ID"] ?? "",
+    W: system["VARIANT_ID"] ?? "",
+    B: system["BUILD_ID"] ?? "",
+    M: system["IMAGE_ID"] ?? "",
+    A: system["IMAGE_VERSION"] ?? "",
   };
   const known = Object.entries(values).filter(
     (entry): entry is [string, string] => entry[1] !== undefined,

@@ -7,11 +7,16 @@ const WORDS = {
   stopped: "Stopped",
 };
 const OF_MOUNTS: typeof WORDS = {
-  ...{ starting: "Mounting", started: "Mounted", stopping: "Unmounting", stopped: "Unmounted" },
+  starting: "Mounting",
+  started: "Mounted",
+  stopping: "Unmounting",
+  stopped: "Unmounted",
 };
 const OF_SWAPS: typeof WORDS = {
-  ...{ starting: "Activating swap", started: "Activated swap" },
-  ...{ stopping: "Deactivating swap", stopped: "Deactivated swap" },
+  starting: "Activating swap",
+  started: "Activated swap",
+  stopping: "Deactivating swap",
+  stopped: "Deactivated swap",
 };
 
 /** Returns systemd's log message for a state change, or undefined if it is not worth logging. */

@@ -130,7 +130,12 @@ export function readDefinition(
   }
   const logFields = logFieldsOf(settings);
   return {
-    ...{ load: "loaded", model, settings, content, diagnostics, refusal: undefined },
+    load: "loaded",
+    model,
+    settings,
+    content,
+    diagnostics,
+    refusal: undefined,
     ...(logFields && { logFields }),
     logRetention: retentionOf(model.container?.labels ?? {}),
   };

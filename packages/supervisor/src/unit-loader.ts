@@ -86,7 +86,8 @@ export class UnitLoader {
   #remember({ name, definition, loadedAt, ofTemplate }: UnitEntry): void {
     const { content } = definition;
     this.#options.handover.unit(name, {
-      ...{ content, loadedAt },
+      content,
+      loadedAt,
       ...(ofTemplate !== undefined && { ofTemplate }),
     });
   }

@@ -350,7 +350,10 @@ describe.skipIf(!canRun)("a container's files", () => {
     const inside = <T>(work: (pid: number) => Promise<T>) =>
       supervisor.control!(A)!.withContainer(signal, work);
     return {
-      ...{ supervisor, volume, host, inside },
+      supervisor,
+      volume,
+      host,
+      inside,
       put: (script: string, path: string) =>
         inside((pid) => unpackToContainer(tar(script, host), { pid, path, signal, rename: true })),
       get: (path: string, ...args: string[]) =>

@@ -46,8 +46,11 @@ async function rewriteNotes(directory: string, change: (key: string, note: strin
 
 const command = (...argv: string[]) =>
   ({
-    ...{ path: argv[0]!, argv, ignoreFailure: false },
-    ...{ noEnvironmentExpansion: true, privileges: "default" },
+    path: argv[0]!,
+    argv,
+    ignoreFailure: false,
+    noEnvironmentExpansion: true,
+    privileges: "default",
   }) as const;
 
 describe.skipIf(CANNOT_SHARE)("prepared processes", () => {

@@ -45,7 +45,10 @@ it("slice settings apply to the units in the slice", async () => {
   const [{ devices, ...made } = {}] = runtime.created;
   const memoryLowBytes = 10 << 20;
   expect(made).toEqual({
-    ...{ id: "a.service", notify: false, memoryMinBytes: 0, memoryLowBytes },
+    id: "a.service",
+    notify: false,
+    memoryMinBytes: 0,
+    memoryLowBytes,
     binds: {
       denied: [{}],
       allowed: [

@@ -182,9 +182,20 @@ export class TestEngine implements AsyncDisposable {
     ];
     writeFileSync(at("containers.conf"), settings.join("\n"));
     return [
-      ...["podman", "--root", at("root"), "--runroot", at("run"), "--tmpdir", at("tmp")],
-      ...["--cgroup-manager=cgroupfs", "--events-backend=file", "--runtime=runc"],
-      ...["system", "service", "--time=0", `unix://${this.socket}`],
+      "podman",
+      "--root",
+      at("root"),
+      "--runroot",
+      at("run"),
+      "--tmpdir",
+      at("tmp"),
+      "--cgroup-manager=cgroupfs",
+      "--events-backend=file",
+      "--runtime=runc",
+      "system",
+      "service",
+      "--time=0",
+      `unix://${this.socket}`,
     ];
   }
 
@@ -193,9 +204,20 @@ export class TestEngine implements AsyncDisposable {
     writeFileSync(at("daemon.json"), "{}");
     // Without --containerd, dockerd starts its own: the hidden /run/containerd has no socket.
     return [
-      ...["dockerd", "--data-root", at("root"), "--exec-root", at("run"), "--pidfile", at("pid")],
-      ...["--config-file", at("daemon.json"), "--host", `unix://${this.socket}`, "--live-restore"],
-      ...["--exec-opt=native.cgroupdriver=cgroupfs", "--bip=172.30.0.1/24"],
+      "dockerd",
+      "--data-root",
+      at("root"),
+      "--exec-root",
+      at("run"),
+      "--pidfile",
+      at("pid"),
+      "--config-file",
+      at("daemon.json"),
+      "--host",
+      `unix://${this.socket}`,
+      "--live-restore",
+      "--exec-opt=native.cgroupdriver=cgroupfs",
+      "--bip=172.30.0.1/24",
       `--cgroup-parent=/${basename(this.#directory)}`,
     ];
   }

@@ -16,8 +16,15 @@ async function bundleWith(name: string): Promise<string> {
     const entry = join(folder, "main.js");
     await writeFile(entry, `export { ${name} } from ${JSON.stringify(BUILT)};\n`);
     await build({
-      ...{ config: false, silent: true, entry: { out: entry }, outDir: join(folder, "dist") },
-      ...{ format: "esm", platform: "browser", target: "es2022", minify: true, dts: false },
+      config: false,
+      silent: true,
+      entry: { out: entry },
+      outDir: join(folder, "dist"),
+      format: "esm",
+      platform: "browser",
+      target: "es2022",
+      minify: true,
+      dts: false,
       outExtension: () => ({ js: ".mjs" }),
     });
     return await readFile(join(folder, "dist/out.mjs"), "utf8");

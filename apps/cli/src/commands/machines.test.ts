@@ -129,7 +129,8 @@ it("prints the machine's new availability as JSON", async () => {
   expect(await outcome("drain n-a")).toEqual({ ...machine, availability: "draining" });
   expect(await outcome("drain n-a --no-wait")).toEqual({
     ...machine,
-    ...{ availability: "draining", triggered: true },
+    availability: "draining",
+    triggered: true,
   });
 });
 

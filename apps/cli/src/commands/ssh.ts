@@ -62,7 +62,9 @@ async function ssh(
       ...sshArguments(settings, address, "session"),
       ...throughGate(settings),
       ...(forwardAgent ? ["-A"] : []),
-      ...["--", host, ...remote],
+      "--",
+      host,
+      ...remote,
     ],
     { stdio: "inherit" },
   );

@@ -13,29 +13,38 @@ const ESCAPES = "one\x1b]0;title\x07\x1b[2J\x9b2J\rtwo";
 const CONTROL = /(?![\n\t])\p{Cc}/u;
 const NAME = "web.service";
 const LINE = {
-  ...{ unit: NAME, machine: "m1", cursor: 1, source: "stdout", priority: 6, timestamp: 0, pid: 7 },
-  ...{ identifier: ESCAPES, message: ESCAPES, fields: { NOTE: ESCAPES } },
+  unit: NAME,
+  machine: "m1",
+  cursor: 1,
+  source: "stdout",
+  priority: 6,
+  timestamp: 0,
+  pid: 7,
+  identifier: ESCAPES,
+  message: ESCAPES,
+  fields: { NOTE: ESCAPES },
 };
 const UNIT = {
-  ...{ name: NAME, hash: "abc", desired: "launched", current: "launched", states: [] },
-  ...{ description: ESCAPES, content: `[Unit]\nDescription=${ESCAPES}\n` },
+  name: NAME,
+  hash: "abc",
+  desired: "launched",
+  current: "launched",
+  states: [],
+  description: ESCAPES,
+  content: `[Unit]\nDescription=${ESCAPES}\n`,
 };
 const STATUS = {
-  ...{
-    name: NAME,
-    machine: "m1",
-    ip: "10.0.0.1",
-    load: "loaded",
-    active: "active",
-    sub: "running",
-  },
-  ...{
-    result: "success",
-    changedAt: 0,
-    description: ESCAPES,
-    statusText: ESCAPES,
-    journal: [LINE],
-  },
+  name: NAME,
+  machine: "m1",
+  ip: "10.0.0.1",
+  load: "loaded",
+  active: "active",
+  sub: "running",
+  result: "success",
+  changedAt: 0,
+  description: ESCAPES,
+  statusText: ESCAPES,
+  journal: [LINE],
 };
 const RESPONSES: Record<string, unknown> = {
   machines: [],

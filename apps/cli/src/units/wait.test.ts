@@ -75,7 +75,11 @@ async function everywhere(
 
 it("waits for a global unit on every machine that fits", async () => {
   const on = (machine: string, more: Partial<UnitStateInfo> = {}): Partial<UnitStateInfo> => ({
-    ...{ machine, hash: "new", active: "active", launched: true, ...more },
+    machine,
+    hash: "new",
+    active: "active",
+    launched: true,
+    ...more,
   });
   const idle = { active: "inactive", launched: false };
   const started = [

@@ -24,7 +24,10 @@ const HOST_PROGRAMS = ["/usr", "/lib", ...(process.arch === "x64" ? ["/lib64"] :
 const UNSAVED = `printf "#!/bin/sh\\nsleep 100000; exit" >/dragonfly; chmod +x /dragonfly; /dragonfly`;
 const STOPPED = { "x-flotilla": { backup: "stop" } };
 const sleeper = (...volumes: string[]) => ({
-  ...{ image: BUSYBOX, init: true, command: "sleep 100000", volumes },
+  image: BUSYBOX,
+  init: true,
+  command: "sleep 100000",
+  volumes,
   "x-flotilla": { machine: "n2" },
 });
 

@@ -17,7 +17,10 @@ import { canBackUp, passwordFile, S3_CREDENTIALS } from "./support.js";
 const DUMP =
   "echo dump; while [ -e /dumped/wait ]; do sleep 0.1; done; ! ls /dumped/fail 2>/dev/null";
 const service = (volumes: string[]) => ({
-  ...{ image: BUSYBOX, init: true, command: "sleep 100000", volumes },
+  image: BUSYBOX,
+  init: true,
+  command: "sleep 100000",
+  volumes,
   "x-flotilla": { machine: "n2" },
 });
 

@@ -9,10 +9,18 @@ import { canBackUp, passwordFile } from "./support.js";
 const OWN_PATHS = "mount -t tmpfs tmpfs /mnt; mount -t tmpfs tmpfs /etc/opt";
 
 const idle = (volumes: unknown[], more = {}) => ({
-  ...{ image: BUSYBOX, init: true, command: "sleep 100000", volumes, ...more },
+  image: BUSYBOX,
+  init: true,
+  command: "sleep 100000",
+  volumes,
+  ...more,
 });
 const bind = (source: string, target: string, backup: unknown) => ({
-  ...{ type: "bind", source, target, bind: { create_host_path: true }, "x-flotilla": { backup } },
+  type: "bind",
+  source,
+  target,
+  bind: { create_host_path: true },
+  "x-flotilla": { backup },
 });
 
 describe.runIf(canBackUp)("data that is compared by place", { timeout: 600_000 }, () => {

@@ -11,8 +11,12 @@ import { canBackUp, passwordFile } from "./support.js";
 const SITE = "http://shop.example.com/";
 const ON_N1 = { machine: "n1" };
 const shell = (script: string, more = {}) => ({
-  ...{ image: BUSYBOX, init: true, command: ["sh", "-c", script], restart: "always" },
-  ...{ "x-flotilla": ON_N1, ...more },
+  image: BUSYBOX,
+  init: true,
+  command: ["sh", "-c", script],
+  restart: "always",
+  "x-flotilla": ON_N1,
+  ...more,
 });
 const web = (more = {}) =>
   shell("mkdir -p /www; echo ok >/www/index.html; exec httpd -f -p 8080 -h /www", {
@@ -24,7 +28,9 @@ const web = (more = {}) =>
 /** Counts its starts in its volume. */
 const database = shell("echo start >>/data/starts; exec sleep 100000", { volumes: ["data:/data"] });
 const redis = (...options: string[]) => ({
-  ...{ image: "localhost/redis", command: ["redis-server", ...options], restart: "always" },
+  image: "localhost/redis",
+  command: ["redis-server", ...options],
+  restart: "always",
   "x-flotilla": ON_N1,
 });
 
@@ -149,7 +155,8 @@ describe.runIf(canBackUp && hasServers)("the pause of a capture", { timeout: 600
         cache: { ...redis("--save", ""), volumes: ["/data"] },
       },
       volumes: {
-        ...{ open: {}, locked: {} },
+        open: {},
+        locked: {},
         told: { "x-flotilla": { backup: { before: `${clients.told} save` } } },
       },
     });

@@ -19,23 +19,25 @@ ${PSQL} -c "INSERT INTO orders VALUES ('$id')" >&2 && printf 'Content-Type: text
   printf 'Status: 500\\n\\nno database'`;
 
 const web = () => ({
-  ...{ image: "localhost/postgres", entrypoint: ["sh", "-c"], init: true, restart: "always" },
+  image: "localhost/postgres",
+  entrypoint: ["sh", "-c"],
+  init: true,
+  restart: "always",
   command: [
     `mkdir -p /www/cgi-bin; echo "$ORDER" >/www/cgi-bin/order; chmod +x /www/cgi-bin/order; exec httpd -f -p 8080 -h /www`,
   ],
-  ...{
-    environment: { ORDER },
-    stop_signal: "SIGTERM",
-    volumes: ["uploads:/uploads"],
-    depends_on: ["db"],
-  },
+  environment: { ORDER },
+  stop_signal: "SIGTERM",
+  volumes: ["uploads:/uploads"],
+  depends_on: ["db"],
   deploy: { replicas: 2 },
   "x-flotilla": { machine: "n1", ingress: { host: "shop.example.com", port: 8080, tls: "off" } },
 });
 const model = (ofData: object) => ({
   services: {
     db: {
-      ...{ image: "localhost/postgres", restart: "always" },
+      image: "localhost/postgres",
+      restart: "always",
       command: "postgres -c listen_addresses=* -c hba_file=/etc/pg_hba.conf",
       volumes: ["data:/var/lib/postgresql/data", "./pg_hba.conf:/etc/pg_hba.conf:ro"],
     },

@@ -32,7 +32,9 @@ const store = (machine: string, volume: string, version: number) =>
   script(
     `V=${version}; exec nc -ll -p 7000 -e sh -c 'read l && echo "$l" >>/data/lines && sync /data/lines && echo ok'`,
     {
-      ...{ restart: "always", volumes: [`${volume}:/data`], "x-flotilla": { machine } },
+      restart: "always",
+      volumes: [`${volume}:/data`],
+      "x-flotilla": { machine },
     },
   );
 

@@ -51,12 +51,17 @@ describe.runIf(canRunStandby && hasServers)(
       const model = (script: string) => ({
         services: {
           app: {
-            ...{ image: "localhost/app", command: [script], user: "root", stop_signal: "SIGKILL" },
-            ...{ volumes: ["uploads:/uploads"], "x-flotilla": { machine: "n2" } },
+            image: "localhost/app",
+            command: [script],
+            user: "root",
+            stop_signal: "SIGKILL",
+            volumes: ["uploads:/uploads"],
+            "x-flotilla": { machine: "n2" },
             deploy: { update_config: { failure_action: "pause", monitor: "3s" } },
           },
           db: {
-            ...{ image: "localhost/postgres", restart: "always" },
+            image: "localhost/postgres",
+            restart: "always",
             command: "postgres -c listen_addresses=* -c hba_file=/etc/pg_hba.conf",
             volumes: ["data:/var/lib/postgresql/data", "./pg_hba.conf:/etc/pg_hba.conf:ro"],
             ...(name === "plain" && { "x-flotilla": { machine: "n3" } }),

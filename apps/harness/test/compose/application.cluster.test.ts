@@ -98,7 +98,8 @@ describe.runIf(canRunNetworkCluster && canRunIngress && hasServers)(
     it("runs a migration after PostgreSQL's first start, and checks later starts at once", async () => {
       const project = testProject(cluster, "first");
       const db = (interval: string) => ({
-        ...{ image: "localhost/postgres", entrypoint: ["sh", "-c", FIRST_START] },
+        image: "localhost/postgres",
+        entrypoint: ["sh", "-c", FIRST_START],
         volumes: ["data:/var/lib/postgresql/data"],
         healthcheck: {
           test: "cut -d. -f1 /proc/uptime >>/tmp/checks; pg_isready -U postgres",

@@ -26,8 +26,12 @@ import { run } from "../run.js";
 let cluster: NetworkCluster;
 
 const service = (volumes: string[], keys = {}) => ({
-  ...{ image: BUSYBOX, command: ["sleep", "1000"], stop_signal: "SIGKILL", volumes },
-  ...{ deploy: { update_config: { monitor: "2s" } }, ...keys },
+  image: BUSYBOX,
+  command: ["sleep", "1000"],
+  stop_signal: "SIGKILL",
+  volumes,
+  deploy: { update_config: { monitor: "2s" } },
+  ...keys,
 });
 
 /** A project whose commands use a context, on the client or on a machine. */

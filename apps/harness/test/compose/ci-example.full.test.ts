@@ -16,7 +16,9 @@ const PREPARE = [...README.matchAll(/```sh\n(.*?)```/gs)]
   .join("");
 
 const web = {
-  ...{ build: ".", command: ["httpd", "-f", "-h", "/data"], stop_signal: "SIGKILL" },
+  build: ".",
+  command: ["httpd", "-f", "-h", "/data"],
+  stop_signal: "SIGKILL",
   volumes: ["data:/data"],
   deploy: { update_config: { monitor: "2s" } },
   "x-flotilla": { ingress: "shop.example.com 80" },
@@ -40,7 +42,8 @@ it.runIf(canRunNetworkCluster)(
       PATH: `${bin}:${process.env["PATH"]}`,
       DEPLOY_CONTEXT: production,
       PREVIEW_CONTEXTS: previews.map((context, i) => `preview-${i + 1}:${context}`).join(),
-      ...{ PREVIEW_SOURCE: "shop", PREVIEW_DOMAIN: "preview.example.com" },
+      PREVIEW_SOURCE: "shop",
+      PREVIEW_DOMAIN: "preview.example.com",
     });
     const deploy = join(EXAMPLE, "deploy.sh");
     const append = (project: string, row: string) =>

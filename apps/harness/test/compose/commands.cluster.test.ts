@@ -223,7 +223,9 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
         services: {
           proxy: { ...IDLE, healthcheck: { test: "wget -qO- http://web/", timeout: "5s" } },
           web: {
-            ...{ ...IDLE, command: serve(text), depends_on: ["proxy"] },
+            ...IDLE,
+            command: serve(text),
+            depends_on: ["proxy"],
             deploy: { update_config: { monitor: "0s", order: "start-first" } },
           },
           once: { image: BUSYBOX, command: ["sh", "-c", "echo one; echo two"] },

@@ -59,7 +59,8 @@ describe.runIf(hasRelease && canRunNetworkCluster)("a Compose container", () => 
     old: OLD,
     // The shell and cat exit as soon as their input ends.
     terminal: {
-      ...{ ...BASE, tty: true },
+      ...BASE,
+      tty: true,
       command: ["sh", "-c", "trap 'echo still $$(tty)' USR1; tty; while :; do sleep 0.1; done"],
     },
     input: { ...BASE, stdin_open: true, command: ["cat"] },
@@ -67,7 +68,8 @@ describe.runIf(hasRelease && canRunNetworkCluster)("a Compose container", () => 
       ...IDLE,
       healthcheck: {
         test: "if test -e /slow; then echo >>/slow; sleep 777 | cat; fi",
-        ...{ interval: "200ms", timeout: "2s" },
+        interval: "200ms",
+        timeout: "2s",
       },
     },
   };

@@ -10,12 +10,13 @@ import { shellProject } from "./project.js";
 let cluster: NetworkCluster;
 
 const service = (volumes: string[], keys = {}) => ({
-  ...{ image: BUSYBOX, command: ["sleep", "1000"], stop_signal: "SIGKILL", volumes },
-  ...{
-    healthcheck: { test: "true", start_period: "1m", start_interval: "200ms" },
-    deploy: { update_config: { monitor: "2s" } },
-    ...keys,
-  },
+  image: BUSYBOX,
+  command: ["sleep", "1000"],
+  stop_signal: "SIGKILL",
+  volumes,
+  healthcheck: { test: "true", start_period: "1m", start_interval: "200ms" },
+  deploy: { update_config: { monitor: "2s" } },
+  ...keys,
 });
 
 const deleted = (output: string) => output.match(/\S+(?=: deleted)/g) ?? [];

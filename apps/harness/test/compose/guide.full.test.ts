@@ -71,7 +71,9 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers)("on three mac
       "x-flotilla": { machine: "n2" },
     };
     const wiki = {
-      ...{ ...ON_N3, image, restart: "always" },
+      ...ON_N3,
+      image,
+      restart: "always",
       environment: { PGHOST: "db", PGUSER: "postgres" },
       volumes: ["media:/media"],
       depends_on: { db: { condition: "service_healthy" } },
@@ -169,7 +171,8 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers)("on three mac
     const services = {
       job: { ...idle, command: "sh -c 'echo ran >>/data/runs'", volumes: ["data:/data"] },
       web: {
-        ...{ ...idle, volumes: ["data:/data"] },
+        ...idle,
+        volumes: ["data:/data"],
         depends_on: { job: { condition: "service_completed_successfully" } },
       },
       side: { ...idle, network_mode: "service:web" },

@@ -73,7 +73,9 @@ describe.runIf(canRunNetworkCluster)("a manager and two workers", () => {
 
   it("close the connections of a credential that is revoked", async () => {
     const { token, id } = await cluster.api.createToken({
-      ...{ name: "gone", role: "deploy", project: "shop" },
+      name: "gone",
+      role: "deploy",
+      project: "shop",
     });
     const { port, exited } = await forward(shop, "db :7000", { FLOTILLA_TOKEN: token });
     const hold = `const s = require("net").connect(${port}); s.write("x"); s.on("error", ({ code }) => console.log(code)).once("data", () => require("fs").writeFileSync("open", ""))`;

@@ -12,7 +12,8 @@ it("pg_dump through port-forward", { timeout: 900_000 }, async () => {
   const cluster = untilFinished(await startNetworkCluster({ machines: 1 }));
   await buildBase(cluster, "postgres");
   const db = {
-    ...{ image: "localhost/postgres", ports: ["5432:5432"] },
+    image: "localhost/postgres",
+    ports: ["5432:5432"],
     command: "postgres -c listen_addresses=* -c hba_file=/etc/pg_hba.conf",
     volumes: ["data:/var/lib/postgresql/data", "./pg_hba.conf:/etc/pg_hba.conf"],
   };

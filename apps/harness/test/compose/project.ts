@@ -85,7 +85,11 @@ export function shellProject(
     });
   };
   return {
-    ...{ directory, env, write, command, run },
+    directory,
+    env,
+    write,
+    command,
+    run,
     read: (path: string) => readFileSync(join(directory, path), "utf8"),
     /** The script must succeed. Returns its standard output. */
     async ok(script: string) {

@@ -6,7 +6,9 @@ import { commandsOf } from "./project.js";
 
 /** A service that runs a shell script, and whose replicas are updated together and stop at once. */
 export const script = (text: string, more: object = {}) => ({
-  ...{ image: BUSYBOX, command: ["sh", "-c", text], stop_grace_period: "100ms" },
+  image: BUSYBOX,
+  command: ["sh", "-c", text],
+  stop_grace_period: "100ms",
   deploy: { update_config: { monitor: "2s", parallelism: 0 } },
   ...more,
 });

@@ -74,7 +74,9 @@ function shop(version: 1 | 2, more = {}) {
     },
     web: {
       ...postgres,
-      ...{ entrypoint: ["sh", "-c", serve], stop_grace_period: "100ms", user: "0" },
+      entrypoint: ["sh", "-c", serve],
+      stop_grace_period: "100ms",
+      user: "0",
       ports: ["9080:8080"],
       volumes: ["./uploads:/uploads"],
       healthcheck: { test: "wget -qO- http://127.0.0.1:8080/cgi-bin/users", ...fast },
@@ -183,7 +185,8 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
       const model = (port: number) => ({
         services: {
           web: script(`hostname >/index.html; echo ${port} >/port; exec httpd -f -p 80 -h /`, {
-            ...{ ports: [`${port}:80`], networks: ["default", "proxy"] },
+            ports: [`${port}:80`],
+            networks: ["default", "proxy"],
             volumes: ["named:/named", "media:/media", `${host}:/host`],
             "x-flotilla": { machine: "n1" },
           }),
@@ -322,7 +325,9 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
       const serve = "touch /ready; exec sleep 1000";
       await release(1, serve);
       const web = {
-        ...{ image, volumes: ["data:/data"], stop_grace_period: "100ms" },
+        image,
+        volumes: ["data:/data"],
+        stop_grace_period: "100ms",
         healthcheck: { test: "test -e /ready", ...fast },
         "x-flotilla": { "auto-update": "*:*:0/2" },
       };

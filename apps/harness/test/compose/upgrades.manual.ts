@@ -13,10 +13,8 @@ const median = (values: number[]): number => values.toSorted((a, b) => a - b)[va
 const model = (snapshots: boolean, version: number) => ({
   services: {
     db: script("while :; do cut -d' ' -f1 /proc/uptime >>/data/clock; sleep 0.1; done", {
-      ...{
-        volumes: ["data:/data"],
-        healthcheck: { test: "test -e /data/clock", start_period: "1m", start_interval: "200ms" },
-      },
+      volumes: ["data:/data"],
+      healthcheck: { test: "test -e /data/clock", start_period: "1m", start_interval: "200ms" },
     }),
     web: script("exec sleep 1000", { environment: { V: `${version}` } }),
   },

@@ -168,7 +168,8 @@ describe.runIf(canRunNetworkCluster)("Docker's socket, on a manager and a worker
     const app = testProject(cluster, "app");
     const version = (name: string) => ({
       web: script(`echo ${name}; exec sleep 1000`, {
-        ...{ labels: ROUTE, ...on("n1") },
+        labels: ROUTE,
+        ...on("n1"),
         deploy: { replicas: 2, update_config: { monitor: "0s" } },
       }),
     });

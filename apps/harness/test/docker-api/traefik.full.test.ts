@@ -21,11 +21,14 @@ it.runIf(canRunNetworkCluster && existsSync(TRAEFIK))(
         ...assemblePrograms(join(cluster.root, "programs"), { traefik: TRAEFIK }),
         READ_ONLY,
       ],
-      ...{ ports: ["8080:80"], "x-flotilla": { machine: "n1" } },
+      ports: ["8080:80"],
+      "x-flotilla": { machine: "n1" },
     });
     const web = (version: string) =>
       script(`echo ${version} $(hostname) >/etc/page; exec httpd -f -h /etc`, {
-        ...{ expose: [80], restart: "always", deploy: { replicas: 2 } },
+        expose: [80],
+        restart: "always",
+        deploy: { replicas: 2 },
         healthcheck: { test: "wget -qO- localhost/page", interval: "1s" },
         labels: { "traefik.enable": "true", "traefik.http.routers.web.rule": "PathPrefix(`/`)" },
       });

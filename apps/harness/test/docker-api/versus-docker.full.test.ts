@@ -85,11 +85,16 @@ afterAll(async () => {
 
 async function deploy(target: Target, socket: string, mounts: readonly string[]): Promise<void> {
   const service = (command: string, mode: string) => ({
-    ...{ image: "localhost/base", command: ["sh", "-c", command], stop_signal: "SIGKILL" },
+    image: "localhost/base",
+    command: ["sh", "-c", command],
+    stop_signal: "SIGKILL",
     volumes: [...mounts, `${socket}:${SOCKET}:${mode}`],
   });
   const web = {
-    ...{ image: "localhost/base", expose: ["80/tcp"], volumes: ["data:/data"], mem_limit: "64m" },
+    image: "localhost/base",
+    expose: ["80/tcp"],
+    volumes: ["data:/data"],
+    mem_limit: "64m",
     command: ["sh", "-c", "echo out; echo err >&2; exec httpd -f -h /etc"],
     healthcheck: { test: "true", interval: "5s" },
     labels: { "traefik.enable": "true", "traefik.http.routers.web.rule": "Host(`web.example`)" },

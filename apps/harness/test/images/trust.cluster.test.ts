@@ -161,7 +161,9 @@ describe.skipIf(!canRunImages || !hasCosign)("signed images", () => {
     const digest = await publish("team/multi");
     const { length: size } = await manifests("team/multi:1");
     const entries = ["s390x", ARCHITECTURE].map((architecture) => ({
-      ...{ mediaType: MANIFEST, digest, size },
+      mediaType: MANIFEST,
+      digest,
+      size,
       platform: { os: "linux", architecture },
     }));
     const body = JSON.stringify({ schemaVersion: 2, mediaType: INDEX, manifests: entries });

@@ -47,8 +47,11 @@ it.runIf(canRun).each(installedBuilds("lego"))(
     const dnsServer = await startDns(site.root, tsig);
     const pebble = untilFinished(
       await startPebble({
-        ...{ root: site.root, resolveTo: "127.0.0.1", dnsServer },
-        ...{ validitySeconds: 90, bindings: { customer: hmac } },
+        root: site.root,
+        resolveTo: "127.0.0.1",
+        dnsServer,
+        validitySeconds: 90,
+        bindings: { customer: hmac },
       }),
     );
     const [http, https] = await freePorts(2);

@@ -24,7 +24,8 @@ const onWorker = { "x-flotilla": { metadata: { role: "worker" } } };
 const home = (answer: string) => ({
   services: {
     dns: {
-      ...{ ...container, ...onWorker },
+      ...container,
+      ...onWorker,
       command: `dnsmasq -d -R -h --local-service --bind-interfaces --address=/nas.test/${answer}`,
       networks: { default: { ipv4_address: "172.20.0.2" } },
     },

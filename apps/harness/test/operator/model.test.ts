@@ -5,8 +5,11 @@ import { createProjects } from "./model.js";
 function written() {
   const [volume] = createProjects()[0].services[0].volumes;
   volume.rows = [1, 2, 3, 4].map((n) => ({
-    ...{ text: `<shop-plain:${n}>`, machine: "n1", writerSince: 0 },
-    ...{ sentAt: n * 1_000, acknowledgedAt: n * 1_000 + 10 },
+    text: `<shop-plain:${n}>`,
+    machine: "n1",
+    writerSince: 0,
+    sentAt: n * 1_000,
+    acknowledgedAt: n * 1_000 + 10,
   }));
   return volume;
 }

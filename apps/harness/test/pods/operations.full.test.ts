@@ -99,8 +99,10 @@ describe.skipIf(!canRunNetworkCluster)("operating pods", () => {
   it("stops when its last container exits, unless ExitPolicy=continue", async () => {
     const brief = (pod: string) => container(pod, "true", "[Service]\nType=oneshot");
     const path = folderOf(cluster, {
-      ...{ "a.pod": "[Pod]\n", "a.container": brief("a.pod") },
-      ...{ "b.pod": "[Pod]\nExitPolicy=continue\n", "b.container": brief("b.pod") },
+      "a.pod": "[Pod]\n",
+      "a.container": brief("a.pod"),
+      "b.pod": "[Pod]\nExitPolicy=continue\n",
+      "b.container": brief("b.pod"),
     });
     await cluster.ok("start", "--no-block", path("b.pod"));
     await becomes("b-pod", { active: "active", health: "healthy" });
@@ -213,7 +215,10 @@ describe.skipIf(!canRunNetworkCluster)("operating pods", () => {
 
   it("runs Compose services that share a network through network_mode", async () => {
     const service = (script: string, more: object) => ({
-      ...{ image: BUSYBOX, command: ["sh", "-c", script], stop_signal: "SIGKILL", ...more },
+      image: BUSYBOX,
+      command: ["sh", "-c", script],
+      stop_signal: "SIGKILL",
+      ...more,
     });
     const path = folderOf(cluster, {});
     const compose = (...args: string[]) =>
@@ -244,7 +249,10 @@ describe.skipIf(!canRunNetworkCluster)("operating pods", () => {
 
   it("does not repeat a finished Compose container when its pod moves", async () => {
     const service = (script: string, more = {}) => ({
-      ...{ image: BUSYBOX, command: ["sh", "-c", script], stop_signal: "SIGKILL", ...more },
+      image: BUSYBOX,
+      command: ["sh", "-c", script],
+      stop_signal: "SIGKILL",
+      ...more,
     });
     const inPod = { network_mode: "service:gate" };
     const services = {

@@ -89,8 +89,12 @@ async function create(name: string): Promise<Tenant> {
     ),
   );
   const tenant: Tenant = {
-    ...{ name, deployer: relay.as(deploy.token), reader: relay.as(read.token) },
-    ...{ tokenId: deploy.id, allowed: new Set(), marks: {} },
+    name,
+    deployer: relay.as(deploy.token),
+    reader: relay.as(read.token),
+    tokenId: deploy.id,
+    allowed: new Set(),
+    marks: {},
   };
   tenants.set(name, tenant);
   return tenant;

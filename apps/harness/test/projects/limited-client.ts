@@ -23,7 +23,9 @@ export function tokenRelay(cluster: NetworkCluster) {
     close: () => relay.kill(),
     as(token: string) {
       const options = {
-        ...{ token, endpoints: [addresses.api], tls: { ca: readFileSync(tls.caFile) } },
+        token,
+        endpoints: [addresses.api],
+        tls: { ca: readFileSync(tls.caFile) },
         reach: async ({ text }) => ({ type: "unix", path, tlsHost: ip, text }) as const,
         timeoutMs: 120_000,
       };

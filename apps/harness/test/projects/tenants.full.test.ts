@@ -64,8 +64,11 @@ async function tenant(name: string, host: TestHost) {
   });
   const [{ addresses, tls }] = cluster.machines;
   const env = {
-    ...{ FLOTILLA_ENDPOINT: addresses.api, FLOTILLA_TOKEN: token, OWNER: name },
-    ...{ XDG_CONFIG_HOME: directory, DOCKER_CONFIG: join(directory, "docker") },
+    FLOTILLA_ENDPOINT: addresses.api,
+    FLOTILLA_TOKEN: token,
+    OWNER: name,
+    XDG_CONFIG_HOME: directory,
+    DOCKER_CONFIG: join(directory, "docker"),
   };
   const flotilla = (...args: string[]) => {
     const [command, ...rest] = [...host.enter, process.execPath, FLOTILLA];
@@ -245,11 +248,9 @@ networks: { theirs: { external: true, name: blog_default } }
       htpasswd: "ada:$2y$04$abcdefghijklmnopqrstuu2r9OfJnfCsdneAXAGHnS4UpFFP8WIrW\n",
     });
     const settings = {
-      ...{
-        version: "0.1",
-        http: { addr: host },
-        storage: { filesystem: { rootdirectory: directory } },
-      },
+      version: "0.1",
+      http: { addr: host },
+      storage: { filesystem: { rootdirectory: directory } },
       auth: { htpasswd: { realm: "test", path: join(directory, "htpasswd") } },
     };
     writeFileSync(join(directory, "registry.yml"), JSON.stringify(settings));

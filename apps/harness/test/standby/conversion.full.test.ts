@@ -20,7 +20,11 @@ sync -f .`;
 const DESCRIBE = "sha256sum table; stat -c '%n %u %a' . table rows; stat -c %h link";
 
 const shell = (script: string, more: object) => ({
-  ...{ image: BUSYBOX, init: true, command: ["sh", "-c", script], restart: "always", ...more },
+  image: BUSYBOX,
+  init: true,
+  command: ["sh", "-c", script],
+  restart: "always",
+  ...more,
 });
 const WEB = shell("mkdir -p /www; echo ok >/www/index.html; exec httpd -f -p 8080 -h /www", {
   depends_on: ["db"],
@@ -37,7 +41,8 @@ describe.runIf(canRunStandby && hasDisks)("converting a volume", { timeout: 600_
   const model = (policy: { snapshots?: true; standby?: true }, services = {}) => ({
     services: {
       db: shell(DATABASE, {
-        ...{ volumes: ["data:/data"], stop_grace_period: "5m" },
+        volumes: ["data:/data"],
+        stop_grace_period: "5m",
         deploy: { update_config: { monitor: "1s" } },
         "x-flotilla": policy.standby ? {} : { machine: "n2" },
       }),

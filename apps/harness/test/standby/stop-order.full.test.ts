@@ -5,7 +5,10 @@ import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cl
 import { canRunStandby, SLOWLY, settled } from "./support.js";
 
 const shell = (script: string, more: object) => ({
-  ...{ image: BUSYBOX, init: true, command: ["sh", "-c", script], volumes: ["uploads:/uploads"] },
+  image: BUSYBOX,
+  init: true,
+  command: ["sh", "-c", script],
+  volumes: ["uploads:/uploads"],
   ...more,
 });
 /** The worker's last job needs the site at its end. Earlier requests would delay the site's own stop. */

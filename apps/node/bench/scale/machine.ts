@@ -52,7 +52,10 @@ export function machineIdOf(index: number): string {
 function feedOf(store: KeyValue, machineId: string, context: MachineContext): FeedClient {
   const { config, managerApi, log } = context;
   return new FeedClient({
-    ...{ keys, machineId, log, ttlMs: config["machine-ttl"] * 1_000 },
+    keys,
+    machineId,
+    log,
+    ttlMs: config["machine-ttl"] * 1_000,
     probeStore: (signal) => store.get(keys.cluster, { signal }),
     async managers(signal) {
       const key = new PeerKey(textOf((await store.get(keys.peerKey, { signal }))!.value));
@@ -81,7 +84,11 @@ export async function startMachine(
   const store = connection.keyValue;
   const feed = feedOf(store, machineId, context);
   const view = new ClusterView({
-    ...{ store, keys, feed, constraints: CONSTRAINTS, resume: context.isWorker },
+    store,
+    keys,
+    feed,
+    constraints: CONSTRAINTS,
+    resume: context.isWorker,
     onError: (error) => log.warn({ reason: messageOf(error) }, "cluster watch failed; retrying"),
   });
   const models = new UnitModels();

@@ -39,8 +39,12 @@ function afterBoot({
   onTestFinished(() => now.mockRestore());
   const waits = new StartWaits(
     {
-      ...{ view, models: new UnitModels(), machineId: "m", ttlSeconds: 3 },
-      ...{ runs: { hasRun: () => hasRun }, log: pino({ level: "silent" }) },
+      view,
+      models: new UnitModels(),
+      machineId: "m",
+      ttlSeconds: 3,
+      runs: { hasRun: () => hasRun },
+      log: pino({ level: "silent" }),
     },
     new Map(),
     undefined,

@@ -11,8 +11,16 @@ const PORTS_ONLY = "ports-only";
 type Container = UnitModel & { readonly container: ContainerSection };
 
 const CGROUP_SETTINGS = [
-  ...["memoryMinBytes", "memoryHighBytes", "ioWeight", "ioDevices", "devicePolicy", "deviceAllow"],
-  ...["ipAddressAllow", "ipAddressDeny", "socketBindAllow", "socketBindDeny"],
+  "memoryMinBytes",
+  "memoryHighBytes",
+  "ioWeight",
+  "ioDevices",
+  "devicePolicy",
+  "deviceAllow",
+  "ipAddressAllow",
+  "ipAddressDeny",
+  "socketBindAllow",
+  "socketBindDeny",
 ] as const;
 
 /**

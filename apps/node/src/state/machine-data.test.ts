@@ -20,8 +20,14 @@ async function setUp(units: Record<string, string>, ...machines: string[]) {
     await put("schedule", unit, { machine: "m2", reason: "" });
     if (!machines.includes("m2")) continue;
     await put("state", `${unit}/m2`, {
-      ...{ hash: name, launched: true, load: "loaded", active: "active", sub: "running" },
-      ...{ mainPid: 1, restarts: 0, changedAt: 0 },
+      hash: name,
+      launched: true,
+      load: "loaded",
+      active: "active",
+      sub: "running",
+      mainPid: 1,
+      restarts: 0,
+      changedAt: 0,
     });
   }
   await put("volumeCopy", `anon@${COPY}/m2`, { unit: "cache.service", destination: "/data" });

@@ -36,8 +36,14 @@ it("places a pod only where all of its containers fit and can run", async () => 
   ];
   const placed = (differences: object) => {
     const machine = machineOf({
-      ...{ id: "m", name: "m", metadata: {}, schedulable: true, architecture: "amd64" },
-      ...{ capabilities: ["containers", "pods"], capacity: { memory: 2 * GIB }, ...differences },
+      id: "m",
+      name: "m",
+      metadata: {},
+      schedulable: true,
+      architecture: "amd64",
+      capabilities: ["containers", "pods"],
+      capacity: { memory: 2 * GIB },
+      ...differences,
     });
     return plan({ machines: [machine], units, placements: new Map() }).actions.length;
   };

@@ -46,7 +46,11 @@ it.runIf(canWriteToRun)(
     async function startDaemon(): Promise<void> {
       await proxy?.close();
       proxy = new MachineProxy({
-        ...{ ...state, machineId, program: "/bin/true", http, https },
+        ...state,
+        machineId,
+        program: "/bin/true",
+        http,
+        https,
         routes: new ClusterRoutes(state.view, state.models),
         fetchKey: async () => Buffer.from("private key"),
         log: pino({ level: "silent" }),

@@ -80,8 +80,13 @@ export async function startCaddy(program: string) {
     );
     ({ routes } = buildRoutes(claims));
     const config = caddyConfig({
-      ...{ paths, traits, settings, logFile: join(home, "access.log"), certificates: new Map() },
-      ...{ http: `127.0.0.1:${port}`, https: `127.0.0.1:${securePort}` },
+      paths,
+      traits,
+      settings,
+      logFile: join(home, "access.log"),
+      certificates: new Map(),
+      http: `127.0.0.1:${port}`,
+      https: `127.0.0.1:${securePort}`,
       rules: routes.map(({ rule }) => rule),
       loggers: loggerNames(routes),
       logins: new Map(
@@ -105,8 +110,14 @@ export async function startCaddy(program: string) {
   async function get(address: string, { body, headers, from, ...options } = {}) {
     const [, host, path] = /^([^/]*)(.*)$/s.exec(address);
     const sent = request({
-      ...{ host: "127.0.0.1", port, path: path || "/", agent: false, localAddress: from },
-      ...{ method: body === undefined ? "GET" : "POST", headers: { host, ...headers }, ...options },
+      host: "127.0.0.1",
+      port,
+      path: path || "/",
+      agent: false,
+      localAddress: from,
+      method: body === undefined ? "GET" : "POST",
+      headers: { host, ...headers },
+      ...options,
     });
     const [response] = await once(sent.on("error", () => undefined).end(body), "response");
     const bytes = await buffer(response);
@@ -115,7 +126,13 @@ export async function startCaddy(program: string) {
   }
 
   return {
-    ...{ home, port, traits, backend, serve, get, adminSocket: paths.adminSocket },
+    home,
+    port,
+    traits,
+    backend,
+    serve,
+    get,
+    adminSocket: paths.adminSocket,
     status: async (address: string, options = {}) => (await get(address, options)).status,
     journal: () => journal,
     table: () => ({ routes }),

@@ -43,7 +43,11 @@ it("protects a global unit's route as soon as one machine gets the protected fil
   await put("unit", "a.service", { content: file("a.test 1"), hash: "old" });
   expect(routes.table().routes[0].rule.allow).toBeUndefined();
   await put("rollout", "a.service", {
-    ...{ hash: "new", units: ["a.service"], before: {}, phase: "running", reason: "" },
+    hash: "new",
+    units: ["a.service"],
+    before: {},
+    phase: "running",
+    reason: "",
     contents: { new: file("a.test 1 allow=::1") },
     strategy: { atOnce: 1, healthyMs: 0, deadlineMs: 1, canaries: 0, revert: true },
     given: { over: view.units.get("a.service").modRevision, files: { m1: "new" } },
@@ -70,8 +74,13 @@ it.runIf(canWriteToRun)(
     ];
     const [http] = await freePorts(1);
     const proxy = new MachineProxy({
-      ...{ ...state, machineId, program: "/bin/true", http: `127.0.0.1:${http}`, https: ":443" },
-      ...{ fetchKey: async () => Buffer.from(HTPASSWD), log: pino({ level: "silent" }) },
+      ...state,
+      machineId,
+      program: "/bin/true",
+      http: `127.0.0.1:${http}`,
+      https: ":443",
+      fetchKey: async () => Buffer.from(HTPASSWD),
+      log: pino({ level: "silent" }),
     });
     onTestFinished(async () => {
       await proxy.close();
@@ -180,8 +189,13 @@ async function startProxy(state, { beforeLoad, ...more } = {}) {
   await once(admin.listen(paths.adminSocket), "listening");
   const [port] = await freePorts(1);
   const proxy = new MachineProxy({
-    ...{ ...state, machineId, program: "/bin/true", http: `127.0.0.1:${port}`, https: ":443" },
-    ...{ log: pino({ level: "silent" }), ...more },
+    ...state,
+    machineId,
+    program: "/bin/true",
+    http: `127.0.0.1:${port}`,
+    https: ":443",
+    log: pino({ level: "silent" }),
+    ...more,
   });
   onTestFinished(async () => {
     await proxy.close();

@@ -37,7 +37,8 @@ it.each(installedBuilds("caddy"))(
     }
     const anonymous = Math.ceil(REQUESTS / 3);
     expect({ ...wrong, statuses }).toEqual({
-      ...{ questionsToApplication: 0, anonymousPassed: 0 },
+      questionsToApplication: 0,
+      anonymousPassed: 0,
       statuses: { 200: REQUESTS - anonymous, 401: anonymous },
     });
   },

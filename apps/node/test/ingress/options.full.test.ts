@@ -222,7 +222,9 @@ describe.each(installedBuilds("caddy"))("route options in Caddy $version", ({ pa
       const isAllowed = /^(192|2001)/.test(client);
       expect(await caddy.status("a.test", { from, headers })).toBe(isAllowed ? 200 : 403);
       expect((await caddy.get(`b.test/via/${i}`, { from, headers })).seen.headers).toMatchObject({
-        ...{ "x-real-ip": client, "x-forwarded-for": client, "x-forwarded-host": "b.test" },
+        "x-real-ip": client,
+        "x-forwarded-for": client,
+        "x-forwarded-host": "b.test",
         "x-forwarded-proto": from === "127.0.0.9" ? "https" : "http",
       });
       expect((await logged(`/via/${i}`)).client).toBe(client);

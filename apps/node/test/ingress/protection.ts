@@ -130,8 +130,11 @@ export function protectionTests(started: () => Awaited<ReturnType<typeof startCa
       url: "/check",
       method: "GET",
       headers: {
-        ...{ "x-forwarded-method": "POST", "x-forwarded-uri": "/app/x?y=z" },
-        ...{ "x-forwarded-host": "a.test", "x-forwarded-proto": "http", "x-real-ip": "127.0.0.1" },
+        "x-forwarded-method": "POST",
+        "x-forwarded-uri": "/app/x?y=z",
+        "x-forwarded-host": "a.test",
+        "x-forwarded-proto": "http",
+        "x-real-ip": "127.0.0.1",
       },
     });
     expect(asked[1].headers["x-original-url"]).toBeUndefined();

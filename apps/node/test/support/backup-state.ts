@@ -6,8 +6,14 @@ import { startImageState } from "./image-state.js";
 const ID = "0123456789abcdef";
 export const NOW = Date.UTC(2030, 0, 1, 12);
 export const SETTINGS = {
-  ...{ repository: "/r", repositoryId: "r", credentials: "1", lineage: "l", keep: { last: 1 } },
-  ...{ schedule: "00:00 UTC", verifySchedule: "never", since: NOW },
+  repository: "/r",
+  repositoryId: "r",
+  credentials: "1",
+  lineage: "l",
+  keep: { last: 1 },
+  schedule: "00:00 UTC",
+  verifySchedule: "never",
+  since: NOW,
 };
 
 /** A real store with the machines m1, m2 and m3, which can make backups. Units are on m2 by default. */

@@ -14,7 +14,9 @@ export function shop(version: number, more = {}) {
   return [
     service("db", { version, lines: "Volume=shop_db:/data" }),
     service("web", {
-      ...{ version, needs: { db: "healthy" }, ...more },
+      version,
+      needs: { db: "healthy" },
+      ...more,
       lines: "Volume=shop_uploads:/uploads\nVolume=/srv/notes:/notes",
     }),
   ];
@@ -175,7 +177,15 @@ export async function startCheckpointWorld() {
   }
 
   return {
-    ...{ ...world, disks, paused, hooks, boot, addVolume, tick, finish, deploy },
+    ...world,
+    disks,
+    paused,
+    hooks,
+    boot,
+    addVolume,
+    tick,
+    finish,
+    deploy,
     up: (services, more = {}) => deploy({ action: "up", services, ...more }),
     isPreparing: () => preparing > 0,
     isHeld: (unit: string, machine: string) => machines[machine].isHeld(`shop-${unit}@1.service`),

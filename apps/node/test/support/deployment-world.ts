@@ -73,7 +73,11 @@ export async function startWorld() {
     return model.container ? { [key]: pins[key] ?? tags.base } : {};
   };
   const parts = {
-    ...{ ...state, ownership, writer, planner, confinement },
+    ...state,
+    ownership,
+    writer,
+    planner,
+    confinement,
     revisions: new RevisionLog({ ...state, ownership, writer }),
     deployments: new DeploymentLog(state),
     reader: new ProjectReader({ view, models, planner, ownership }),
@@ -201,8 +205,20 @@ export async function startWorld() {
 
   await changeLeader();
   return {
-    ...{ ...parts, deployer, effects, more, events, cleanups, tags, remove, info },
-    ...{ tick, changeLeader, submit, finish, deploy },
+    ...parts,
+    deployer,
+    effects,
+    more,
+    events,
+    cleanups,
+    tags,
+    remove,
+    info,
+    tick,
+    changeLeader,
+    submit,
+    finish,
+    deploy,
     leadership: () => leadership,
     controller: () => controllers.at(-1),
     up: (services, more = {}) => deploy({ action: "up", services, ...more }),

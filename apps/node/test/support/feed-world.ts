@@ -93,7 +93,10 @@ export async function feedWorld() {
 
   async function addWorker(machineId: string, { ttlMs = 60_000, kinds = keys, opening = {} } = {}) {
     const feed = new FeedClient({
-      ...{ keys: kinds, machineId, ttlMs, log },
+      keys: kinds,
+      machineId,
+      ttlMs,
+      log,
       probeStore: () => store.get(keys.cluster),
       managers: async () =>
         managers.map(({ id, url }) => ({

@@ -113,10 +113,19 @@ export class PoolWorld {
   /** Creates or changes a pool. The timeouts are the API's defaults. */
   setPool(changes: Partial<Pool> = {}, name = "web"): Promise<void> {
     return this.put("pool", name, {
-      ...{ provider: "test", settings: {}, clusterTag: "tenant", generation: "1" },
-      ...{ min: 0, max: 5, metadata: {}, sshKeys: [], size: { cpu: 2_000, memory: 4 * GIB } },
-      ...{ addDelayMs: 10_000, idleMs: 10 * MINUTE },
-      ...{ joinTimeoutMs: 15 * MINUTE, downTimeoutMs: 10 * MINUTE },
+      provider: "test",
+      settings: {},
+      clusterTag: "tenant",
+      generation: "1",
+      min: 0,
+      max: 5,
+      metadata: {},
+      sshKeys: [],
+      size: { cpu: 2_000, memory: 4 * GIB },
+      addDelayMs: 10_000,
+      idleMs: 10 * MINUTE,
+      joinTimeoutMs: 15 * MINUTE,
+      downTimeoutMs: 10 * MINUTE,
       ...this.view.records.pool.get(name)?.value,
       ...changes,
     });
@@ -188,8 +197,12 @@ export class PoolWorld {
     if (known !== undefined) return known;
     const txn: KeyValue["txn"] = (request) => this.gate("write", () => this.store.txn(request));
     const options = {
-      ...{ store: { txn } as KeyValue, keys, view: this.view },
-      ...{ models: this.models, planner: this.planner, log: pino({ level: "silent" }) },
+      store: { txn } as KeyValue,
+      keys,
+      view: this.view,
+      models: this.models,
+      planner: this.planner,
+      log: pino({ level: "silent" }),
       openProvider: async () => this.#provider,
       fingerprint: () => "ab".repeat(32),
       now: () => this.now,
@@ -213,8 +226,12 @@ export class PoolWorld {
         const { cluster } = parseCloudConfig(userData).plan!;
         const labels = cluster.options["metadata"].split(",").map((pair) => pair.split("="));
         const server: CloudServer = {
-          ...{ id: `server-${this.created.length + 1}`, name, tags, state: "starting" },
-          ...{ bootsAt: this.now + this.bootMs, token: cluster.token },
+          id: `server-${this.created.length + 1}`,
+          name,
+          tags,
+          state: "starting",
+          bootsAt: this.now + this.bootMs,
+          token: cluster.token,
           labels: Object.fromEntries(labels),
         };
         this.servers.set(server.id, server);

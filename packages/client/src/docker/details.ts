@@ -113,7 +113,10 @@ export function describeContainer<Section extends ContainerDefinition>(
   const [check = "NONE"] = section.health.command ?? config.Healthcheck?.Test ?? [];
   const { entrypoint, command } = programOf(facts);
   return {
-    ...{ ...container, ...facts, content, dockerState },
+    ...container,
+    ...facts,
+    content,
+    dockerState,
     digest: Object.entries(pins).find(([key]) => key.startsWith("image:"))?.[1] ?? "",
     imageName: oneOffOf(unit)?.command === "run" ? familiarImage(section.image) : section.image,
     command: [...(entrypoint ?? []), ...(command ?? [])],

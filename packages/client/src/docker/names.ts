@@ -88,8 +88,13 @@ export function dockerContainers(
   if (facts === undefined && !isReplica(unit)) return [];
   const { service = "", project } = unit.compose ?? (facts?.command === "compose" ? facts : {});
   return statesOfUnit(unit, states).map((state) => ({
-    ...{ service, project, unit, state, isOneOff: facts !== undefined },
-    ...{ name: dockerName({ unit, state }), id: dockerId({ unit, state }) },
+    service,
+    project,
+    unit,
+    state,
+    isOneOff: facts !== undefined,
+    name: dockerName({ unit, state }),
+    id: dockerId({ unit, state }),
     status: containerStatus(unit, state),
     isTemporary: facts?.command === "docker" && facts.isTemporary,
   }));

@@ -36,7 +36,11 @@ export function inspectContainer(details: DockerDetails): ContainerInspection {
     IPAddress &&
     (attachment?.networks.find((one) => one.name === network)?.own?.address ?? IPAddress);
   return {
-    ...{ Id: id, Name: `/${name}`, Path: command[0] ?? "", Args: command.slice(1), Image: digest },
+    Id: id,
+    Name: `/${name}`,
+    Path: command[0] ?? "",
+    Args: command.slice(1),
+    Image: digest,
     State: stateObject(details),
     RestartCount: state?.restarts ?? 0,
     Mounts: details.mounts.map(mountObject),
@@ -57,8 +61,12 @@ function stateObject(details: DockerDetails): ContainerInspection["State"] {
   const { dockerState: Status, state, status, health, exitCode, startedAt, finishedAt } = details;
   const Restarting = Status === "restarting";
   return {
-    ...{ Status, Running: Status === "running" || Restarting, Paused: false, Restarting },
-    ...{ Pid: state?.mainPid ?? 0, ExitCode: exitCode ?? Number(status === "failed") },
+    Status,
+    Running: Status === "running" || Restarting,
+    Paused: false,
+    Restarting,
+    Pid: state?.mainPid ?? 0,
+    ExitCode: exitCode ?? Number(status === "failed"),
     ...(startedAt !== undefined && { StartedAt: new Date(startedAt).toISOString() }),
     ...(finishedAt !== undefined && { FinishedAt: new Date(finishedAt).toISOString() }),
     Health: health && { Status: health },
@@ -84,8 +92,11 @@ function configObject(details: DockerDetails): ContainerInspection["Config"] {
     ...(ports.length > 0 && { ExposedPorts: Object.fromEntries(ports) }),
     Tty: settingOf(details, "Tty") === "true",
     OpenStdin: settingOf(details, "StdinOpen") === "true",
-    ...{ Env: [...variables.values()], Cmd, Image: imageName },
-    ...{ WorkingDir: section.workingDirectory ?? config.WorkingDir ?? "", Entrypoint },
+    Env: [...variables.values()],
+    Cmd,
+    Image: imageName,
+    WorkingDir: section.workingDirectory ?? config.WorkingDir ?? "",
+    Entrypoint,
     Labels: labels,
   };
 }

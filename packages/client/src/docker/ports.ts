@@ -38,7 +38,10 @@ export function portsOf(details: DockerDetails): DockerPort[] {
     return [];
   const published = (attachment?.ports ?? []).flatMap(({ ip = "0.0.0.0", host, ...inner }) =>
     Array.from({ length: inner.count }, (_, at) => ({
-      ...{ IP: ip, PrivatePort: inner.container + at, PublicPort: host + at, Type: inner.protocol },
+      IP: ip,
+      PrivatePort: inner.container + at,
+      PublicPort: host + at,
+      Type: inner.protocol,
     })),
   );
   const taken = new Set(published.map(({ PrivatePort, Type }) => `${PrivatePort}/${Type}`));

@@ -263,7 +263,10 @@ it("does not blame the network for a machine that is starting", () => {
 
 it("names every unit that has failed, however many there are", () => {
   const states = Array.from({ length: 25 }, (_, i) => ({
-    ...{ name: `u${i}.service`, machine: "n1", active: "failed", sub: "failed" },
+    name: `u${i}.service`,
+    machine: "n1",
+    active: "failed",
+    sub: "failed",
   }));
   const findings = diagnose(cluster, { reports: [report("n1")], silent: [] }, { states });
   expect(findings.map(({ where }) => where)).toEqual(states.map(({ name }) => name));

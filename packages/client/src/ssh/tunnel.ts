@@ -72,7 +72,11 @@ async function openTunnel(gate: SshOptions, endpoint: Endpoint): Promise<Tunnel>
     endpoint.type === "unix" ? endpoint.path : `${bracketed(endpoint.host)}:${endpoint.port}`;
   const request = (verb: string): string[] => [
     ...controlArguments(connection.path),
-    ...["-O", verb, "-L", `${path}:${far}`, "server"],
+    "-O",
+    verb,
+    "-L",
+    `${path}:${far}`,
+    "server",
   ];
   const cancel = (): void => {
     spawnSync("ssh", request("cancel"), { stdio: "ignore", timeout: CONTROL_MS });

@@ -17,8 +17,17 @@ export interface HostPackage extends Readonly<Record<PackageManager, readonly st
 
 /** The modules that the helper process and the launcher load. */
 export const PERL_MODULES: readonly string[] = [
-  ...["lib", "parent", "constant", "POSIX", "Fcntl", "Errno", "Socket", "Cwd"],
-  ...["File::Basename", "Scalar::Util", "IO::Handle"],
+  "lib",
+  "parent",
+  "constant",
+  "POSIX",
+  "Fcntl",
+  "Errno",
+  "Socket",
+  "Cwd",
+  "File::Basename",
+  "Scalar::Util",
+  "IO::Handle",
 ];
 
 const same = (name: string): Pick<HostPackage, PackageManager> => ({ apt: [name], dnf: [name] });
@@ -29,9 +38,18 @@ export const HOST_PACKAGES: readonly HostPackage[] = [
     program: "perl",
     apt: ["perl-base"],
     dnf: [
-      ...["perl-interpreter", "perl-lib", "perl-parent", "perl-constant", "perl-POSIX"],
-      ...["perl-Fcntl", "perl-Errno", "perl-Socket", "perl-PathTools", "perl-File-Basename"],
-      ...["perl-Scalar-List-Utils", "perl-IO"],
+      "perl-interpreter",
+      "perl-lib",
+      "perl-parent",
+      "perl-constant",
+      "perl-POSIX",
+      "perl-Fcntl",
+      "perl-Errno",
+      "perl-Socket",
+      "perl-PathTools",
+      "perl-File-Basename",
+      "perl-Scalar-List-Utils",
+      "perl-IO",
     ],
     purpose: "every unit",
     test: `perl ${PERL_MODULES.map((name) => `-M${name}`).join(" ")} -e 1`,

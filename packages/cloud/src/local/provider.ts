@@ -118,7 +118,11 @@ class LocalProvider implements Provider {
       await rename(`${path}.new`, path);
       const number = await this.#claimAddress(id);
       const command = [
-        ...[...flotillad, "join", "-", "--foreground", `--data-dir=${join(path, "data")}`],
+        ...flotillad,
+        "join",
+        "-",
+        "--foreground",
+        `--data-dir=${join(path, "data")}`,
         `--capacity=cpu=${cpus},memory=${memoryBytes}`,
         ...Object.entries(cluster?.options ?? {}).map(([key, value]) => `--${key}=${value}`),
         ...flags,

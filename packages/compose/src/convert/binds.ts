@@ -74,7 +74,11 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
     }
     const all = everyUse?.get(path.source) ?? [];
     const choice = await chooseBind(path, {
-      ...{ project, options, mounts, volumes, chosen },
+      project,
+      options,
+      mounts,
+      volumes,
+      chosen,
       setting: overrides.get(path.source)?.action,
       unselected: all.filter(({ service }) => !mounts.has(service)),
       enclosesVolume: enclosing.has(path),

@@ -9,8 +9,17 @@ import { storedName } from "./secrets.js";
 
 /** The keys that are options of `Ingress=` as they stand. Their order is part of deployed units. */
 const OPTIONS = [
-  ...["tls", "cert", "key", "strip", "shared"],
-  ...["redirect", "basic-auth", "max-body", "compress", "affinity", "protocol"],
+  "tls",
+  "cert",
+  "key",
+  "strip",
+  "shared",
+  "redirect",
+  "basic-auth",
+  "max-body",
+  "compress",
+  "affinity",
+  "protocol",
 ];
 const KEYS = ["host", "path", "port", ...OPTIONS, "allow", "headers", "forward-auth"];
 const FORWARD_AUTH_KEYS = ["service", "port", "uri", "copy-headers", "sign-in"];

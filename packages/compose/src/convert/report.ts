@@ -54,7 +54,10 @@ export class Report {
     const [first] = problems;
     if (first === undefined) return;
     const refusals = problems.map(({ path, message, hint }) => ({
-      ...{ key: formatKeyPath(path), message, hint, location: locate(path) },
+      key: formatKeyPath(path),
+      message,
+      hint,
+      location: locate(path),
       isExtension: path.includes("x-flotilla"),
     }));
     if (problems.length === 1) {

@@ -30,8 +30,10 @@ export function writeShare(
   const { nocopy, subpath = "" } = mount.volume ?? {};
   const part = posix.normalize(subpath).replace(/^\.\/?$|(?<=.)\/$/, "");
   const share: ContainerShare = {
-    ...{ name: project.volumes[key]?.name ?? key, destination: absolute(mount.target) },
-    ...{ type, device },
+    name: project.volumes[key]?.name ?? key,
+    destination: absolute(mount.target),
+    type,
+    device,
     // A password may have commas, so it cannot be told apart from the options after it.
     ...(PASSWORD.test(options)
       ? { credential: writeCredential(context, `volume.${key}`, `volume ${key}`, options, path) }

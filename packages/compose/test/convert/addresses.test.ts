@@ -34,8 +34,13 @@ it("converts a macvlan network, on which ports need no publishing", async () => 
   const { model, notices } = await convert(web("networks: [lan]\nports: ['53:53']", LAN));
   const { networks, publishedPorts } = model("web").container;
   expect(networks[0].pool).toEqual({
-    ...{ subnet: "192.168.1.0/24", gateway: "192.168.1.254", ipRange: "192.168.1.192/27" },
-    ...{ reserved: ["192.168.1.193"], driver: "macvlan", parent: "eth0.50", mode: "vepa" },
+    subnet: "192.168.1.0/24",
+    gateway: "192.168.1.254",
+    ipRange: "192.168.1.192/27",
+    reserved: ["192.168.1.193"],
+    driver: "macvlan",
+    parent: "eth0.50",
+    mode: "vepa",
   });
   expect(publishedPorts).toEqual([]);
   expect(notices.map(({ key }) => key)).toEqual([

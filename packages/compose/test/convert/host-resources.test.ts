@@ -19,8 +19,12 @@ describe("driver_opts", () => {
       volumes: [],
       shares: [
         {
-          ...{ name: "shop_data", destination: "/data", type: "nfs", device: ":/films" },
-          ...{ options: "addr=nas,nfsvers=4", copy: true },
+          name: "shop_data",
+          destination: "/data",
+          type: "nfs",
+          device: ":/films",
+          options: "addr=nas,nfsvers=4",
+          copy: true,
         },
       ],
     });

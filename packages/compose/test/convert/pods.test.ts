@@ -27,7 +27,8 @@ it("makes one pod of the services that share a network, directly or through anot
   expect(unit.pod).toMatchObject({
     networks: [{ name: "shop_default", aliases: ["vpn"] }],
     publishedPorts: [{ host: { first: 8080 } }],
-    ...{ userNamespace: "host", shmBytes: 2 * 2 ** 20 },
+    userNamespace: "host",
+    shmBytes: 2 * 2 ** 20,
   });
   expect(unit.pod.containers.map(({ model }) => model.name.name)).toContain("shop-log@2.service");
 });

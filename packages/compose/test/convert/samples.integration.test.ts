@@ -11,7 +11,9 @@ const SAMPLES = join(CONFORMANCE, "compose");
 const files: LocalFiles = {
   inspect: async (path) => ({
     kind: /\.\w+$/.test(path) ? "file" : "directory",
-    ...{ size: 1, executable: false, entries: ["file"] },
+    size: 1,
+    executable: false,
+    entries: ["file"],
   }),
   read: async () => Buffer.from("x"),
   pack: async () => Buffer.from("x"),

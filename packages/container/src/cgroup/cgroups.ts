@@ -201,7 +201,9 @@ export class Cgroups {
       mount === undefined ? [this.#parent, v2] : [join(mount, this.#relative), v1];
     if (root === undefined || (mount === undefined && this.mode === "v1")) return [];
     return writes.map(([file, content]) => ({
-      ...{ directory: join(root, at), file, content },
+      directory: join(root, at),
+      file,
+      content,
       join: join(root, path),
     }));
   }

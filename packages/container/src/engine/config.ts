@@ -8,14 +8,32 @@ import type { ContainerSpec, ProcessSpec, SandboxSpec } from "../runtime.js";
 
 /** The sandbox's resource limits that the Docker Engine can apply. */
 const ENGINE_LIMITS: ReadonlySet<string> = new Set([
-  ...["cpuQuotaPercent", "cpuWeight", "allowedCpus", "allowedMemoryNodes"],
-  ...["memoryLowBytes", "memoryMaxBytes", "memorySwapMaxBytes", "tasksMax"],
+  "cpuQuotaPercent",
+  "cpuWeight",
+  "allowedCpus",
+  "allowedMemoryNodes",
+  "memoryLowBytes",
+  "memoryMaxBytes",
+  "memorySwapMaxBytes",
+  "tasksMax",
 ]);
 
 /** Docker's default set, which includes Podman's. */
 const DOCKER_CAPABILITIES = [
-  ...["AUDIT_WRITE", "CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "MKNOD", "NET_RAW"],
-  ...["NET_BIND_SERVICE", "SETFCAP", "SETGID", "SETPCAP", "SETUID", "SYS_CHROOT"],
+  "AUDIT_WRITE",
+  "CHOWN",
+  "DAC_OVERRIDE",
+  "FOWNER",
+  "FSETID",
+  "KILL",
+  "MKNOD",
+  "NET_RAW",
+  "NET_BIND_SERVICE",
+  "SETFCAP",
+  "SETGID",
+  "SETPCAP",
+  "SETUID",
+  "SYS_CHROOT",
 ].map((name) => `CAP_${name}`);
 
 /** The kind of standard input that the proxy process, `helper/engine.pl`, forwards. */

@@ -3,8 +3,17 @@ import type { ContainerSpec } from "../runtime.js";
 
 /** Podman's defaults: enough for an entrypoint to change owners and drop privileges. */
 const DEFAULT = [
-  ...["CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "KILL", "NET_BIND_SERVICE", "SETFCAP"],
-  ...["SETGID", "SETPCAP", "SETUID", "SYS_CHROOT"],
+  "CHOWN",
+  "DAC_OVERRIDE",
+  "FOWNER",
+  "FSETID",
+  "KILL",
+  "NET_BIND_SERVICE",
+  "SETFCAP",
+  "SETGID",
+  "SETPCAP",
+  "SETUID",
+  "SYS_CHROOT",
 ];
 
 /** The capabilities of a container, by names such as `CAP_KILL`. */

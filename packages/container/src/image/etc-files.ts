@@ -5,8 +5,10 @@ import type { ContainerSpec } from "../runtime.js";
 const LOOPBACK = ["127.0.0.1\tlocalhost", "::1\tlocalhost ip6-localhost ip6-loopback"];
 
 const MULTICAST = [
-  ...["fe00::\tip6-localnet", "ff00::\tip6-mcastprefix"],
-  ...["ff02::1\tip6-allnodes", "ff02::2\tip6-allrouters"],
+  "fe00::\tip6-localnet",
+  "ff00::\tip6-mcastprefix",
+  "ff02::1\tip6-allnodes",
+  "ff02::2\tip6-allrouters",
 ];
 
 /** The generated files of a container, by their name in /etc. */

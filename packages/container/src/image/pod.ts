@@ -67,7 +67,8 @@ export class PodLauncher {
     const { network, hostname, shmSizeBytes = SHM_BYTES } = spec;
     const isolated = network === "none" ? "1" : "0";
     const steps = [
-      ...[["unshare"], ["stage", bundle.stage]],
+      ["unshare"],
+      ["stage", bundle.stage],
       ...(typeof network === "object" ? [["network", network.namespacePath]] : []),
       ["pod", hostname, `mode=1777,size=${shmSizeBytes}`, isolated, bundle.pidFile],
     ];
@@ -137,7 +138,9 @@ export async function inPod(
     address: typeof network === "object" ? network.address : "127.0.1.1",
   };
   const container: ContainerSpec = {
-    ...{ ...own, hostname, hosts },
+    ...own,
+    hostname,
+    hosts,
     userNamespace:
       own.dockerDefaults && userNamespace === "auto"
         ? (own.userNamespace ?? "auto")

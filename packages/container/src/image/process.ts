@@ -97,7 +97,10 @@ export function runtimeLaunch(host: ImageHost, call: RuntimeCall): Launch {
   const log = join(bundle.path, "log");
   const cgroups = withoutCgroups(host);
   const runtime = [
-    ...[host.runtime.path, "--root", join(container.path, "state"), cgroups.flag],
+    host.runtime.path,
+    "--root",
+    join(container.path, "state"),
+    cgroups.flag,
     ...logOptions(host.runtime.program, log),
   ];
   const [name, pidFile] = [container.name, bundle.pidFile];

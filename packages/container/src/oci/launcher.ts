@@ -21,8 +21,17 @@ const HOSTNAME_MAX = 63;
 
 /** The settings, besides scheduling, that a container inherits from the runtime's process. */
 const INHERITED = [
-  ...["nice", "limits", "oomScoreAdjust", "coredumpFilter", "personality"],
-  ...["stdin", "stdout", "stderr", "listeners", "nonBlocking", "terminal"],
+  "nice",
+  "limits",
+  "oomScoreAdjust",
+  "coredumpFilter",
+  "personality",
+  "stdin",
+  "stdout",
+  "stderr",
+  "listeners",
+  "nonBlocking",
+  "terminal",
 ] as const satisfies readonly (keyof ProcessSpec)[];
 
 /** The state that all containers of a runtime share. */

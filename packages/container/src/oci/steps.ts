@@ -5,9 +5,24 @@ import { ARCHITECTURES } from "../seccomp/call-numbers.js";
 export type Step = readonly string[];
 
 const CALLS = [
-  ...["bpf", "close", "exit_group", "mknodat", "mount", "mount_setattr", "move_mount"],
-  ...["open_tree", "prctl", "setfsgid", "setfsuid", "umount2", "unshare"],
-  ...["sched_getaffinity", "sched_setaffinity", "setns", "sethostname", "pivot_root"],
+  "bpf",
+  "close",
+  "exit_group",
+  "mknodat",
+  "mount",
+  "mount_setattr",
+  "move_mount",
+  "open_tree",
+  "prctl",
+  "setfsgid",
+  "setfsuid",
+  "umount2",
+  "unshare",
+  "sched_getaffinity",
+  "sched_setaffinity",
+  "setns",
+  "sethostname",
+  "pivot_root",
 ];
 
 /** The command line that runs the steps. If one fails, the reason is written to `errorFile`. */

@@ -96,8 +96,12 @@ function fieldsOf(rule: MountRule): readonly [string, string, string, string] {
 
 /** In the order of their bits. */
 const SECURE_BITS: readonly string[] = [
-  ...["noroot", "noroot-locked", "no-setuid-fixup", "no-setuid-fixup-locked"],
-  ...["keep-caps", "keep-caps-locked"],
+  "noroot",
+  "noroot-locked",
+  "no-setuid-fixup",
+  "no-setuid-fixup-locked",
+  "keep-caps",
+  "keep-caps-locked",
 ];
 
 function secureBits(names: readonly string[]): number {

@@ -80,7 +80,9 @@ function inputSetting(stdin: NonNullable<ProcessSpec["stdin"]>): string {
 function terminalSetting(terminal: NonNullable<ProcessSpec["terminal"]>): string {
   const { path, hangsUp, resets, clears, rows = 0, columns = 0 } = terminal;
   const wanted = [
-    ...[hangsUp && "hang-up", resets && "reset", clears && "clear"],
+    hangsUp && "hang-up",
+    resets && "reset",
+    clears && "clear",
     rows + columns > 0 && `${rows}x${columns}`,
   ];
   return `${wanted.filter(Boolean).join(",")} ${path}`;

@@ -106,7 +106,10 @@ class ServiceDispatcher extends Dispatcher {
     const pools =
       this.#services.get(origin) ??
       new ServicePools({
-        ...{ service, origin, connector: this.#connector, pool: this.#pool },
+        service,
+        origin,
+        connector: this.#connector,
+        pool: this.#pool,
         watch: (signal) => watchService(this.#store, service, { signal, domain: this.#domain }),
       });
     this.#services.delete(origin);

@@ -8,7 +8,9 @@ const query = (id: number) => encode({ type: "query", id, questions });
 const response = (parts: object) => encode({ type: "response", id: 1, questions, ...parts });
 const address = (ttl: number): Answer => ({ type: "A", name: "site.test", ttl, data: "192.0.2.1" });
 const soa = (minimum: number): Answer => ({
-  ...{ type: "SOA", name: "test", ttl: 60 },
+  type: "SOA",
+  name: "test",
+  ttl: 60,
   data: { mname: "a.test", rname: "b.test", minimum },
 });
 

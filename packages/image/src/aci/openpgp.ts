@@ -115,7 +115,10 @@ export async function verifyDetached(
   }) as never as import("openpgp").WebStream<Uint8Array>;
   const message = await openpgp.createMessage({ binary });
   const result = await openpgp.verify({
-    ...{ message, signature, verificationKeys: signers, format: "binary" as const },
+    message,
+    signature,
+    verificationKeys: signers,
+    format: "binary" as const,
   });
   // The library hashes the content as it is read. Its streams cannot be iterated.
   const reader = (result.data as ReadableStream<Uint8Array>).getReader();

@@ -62,7 +62,9 @@ function readAci(text: string): ImageReference | string {
   if (digest !== undefined && !DIGEST.test(digest)) return DIGEST_PROBLEM;
   const tag = version ?? (digest === undefined ? "latest" : undefined);
   return {
-    ...{ scheme: "aci", registry, repository },
+    scheme: "aci",
+    registry,
+    repository,
     ...(port !== undefined && { port: Number(port) }),
     ...(tag !== undefined && { tag }),
     ...(digest !== undefined && { digest }),

@@ -146,8 +146,15 @@ describe.skipIf(!canMount)("dependencies", () => {
       [urlOf("d")]: aciOf("a.test/d", {}, { x: "d", y: "d", "d/file": "d", link }),
     });
     expect(await rootfsOf(store, image)).toEqual({
-      ...{ "/a": "a", "/x": "d", "/y": "b", "/c": "directory", "/c/kept": "c" },
-      ...{ "/d": "directory", "/d/file": "d", "/link": "directory", "/link/own": "a" },
+      "/a": "a",
+      "/x": "d",
+      "/y": "b",
+      "/c": "directory",
+      "/c/kept": "c",
+      "/d": "directory",
+      "/d/file": "d",
+      "/link": "directory",
+      "/link/own": "a",
     });
   });
 

@@ -17,7 +17,11 @@ it("needs openpgp only to read a key or signature, and says how to install it", 
   const contents = `import { readOpenPgpKeys } from "./src/aci/index.ts";
     await readOpenPgpKeys(new Uint8Array()).catch(({ code, hint }) => console.log(code, hint));`;
   await build({
-    ...{ outfile, bundle: true, format: "esm", platform: "node", external: ["openpgp"] },
+    outfile,
+    bundle: true,
+    format: "esm",
+    platform: "node",
+    external: ["openpgp"],
     stdin: { contents, resolveDir: PACKAGE },
     conditions: ["@flotilla/source"],
   });

@@ -4,8 +4,14 @@ import { HostNetwork } from "./host-network.js";
 
 it("applies overlapping states one after another, also after a failure", async () => {
   const state = {
-    ...{ range: "10.210.0.0/16", subnet: "10.210.0.0/24", endpoint: "192.0.2.1", backend: "vxlan" },
-    ...{ peers: [], services: [], protectedPorts: [], protectedEndpoints: [] },
+    range: "10.210.0.0/16",
+    subnet: "10.210.0.0/24",
+    endpoint: "192.0.2.1",
+    backend: "vxlan",
+    peers: [],
+    services: [],
+    protectedPorts: [],
+    protectedEndpoints: [],
     containers: [{ address: "10.210.0.2", networks: [] }],
   };
   const events = [];

@@ -55,12 +55,13 @@ export function planConnect(connection: Connection): string[] {
     `link set ${link} up`,
   ];
   return [
-    ...[`${NAMESPACES}/${namespace}`, address, gateway, delegate ? needed.join(" ") : ""],
-    ...[
-      commands.join("\n"),
-      publishesPorts ? link : "",
-      planResolver(address, gateway, loopbackResolver),
-    ],
+    `${NAMESPACES}/${namespace}`,
+    address,
+    gateway,
+    delegate ? needed.join(" ") : "",
+    commands.join("\n"),
+    publishesPorts ? link : "",
+    planResolver(address, gateway, loopbackResolver),
     range ?? "",
   ];
 }

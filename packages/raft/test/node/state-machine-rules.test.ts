@@ -243,7 +243,9 @@ describe("a member without a leader", () => {
     const storage = { directory: "data", disk: new MemoryDisk() };
     const open = (host: string) =>
       openGroup({
-        ...{ id: 1, storage, stateMachine: new Words() },
+        id: 1,
+        storage,
+        stateMachine: new Words(),
         members: [1, 2].map((id) => member(id, `${host}-${id}`)),
         transport: new MemoryNetwork().transport(1),
       });

@@ -12,7 +12,10 @@ import { generator, member, openGroup, until, Words } from "./helpers.js";
 
 const AT = { index: 70, term: 3 };
 const CONF_STATE = {
-  ...{ voters: [1], votersOutgoing: [], learners: [], learnersNext: [] },
+  voters: [1],
+  votersOutgoing: [],
+  learners: [],
+  learnersNext: [],
   autoLeave: false,
 };
 const SNAPSHOT = { metadata: { ...AT, confState: CONF_STATE }, data: new Uint8Array([1, 2]) };

@@ -187,7 +187,8 @@ export class AutomountUnit extends TriggeringUnit {
         }
         const idleMs = this.#idleMs;
         const spec = {
-          ...{ id: this.name, path: where },
+          id: this.name,
+          path: where,
           ...(extraOptions !== undefined && { options: extraOptions }),
           ...(idleMs !== undefined && { idleMs }),
         };

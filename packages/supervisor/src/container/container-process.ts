@@ -112,9 +112,13 @@ export function volumeMount({ destination: path, ...volume }: PreparedVolume): C
 export function dataMounts(container: ContainerSection, prepared: Prepared): ContainerMount[] {
   const shares = (container.shares ?? []).map(
     ({ type, device, destination, options = "", credential, ...rest }): ContainerMount => ({
-      ...{ kind: "share", type, source: device, path: destination },
+      kind: "share",
+      type,
+      source: device,
+      path: destination,
       options: credential === undefined ? options : credentialText(prepared, credential),
-      ...{ readOnly: rest.readOnly ?? false, populate: rest.copy ?? false },
+      readOnly: rest.readOnly ?? false,
+      populate: rest.copy ?? false,
       ...(rest.subpath !== undefined && { subpath: rest.subpath }),
     }),
   );

@@ -36,7 +36,9 @@ export function containerSpec(
     readOnly: container.readOnly,
     mounts: [...mountsOf(container, files), ...files],
     devices: container.devices.map(({ source, destination: path, readOnly }) => ({
-      ...{ source, path, readOnly },
+      source,
+      path,
+      readOnly,
     })),
     ...(shmBytes && { shmSizeBytes: shmBytes }),
     init: container.init,
@@ -70,12 +72,18 @@ function mountsOf(
   return [
     ...binds.map(
       ({ source, destination: path, readOnly }): ContainerMount => ({
-        ...{ kind: "bind", source, path, readOnly },
+        kind: "bind",
+        source,
+        path,
+        readOnly,
       }),
     ),
     ...[...tmpfs, ...scratch].map(
       ({ destination: path, options }): ContainerMount => ({
-        ...{ kind: "tmpfs", path, options, populate: true },
+        kind: "tmpfs",
+        path,
+        options,
+        populate: true,
       }),
     ),
   ];

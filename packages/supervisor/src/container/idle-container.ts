@@ -27,16 +27,23 @@ export async function withIdleContainer<T>(
   const { model, content } = definition;
   const ignore = (): void => {};
   const preparation = preparer.begin({
-    ...{ model, content, isAdopted: false, filesOnly: true },
-    ...{ log: ignore, onProgress: ignore },
+    model,
+    content,
+    isAdopted: false,
+    filesOnly: true,
+    log: ignore,
+    onProgress: ignore,
   });
   try {
     const container = await idleSpec(definition, await abortable(preparation.result, signal));
     const sandbox = await runtime.create({ id: `idle-${randomUUID()}.scope`, notify: false });
     try {
       const idle = await sandbox.exec({
-        ...{ path: NO_COMMAND, argv: [NO_COMMAND], environment: {} },
-        ...{ container, createOnly: true },
+        path: NO_COMMAND,
+        argv: [NO_COMMAND],
+        environment: {},
+        container,
+        createOnly: true,
       });
       const failure = await abortable(idle.executed, signal);
       if (failure) throw new Error(`cannot mount the container: ${failure.message}`);
@@ -78,7 +85,12 @@ function withoutProcess(container: ContainerSection): ContainerSection {
   const binds = container.binds.filter(({ source }) => existsSync(source));
   const absent = [...container.binds.filter((one) => !binds.includes(one)), ...container.tmpfs];
   return {
-    ...{ ...container, binds, devices: [], sysctls: {}, init: false, readOnlyTmpfs: false },
+    ...container,
+    binds,
+    devices: [],
+    sysctls: {},
+    init: false,
+    readOnlyTmpfs: false,
     tmpfs: absent.map(({ destination }) => ({ destination, options: ["ro"] })),
   };
 }

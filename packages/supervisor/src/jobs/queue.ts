@@ -61,9 +61,16 @@ export class JobQueue {
   /** Adds a job for a unit that has none. */
   add(unit: string, type: JobType): Job {
     const job: Job = {
-      ...{ unit, type, request: undefined },
-      ...{ permission: undefined, cancelPermissionCheck: undefined, insists: false },
-      ...{ irreversible: false, ignoresOrder: false, waiters: [], timers: [] },
+      unit,
+      type,
+      request: undefined,
+      permission: undefined,
+      cancelPermissionCheck: undefined,
+      insists: false,
+      irreversible: false,
+      ignoresOrder: false,
+      waiters: [],
+      timers: [],
     };
     this.#jobs.set(unit, job);
     this.limit(job, this.#options.limitsOf(unit).wholeMs);

@@ -25,7 +25,9 @@ function mountArguments(
   const { what, where, type } = mount;
   const options = [...(command === "remount" ? ["remount"] : []), ...passedOptions(mount)];
   return [
-    ...[MOUNT, what, where],
+    MOUNT,
+    what,
+    where,
     ...(settings.flag("Mount", "SloppyOptions") ? ["-s"] : []),
     ...(settings.flag("Mount", "ReadWriteOnly") ? ["-w"] : []),
     ...(type === undefined ? [] : ["-t", type]),

@@ -73,7 +73,9 @@ export class WrittenFiles {
   /** The mounts for a container. */
   get containerMounts(): readonly ContainerMount[] {
     return this.#places().map(({ source, path, uid, gid, mode }) => ({
-      ...{ kind: "secret", source, path },
+      kind: "secret",
+      source,
+      path,
       ...(uid !== undefined && { uid }),
       ...(gid !== undefined && { gid }),
       ...(mode !== undefined && { mode }),

@@ -109,7 +109,10 @@ export class CommandSpecs {
     const account = await this.#account;
     const privateTmp = new PrivateTmp(settings, this.#group);
     return {
-      ...{ ...this.#options, settings, account, privateTmp },
+      ...this.#options,
+      settings,
+      account,
+      privateTmp,
       preparedEnvironment: prepared?.environment,
       preparedFiles: async (owner) => {
         if (!prepared?.files) return undefined;

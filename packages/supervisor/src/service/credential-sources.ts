@@ -15,8 +15,10 @@ const DECRYPTION_MS_MAX = 30_000;
 
 /** The settings that define credentials. */
 export const CREDENTIAL_KEYS: readonly string[] = [
-  ...["LoadCredential", "LoadCredentialEncrypted"],
-  ...["SetCredential", "SetCredentialEncrypted"],
+  "LoadCredential",
+  "LoadCredentialEncrypted",
+  "SetCredential",
+  "SetCredentialEncrypted",
 ];
 
 /**

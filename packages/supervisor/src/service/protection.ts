@@ -33,8 +33,15 @@ const NAMESPACES = [
  * Settings that define the file system and network view. They apply to unsandboxed commands too.
  */
 const EXEC_ENVIRONMENT: ReadonlySet<string> = new Set([
-  ...["BindPaths", "BindReadOnlyPaths", "TemporaryFileSystem", "MountFlags", "KeyringMode"],
-  ...["PrivateNetwork", "NetworkNamespacePath", "PrivateIPC", "IPCNamespacePath"],
+  "BindPaths",
+  "BindReadOnlyPaths",
+  "TemporaryFileSystem",
+  "MountFlags",
+  "KeyringMode",
+  "PrivateNetwork",
+  "NetworkNamespacePath",
+  "PrivateIPC",
+  "IPCNamespacePath",
 ]);
 
 /** Returns the part of the protection that also applies to unsandboxed commands. */

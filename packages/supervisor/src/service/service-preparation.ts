@@ -43,7 +43,10 @@ export class ServicePreparation {
     this.release();
     const isCurrent = (): boolean => this.#current === preparation;
     const preparation: Preparation = this.#preparer.begin({
-      ...{ model, content, isAdopted: false, log: this.#log },
+      model,
+      content,
+      isAdopted: false,
+      log: this.#log,
       onProgress: (text) => post({ type: "progress", text }, isCurrent),
     });
     this.#current = preparation;
@@ -79,7 +82,10 @@ export class ServicePreparation {
   adopt({ model, content }: UnitDefinition): void {
     const log = this.#log;
     const preparation = this.#preparer.begin({
-      ...{ model, content, isAdopted: true, log },
+      model,
+      content,
+      isAdopted: true,
+      log,
       onProgress: () => {},
     });
     this.#current = preparation;

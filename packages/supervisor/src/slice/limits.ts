@@ -53,8 +53,13 @@ export function limitsIn(
 
 /** The cgroup v2 names of the controllers in Delegate=. v1-only controllers are omitted. */
 const CONTROLLERS: Readonly<Record<string, string>> = {
-  ...{ cpu: "cpu", cpuacct: "cpu", cpuset: "cpuset" },
-  ...{ io: "io", blkio: "io", memory: "memory", pids: "pids" },
+  cpu: "cpu",
+  cpuacct: "cpu",
+  cpuset: "cpuset",
+  io: "io",
+  blkio: "io",
+  memory: "memory",
+  pids: "pids",
 };
 
 /** Translates Delegate= into the cgroup controllers to delegate to the sandbox. */

@@ -55,7 +55,11 @@ export class SocketCommands {
     const { name } = model.name;
     const { clock, environment, triggering } = context;
     this.#activation = new Activation({
-      ...{ name, service: model.service, settings, clock, environment },
+      name,
+      service: model.service,
+      settings,
+      clock,
+      environment,
       log: context.log,
       logLines: context.logLines,
       roomInLog: context.roomInLog,

@@ -17,9 +17,24 @@ const TYPES: Readonly<Partial<Record<Listener["kind"], ListenerSpec["type"]>>> =
 
 /** netlink(7) family numbers, by systemd's names. */
 const NETLINK: Readonly<Record<string, number>> = {
-  ...{ route: 0, firewall: 3, "inet-diag": 4, nflog: 5, xfrm: 6, selinux: 7, iscsi: 8, audit: 9 },
-  ...{ "fib-lookup": 10, connector: 11, netfilter: 12, "ip6-fw": 13, dnrtmsg: 14 },
-  ...{ "kobject-uevent": 15, generic: 16, scsitransport: 18, ecryptfs: 19, rdma: 20 },
+  route: 0,
+  firewall: 3,
+  "inet-diag": 4,
+  nflog: 5,
+  xfrm: 6,
+  selinux: 7,
+  iscsi: 8,
+  audit: 9,
+  "fib-lookup": 10,
+  connector: 11,
+  netfilter: 12,
+  "ip6-fw": 13,
+  dnrtmsg: 14,
+  "kobject-uevent": 15,
+  generic: 16,
+  scsitransport: 18,
+  ecryptfs: 19,
+  rdma: 20,
 };
 
 const ANY_CID = 0xffff_ffff;

@@ -7,7 +7,10 @@ type Family = Place["address"]["family"];
 
 /** The ip(7) values of the IPTOS= keywords. */
 const TYPES_OF_SERVICE: Readonly<Record<string, number>> = {
-  ...{ "low-delay": 16, throughput: 8, reliability: 4, "low-cost": 2 },
+  "low-delay": 16,
+  throughput: 8,
+  reliability: 4,
+  "low-cost": 2,
 };
 const INT_MAX = 0x7fff_ffff;
 
@@ -60,8 +63,10 @@ function connectionOptions(settings: UnitSettings, family: Family): Wanted {
     [stamps === "ns" ? "SO_TIMESTAMPNS" : "SO_TIMESTAMP"]: stamps === "off" ? undefined : 1,
     SO_PRIORITY: numberOf(settings, "Priority"),
     // The FORCE variants can exceed the net.core limits.
-    ...{ SO_RCVBUF: receives, SO_RCVBUFFORCE: receives },
-    ...{ SO_SNDBUF: sends, SO_SNDBUFFORCE: sends },
+    SO_RCVBUF: receives,
+    SO_RCVBUFFORCE: receives,
+    SO_SNDBUF: sends,
+    SO_SNDBUFFORCE: sends,
     SO_MARK: numberOf(settings, "Mark"),
     IP_TOS: typeOfService(settings),
     [family === "inet6" ? "IPV6_UNICAST_HOPS" : "IP_TTL"]: numberOf(settings, "IPTTL"),
@@ -70,9 +75,12 @@ function connectionOptions(settings: UnitSettings, family: Family): Wanted {
 }
 
 const PACKET_INFO: Readonly<Record<Family, string>> = {
-  ...{ inet: "IP_PKTINFO", inet6: "IPV6_RECVPKTINFO", netlink: "NETLINK_PKTINFO" },
+  inet: "IP_PKTINFO",
+  inet6: "IPV6_RECVPKTINFO",
+  netlink: "NETLINK_PKTINFO",
   // Neither family has such an option.
-  ...{ unix: "IP_PKTINFO", vsock: "IP_PKTINFO" },
+  unix: "IP_PKTINFO",
+  vsock: "IP_PKTINFO",
 };
 
 type Wanted = Readonly<Record<string, number | string | undefined>>;

@@ -23,12 +23,10 @@ const BACKLOG_MAX = 0x7fff_ffff;
 
 /** The state that a successor resumes from if commands were running. */
 const BEFORE_COMMANDS: Readonly<Partial<Record<UnitSubState, UnitSubState>>> = {
-  ...{
-    "start-pre": "dead",
-    "start-post": "dead",
-    "stop-pre": "listening",
-    "stop-post": "listening",
-  },
+  "start-pre": "dead",
+  "start-post": "dead",
+  "stop-pre": "listening",
+  "stop-post": "listening",
 };
 
 /** The service states in which it holds no sockets. */
@@ -278,7 +276,9 @@ export class SocketUnit extends ListeningUnit {
     const messageBytes = this.settings.number("Socket", "MessageQueueMessageSize", 0);
     return {
       ...place,
-      ...{ id, mode, backlog: Math.min(backlog, BACKLOG_MAX) },
+      id,
+      mode,
+      backlog: Math.min(backlog, BACKLOG_MAX),
       options: optionsOf(this.settings, place),
       ...(protocol && isRequested && { protocol }),
       ...(namespace !== undefined && { networkNamespace: namespace }),
@@ -299,7 +299,9 @@ export class SocketUnit extends ListeningUnit {
 
 /** The SocketProtocol= value that applies to each socket type. */
 const PROTOCOLS: Readonly<Partial<Record<ListenerSpec["type"], ListenerSpec["protocol"]>>> = {
-  ...{ stream: "sctp", seqpacket: "sctp", datagram: "udplite" },
+  stream: "sctp",
+  seqpacket: "sctp",
+  datagram: "udplite",
 };
 
 function limitOf(settings: UnitSettings): StartLimit {

@@ -431,8 +431,11 @@ export abstract class TableUnit<Sub extends TableSubState, Command extends strin
     this.#stateChangedAt = this.context.clock.now();
     const { content } = this.definition;
     const saved: SavedTableUnit = {
-      ...{ content, sub, result: this.#result },
-      ...{ command: this.#command ?? this.beginning, number: this.#number },
+      content,
+      sub,
+      result: this.#result,
+      command: this.#command ?? this.beginning,
+      number: this.#number,
     };
     this.context.onSavedState(saved);
     this.context.onChange({

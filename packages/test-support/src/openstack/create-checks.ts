@@ -2,8 +2,18 @@ import { type Caller, fault, type Reply, type Request } from "./http.js";
 import type { Inventory, Resource } from "./inventory.js";
 
 const FIELDS = new Set([
-  ...["name", "flavorRef", "imageRef", "metadata", "user_data", "key_name", "config_drive"],
-  ...["networks", "security_groups", "availability_zone", "min_count", "max_count"],
+  "name",
+  "flavorRef",
+  "imageRef",
+  "metadata",
+  "user_data",
+  "key_name",
+  "config_drive",
+  "networks",
+  "security_groups",
+  "availability_zone",
+  "min_count",
+  "max_count",
 ]);
 
 /** The error with which Nova would refuse to create this server, if any. */

@@ -32,8 +32,13 @@ export class Inventory {
     { id: "3", name: "m1.medium", vcpus: 2, ram: 4096, ...FLAVOR },
   ];
   readonly images: Resource[] = ["debian-12", "flotilla"].map((name) => ({
-    ...{ id: randomUUID(), name, ...IMAGE },
-    ...{ size: 1024, min_ram: 0, min_disk: 0, tags: [] },
+    id: randomUUID(),
+    name,
+    ...IMAGE,
+    size: 1024,
+    min_ram: 0,
+    min_disk: 0,
+    tags: [],
   }));
   readonly networks: Resource[] = [
     { id: randomUUID(), name: "private", status: "ACTIVE", shared: true, subnets: [randomUUID()] },

@@ -18,9 +18,21 @@ export type HostUsersNeed =
  * manner that programs accept.
  */
 const NAMESPACED: ReadonlySet<string> = new Set([
-  ...["AUDIT_WRITE", "CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "IPC_OWNER", "KILL"],
-  ...["NET_BIND_SERVICE", "NET_BROADCAST", "SETFCAP", "SETGID", "SETPCAP", "SETUID"],
-  ...["SYS_CHROOT", "SYS_PTRACE"],
+  "AUDIT_WRITE",
+  "CHOWN",
+  "DAC_OVERRIDE",
+  "FOWNER",
+  "FSETID",
+  "IPC_OWNER",
+  "KILL",
+  "NET_BIND_SERVICE",
+  "NET_BROADCAST",
+  "SETFCAP",
+  "SETGID",
+  "SETPCAP",
+  "SETUID",
+  "SYS_CHROOT",
+  "SYS_PTRACE",
 ]);
 
 /**

@@ -8,8 +8,13 @@ export type NetworkOptions = readonly (readonly [key: string, value: string])[];
 
 /** The options of Network= that describe the network's own addresses. */
 export const POOL_OPTIONS: readonly string[] = [
-  ...["subnet", "gateway", "ip-range", "reserved"],
-  ...["driver", "parent", "mode"],
+  "subnet",
+  "gateway",
+  "ip-range",
+  "reserved",
+  "driver",
+  "parent",
+  "mode",
 ];
 
 const MODES = { macvlan: ["bridge", "vepa", "private", "passthru"], ipvlan: ["l2", "l3", "l3s"] };

@@ -81,7 +81,11 @@ function keysOf(
   const { end } = wordAt(text, offset);
   const equals = /^[ \t]*=/.test(text.slice(end)) ? "" : "=";
   return [...(tableOf(name).rows(section)?.keys ?? [])].map(([key, { spec }]) => ({
-    ...{ kind: "key", label: key, text: `${key}${equals}`, start, end },
+    kind: "key",
+    label: key,
+    text: `${key}${equals}`,
+    start,
+    end,
     detail: spec.deprecated ?? describeKey(section, key) ?? spec.type.name,
     ...(spec.deprecated === undefined ? {} : { deprecated: true }),
   }));

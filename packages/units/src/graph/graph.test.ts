@@ -57,7 +57,9 @@ describe("the dependency graph", () => {
     ]);
     expect(found).toMatchObject([
       {
-        ...{ code: "ordering-cycle", severity: "warning", file: "a.target/0" },
+        code: "ordering-cycle",
+        severity: "warning",
+        file: "a.target/0",
         message: expect.stringContaining("a.target before b.target before a.target"),
         hint: "Remove this dependency, or the one in b.target/1:3.",
         span: { start: { line: 2, column: 16 }, end: { line: 2, column: 24 } },

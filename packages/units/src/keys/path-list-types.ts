@@ -171,7 +171,13 @@ function relative(text: string, context: ValueContext, at: Word): string | undef
 }
 
 const PARTITIONS: ReadonlySet<string> = new Set([
-  ...["home", "srv", "esp", "xbootldr", "swap", "tmp", "var"],
+  "home",
+  "srv",
+  "esp",
+  "xbootldr",
+  "swap",
+  "tmp",
+  "var",
   ...["root", "usr"].flatMap((name) =>
     ["", "-secondary", "-other"].flatMap((which) =>
       ["", "-verity", "-verity-sig"].map((kind) => `${name}${which}${kind}`),

@@ -6,19 +6,32 @@ import { integer, oneOf, oneOfOrBoolean, oneOfOrNumber } from "./scalar-types.js
 import type { ValueContext, ValueType } from "./value-type.js";
 
 export const protectHome: ValueType<string> = oneOfOrBoolean("home protection mode", [
-  ...["no", "yes", "read-only", "tmpfs"],
+  "no",
+  "yes",
+  "read-only",
+  "tmpfs",
 ]);
 export const protectSystem: ValueType<string> = oneOfOrBoolean("system protection mode", [
-  ...["no", "yes", "full", "strict"],
+  "no",
+  "yes",
+  "full",
+  "strict",
 ]);
 export const preserveMode: ValueType<string> = oneOfOrBoolean("directory preserve mode", [
-  ...["no", "yes", "restart"],
+  "no",
+  "yes",
+  "restart",
 ]);
 export const keyringMode: ValueType<string> = oneOf("keyring mode", [
-  ...["inherit", "private", "shared"],
+  "inherit",
+  "private",
+  "shared",
 ]);
 export const protectProc: ValueType<string> = oneOf("/proc protection mode", [
-  ...["default", "noaccess", "invisible", "ptraceable"],
+  "default",
+  "noaccess",
+  "invisible",
+  "ptraceable",
 ]);
 export const procSubset: ValueType<string> = oneOf("/proc subset", ["all", "pid"]);
 export const utmpMode: ValueType<string> = oneOf("utmp mode", ["init", "login", "user"]);
@@ -60,9 +73,26 @@ export const numaPolicy: ValueType<string> = oneOf(
 export const logFacility: ValueType<string> = oneOfOrNumber(
   "log facility",
   {
-    ...{ kern: 0, user: 1, mail: 2, daemon: 3, auth: 4, syslog: 5, lpr: 6, news: 7, uucp: 8 },
-    ...{ cron: 9, authpriv: 10, ftp: 11, local0: 16, local1: 17, local2: 18, local3: 19 },
-    ...{ local4: 20, local5: 21, local6: 22, local7: 23 },
+    kern: 0,
+    user: 1,
+    mail: 2,
+    daemon: 3,
+    auth: 4,
+    syslog: 5,
+    lpr: 6,
+    news: 7,
+    uucp: 8,
+    cron: 9,
+    authpriv: 10,
+    ftp: 11,
+    local0: 16,
+    local1: 17,
+    local2: 18,
+    local3: 19,
+    local4: 20,
+    local5: 21,
+    local6: 22,
+    local7: 23,
   },
   127,
 );
@@ -251,7 +281,13 @@ export const ipTos: ValueType<string> = oneOfOrNumber(
   "reset",
 );
 const timestamps = oneOfOrBoolean("timestamp precision", [
-  ...["off", "us", "usec", "µs", "μs", "ns", "nsec"],
+  "off",
+  "us",
+  "usec",
+  "µs",
+  "μs",
+  "ns",
+  "nsec",
 ]);
 /** Timestamping=: `off`, `us` or `ns`. */
 export const timestamping: ValueType<string> = {

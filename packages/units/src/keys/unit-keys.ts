@@ -68,15 +68,20 @@ export const UNIT_KEYS: KeyTable = {
     `BindTo=BindsTo PropagateReloadTo=PropagatesReloadTo PropagateReloadFrom=ReloadPropagatedFrom`,
   ),
   OnFailureIsolate: {
-    ...{ type: isolation, renamed: "OnFailureJobMode" },
+    type: isolation,
+    renamed: "OnFailureJobMode",
     deprecated: "Use OnFailureJobMode=isolate.",
   },
   RequiresOverridable: {
-    ...{ type: unitList, renamed: "Requires", warns: true },
+    type: unitList,
+    renamed: "Requires",
+    warns: true,
     deprecated: "Use Requires= or Wants=.",
   },
   RequisiteOverridable: {
-    ...{ type: unitList, renamed: "Requisite", warns: true },
+    type: unitList,
+    renamed: "Requisite",
+    warns: true,
     deprecated: "Use Requisite=.",
   },
   ...removed("IgnoreOnSnapshot", "systemd no longer supports snapshots."),

@@ -99,7 +99,12 @@ export class UnitStore {
     const overlay = dropIns.map((one) => one.file);
     const { unit, diagnostics } = loadUnit(id, file, { ...this.#options, dropIns: overlay });
     return {
-      ...{ name: id, aliases, dropIns, wants, requires, diagnostics },
+      name: id,
+      aliases,
+      dropIns,
+      wants,
+      requires,
+      diagnostics,
       ...(path === undefined ? {} : { path, file }),
       state: unit === undefined ? "bad-setting" : "loaded",
       ...(unit === undefined ? {} : { unit: withLinked(unit, wants, requires) }),

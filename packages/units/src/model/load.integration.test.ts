@@ -353,8 +353,12 @@ describe("loadUnit", () => {
       "a.scope",
     );
     expect(scope.unit?.scope).toMatchObject({
-      ...{ cpuWeight: 0, tasksMax: 5, timeoutStopMs: 3000, runtimeMaxMs: Number.POSITIVE_INFINITY },
-      ...{ killMode: "process", killSignal: "SIGTERM" },
+      cpuWeight: 0,
+      tasksMax: 5,
+      timeoutStopMs: 3000,
+      runtimeMaxMs: Number.POSITIVE_INFINITY,
+      killMode: "process",
+      killSignal: "SIGTERM",
     });
   });
 

@@ -390,7 +390,11 @@ export class Settings {
     const { code = "bad-value", severity = "warning", message, hint, replacement } = problem;
     const file = this.#nameOf(this.#file);
     this.diagnostics.push({
-      ...{ code, severity, message, file, span },
+      code,
+      severity,
+      message,
+      file,
+      span,
       ...(hint ? { hint } : {}),
       ...(replacement === undefined ? {} : { replacement }),
     });

@@ -45,8 +45,11 @@ function readConditions(settings: Settings, key: string): readonly Condition[] {
   return settings.list(type, "Unit", key).map((value) => {
     const [, trigger, not, argument] = /^(\|?)(!?)\s*(.*)$/s.exec(value)!;
     return {
-      ...{ name, argument: argument!, isAssert: kind === "Assert" },
-      ...{ isNegated: not === "!", isTrigger: trigger === "|" },
+      name,
+      argument: argument!,
+      isAssert: kind === "Assert",
+      isNegated: not === "!",
+      isTrigger: trigger === "|",
     };
   });
 }

@@ -42,7 +42,8 @@ export function unknownKey(
   const near = closest(key, names);
   const others = isClosed ? allKeys(section, names) : "Custom keys must begin with X-.";
   return {
-    ...{ code: "unknown-key", severity },
+    code: "unknown-key",
+    severity,
     message: `Unknown key ${key}= in [${section}]; ${isClosed ? "the unit is refused" : "it is ignored"}.`,
     ...(near === undefined
       ? { hint: others }

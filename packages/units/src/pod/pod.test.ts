@@ -51,7 +51,9 @@ describe("a pod's file", () => {
     expect(diagnostics).toEqual([]);
     expect(unit.service.restart).toBe("on-failure");
     expect(unit.pod).toMatchObject({
-      ...{ hostName: "web", exitPolicy: "stop", requiresNetwork: true },
+      hostName: "web",
+      exitPolicy: "stop",
+      requiresNetwork: true,
       volumes: [{ name: "data", destination: "/data" }],
     });
     expect(unit.pod.containers[0].model).toMatchObject({

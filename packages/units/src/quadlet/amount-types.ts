@@ -2,7 +2,13 @@ import type { ValueType } from "../keys/value-type.js";
 import { single } from "./podman-value.js";
 
 const SIZES: Readonly<Record<string, number>> = {
-  ...{ "": 1, b: 1, k: 1024, m: 1024 ** 2, g: 1024 ** 3, t: 1024 ** 4, p: 1024 ** 5 },
+  "": 1,
+  b: 1,
+  k: 1024,
+  m: 1024 ** 2,
+  g: 1024 ** 3,
+  t: 1024 ** 4,
+  p: 1024 ** 5,
 };
 
 /** A size in bytes, written as a number with the suffix b, k, m or g. */
@@ -13,7 +19,14 @@ export const size: ValueType<number> = single("size", "512m", (text) => {
 });
 
 const TIMES: Readonly<Record<string, number>> = {
-  ...{ ns: 1e-6, us: 1e-3, µs: 1e-3, μs: 1e-3, ms: 1, s: 1000, m: 60_000, h: 3_600_000 },
+  ns: 1e-6,
+  us: 1e-3,
+  µs: 1e-3,
+  μs: 1e-3,
+  ms: 1,
+  s: 1000,
+  m: 60_000,
+  h: 3_600_000,
 };
 
 /** Parses a Go duration such as `1m30s` to milliseconds. */

@@ -56,7 +56,9 @@ function lacks(value: unknown, ...keys: readonly string[]): Finding {
   const names = keys.map((key) => `${key}=`).join(" or ");
   return (
     (value === undefined || value === "" || (Array.isArray(value) && value.length === 0)) && {
-      ...{ code: "missing-setting", keys, message: `${names} is missing.` },
+      code: "missing-setting",
+      keys,
+      message: `${names} is missing.`,
       hint: `Add ${keys[0]}=.`,
     }
   );
@@ -78,22 +80,22 @@ function checkContainer(
     checkName(own, "Image"),
     own.Group &&
       !own.User && {
-        ...{ keys: ["Group"], message: "Group= needs a User=." },
+        keys: ["Group"],
+        message: "Group= needs a User=.",
         hint: "Add User=, even if it is the image's own.",
       },
     own.ReloadSignal && own.ReloadCmd?.[0] && conflict("ReloadCmd", "ReloadSignal"),
     Pod &&
       !Pod.endsWith(".pod") && {
-        ...{ keys: ["Pod"], message: `${Pod} is not a .pod file.` },
+        keys: ["Pod"],
+        message: `${Pod} is not a .pod file.`,
         hint: "Name the quadlet file of the pod, as in web.pod.",
       },
     AutoUpdate === "registry" &&
       Image &&
       !isWhole(Image) && {
-        ...{
-          keys: ["AutoUpdate"],
-          message: "AutoUpdate=registry needs a fully qualified image name.",
-        },
+        keys: ["AutoUpdate"],
+        message: "AutoUpdate=registry needs a fully qualified image name.",
         hint: `Write it with its registry, as in ${qualifiedImageName(Image)}.`,
         isWarning: true,
       },
@@ -110,7 +112,8 @@ function checkMounts({ Mount = [] }: ContainerSettings): Finding {
   const bare = Mount.find(({ type, source }) => SOURCED.has(type) && source === undefined);
   return (
     bare && {
-      ...{ keys: ["Mount"], message: `A mount of type ${bare.type} needs a source.` },
+      keys: ["Mount"],
+      message: `A mount of type ${bare.type} needs a source.`,
       hint: "Add source= to it.",
     }
   );
@@ -129,7 +132,8 @@ function checkMaps(own: object, allowed: readonly string[]): Finding {
   return (
     typeof mode === "string" &&
     !allowed.includes(mode) && {
-      ...{ keys: ["RemapUsers"], message: `RemapUsers=${mode} is not supported here.` },
+      keys: ["RemapUsers"],
+      message: `RemapUsers=${mode} is not supported here.`,
       hint: "Use UserNS=, as in UserNS=keep-id.",
     }
   );
@@ -141,16 +145,15 @@ function checkService({ Type, KillMode }: Readonly<Record<string, unknown>>): re
     Type !== undefined &&
       Type !== "notify" &&
       Type !== "oneshot" && {
-        ...{ keys: ["Service.Type"], message: `Type=${Type} is not supported by Podman.` },
+        keys: ["Service.Type"],
+        message: `Type=${Type} is not supported by Podman.`,
         hint: "Use notify, which is the default, or oneshot.",
       },
     KillMode !== undefined &&
       KillMode !== "mixed" &&
       KillMode !== "control-group" && {
-        ...{
-          keys: ["Service.KillMode"],
-          message: `KillMode=${KillMode} is not supported by Podman.`,
-        },
+        keys: ["Service.KillMode"],
+        message: `KillMode=${KillMode} is not supported by Podman.`,
         hint: "Use mixed, which is the default, or control-group.",
       },
   ];
@@ -161,7 +164,9 @@ function checkOwner(service: Readonly<Record<string, unknown>>): readonly Settin
   return ["User", "Group", "DynamicUser"]
     .filter((key) => key in service)
     .map((key) => ({
-      ...{ code: "wrong-section", keys: [`Service.${key}`], isWarning: true },
+      code: "wrong-section",
+      keys: [`Service.${key}`],
+      isWarning: true,
       message: `${key}= in [Service] is not supported by quadlet.`,
       hint: "Use User= or UserNS= in [Container], or move the file to the user's Quadlet directory.",
     }));
@@ -187,7 +192,9 @@ function checkName<Key extends string>(own: { readonly [K in Key]?: string }, ke
     image &&
     !isWhole(image) &&
     !/^(?:sha256:)?[0-9a-f]{12,64}$/.test(image) && {
-      ...{ code: "short-image-name", keys: [key], isWarning: true },
+      code: "short-image-name",
+      keys: [key],
+      isWarning: true,
       message: `${image} is a short name without an image registry.`,
       hint: `Write it in full, as in ${qualifiedImageName(image)}.`,
     }
@@ -200,7 +207,8 @@ function checkVolume(own: VolumeSettings): readonly Finding[] {
     (key) =>
       own[key] &&
       !own.Device && {
-        ...{ keys: [key], message: `${key}= needs a Device=.` },
+        keys: [key],
+        message: `${key}= needs a Device=.`,
         hint: "Add Device=, also for a tmpfs.",
       },
   );
@@ -211,7 +219,8 @@ function checkNetwork(own: NetworkSettings): readonly Finding[] {
   return (["Gateway", "IPRange"] as const).map(
     (key) =>
       (own[key]?.length ?? 0) > subnets && {
-        ...{ keys: [key], message: `There are more ${key}= than Subnet=.` },
+        keys: [key],
+        message: `There are more ${key}= than Subnet=.`,
         hint: `Add the Subnet= that ${key}= belongs to.`,
       },
   );
@@ -223,7 +232,8 @@ function checkKube(own: KubeSettings): readonly Finding[] {
     checkMaps(own, ["auto", "keep-id"]),
     own.SetWorkingDirectory === "yaml" &&
       (own.Yaml?.length ?? 0) > 1 && {
-        ...{ keys: ["SetWorkingDirectory"], message: "There are several Yaml= files." },
+        keys: ["SetWorkingDirectory"],
+        message: "There are several Yaml= files.",
         hint: "Use SetWorkingDirectory=unit, or one Yaml=.",
       },
   ];
@@ -242,10 +252,8 @@ function checkBuild(
     File &&
       !isPlaced &&
       !folder && {
-        ...{
-          keys: ["File"],
-          message: `${File} is a relative path, and no working directory is set.`,
-        },
+        keys: ["File"],
+        message: `${File} is a relative path, and no working directory is set.`,
         hint: "Add SetWorkingDirectory=unit to use this file's directory.",
       },
   ];

@@ -18,8 +18,14 @@ export interface QuadletKind {
 }
 
 const SUFFIXES: Readonly<Record<QuadletType, string>> = {
-  ...{ container: "", kube: "", pod: "-pod", volume: "-volume", network: "-network" },
-  ...{ image: "-image", build: "-build", artifact: "-artifact" },
+  container: "",
+  kube: "",
+  pod: "-pod",
+  volume: "-volume",
+  network: "-network",
+  image: "-image",
+  build: "-build",
+  artifact: "-artifact",
 };
 
 const QUADLET_NAMES = /(@?)\.(container|pod|volume|network|image|kube|build|artifact)(?=[ \t]|$)/g;

@@ -66,8 +66,10 @@ DefaultDependencies=false
       "PublishPort=[::1]:8000-8001:80-81/udp",
       [
         {
-          ...{ ip: "::1", host: { first: 8000, last: 8001 } },
-          ...{ container: { first: 80, last: 81 }, protocol: "udp" },
+          ip: "::1",
+          host: { first: 8000, last: 8001 },
+          container: { first: 80, last: 81 },
+          protocol: "udp",
         },
       ],
     ],

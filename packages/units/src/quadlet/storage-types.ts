@@ -76,7 +76,8 @@ export const devices: ValueType<readonly DeviceMapping[]> = words(
     if (!isDevice || more.length > 0 || (rights !== undefined && !isRights(rights)))
       return undefined;
     return {
-      ...{ host, optional },
+      host,
+      optional,
       ...(container === undefined ? {} : { container }),
       ...(rights === undefined ? {} : { rights }),
     };

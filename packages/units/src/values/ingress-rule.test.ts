@@ -25,8 +25,11 @@ it.each([
     "a.example 80 forward-auth=sso@.service:9091/check?a=b auth-headers=A,B sign-in=/in",
     {
       forwardAuth: {
-        ...{ unit: "sso@.service", port: 9091, uri: "/check?a=b" },
-        ...{ headers: ["A", "B"], signIn: "/in" },
+        unit: "sso@.service",
+        port: 9091,
+        uri: "/check?a=b",
+        headers: ["A", "B"],
+        signIn: "/in",
       },
     },
   ],

@@ -72,7 +72,10 @@ function compareVerdicts(batch: ReadonlyMap<string, CorpusFile>): FileDifference
     const only = (some: Assessment, others: Assessment): (Assignment | undefined)[] =>
       some.lines.filter((line) => !others.lines.includes(line)).map((line) => all.get(line));
     differences.push({
-      ...{ origin, name, what: "verdict", ours: JSON.stringify(ours) },
+      origin,
+      name,
+      what: "verdict",
+      ours: JSON.stringify(ours),
       theirs: `${JSON.stringify(theirs)} ${verdict.messages.join(" | ")}`,
       lines: { ours: only(ours, theirs), theirs: only(theirs, ours) },
     });

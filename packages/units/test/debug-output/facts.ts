@@ -75,7 +75,9 @@ function ofType(settings: Readonly<Record<string, Section>>, model: UnitModel): 
       : {}),
     ...(own["DynamicUser"] === true
       ? {
-          ...{ ProtectSystem: "strict", PrivateTmp: true, RestrictSUIDSGID: true },
+          ProtectSystem: "strict",
+          PrivateTmp: true,
+          RestrictSUIDSGID: true,
           ProtectHome: home === "no" ? "read-only" : home,
         }
       : {}),

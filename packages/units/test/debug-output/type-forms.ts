@@ -19,7 +19,12 @@ const LISTENERS: Readonly<Record<Listener["kind"], string>> = {
 };
 
 const NETLINK: Readonly<Record<number, string>> = {
-  ...{ 0: "route", 3: "firewall", 4: "inet-diag", 5: "nflog", 15: "kobject-uevent", 16: "generic" },
+  0: "route",
+  3: "firewall",
+  4: "inet-diag",
+  5: "nflog",
+  15: "kobject-uevent",
+  16: "generic",
   18: "scsitransport",
 };
 

@@ -48,7 +48,9 @@ export async function readRepository(
   const { sshKey, knownHosts, cacert } = options;
   const paths: Environment = {
     ...Object.fromEntries(FILE_VARIABLES.map((name) => [name, variables[name]])),
-    ...{ SSH_KEY: sshKey, SSH_KNOWN_HOSTS: knownHosts, SSL_CERT_FILE: cacert },
+    SSH_KEY: sshKey,
+    SSH_KNOWN_HOSTS: knownHosts,
+    SSL_CERT_FILE: cacert,
   };
   const files: Record<string, string> = {};
   for (const [name, path] of Object.entries(paths)) {

@@ -67,8 +67,12 @@ export function containersOf(
       .flatMap(({ name }) => current.get(name) ?? [])
       .flatMap((unit) =>
         statesOf(unit, states).map((state) => ({
-          ...{ service, name: containerName(service, unit.name), unit, state },
-          ...{ status: statusOf(unit, state), isOneOff: false },
+          service,
+          name: containerName(service, unit.name),
+          unit,
+          state,
+          status: statusOf(unit, state),
+          isOneOff: false,
         })),
       ),
   );

@@ -41,7 +41,9 @@ export async function down(
   const project = file?.name ?? (await projectNameOf(invocation));
   const hasKeys = Object.values(file?.services ?? {}).some(usesStore);
   const request: DownRequest = {
-    ...{ action: "down", keys: hasKeys, scope: scopeOf(file) },
+    action: "down",
+    keys: hasKeys,
+    scope: scopeOf(file),
     ...(names.length > 0 && { services: names }),
     ...stopTimeout,
     ...(file && volumesOf(file)),
@@ -59,7 +61,10 @@ export async function down(
     REASONS[reason] ? `  volume ${name}: kept, because ${REASONS[reason]}\n` : [],
   );
   const result = {
-    ...{ project, services, volumes, kept },
+    project,
+    services,
+    volumes,
+    kept,
     ...(checkpoints.length > 0 && { checkpoints }),
     ...(hasKeys && { store: project }),
   };

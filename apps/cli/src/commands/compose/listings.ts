@@ -89,7 +89,11 @@ export async function images(
   if (quiet) return output.write(lines(rows.map(({ ID }) => ID.replace(/^\w+:/, ""))));
   if (format === "json") return output.write(`${JSON.stringify(rows)}\n`);
   const cells = rows.map((row) => [
-    ...[row.ContainerName, row.Repository, row.Tag, row.Platform, shortDigest(row.ID)],
+    row.ContainerName,
+    row.Repository,
+    row.Tag,
+    row.Platform,
+    shortDigest(row.ID),
     bytes(row.Size),
     row.Created ? `${ago(Date.now() - row.Created.getTime())} ago` : "N/A",
   ]);

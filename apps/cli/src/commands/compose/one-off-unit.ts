@@ -68,7 +68,8 @@ function overridden(service: Service, oneOff: OneOff): Service {
     unknown
   >;
   const networks = Object.entries(service.networks ?? {}).map(([name, settings]) => [
-    ...[name, options.useAliases ? settings : null],
+    name,
+    options.useAliases ? settings : null,
   ]);
   return {
     ...kept,
@@ -117,10 +118,13 @@ export function oneOffUnit(
     ...kept,
     ...oneOffSection({ command: "compose", project, service, hasCopies }),
     // The daemon keeps the image's VOLUME paths of such a container in its writable layer.
-    ...["[Container]", "Label=flotilla.one-off=yes"],
+    "[Container]",
+    "Label=flotilla.one-off=yes",
     ...volumes.map((volume) => `Volume=${volume.replaceAll("%", "%%")}`),
     // RemainAfterExit= keeps it on its machine, with its files, once it is done.
-    ...["[Service]", "Type=oneshot", "RemainAfterExit=yes"],
+    "[Service]",
+    "Type=oneshot",
+    "RemainAfterExit=yes",
     ...(machine === undefined ? [] : ["[X-Fleet]", `MachineID=${machine}`]),
     "",
   ].join("\n");

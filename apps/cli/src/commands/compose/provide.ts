@@ -74,7 +74,8 @@ export async function provideService(
     });
   }
   checkCluster(project, [service], [], {
-    ...{ machines, units: [] },
+    machines,
+    units: [],
     has: (one) =>
       one.kind === "volume" ? data.hasVolume(one.name) : stored.has(one.kind, one.name),
   });

@@ -39,8 +39,23 @@ interface Described extends Container {
 
 const STATES = ["created", "running", "restarting", "exited", "paused", "removing", "dead"];
 const FIELDS = [
-  ...["Command", "CreatedAt", "ExitCode", "Health", "ID", "Image", "Labels", "Machine", "Name"],
-  ...["Names", "Ports", "Project", "Publishers", "RunningFor", "Service", "State", "Status"],
+  "Command",
+  "CreatedAt",
+  "ExitCode",
+  "Health",
+  "ID",
+  "Image",
+  "Labels",
+  "Machine",
+  "Name",
+  "Names",
+  "Ports",
+  "Project",
+  "Publishers",
+  "RunningFor",
+  "Service",
+  "State",
+  "Status",
 ];
 const DOCKER_TABLE =
   "table {{.Name}}\t{{.Image}}\t{{.Command}}\t{{.Service}}\t{{.RunningFor}}\t{{.Status}}\t{{.Ports}}";
@@ -239,7 +254,10 @@ function asDocker(
     Project: project,
     Publishers: one.ports.flatMap(({ ip, host, container, count, protocol }) =>
       Array.from({ length: count }, (_, i) => ({
-        ...{ URL: ip, TargetPort: container + i, PublishedPort: host + i, Protocol: protocol },
+        URL: ip,
+        TargetPort: container + i,
+        PublishedPort: host + i,
+        Protocol: protocol,
       })),
     ),
     RunningFor: `${ago(Date.now() - changedAt)} ago`,

@@ -51,7 +51,9 @@ it("gives a rollback the rows of the up that deployed its files", async () => {
     return [{ service: "tool", access: "read", scope: "project" }];
   };
   const api = {
-    ...{ machines: async () => machines, units: async () => units, states: async () => states },
+    machines: async () => machines,
+    units: async () => units,
+    states: async () => states,
     projects: { revisionFiles: async () => files },
     dockerSocket: { plan },
   };

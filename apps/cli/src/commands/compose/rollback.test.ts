@@ -29,7 +29,9 @@ async function printed(plan, options, revisionFiles = async () => []): Promise<s
     deployments,
     projects: { revisionFiles },
     dockerSocket: { plan: async () => [{ service: "db", access: "control", scope: "cluster" }] },
-    ...{ machines: async () => [], units: async () => [], states: async () => [] },
+    machines: async () => [],
+    units: async () => [],
+    states: async () => [],
   };
   const context = { api, output, warn: (line) => print(`${line}\n`) };
   const command = { optsWithGlobals: () => ({ projectName: "shop" }) };

@@ -7,7 +7,9 @@ function start(codes: (number | undefined)[]) {
   const unit = { name: "run-1.service", desired: "launched", current: "launched", target: "m" };
   const state = { name: unit.name, machine: "m", launched: true, changedAt: 1, restarts: 0 };
   const { context, printed } = contextOf({
-    ...{ put: async () => undefined, unit: async () => unit, units: async () => [unit] },
+    put: async () => undefined,
+    unit: async () => unit,
+    units: async () => [unit],
     states: async () => [{ ...state, active: "activating", sub: "auto-restart" }],
     async status() {
       state.restarts++;

@@ -13,8 +13,13 @@ const WARNING =
   "warning: cannot reach server2, so db-1 may still run there until that machine returns";
 
 const runsOn = (machine) => ({
-  ...{ name: UNIT, machine, hash: "1", launched: true },
-  ...{ active: "active", sub: "running", mainPid: 7 },
+  name: UNIT,
+  machine,
+  hash: "1",
+  launched: true,
+  active: "active",
+  sub: "running",
+  mainPid: 7,
 });
 const left = (cause, at = NOW) => [{ machine: "m2", cause, at }];
 
@@ -22,18 +27,31 @@ const left = (cause, at = NOW) => [{ machine: "m2", cause, at }];
 function project({ unit = {}, state = undefined, departures = [], diesLater = false }) {
   const requests: string[] = [];
   const planOf = ({ action }) => ({
-    ...{ services: [], warnings: [], volumes: [] },
+    services: [],
+    warnings: [],
+    volumes: [],
     containers: [{ name: "db-1", unit: UNIT, service: "db", action }],
   });
   const deploymentOf = (action) => ({
-    ...{ project: "shop", action, phase: "done", warnings: [], containers: [] },
+    project: "shop",
+    action,
+    phase: "done",
+    warnings: [],
+    containers: [],
     services: [{ service: "db", action: action === "down" ? "remove" : action, state: "done" }],
   });
   const { context, printed } = contextOf({
     units: async () => [
       {
-        ...{ name: UNIT, description: "", hash: "1", desired: "launched", current: "launched" },
-        ...{ global: false, target: "m2", compose: { project: "shop", service: "db" }, ...unit },
+        name: UNIT,
+        description: "",
+        hash: "1",
+        desired: "launched",
+        current: "launched",
+        global: false,
+        target: "m2",
+        compose: { project: "shop", service: "db" },
+        ...unit,
       },
     ],
     states: async () => (state && requests.length === 0 ? [state] : []),

@@ -80,12 +80,21 @@ const NO_DRY_RUN = {
 /** Options that only change how Docker draws its output, or that answer questions never asked. */
 const WITHOUT_EFFECT: Readonly<Record<string, readonly string[]>> = {
   compose: [
-    ...["--ansi <when>", "--no-ansi", "--progress <type>", "--parallel <count>"],
-    ...["--compatibility", "--verbose"],
+    "--ansi <when>",
+    "--no-ansi",
+    "--progress <type>",
+    "--parallel <count>",
+    "--compatibility",
+    "--verbose",
   ],
   up: [
-    ...["--quiet-pull", "--quiet-build", "--no-color", "--no-log-prefix", "--timestamps"],
-    ...["--menu", "-y, --yes"],
+    "--quiet-pull",
+    "--quiet-build",
+    "--no-color",
+    "--no-log-prefix",
+    "--timestamps",
+    "--menu",
+    "-y, --yes",
   ],
   rm: ["-a, --all"],
   create: ["--quiet-pull", "-y, --yes"],

@@ -53,14 +53,21 @@ it.each([
 
 describe("names", () => {
   const unit = (name: string, description: string, more = {}) => ({
-    ...{ name, description, hash: "1", desired: "launched", global: false, image: "app", ...more },
+    name,
+    description,
+    hash: "1",
+    desired: "launched",
+    global: false,
+    image: "app",
+    ...more,
   });
   const replica = (project: string, service: string, suffix: string, named = "", more = {}) =>
     unit(
       `${project}-${service}${suffix}`,
       `Compose service ${service} of project ${project}${named}`,
       {
-        ...{ compose: { project, service }, ...more },
+        compose: { project, service },
+        ...more,
       },
     );
   const units = [
@@ -79,7 +86,10 @@ describe("names", () => {
     ...[unit("proxy.service", "Ingress proxy (Caddy)"), unit("side.service", "From a unit file")],
   ];
   const states = ["aaaaaaaa1", "bbbbbbbb2"].map((machine) => ({
-    ...{ name: "wiki-agent.service", machine, active: "active", sub: "running" },
+    name: "wiki-agent.service",
+    machine,
+    active: "active",
+    sub: "running",
   }));
   const all = containersIn({ units, states });
 
@@ -215,8 +225,11 @@ it("gives a health status for a container that waits for its machine, and the re
     content,
   };
   const invocation = invocationWith({
-    ...{ units: async () => [unit], states: async () => [], findUnit: async () => unit },
-    ...{ network: async () => ({ attachments: [] }), volumes: { list: async () => [] } },
+    units: async () => [unit],
+    states: async () => [],
+    findUnit: async () => unit,
+    network: async () => ({ attachments: [] }),
+    volumes: { list: async () => [] },
     images: { inspect: async () => ({ config: {} }) },
   });
   await inspect(invocation, ["db"], { type: "container", format: "{{.State.Health.Status}}" });
@@ -227,8 +240,14 @@ it("gives a health status for a container that waits for its machine, and the re
 describe("the unit of run", () => {
   const unitOf = (options: object, volumes: string[] = []) =>
     runUnit(invocationWith({}).context, {
-      ...{ stem: "run-1", image: "app", command: ["echo", "$HOME"], options, isAttached: false },
-      ...{ variables: { A: "$B%i" }, networks: ["default"], plan: { volumes, copies: [] } },
+      stem: "run-1",
+      image: "app",
+      command: ["echo", "$HOME"],
+      options,
+      isAttached: false,
+      variables: { A: "$B%i" },
+      networks: ["default"],
+      plan: { volumes, copies: [] },
     });
 
   it("has the log's limits", async () => {

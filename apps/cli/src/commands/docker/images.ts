@@ -67,7 +67,11 @@ export async function imageObject(api: Client, name: string): Promise<object | u
   const { digest, tags, createdAt, size, config } = image;
   const [Os, Architecture] = image.platform.split("/");
   return {
-    ...{ Id: digest, RepoTags: tags.map(withTag), Architecture, Os, Size: size },
+    Id: digest,
+    RepoTags: tags.map(withTag),
+    Architecture,
+    Os,
+    Size: size,
     RepoDigests: [...new Set(tags.map((tag) => `${splitTag(tag)[0]}@${digest}`))],
     ...(createdAt !== undefined && { Created: new Date(createdAt).toISOString() }),
     Config: { ...config, Labels: sortedMap((config as ImageConfig).Labels) },

@@ -51,8 +51,10 @@ async function containerObject(api: Client, name: string): Promise<object | unde
   return {
     ...known,
     Config: {
-      ...{ ...Config, ...(!hasSecrets && { Env }) },
-      ...{ ExposedPorts: sortedMap(ExposedPorts), Labels: new Labels(sortedMap(labels)) },
+      ...Config,
+      ...(!hasSecrets && { Env }),
+      ExposedPorts: sortedMap(ExposedPorts),
+      Labels: new Labels(sortedMap(labels)),
     },
     NetworkSettings: { Ports: sortedMap(Ports), IPAddress, Networks: sortedMap(Networks) },
   };

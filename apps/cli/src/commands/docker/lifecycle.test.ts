@@ -9,12 +9,23 @@ import { runUnit } from "./run-unit.js";
 const replica = (service: string, more = {}) => ({
   name: `shop-${service}@1.service`,
   description: `Compose service ${service} of project shop`,
-  ...{ hash: "1", desired: "launched", current: "launched", global: false, image: "app" },
-  ...{ target: "m1", compose: { project: "shop", service }, ...more },
+  hash: "1",
+  desired: "launched",
+  current: "launched",
+  global: false,
+  image: "app",
+  target: "m1",
+  compose: { project: "shop", service },
+  ...more,
 });
 const running = ({ name }) => ({
-  ...{ name, machine: "m1", hash: "1", launched: true },
-  ...{ active: "active", sub: "running", mainPid: 7 },
+  name,
+  machine: "m1",
+  hash: "1",
+  launched: true,
+  active: "active",
+  sub: "running",
+  mainPid: 7,
 });
 
 /** A cluster whose containers stop as soon as they are asked to. */

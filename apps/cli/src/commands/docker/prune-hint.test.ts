@@ -7,8 +7,15 @@ import { LACKING } from "./verbs.js";
 
 it("lists only what rm accepts with the command in the hint of container prune", async () => {
   const unit = (name: string, description: string, more = {}) => ({
-    ...{ name: `${name}.service`, description, hash: "1", image: "app", target: "m" },
-    ...{ desired: "launched", current: "launched", content: "[Container]\nImage=app\n", ...more },
+    name: `${name}.service`,
+    description,
+    hash: "1",
+    image: "app",
+    target: "m",
+    desired: "launched",
+    current: "launched",
+    content: "[Container]\nImage=app\n",
+    ...more,
   });
   const job = { compose: { project: "shop", service: "migrate" }, finished: true };
   let units = [
@@ -19,17 +26,25 @@ it("lists only what rm accepts with the command in the hint of container prune",
     unit("shop-migrate@1", "Compose service migrate of project shop", job),
   ];
   const stateOf = ({ name }) => ({
-    ...{ name, machine: "m", hash: "1", launched: true },
+    name,
+    machine: "m",
+    hash: "1",
+    launched: true,
     ...(name === "run-2.service"
       ? { active: "active", sub: "running", mainPid: 7 }
       : { active: "inactive", sub: "dead", mainPid: 0 }),
   });
   const find = async (name: string) => units.find((one) => one.name === name);
   const { context, printed } = contextOf({
-    ...{ units: async () => units, states: async () => units.map(stateOf) },
-    ...{ unit: find, findUnit: find, status: async () => [], machines: async () => [] },
-    ...{ images: { inspect: async () => ({}) }, volumes: { list: async () => [] } },
-    ...{ network: async () => ({ attachments: [], machines: [] }) },
+    units: async () => units,
+    states: async () => units.map(stateOf),
+    unit: find,
+    findUnit: find,
+    status: async () => [],
+    machines: async () => [],
+    images: { inspect: async () => ({}) },
+    volumes: { list: async () => [] },
+    network: async () => ({ attachments: [], machines: [] }),
     async destroy(name) {
       units = units.filter((one) => one.name !== name);
     },

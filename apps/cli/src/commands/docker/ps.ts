@@ -20,8 +20,13 @@ const commandText = (words: readonly string[]): string =>
 
 const PS: Listing<Detailed & { machine: string; ports: string[] }> = {
   columns: {
-    ...{ ID: "CONTAINER ID", Image: "IMAGE", Command: "COMMAND", RunningFor: "CREATED" },
-    ...{ Status: "STATUS", Ports: "PORTS", Names: "NAMES" },
+    ID: "CONTAINER ID",
+    Image: "IMAGE",
+    Command: "COMMAND",
+    RunningFor: "CREATED",
+    Status: "STATUS",
+    Ports: "PORTS",
+    Names: "NAMES",
   },
   fields: {
     ID: idOf,
@@ -66,8 +71,12 @@ export const ps: Verb<ListOptions> = async ({ context }, _, options) => {
 
 const STATS: Listing<Detailed & { cpu: number; memory: number; limit: number; tasks: number }> = {
   columns: {
-    ...{ ID: "CONTAINER ID", Name: "NAME", CPUPerc: "CPU %", MemUsage: "MEM USAGE / LIMIT" },
-    ...{ MemPerc: "MEM %", PIDs: "PIDS" },
+    ID: "CONTAINER ID",
+    Name: "NAME",
+    CPUPerc: "CPU %",
+    MemUsage: "MEM USAGE / LIMIT",
+    MemPerc: "MEM %",
+    PIDs: "PIDS",
   },
   fields: {
     ID: idOf,

@@ -63,7 +63,10 @@ export async function runUnit({ warn }: Pick<Context, "warn">, spec: RunSpec): P
     throw Object.assign(error, { message: withoutPlace(error.message) });
   };
   const project = await loadProject({
-    ...{ cwd: process.cwd(), name: "run", files: ["-"], envFiles: [devNull] },
+    cwd: process.cwd(),
+    name: "run",
+    files: ["-"],
+    envFiles: [devNull],
     stdin: Readable.from([JSON.stringify(file).replaceAll("$", "$$$$")]),
   }).catch(fail);
   const { services, notices } = await convertProject(project, { files: localFiles }).catch(fail);
@@ -90,7 +93,8 @@ export async function runUnit({ warn }: Pick<Context, "warn">, spec: RunSpec): P
     // On another machine, it would have neither its files nor the data in its paths.
     ...(!isAttached && !plan.machine ? ["[X-Flotilla]", "Sticky=yes"] : []),
     // With this section, a restart keeps the container's files, as in Docker.
-    ...["[X-Compose]", "Format=3"],
+    "[X-Compose]",
+    "Format=3",
     ...(options.dockerApi ? [`DockerApi=${options.dockerApi}`, ""] : [""]),
   ].join("\n");
 }

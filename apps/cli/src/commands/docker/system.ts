@@ -29,7 +29,9 @@ export const version: Verb<{ format?: string; line?: boolean }> = async (
   const cluster = await api.cluster();
   const machine = (await api.machines()).find(({ id }) => id === cluster.machine);
   const side = (release: string, Os: string, Arch: string | undefined): object => ({
-    ...{ Version: VERSION, Os, ...(Arch && { Arch }) },
+    Version: VERSION,
+    Os,
+    ...(Arch && { Arch }),
     Platform: { Name: `Flotilla ${release}` },
   });
   const Client = side(own.version, process.platform, process.arch.replace("x64", "amd64"));
@@ -43,8 +45,12 @@ export const info: Verb<{ format?: string }> = async ({ context: { api, output }
   const { architecture } = machines.find(({ id }) => id === cluster.machine) ?? {};
   const report = (await api.reports()).reports.find(({ machine }) => machine === cluster.machine);
   const data = {
-    ...{ ID: cluster.clusterId, Name: cluster.name, Machines: machines.length },
-    ...{ ServerVersion: VERSION, OperatingSystem: `Flotilla ${cluster.version}`, OSType: "linux" },
+    ID: cluster.clusterId,
+    Name: cluster.name,
+    Machines: machines.length,
+    ServerVersion: VERSION,
+    OperatingSystem: `Flotilla ${cluster.version}`,
+    OSType: "linux",
     ...(architecture && { Architecture: UNAME[architecture] ?? architecture }),
     ...(report && { NCPU: report.cpus, MemTotal: report.memory.totalBytes }),
     Swarm: { LocalNodeState: "inactive" },

@@ -16,17 +16,30 @@ type Definition = [
 
 /** The options of `run` that are a key of a Compose service. `[]` marks a list. */
 export const SERVICE_KEYS: Options = {
-  ...{ "--add-host <host:address>": "extra_hosts[]", "--dns <address>": "dns[]" },
-  ...{ "-h, --hostname <name>": "hostname", "-p, --publish <[ip:][host:]port>": "ports[]" },
-  ...{ "--cap-add <name>": "cap_add[]", "--cap-drop <name>": "cap_drop[]" },
-  ...{ "--privileged": "privileged", "--security-opt <option>": "security_opt[]" },
-  ...{ "--device <path>": "devices[]", "--sysctl <name=value>": "sysctls[]" },
-  ...{ "--read-only": "read_only", "--tmpfs <path>": "tmpfs[]", "--shm-size <bytes>": "shm_size" },
-  ...{ "--cpus <number>": "cpus", "-m, --memory <bytes>": "mem_limit" },
-  ...{ "-u, --user <user[:group]>": "user", "--group-add <group>": "group_add[]" },
-  ...{ "-w, --workdir <path>": "working_dir", "--init": "init", "--restart <policy>": "restart" },
-  ...{ "-l, --label <name=value>": "labels[]", "--platform <os/arch>": "platform" },
-  ...{ "--stop-signal <signal>": "stop_signal", "--expose <port>": "expose[]" },
+  "--add-host <host:address>": "extra_hosts[]",
+  "--dns <address>": "dns[]",
+  "-h, --hostname <name>": "hostname",
+  "-p, --publish <[ip:][host:]port>": "ports[]",
+  "--cap-add <name>": "cap_add[]",
+  "--cap-drop <name>": "cap_drop[]",
+  "--privileged": "privileged",
+  "--security-opt <option>": "security_opt[]",
+  "--device <path>": "devices[]",
+  "--sysctl <name=value>": "sysctls[]",
+  "--read-only": "read_only",
+  "--tmpfs <path>": "tmpfs[]",
+  "--shm-size <bytes>": "shm_size",
+  "--cpus <number>": "cpus",
+  "-m, --memory <bytes>": "mem_limit",
+  "-u, --user <user[:group]>": "user",
+  "--group-add <group>": "group_add[]",
+  "-w, --workdir <path>": "working_dir",
+  "--init": "init",
+  "--restart <policy>": "restart",
+  "-l, --label <name=value>": "labels[]",
+  "--platform <os/arch>": "platform",
+  "--stop-signal <signal>": "stop_signal",
+  "--expose <port>": "expose[]",
   "--mac-address <address>": "mac_address",
   "--health-cmd <command>": "healthcheck.test",
   "--health-interval <time>": "healthcheck.interval",
@@ -60,7 +73,8 @@ const PROCESS = {
   "-t, --tty": "allocate a terminal",
   "-e, --env <name[=value]>": "environment variable; repeatable",
   "--env-file <file>": "read variables from a file; repeatable",
-  ...{ "--no-interactive": "", "--no-tty": "" },
+  "--no-interactive": "",
+  "--no-tty": "",
 };
 
 const RUN = {
@@ -115,7 +129,8 @@ const RM = {
 };
 
 const LOGIN = {
-  ...{ "-u, --username <name>": "user name", "-p, --password <password>": "password or token" },
+  "-u, --username <name>": "user name",
+  "-p, --password <password>": "password or token",
   "--password-stdin": "read the password from standard input",
 };
 

@@ -19,8 +19,12 @@ async function removeM1(known: number[]) {
   const environment = { XDG_CONFIG_HOME: mkdtempSync(join(tmpdir(), "flotilla-removed-")) };
   onTestFinished(() => rmSync(environment.XDG_CONFIG_HOME, { recursive: true }));
   const members = ["removed", "down", "up"].map((state, i) => ({
-    ...{ id: `id${i + 1}`, name: `m${i + 1}`, ip: `10.0.0.${i + 1}`, api: apiOf(i + 1) },
-    ...{ role: "manager", state },
+    id: `id${i + 1}`,
+    name: `m${i + 1}`,
+    ip: `10.0.0.${i + 1}`,
+    api: apiOf(i + 1),
+    role: "manager",
+    state,
   }));
   for (const n of known) {
     const login = { address: `s${n}`, username: `u${n}`, cluster: "c", hasUfw: false };

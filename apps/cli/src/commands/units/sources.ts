@@ -68,7 +68,9 @@ function read(path: string): string {
   } catch (cause) {
     if (cause instanceof CliError) throw cause;
     throw new CliError(`cannot read ${path}: ${messageOf(cause)}`, {
-      ...{ cause, hint: hintOfName(path), exitCode: 2 },
+      cause,
+      hint: hintOfName(path),
+      exitCode: 2,
     });
   }
 }

@@ -8,8 +8,12 @@ import { apply } from "./apply.js";
 import { policyOf } from "./policy-options.js";
 
 const POLICY = {
-  ...{ channel: "stable", canaries: "1", atOnce: "1" },
-  ...{ rejoinWithin: "30s", healthyFor: "10s", timeout: "10min" },
+  channel: "stable",
+  canaries: "1",
+  atOnce: "1",
+  rejoinWithin: "30s",
+  healthyFor: "10s",
+  timeout: "10min",
 };
 
 /** Runs `update apply` on machines given as `[state, version]`. Without a version, one has the release. */

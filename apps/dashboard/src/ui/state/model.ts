@@ -38,10 +38,18 @@ export interface Service {
 const SEVERITY: Readonly<Record<Tone, number>> = { bad: 0, busy: 1, good: 2, idle: 3 };
 
 export const TONES: Readonly<Record<ContainerStatus, Tone>> = {
-  ...{ running: "good", healthy: "good" },
-  ...{ pending: "busy", starting: "busy", stopping: "busy" },
-  ...{ unplaced: "bad", unhealthy: "bad", restarting: "bad", failed: "bad" },
-  ...{ stopped: "idle", exited: "idle", completed: "idle" },
+  running: "good",
+  healthy: "good",
+  pending: "busy",
+  starting: "busy",
+  stopping: "busy",
+  unplaced: "bad",
+  unhealthy: "bad",
+  restarting: "bad",
+  failed: "bad",
+  stopped: "idle",
+  exited: "idle",
+  completed: "idle",
 } as const;
 
 /** Compares with numbers in order: web@2 comes before web@10. */

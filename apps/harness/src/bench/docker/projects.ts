@@ -85,12 +85,15 @@ export type OwnKeys = Partial<Record<"top" | "service" | "deploy", object>>;
 function writeFlask(directory: string, text: string): void {
   write(
     join(directory, "web/Dockerfile"),
-    ...[`FROM ${REGISTRY}/python`, "WORKDIR /app", "COPY app.py ."],
+    `FROM ${REGISTRY}/python`,
+    "WORKDIR /app",
+    "COPY app.py .",
     'CMD ["gunicorn", "--bind", ":8000", "app:app"]',
   );
   write(
     join(directory, "web/app.py"),
-    ...["from flask import Flask", "app = Flask(__name__)"],
+    "from flask import Flask",
+    "app = Flask(__name__)",
     `app.add_url_rule("/", "index", lambda: "${text}")`,
   );
 }
@@ -125,7 +128,8 @@ export function writeLargeContext(directory: string): void {
     join(directory, "Dockerfile"),
     `FROM ${REGISTRY}/debian`,
     ...Array.from({ length: 10 }, (_, step) => `RUN echo ${step} >/step-${step}`),
-    ...["COPY src /src", "RUN ls /src >/listing"],
+    "COPY src /src",
+    "RUN ls /src >/listing",
   );
 }
 

@@ -36,8 +36,20 @@ export async function startRegistry(network: TestNetwork, directory: string): Pr
   const [certificate, key] = [join(directory, "registry.crt"), join(directory, "registry.key")];
   run("ip", "link", "set", "lo", "up");
   run(
-    ...["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/CN=registry"],
-    ...["-addext", `subjectAltName=IP:${GATEWAY}`, "-keyout", key, "-out", certificate],
+    "openssl",
+    "req",
+    "-x509",
+    "-newkey",
+    "rsa:2048",
+    "-nodes",
+    "-subj",
+    "/CN=registry",
+    "-addext",
+    `subjectAltName=IP:${GATEWAY}`,
+    "-keyout",
+    key,
+    "-out",
+    certificate,
   );
   const config = join(directory, "registry.yml");
   const storage = { filesystem: { rootdirectory: join(CACHE, "registry") } };

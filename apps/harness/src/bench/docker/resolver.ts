@@ -18,8 +18,14 @@ export async function startResolver(
   execFileSync("sh", ["-c", install, join(REPOSITORY, "scripts/apt-install.sh")]);
   const [command = "", ...enter] = network.enter;
   const args = [
-    ...[...enter, "dnsmasq", "--no-daemon", "--conf-file=/dev/null", "--no-resolv", "--no-hosts"],
-    ...["--bind-interfaces", `--listen-address=${GATEWAY}`],
+    ...enter,
+    "dnsmasq",
+    "--no-daemon",
+    "--conf-file=/dev/null",
+    "--no-resolv",
+    "--no-hosts",
+    "--bind-interfaces",
+    `--listen-address=${GATEWAY}`,
     `--host-record=${OUTSIDE_NAME},${GATEWAY},fd77::254,${TTL_SECONDS}`,
   ];
   const server = new RealProcess({ command, args, log: join(directory, "resolver.log") });

@@ -111,8 +111,11 @@ async function startDockerd(machine: Machine, flags: readonly string[] = []): Pr
   machine.environment["DOCKER_INSECURE_NO_IPTABLES_RAW"] = "1";
   await machine.run(["sh", "-ec", ENTER_TREE, DOCKER_ROOT]);
   machine.start([
-    ...["dockerd", `--data-root=${machine.directory}/data`, `--config-file=${config}`],
-    ...["--exec-opt=native.cgroupdriver=cgroupfs", `--cgroup-parent=/flotilla/${machine.cgroup}`],
+    "dockerd",
+    `--data-root=${machine.directory}/data`,
+    `--config-file=${config}`,
+    "--exec-opt=native.cgroupdriver=cgroupfs",
+    `--cgroup-parent=/flotilla/${machine.cgroup}`,
     ...flags,
   ]);
 }
@@ -128,8 +131,12 @@ export const DOCKER: Side = {
       const tls = await makeCertificates(machine.directory, ["laptop"], machine.host.ip);
       certificates.set(machine, tls);
       const listeners = [
-        ...["--host=unix://", `--host=tcp://${machine.host.ip}:2376`, "--tlsverify"],
-        ...[`--tlscacert=${tls.ca}`, `--tlscert=${tls.server.cert}`, `--tlskey=${tls.server.key}`],
+        "--host=unix://",
+        `--host=tcp://${machine.host.ip}:2376`,
+        "--tlsverify",
+        `--tlscacert=${tls.ca}`,
+        `--tlscert=${tls.server.cert}`,
+        `--tlskey=${tls.server.key}`,
       ];
       await startDockerd(machine, machines.length > 1 ? listeners : []);
     }
@@ -145,8 +152,15 @@ export const DOCKER: Side = {
   },
   // Swarm's virtual addresses need IPVS, which some kernels lack. DNS round robin is less work for it.
   spread: (count) => [
-    ...["service", "create", "--detach", "--network=net", "--endpoint-mode=dnsrr"],
-    ...[`--replicas=${count}`, "--stop-signal=SIGKILL", `${REGISTRY}/busybox`, ...SLEEPER],
+    "service",
+    "create",
+    "--detach",
+    "--network=net",
+    "--endpoint-mode=dnsrr",
+    `--replicas=${count}`,
+    "--stop-signal=SIGKILL",
+    `${REGISTRY}/busybox`,
+    ...SLEEPER,
   ],
   async connect(laptop, machines) {
     const first = machines[0]!;
@@ -159,9 +173,18 @@ export const DOCKER: Side = {
     cpSync("/usr/bin/caddy", join(proxy, "caddy"));
     writeFileSync(join(proxy, "Caddyfile"), CADDYFILE);
     await first.run([
-      ...["docker", "service", "create", "--mode=global", "--network=net", "--endpoint-mode=dnsrr"],
-      ...["--publish=mode=host,published=80,target=80", "--workdir=/proxy"],
-      ...[`--mount=type=bind,src=${proxy},dst=/proxy`, `${REGISTRY}/debian`, "./caddy", "run"],
+      "docker",
+      "service",
+      "create",
+      "--mode=global",
+      "--network=net",
+      "--endpoint-mode=dnsrr",
+      "--publish=mode=host,published=80,target=80",
+      "--workdir=/proxy",
+      `--mount=type=bind,src=${proxy},dst=/proxy`,
+      `${REGISTRY}/debian`,
+      "./caddy",
+      "run",
     ]);
   },
   routing: {

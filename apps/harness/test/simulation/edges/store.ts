@@ -51,8 +51,11 @@ function connection(local, daemon: Process) {
 /** Replaces `store/open-store.ts`. `names` are the machines, which all count as members. */
 export function storeEdge(member, daemon: Process, names: readonly string[]) {
   const members = names.map((name, index) => ({
-    ...{ id: BigInt(index + 1), name, learner: false },
-    ...{ peerUrls: [], clientUrls: [] },
+    id: BigInt(index + 1),
+    name,
+    learner: false,
+    peerUrls: [],
+    clientUrls: [],
   }));
   const store = {
     keyValue: connection(member.local, daemon),

@@ -68,9 +68,19 @@ function processOf(slot: Slot) {
   const uptimeMs = () => slot.process.host.kernel.clock.now - slot.process.host.bootedAt;
   const root = () => 0;
   const simulated = {
-    ...{ platform: "linux", arch: "x64", execPath: "/usr/bin/node", argv: [], ppid: 1 },
-    ...{ version: process.version, versions: process.versions, nextTick: process.nextTick },
-    ...{ getuid: root, geteuid: root, getgid: root, getgroups: () => [0], umask: () => 0o022 },
+    platform: "linux",
+    arch: "x64",
+    execPath: "/usr/bin/node",
+    argv: [],
+    ppid: 1,
+    version: process.version,
+    versions: process.versions,
+    nextTick: process.nextTick,
+    getuid: root,
+    geteuid: root,
+    getgid: root,
+    getgroups: () => [0],
+    umask: () => 0o022,
     cwd: () => slot.process.cwd,
     hrtime: { bigint: () => BigInt(Math.round(uptimeMs() * 1e6)) },
     uptime: () => (slot.process.host.kernel.clock.now - slot.process.startedAt) / 1_000,

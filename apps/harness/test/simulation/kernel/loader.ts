@@ -66,7 +66,12 @@ function zlibModule(slot: Slot) {
   }
   const { gzipSync, gunzipSync, deflateSync, inflateSync, crc32, constants } = zlib;
   return {
-    ...{ gzipSync, gunzipSync, deflateSync, inflateSync, crc32, constants },
+    gzipSync,
+    gunzipSync,
+    deflateSync,
+    inflateSync,
+    crc32,
+    constants,
     gzip: (data, ...rest) => slot.process.after(0, () => rest.at(-1)(null, gzipSync(data))),
     createGzip: () => streamOf(gzipSync),
     createGunzip: () => streamOf(gunzipSync),
@@ -76,10 +81,18 @@ function zlibModule(slot: Slot) {
 function osModule(slot: Slot) {
   const host = () => slot.process.host;
   return {
-    ...{ constants: os.constants, devNull: "/dev/null", EOL: "\n" },
-    ...{ arch: () => "x64", release: () => "6.1.0", endianness: () => "LE" },
-    ...{ homedir: () => "/root", tmpdir: () => "/tmp", loadavg: () => [0, 0, 0] },
-    ...{ totalmem: () => 2 ** 33, freemem: () => 2 ** 32, availableParallelism: () => 4 },
+    constants: os.constants,
+    devNull: "/dev/null",
+    EOL: "\n",
+    arch: () => "x64",
+    release: () => "6.1.0",
+    endianness: () => "LE",
+    homedir: () => "/root",
+    tmpdir: () => "/tmp",
+    loadavg: () => [0, 0, 0],
+    totalmem: () => 2 ** 33,
+    freemem: () => 2 ** 32,
+    availableParallelism: () => 4,
     hostname: () => host().name,
     uptime: () => (host().kernel.clock.now - host().bootedAt) / 1_000,
     userInfo: () => ({ username: "root", uid: 0, gid: 0, homedir: "/root", shell: "/bin/sh" }),

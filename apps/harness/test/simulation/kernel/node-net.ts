@@ -188,7 +188,11 @@ export function netModules(slot: Slot) {
   const { isIP, isIPv4, isIPv6, BlockList } = net;
   return {
     net: {
-      ...{ isIP, isIPv4, isIPv6, BlockList, createServer },
+      isIP,
+      isIPv4,
+      isIPv6,
+      BlockList,
+      createServer,
       connect: (options) => connect(slot.process, options),
       // biome-ignore lint/complexity/useArrowFunction: it is called with new
       Socket: function ({ fd, readable }) {

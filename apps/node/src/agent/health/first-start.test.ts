@@ -28,7 +28,9 @@ function machine() {
   const units = new Map([[UNIT, { modRevision: 5 }]]);
   const open = () =>
     new FirstStarts({
-      ...{ directory: join(root, "memory"), machineId: "here", log: pino({ enabled: false }) },
+      directory: join(root, "memory"),
+      machineId: "here",
+      log: pino({ enabled: false }),
       view: { units, records: { departure } },
     });
   let starts = open();

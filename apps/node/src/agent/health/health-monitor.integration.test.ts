@@ -244,7 +244,9 @@ test.each(["startup", "liveness"])(
           return "done";
         },
       },
-      ...{ host: "127.0.0.1", pipes, log: pino({ enabled: false }) },
+      host: "127.0.0.1",
+      pipes,
+      log: pino({ enabled: false }),
       settingsOf: () => ({
         ...checks,
         [kind]: [check],

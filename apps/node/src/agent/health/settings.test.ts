@@ -2,8 +2,13 @@ import { expect, it } from "vitest";
 import { firstStartPauseMs, healthSettings } from "./settings.js";
 
 const CHECK = {
-  ...{ argv: ["check"], isFromImage: true, restarts: false },
-  ...{ intervalMs: 30_000, timeoutMs: 5_000, startPeriodMs: 10_000, retries: 3 },
+  argv: ["check"],
+  isFromImage: true,
+  restarts: false,
+  intervalMs: 30_000,
+  timeoutMs: 5_000,
+  startPeriodMs: 10_000,
+  retries: 3,
 };
 
 it("gives a starting container as long as Docker would", () => {

@@ -37,28 +37,38 @@ function machine(script: string, sections: string) {
   };
   view.showSaved(
     Object.entries(records).map(([key, value]) => ({
-      ...{ key, value, createRevision: 1, modRevision: 1 },
+      key,
+      value,
+      createRevision: 1,
+      modRevision: 1,
     })),
   );
   async function boot({ keepsRuns = true } = {}) {
     const runs = await RunLog.open(directory, log);
     const runtime = await createRuntime({ directory: join(directory, "runtime"), cgroups: "none" });
     const supervisor = await createSupervisor({
-      ...{ runtime, directory: join(directory, "units"), environment: {} },
+      runtime,
+      directory: join(directory, "units"),
+      environment: {},
     });
     onTestFinished(() => supervisor.shutdown());
     if (runs.isNew && readFileSync(marks, "utf8") !== "") {
       await recoverEarlierRuns(runs, view, "m", supervisor);
     }
     const recorder = new RunRecorder({
-      ...{ runs, view, supervisor, parsed: () => file },
+      runs,
+      view,
+      supervisor,
+      parsed: () => file,
       launchOf: () => (keepsRuns ? LAUNCH : undefined),
     });
     const command = `/bin/sh -c "echo >>${marks}; ${script}"`;
     await supervisor.load(UNIT, `[Service]\nType=exec\nExecStart=${command}\n${sections}\n`);
     const status = () => supervisor.peek(UNIT);
     return {
-      ...{ recorder, supervisor, status },
+      recorder,
+      supervisor,
+      status,
       exit: (launch = LAUNCH) => recorder.exitOf(UNIT, launch, file),
       async run(isOver = () => status().hasFinished) {
         await recorder.beforeStart(UNIT);

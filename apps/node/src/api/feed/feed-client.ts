@@ -141,7 +141,11 @@ export class FeedClient implements RecordFeed {
     const [method = "", path = ""] = FEED_ROUTE.split(" ");
     const followed = Object.values(keys.kinds).filter(({ followers }) => followers !== "managers");
     const body: FeedOpening = {
-      ...{ version: FEED_VERSION, machine, revision, pingMs: this.#pingMs, peersOnly: true },
+      version: FEED_VERSION,
+      machine,
+      revision,
+      pingMs: this.#pingMs,
+      peersOnly: true,
       folders: followed.map(({ folder }) => folder),
       included: this.#included(),
     };
@@ -153,7 +157,11 @@ export class FeedClient implements RecordFeed {
       const requests = new PassThrough({ objectMode: true });
       try {
         const response = await manager.open({
-          ...{ method, path, body, following: requests, signal },
+          method,
+          path,
+          body,
+          following: requests,
+          signal,
           headers: { "transfer-encoding": "chunked" },
           timeoutMs: MISSED_PINGS_MAX * this.#pingMs,
         });

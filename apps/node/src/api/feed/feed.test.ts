@@ -19,7 +19,11 @@ import { overriding } from "../../store/observed-store.js";
 const SERVICE = "[Service]\nExecStart=/bin/true\n";
 const container = (lines = "") => `[Container]\nImage=localhost/app\n${lines}`;
 const attachment = (network: string) => ({
-  ...{ address: "10.0.0.2", names: [], links: [], ports: [], healthy: true },
+  address: "10.0.0.2",
+  names: [],
+  links: [],
+  ports: [],
+  healthy: true,
   networks: [{ name: network, aliases: [], internal: false }],
 });
 const keysOf = (view) => [...view.keys()].sort();

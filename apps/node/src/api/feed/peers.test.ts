@@ -63,7 +63,11 @@ describe("a worker follows", () => {
       ...activeOn("other.service", "stranger"),
       "departures/a.service": { from: [{ machine: "earlier", cause: "", reason: "", at: 0 }] },
       "attachments/b.service/neighbour": {
-        ...{ address: "10.0.0.2", names: [], links: [], ports: [], healthy: true },
+        address: "10.0.0.2",
+        names: [],
+        links: [],
+        ports: [],
+        healthy: true,
         networks: [{ name: "front", aliases: [], internal: false }],
       },
     });
@@ -85,7 +89,10 @@ describe("a worker follows", () => {
     const { addWorker } = await cluster({
       ...liveWorkers(["primary", "standby", "target", "former"]),
       "volumes/data": {
-        ...{ machine: "primary", machineName: "", id, epoch: 0 },
+        machine: "primary",
+        machineName: "",
+        id,
+        epoch: 0,
         standby: { machine: "standby", maxLossMs: 1 },
       },
       "volume-moves/one": {

@@ -21,7 +21,12 @@ it("moves units whose states outlast their machine, unless they may still run an
   await expect.poll(() => view.listed).toBe(true);
   const models = new UnitModels();
   const brake = new FailoverBrake({
-    ...{ view, models, log, ttlMs: 3_600_000, now: () => 0, countLate: async () => 0 },
+    view,
+    models,
+    log,
+    ttlMs: 3_600_000,
+    now: () => 0,
+    countLate: async () => 0,
     probe: async ({ id }) => (id === "crashed" ? "refused" : "silent"),
   });
   const put = async (key: string, value: object) =>

@@ -49,7 +49,9 @@ function stoppedFindings(view: ClusterView): KnownFinding[] {
     const stop = updateStopOf(view, unit);
     if (stop === undefined || isChanging(stop.project)) return [];
     return {
-      ...{ severity: "error", code: "auto-update-failed", where: `project ${stop.project}` },
+      severity: "error",
+      code: "auto-update-failed",
+      where: `project ${stop.project}`,
       key: unit,
       what: `${unit} is stopped, because an automatic update did not finish`,
       hint: waysBack(stop.project, stop.revision, true).join("; "),

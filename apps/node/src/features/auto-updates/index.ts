@@ -41,7 +41,12 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
       checks: { cluster: () => autoUpdateFindings(context.view) },
       start({ engine, resolvers }) {
         const parts = {
-          ...{ ...context, ownership, revisions, tags, signal: closing.signal, now: Date.now },
+          ...context,
+          ownership,
+          revisions,
+          tags,
+          signal: closing.signal,
+          now: Date.now,
           log: context.log.child({ part: "auto-updates" }),
           deployer: deployments.deployer(resolvers),
           deploymentsOf: deployments.list,

@@ -35,7 +35,10 @@ export function membersOf(groups: readonly UnitGroup[], view: ClusterView): Memb
       // A pod stays launched while single containers of it are stopped or have finished.
       const isIdle = whole.pod !== undefined && units.every((unit) => isAtRest(unit, view));
       return {
-        ...{ group, model, content, units },
+        group,
+        model,
+        content,
+        units,
         service: parseUnit(name, content).compose?.service ?? group.service,
         reference: image && formatReference(image),
         isStopped: !isLaunched || isIdle,

@@ -57,11 +57,9 @@ export function watchesOf(groups: readonly UnitGroup[], view: ClusterView): Watc
     const users = all.filter((one) => !one.isStopped);
     const groups = groupsOf(users);
     watches.set(reference, {
-      ...{
-        reference,
-        pinned,
-        watchers: [...(known?.watchers ?? []), ...(isStopped ? [] : [member])],
-      },
+      reference,
+      pinned,
+      watchers: [...(known?.watchers ?? []), ...(isStopped ? [] : [member])],
       users: users.length > 0 ? users : all,
       replaced: running.filter((one) => groups.includes(one.group)),
       schedules: [...(known?.schedules ?? []), setting.calendar],

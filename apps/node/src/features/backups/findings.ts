@@ -86,7 +86,10 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
   for (const { name, machineName, couldFreeze, writers } of items) {
     if (!couldFreeze || writers.length === 0) continue;
     findings.push({
-      ...{ severity: "warning", code: "backup-stops-services", where: name, key: machineName },
+      severity: "warning",
+      code: "backup-stops-services",
+      where: name,
+      key: machineName,
       what: `each backup stops ${writers.join(", ")}, which it could freeze instead`,
       hint: "set x-flotilla: { backup: freeze } on its volume or mount, and run flotilla compose up; that restarts nothing, and backup: stop keeps the stop",
     });

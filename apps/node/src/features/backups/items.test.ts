@@ -38,7 +38,13 @@ const backUp = (cluster, time = NOW) =>
   listItems(cluster)
     .filter(({ method }) => method !== "none")
     .map(({ key, type, name, method, project, excluded = [] }) => ({
-      ...{ id: name, item: key, time, format: "2", [type]: name, method, project },
+      id: name,
+      item: key,
+      time,
+      format: "2",
+      [type]: name,
+      method,
+      project,
       excludes: excludesTag(excluded),
     }));
 
@@ -268,7 +274,9 @@ it("lists a read-only path with a reason, unless it is the system's or is saved"
   expect(backupStatus(cluster).items.slice(1)).toMatchObject([
     { name: "/srv/shop", method: "stop" },
     {
-      ...{ name: "/srv/photos", method: "none", units: ["proxy-a.service", "proxy-b.service"] },
+      name: "/srv/photos",
+      method: "none",
+      units: ["proxy-a.service", "proxy-b.service"],
       reason: "containers only read it, and no mount gives it a backup method",
     },
   ]);

@@ -156,7 +156,10 @@ function survey(known: Known, uses: readonly Use[]): { items: Item[]; omitted: O
     ({ entry: { type, name, machine, users, reason, isTransient } }) =>
       isTransient && reason
         ? {
-            ...{ type: type === "volume" ? type : ("path" as const), name, users, reason },
+            type: type === "volume" ? type : ("path" as const),
+            name,
+            users,
+            reason,
             machineName: machine && nameOfMachine(view, machine),
           }
         : [],
@@ -243,8 +246,12 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
   // A declaration names the template. Without a container, the files are saved.
   const unit = users.find((one) => one === file || parseUnitName(one).template === file) ?? file;
   return {
-    ...{ ...data, key: keyOf(entry), type: entry.type === "volume" ? "volume" : "path" },
-    ...{ machineName: machine && nameOfMachine(known.view, machine), users, writers: [...writers] },
+    ...data,
+    key: keyOf(entry),
+    type: entry.type === "volume" ? "volume" : "path",
+    machineName: machine && nameOfMachine(known.view, machine),
+    users,
+    writers: [...writers],
     method,
     ...commands,
     ...(couldFreeze && { couldFreeze }),

@@ -85,7 +85,10 @@ export function enclosedSource<S extends Source>(
   const { volume: _volume, path: _path, project: _project, ...rest } = snapshot;
   const inside = excludesOf(snapshot).filter((one) => isWithin(one, from));
   return {
-    ...{ ...rest, from, item: item.key, [item.type]: item.name },
+    ...rest,
+    from,
+    item: item.key,
+    [item.type]: item.name,
     excludes: excludesTag(inside.map((one) => subpathIn(from, one))),
     ...(item.project && { project: item.project }),
   } as S;

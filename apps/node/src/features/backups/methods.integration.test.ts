@@ -19,8 +19,14 @@ it("freezes new data, and older data only once its file says so", async () => {
       .filter(({ code }) => code === "backup-stops-services")
       .map(({ where }) => where);
   await put("backupSettings", SETTINGS, {
-    ...{ repository: "s3:backups.test/all", repositoryId: "", credentials: "", lineage: "" },
-    ...{ schedule: "daily", verifySchedule: "monthly", keep: {}, since: 0 },
+    repository: "s3:backups.test/all",
+    repositoryId: "",
+    credentials: "",
+    lineage: "",
+    schedule: "daily",
+    verifySchedule: "monthly",
+    keep: {},
+    since: 0,
   });
   await world.up(shop(1));
   expect([uploads(), offers()]).toEqual(["stop", []]);

@@ -8,7 +8,11 @@ const DAY = 86_400_000;
 const START = Date.UTC(2030, 0, 7);
 
 const snapshot = (item, day, more = {}) => ({
-  ...{ id: `${item}@${day}`, item, time: START + day * DAY, cluster: "c", lineage: "own" },
+  id: `${item}@${day}`,
+  item,
+  time: START + day * DAY,
+  cluster: "c",
+  lineage: "own",
   ...more,
 });
 const days = (count, from = 0) => Array.from({ length: count }, (_, i) => from + i);

@@ -44,7 +44,11 @@ export function backupStatus(known: Known): BackupStatus {
       outerWriters = [],
       schedule,
     }): BackupItemStatus => ({
-      ...{ type, name, machineName, method, units: [...writers, ...outerWriters] },
+      type,
+      name,
+      machineName,
+      method,
+      units: [...writers, ...outerWriters],
       ...(reason !== undefined && { reason }),
       ...progress(key, method !== "none", schedule),
       ...(method !== "none" && isExposed(key, machine) && { onSameMachine: true }),

@@ -80,7 +80,12 @@ function volumeEntries(known: Known, volume: VolumeInfo, all: readonly Use[]): E
     const { project: _, backup, ...facts } = fromUses(own);
     const wantsSnapshots = uses.some((use) => use.backup.snapshots);
     return {
-      ...{ ...facts, type: "volume", name, id, machine, projects: project ? [project] : [] },
+      ...facts,
+      type: "volume",
+      name,
+      id,
+      machine,
+      projects: project ? [project] : [],
       backup: { ...backup, ...(wantsSnapshots && { snapshots: true }) },
       ...(project && { project }),
       ...(path && { path }),

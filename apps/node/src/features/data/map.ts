@@ -113,7 +113,9 @@ export class DataMap {
     const { view, models } = this.#known;
     const pod = model.container?.pod && modelOf(model.container.pod.unit, view, models);
     const shares = (model.container?.shares ?? []).map(({ name, destination, readOnly }) => ({
-      ...{ source: shareName(name), subpath: undefined, destination },
+      source: shareName(name),
+      subpath: undefined,
+      destination,
       writable: !readOnly,
     }));
     const local = [model.pod ?? model.container, pod?.pod].flatMap((section) => [
@@ -121,7 +123,9 @@ export class DataMap {
         name === undefined ? [] : { source: name, subpath, destination, writable: !readOnly },
       ),
       ...(section?.binds ?? []).map(({ source, destination, readOnly }) => ({
-        ...{ source, subpath: undefined, destination },
+        source,
+        subpath: undefined,
+        destination,
         writable: !readOnly,
       })),
     ]);

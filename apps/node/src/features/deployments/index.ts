@@ -99,7 +99,12 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
 async function openDeployments(context: FeatureContext, needs: Needs): Promise<Deployments> {
   const { ownership, confinement, writer, revisions, leftovers } = needs.projects;
   const parts = {
-    ...{ ...context, ownership, confinement, writer, revisions, leftovers },
+    ...context,
+    ownership,
+    confinement,
+    writer,
+    revisions,
+    leftovers,
     log: context.log.child({ part: "deployments" }),
     coordinator: needs.data.coordinator,
     deployments: new DeploymentLog(context),

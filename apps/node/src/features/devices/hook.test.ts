@@ -7,7 +7,9 @@ import { DeviceHook } from "./hook.js";
 
 const spec = (variable: string, shared: object = {}) =>
   JSON.stringify({
-    ...{ cdiVersion: "0.5.0", kind: "example.com/gpu", containerEdits: shared },
+    cdiVersion: "0.5.0",
+    kind: "example.com/gpu",
+    containerEdits: shared,
     devices: ["0", "1"].map((name) => ({
       name,
       containerEdits: { env: [variable], deviceNodes: [{ path: `/dev/gpu${name}` }] },

@@ -55,7 +55,8 @@ function applied(all: readonly Edits[]): Prepared {
   const nodes = all
     .flatMap(({ deviceNodes }) => deviceNodes)
     .map(({ path, hostPath, permissions }) => ({
-      ...{ source: hostPath || path, path },
+      source: hostPath || path,
+      path,
       readOnly: !(permissions || "rwm").includes("w"),
     }));
   const hooks = all

@@ -75,7 +75,9 @@ async function openDockerApi(parts: FeatureContext, { images, projects }: Needs)
     serverFor(() => MACHINE_CLIENT),
   );
   const hook = new SocketHook({
-    ...{ ...context, serverFor, isDockerAt: (path) => own.isDockerAt(path) },
+    ...context,
+    serverFor,
+    isDockerAt: (path) => own.isDockerAt(path),
     ownerOf: (unit, file) => ownerOf(unit, file, context),
   });
   const choice = { ...context, runsDocker: () => own.isDockerAt("/var/run/docker.sock") };

@@ -112,8 +112,11 @@ function userOf(
   if (file === undefined || access === undefined) return undefined;
   const hostOn = use === "auto" ? exceptionsOf(pinOf(file) ?? "") : [];
   return {
-    ...{ unit: file.model.name.name, ...(compose && { service: compose.service }) },
-    ...{ access, scope: scopeOf(file), isExplicit: socketMountOf(file)?.requested !== undefined },
+    unit: file.model.name.name,
+    ...(compose && { service: compose.service }),
+    access,
+    scope: scopeOf(file),
+    isExplicit: socketMountOf(file)?.requested !== undefined,
     ...(hostOn.length > 0 && { hostOn: hostOn.map((id) => nameOfMachine(view, id)) }),
   };
 }

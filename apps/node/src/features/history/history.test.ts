@@ -119,7 +119,9 @@ describe("series", () => {
     const project = { name: "shop", created: 10, createdAt: T0 + MINUTE, units };
     const { series } = await read(files, { project });
     expect(Object.fromEntries(series.map(({ name, cpu }) => [name, cpu[0]]))).toEqual({
-      ...{ web: 10, removed: 20, adopted: 30 },
+      web: 10,
+      removed: 20,
+      adopted: 30,
       "shop-plain.service": 40,
     });
     const afterRewind = { ...project, created: 1, createdAt: T0 + 60 * MINUTE };

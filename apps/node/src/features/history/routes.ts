@@ -74,7 +74,9 @@ async function collect(call: Call, options: HistoryRoutesOptions): Promise<Histo
     ...steps,
     totals: (project ?? unit) === undefined,
     units: (project ?? unit ?? machine) !== undefined,
-    ...{ project: project === undefined ? undefined : identify(project, options), service, unit },
+    project: project === undefined ? undefined : identify(project, options),
+    service,
+    unit,
   };
   const known = new Set([...view.machines.keys(), ...downMachines(view).map(({ id }) => id)]);
   if (machine !== undefined && !known.has(machine)) {
@@ -126,7 +128,11 @@ async function ask(
     type: v.picklist(["machine", "service", "unit"]),
     name: v.string(),
     project: v.exactOptional(v.string()),
-    ...{ cpu: values, memory: values, disk: values, restarts: values, updates: values },
+    cpu: values,
+    memory: values,
+    disk: values,
+    restarts: values,
+    updates: values,
   });
   const all = v.pipe(v.array(series), v.maxLength(SERIES_MAX));
   return checked(v.object({ series: all, truncated: v.boolean() }), JSON.parse(text));

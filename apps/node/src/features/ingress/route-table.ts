@@ -96,7 +96,10 @@ export function buildRoutes(claims: readonly Claim[], holds: readonly Hold[] = [
     // The project's own service goes on serving the route, with the protection added.
     const isServed = route?.project === project && route.claims.length > 0;
     routes.set(routeName(rule), {
-      ...{ claims: [], project, ...route, rule: held },
+      claims: [],
+      project,
+      ...route,
+      rule: held,
       ...(!isServed && { closed: heldBy(project) }),
     });
   }

@@ -13,7 +13,9 @@ import { Responder } from "./responder.js";
 const on = (name, ...aliases) => ({ name, aliases, internal: false });
 const instance = (last, name, networks, healthy = true) => ({
   address: `10.210.1.${last}`,
-  ...{ names: [name], networks, healthy },
+  names: [name],
+  networks,
+  healthy,
 });
 
 /** The clients have loopback addresses, so that the test can send from them. */
@@ -120,7 +122,8 @@ it("answers a repeated query from the present names", async () => {
 
 it("forwards 4,096 queries of a container at once, and then still those of others", async () => {
   const responder = new Responder({
-    ...{ address: "127.0.0.1", domain: "flotilla.local" },
+    address: "127.0.0.1",
+    domain: "flotilla.local",
     forward: [await upstream("192.0.2.1")],
   });
   responder.setTable(TABLE);

@@ -65,11 +65,16 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
   );
   return {
     clients: own.map(({ unit, address, networks, links, outsideOnly }) => ({
-      ...{ address, networks, links, resolvers: resolversOf(unit, address) },
+      address,
+      networks,
+      links,
+      resolvers: resolversOf(unit, address),
       ...(outsideOnly && { outsideOnly }),
     })),
     instances: near.map(({ unit, address, networks, names, healthy }) => ({
-      ...{ address, networks, healthy },
+      address,
+      networks,
+      healthy,
       names: [...new Set([...names, ...defaultName(unit)])],
     })),
     services: [...serviceAddress]

@@ -35,7 +35,9 @@ async function setUp() {
     }
   }
   return {
-    ...{ ...parts, registry, submit },
+    ...parts,
+    registry,
+    submit,
     async up(lines, replicas = 1) {
       await writer.create(["shop"]);
       await revisions.begin("shop", "ci");

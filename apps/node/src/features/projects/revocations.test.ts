@@ -28,7 +28,12 @@ async function setUp() {
   const confinement = new Confinement({ ...state, ownership });
   const revisions = new RevisionLog({ ...state, ownership, writer });
   const parts = {
-    ...{ ...state, ownership, writer, confinement, revisions, log: pino({ level: "silent" }) },
+    ...state,
+    ownership,
+    writer,
+    confinement,
+    revisions,
+    log: pino({ level: "silent" }),
     resolvers: [confinement.resolver, secretResolver(view)],
     planner: new ClusterPlanner(view, models),
   };
@@ -38,7 +43,10 @@ async function setUp() {
   const revocations = new Revocations(parts);
   await writer.create(["shop", "blog"]);
   return {
-    ...{ ...parts, vault, registry, revocations },
+    ...parts,
+    vault,
+    registry,
+    revocations,
     set: (kind, name, value) => vault.set(kind, name, Buffer.from(value)),
     grant: (grant) => writer.changeGrants("shop", { grant }),
     revoke: (revoke) => writer.changeGrants("shop", { revoke }),

@@ -34,7 +34,13 @@ async function startCluster() {
     const lease = await store.leaseGrant(600);
     const file = join(directory, machineId);
     const ring = new KeyRing({
-      ...{ store, keys, view, machineId, file, role, log: pino({ level: "silent" }) },
+      store,
+      keys,
+      view,
+      machineId,
+      file,
+      role,
+      log: pino({ level: "silent" }),
       memberCount: () => 1,
       async ask(manager, _, { machine, revision, keyId }) {
         if (!network.isUp) throw new Error("unreachable");

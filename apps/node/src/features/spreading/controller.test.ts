@@ -13,8 +13,15 @@ async function setUp(content: string, health: object = { health: "healthy" }) {
   const { put, view, models } = state;
   const report = (unit: string, more: object) =>
     put("state", `${unit}/m1`, {
-      ...{ hash: "h", launched: true, load: "loaded", active: "active", sub: "running" },
-      ...{ mainPid: 1, restarts: 0, changedAt: 0, ...more },
+      hash: "h",
+      launched: true,
+      load: "loaded",
+      active: "active",
+      sub: "running",
+      mainPid: 1,
+      restarts: 0,
+      changedAt: 0,
+      ...more,
     });
   for (const unit of ["web@1.service", "web@2.service"]) {
     await put("unit", unit, { content, hash: "h" });
@@ -25,7 +32,9 @@ async function setUp(content: string, health: object = { health: "healthy" }) {
   let time = 0;
   const moved: string[] = [];
   const controller = new SpreadController({
-    ...{ view, models, planner: new ClusterPlanner(view, models) },
+    view,
+    models,
+    planner: new ClusterPlanner(view, models),
     engine: { carryOut: async (actions) => void moved.push(actions[0].unit) },
     stableMs: STABLE_MS,
     now: () => time,

@@ -7,16 +7,36 @@ import type { KnownMachine } from "./progress.js";
 
 /** Only units need these, and their files say so. */
 const OF_UNITS = [
-  ...["aci", "confinement", "containers", "host-pid", "ingress", "network", "pods", "store"],
-  ...["cgroup-options", "container-hooks", "variable-sets", "volume-options", "wait-for"],
+  "aci",
+  "confinement",
+  "containers",
+  "host-pid",
+  "ingress",
+  "network",
+  "pods",
+  "store",
+  "cgroup-options",
+  "container-hooks",
+  "variable-sets",
+  "volume-options",
+  "wait-for",
 ];
 
 /** Nothing that is stored depends on these. Each request checks for them, or they describe the machine. */
 const WITHOUT_USERS = [
-  ...["build-options", "context-cache", "docker-engine", "freezer", "images", "manager"],
-  ...["no-container-init", "partial-contexts", "selection", "updates"],
+  "build-options",
+  "context-cache",
+  "docker-engine",
+  "freezer",
+  "images",
+  "manager",
+  "no-container-init",
+  "partial-contexts",
+  "selection",
+  "updates",
   // An earlier release reads the settings in the project's record, and mounts the uploads.
-  ...["declarations", "local-paths"],
+  "declarations",
+  "local-paths",
 ];
 
 /**

@@ -10,8 +10,20 @@ const USERS_MAX = 10;
 
 /** Release 0a7e35ad, the first that could update itself, had these. So has every rollback's target. */
 const IN_EVERY_RELEASE = [
-  ...["aci", "containers", "docker-engine", "images", "ingress", "manager", "network", "pods"],
-  ...["pools", "secrets", "trust", "updates", "volumes", "wait-for"],
+  "aci",
+  "containers",
+  "docker-engine",
+  "images",
+  "ingress",
+  "manager",
+  "network",
+  "pods",
+  "pools",
+  "secrets",
+  "trust",
+  "updates",
+  "volumes",
+  "wait-for",
 ];
 
 /** The capabilities of a machine that another release lacks, and those that it may lack. */

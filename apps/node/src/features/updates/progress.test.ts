@@ -29,7 +29,9 @@ it("says that a machine has rolled the release back while it is down", () => {
     release: table("new", { ...PLATFORM, id: "new", version: "1.1.0", readsFormat: 1 }),
     updateReport: table("a", { ...PLATFORM, current, step: "idle", failed: { new: "it crashed" } }),
     update: table(LATEST, update),
-    ...{ storedFormat: new Map(), updateKey: new Map(), updateChannel: new Map() },
+    storedFormat: new Map(),
+    updateKey: new Map(),
+    updateChannel: new Map(),
   };
   const { machines } = updateStatus({ machines: new Map(), records });
   expect(machines).toMatchObject([{ state: "down", isRolledBack: true }]);

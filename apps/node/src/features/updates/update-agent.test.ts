@@ -23,7 +23,11 @@ function agentWithMigration(timeoutMs: number) {
   const attachedUnits = vi.fn(() => attached.units());
   const log = { info: vi.fn(), warn: vi.fn(), error: vi.fn() };
   const agent = new UpdateAgent({
-    ...{ machineId: "m", slots, attachedUnits, log, statuses: () => [] },
+    machineId: "m",
+    slots,
+    attachedUnits,
+    log,
+    statuses: () => [],
     releases: { fetch: vi.fn(), with: vi.fn() },
     keys: { of: (kind) => kind },
     store: { txn: async () => ({ succeeded: true, revision: 1 }) },

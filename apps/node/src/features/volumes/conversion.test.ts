@@ -23,7 +23,11 @@ async function start({ older = "" } = {}) {
   const content = `${view.units.get("db.service").value.content}VolumePolicy=data snapshots=yes\n`;
   const hash = unitHash(content);
   const rollout = {
-    ...{ hash, units: ["db.service"], before: {}, contents: { [hash]: content }, reason: "" },
+    hash,
+    units: ["db.service"],
+    before: {},
+    contents: { [hash]: content },
+    reason: "",
     strategy: { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, canaries: 0, revert: false },
   };
   const setPhase = (phase: string) => put("rollout", "db.service", { ...rollout, phase });
@@ -32,7 +36,9 @@ async function start({ older = "" } = {}) {
   const converter = new Converter(cluster);
   const move = () => [...view.records.volumeMove.values()][0]?.value;
   return {
-    ...{ ...cluster, move, setPhase },
+    ...cluster,
+    move,
+    setPhase,
     admit: () => converter.admit("db.service", REPLACE),
     replace: () => put("unit", "db.service", { content, hash }),
     precopy: () => put("volumeCopy", PLAIN, { precopied: move().volumes[0].id }),

@@ -73,8 +73,16 @@ export async function watchNode(
   // The stream carries a single request, so there is nothing to pause or account for.
   const ignore = (): void => {};
   const handler = method.open({
-    ...{ signal, commonName, policy, address, metadata: (name) => call.metadata(name) },
-    ...{ write, end: finish, keeps: ignore, pause: ignore, resume: ignore },
+    signal,
+    commonName,
+    policy,
+    address,
+    metadata: (name) => call.metadata(name),
+    write,
+    end: finish,
+    keeps: ignore,
+    pause: ignore,
+    resume: ignore,
   });
   response.on("drain", () => handler.drained());
   signal.addEventListener("abort", () => finish(), { once: true });

@@ -124,14 +124,12 @@ export class ProjectData {
     const linked = existing.filter((one) => isInEffect(one) && one.path !== undefined);
     const convert = (elsewhere: ReadonlySet<string>): Promise<Conversion> =>
       convertProject(project, {
-        ...{
-          files: localFiles,
-          fingerprint: stored.fingerprint,
-          deployed,
-          recreates,
-          wholeProject,
-          binds,
-        },
+        files: localFiles,
+        fingerprint: stored.fingerprint,
+        deployed,
+        recreates,
+        wholeProject,
+        binds,
         privateVariables: machines.every(holdsVariables) ? "secret" : "unsupported",
         backupSettings: machines.every(knowsBackupSettings) ? "service" : "unsupported",
         subnets,

@@ -15,22 +15,32 @@ const refuse = (code: string) => () => Promise.reject(new ClientError(code, code
 function olderCluster() {
   const calls: string[] = [];
   const unit = (service: string, replica: string, desired: string) => ({
-    ...{ name: `shop-${service}@${replica}.service`, description: "", hash: "1", target: "m" },
-    ...{ desired, current: desired, compose: { project: "shop", service } },
+    name: `shop-${service}@${replica}.service`,
+    description: "",
+    hash: "1",
+    target: "m",
+    desired,
+    current: desired,
+    compose: { project: "shop", service },
   });
   let units = [
     ...[unit("web", "", "inactive"), unit("web", "1", "launched")],
     ...[unit("old", "", "inactive"), unit("old", "1", "loaded")],
   ];
   const stateOf = ({ name, desired }) => ({
-    ...{ name, machine: "m", hash: "1", launched: desired === "launched" },
+    name,
+    machine: "m",
+    hash: "1",
+    launched: desired === "launched",
     ...(desired === "launched"
       ? { active: "active", sub: "running", mainPid: 7 }
       : { active: "inactive", sub: "dead", mainPid: 0 }),
   });
   const done = { project: "shop", phase: "done", warnings: [], services: [], containers: [] };
   const deployments = {
-    ...{ kill: refuse("not-found"), awaitTurn: refuse("not-found"), plan: refuse("bad-request") },
+    kill: refuse("not-found"),
+    awaitTurn: refuse("not-found"),
+    plan: refuse("bad-request"),
     list: async () => [],
     follow: () => [done],
     async submit(_project, _id, { request }) {

@@ -6,11 +6,21 @@ import { Readiness } from "./readiness.js";
 const CONTENT = "[Container]\nImage=web\nEnvironment=A=1\n";
 const web = (i: number | "") => `shop-web@${i}.service`;
 const unit = (name: string, more = {}) => ({
-  ...{ name, hash: "h", desired: "launched", current: "launched", target: "m", global: false },
+  name,
+  hash: "h",
+  desired: "launched",
+  current: "launched",
+  target: "m",
+  global: false,
   ...more,
 });
 const state = (name: string, more = {}) => ({
-  ...{ name, machine: "m", active: "active", sub: "running", launched: true, restarts: 0 },
+  name,
+  machine: "m",
+  active: "active",
+  sub: "running",
+  launched: true,
+  restarts: 0,
   ...more,
 });
 const SERVICE = { service: "web", unit: web(""), content: CONTENT, instances: [web(1), web(2)] };

@@ -27,8 +27,12 @@ const file = fileWith(
 /** Returns the requests of a command. `old` is an orphan, and the job `migrate` has completed. */
 async function requestsOf(verb, options: object, names: string[] = []) {
   const units = ["db", "migrate", "reset", "old"].map((service) => ({
-    ...{ name: `shop-${service}@1.service`, description: "", hash: "1", desired: "launched" },
-    ...{ compose: { project: "shop", service }, finished: service === "migrate" },
+    name: `shop-${service}@1.service`,
+    description: "",
+    hash: "1",
+    desired: "launched",
+    compose: { project: "shop", service },
+    finished: service === "migrate",
   }));
   const requests = [];
   const plan = { services: [], warnings: [], containers: [] };

@@ -94,7 +94,10 @@ export async function up(
   }
   using _interruption = explainInterruption(context);
   await applyPlans(deployments, plan.services, {
-    ...{ context, poller, initial, machineName: hostNames(context) },
+    context,
+    poller,
+    initial,
+    machineName: hostNames(context),
     timeoutMs: checkOptions(options).deadlineMs,
     awaited: options.awaited,
   });

@@ -181,10 +181,16 @@ async function buildImage(
   const buildArgs = { ...(await implicitBuildArgs(context, environment)), ...build.args };
   const bases = await contextImages({ directory, dockerfile, target, buildArgs, contexts });
   const secrets = Object.entries(build.secrets).map(([id, value]) => [
-    ...[id, Buffer.from(value).toString("base64")],
+    id,
+    Buffer.from(value).toString("base64"),
   ]);
   const body = {
-    ...{ tags, buildArgs, labels, noCache, pull, secrets: Object.fromEntries(secrets) },
+    tags,
+    buildArgs,
+    labels,
+    noCache,
+    pull,
+    secrets: Object.fromEntries(secrets),
     credentials: await credentialsFor(bases, environment, context),
     ...sentContexts(contexts),
     ...(target !== undefined && { target }),

@@ -39,11 +39,9 @@ export function planText(
   const mounted = new Set(plan.binds.map(({ shown }) => shown));
   const above = [
     ...plan.images.map(({ action, reference, services, fallback }) => [
-      ...[
-        action,
-        reference,
-        `for ${services.join(", ")}${fallback === "build" ? "; built if that fails" : ""}`,
-      ],
+      action,
+      reference,
+      `for ${services.join(", ")}${fallback === "build" ? "; built if that fails" : ""}`,
     ]),
     ...plan.uploads.filter((origin) => !mounted.has(origin)).map((origin) => ["store", origin, ""]),
     ...plan.binds.map((bind) => bindRow(bind, plan.uploads.includes(bind.shown))),

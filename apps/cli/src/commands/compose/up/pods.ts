@@ -53,7 +53,9 @@ export function deploymentsOf(services: readonly ConvertedService[]): Deployment
     const members = services.filter((one) => one.pod?.unit === pod.unit);
     const isOutside = (name: string): boolean => !members.some(({ service }) => service === name);
     return {
-      ...{ ...owner, ...pod, members },
+      ...owner,
+      ...pod,
+      members,
       content: withPodContainers(pod.content, members),
       dependencies: members
         .flatMap(({ dependencies }) => dependencies)

@@ -119,7 +119,16 @@ export async function readProject(
     (one) => !defined.includes(one.service) && !isInOthersPod(one),
   );
   return {
-    ...{ project, data, services, binds, orphans, inactive, stored, machines, images, deployments },
+    project,
+    data,
+    services,
+    binds,
+    orphans,
+    inactive,
+    stored,
+    machines,
+    images,
+    deployments,
     mates,
     isPartial: names.length > 0,
     recreates: (service) => isForced(service) || relinked.has(service),

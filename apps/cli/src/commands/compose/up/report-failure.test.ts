@@ -23,8 +23,12 @@ async function failedUp(text: string, code: string, options = {}) {
     return Promise.reject(new ClientError("bad-request", "the manager is too old"));
   };
   const { context } = contextOf({
-    ...{ machines: refuse, units: refuse, states: refuse },
-    ...{ images: anything, secrets: anything, projects: anything },
+    machines: refuse,
+    units: refuse,
+    states: refuse,
+    images: anything,
+    secrets: anything,
+    projects: anything,
     deployments: { list: refuse, prepare },
   });
   const environment = { COMPOSE_FILE: file, COMPOSE_PROJECT_NAME: "shop" };

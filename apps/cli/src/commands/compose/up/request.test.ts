@@ -15,7 +15,10 @@ it("states the profiles of the services that it does not deploy", () => {
   const read = {
     project: { name: "shop", services: { web: {} }, disabledServices: ["adminer"], ...resources },
     data: { conversion: {}, wholeProject: { services: { adminer: { profiles: ["debug"] } } } },
-    ...{ services: [], orphans: [], inactive: [], machines: [] },
+    services: [],
+    orphans: [],
+    inactive: [],
+    machines: [],
   };
   expect(upRequest(read, {}).declared).toEqual([
     { service: "web", profiles: [] },

@@ -53,7 +53,10 @@ function wantedService(
   );
   const { atOnce, healthyMs, deadlineMs, revert, surge } = update;
   return {
-    ...{ unit, content, instances, onePerMachine },
+    unit,
+    content,
+    instances,
+    onePerMachine,
     ...(timer && { timer }),
     update: {
       atOnce,

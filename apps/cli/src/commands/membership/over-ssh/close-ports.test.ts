@@ -16,8 +16,11 @@ const ruleFor = (n: number) =>
 async function removeM3({ flags = [], down = [], hasUfw = true, more = [], formerIps = [] } = {}) {
   const environment = { XDG_CONFIG_HOME: mkdtempSync(join(tmpdir(), "flotilla-ports-")) };
   const members = [1, 2, 3].map((n) => ({
-    ...{ id: `id${n}`, name: `m${n}`, ip: `10.0.0.${n}` },
-    ...{ role: "worker", state: n === 3 ? "removed" : "up" },
+    id: `id${n}`,
+    name: `m${n}`,
+    ip: `10.0.0.${n}`,
+    role: "worker",
+    state: n === 3 ? "removed" : "up",
   }));
   for (const { id, name } of members) saveLogin(environment, id, { address: name, hasUfw });
   saveLogin(environment, "id3", { address: "m3", hasUfw, formerIps });

@@ -130,7 +130,11 @@ export async function makePlans(
       ...(isFound ? [`data-dir=${dataDirectory}`] : []),
     ];
     return {
-      ...{ server, facts, address, dataDirectory, servesIngress },
+      server,
+      facts,
+      address,
+      dataDirectory,
+      servesIngress,
       flags: [...settings, ...detected].map((each) => `--${each}`),
       moves: facts.ip !== undefined && given !== undefined && given !== facts.ip,
       source: facts.installed ? undefined : chooseSource(facts.architecture, options),

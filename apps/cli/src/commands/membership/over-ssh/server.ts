@@ -167,7 +167,10 @@ export class Server {
       ...throughGate(this.#options),
       // Without a terminal, nobody could answer a prompt.
       ...(process.stdin.isTTY ? [] : ["-o", "BatchMode=yes"]),
-      ...["-T", "--", sshHost(address).host, rootCommand("sudo -n")],
+      "-T",
+      "--",
+      sshHost(address).host,
+      rootCommand("sudo -n"),
     ];
   }
 

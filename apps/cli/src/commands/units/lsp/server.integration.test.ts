@@ -114,7 +114,9 @@ it("serves an editor over a pipe", async () => {
   expect(symbols).toMatchObject([{ name: "Unit" }, { name: "Service", children: [{}, {}] }]);
   const range = { start: { line: 5, character: 0 }, end: { line: 5, character: 0 } };
   const actions = await client.sendRequest("textDocument/codeAction", {
-    ...{ textDocument: textDocument(), range, context: { diagnostics: [] } },
+    textDocument: textDocument(),
+    range,
+    context: { diagnostics: [] },
   });
   expect(actions).toMatchObject([
     { title: "Change to Restart", edit: { changes: { [uri]: [{ newText: "Restart" }] } } },
@@ -124,7 +126,8 @@ it("serves an editor over a pipe", async () => {
     contentChanges: [{ text: "[Service]\nExecStart = /bin/true\n" }],
   });
   const edits = await client.sendRequest("textDocument/formatting", {
-    ...{ textDocument: textDocument(), options: { tabSize: 2, insertSpaces: true } },
+    textDocument: textDocument(),
+    options: { tabSize: 2, insertSpaces: true },
   });
   expect(edits).toMatchObject([{ newText: "[Service]\nExecStart=/bin/true\n" }]);
   await findsWhatIsNamed();

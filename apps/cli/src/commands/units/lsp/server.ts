@@ -151,7 +151,9 @@ export function serve(input: Readable, output: Writable): Promise<void> {
       }),
       selectionRange: toRange(section.span),
       children: section.assignments.map(({ key, value, keySpan, valueSpan }) => ({
-        ...{ name: key, detail: value, kind: SymbolKind.Property },
+        name: key,
+        detail: value,
+        kind: SymbolKind.Property,
         range: toRange({ start: keySpan.start, end: valueSpan.end }),
         selectionRange: toRange(keySpan),
       })),

@@ -74,8 +74,12 @@ export async function configure(
       const isSame = before?.repositoryId === id;
       const settings: Settings = {
         ...(isSame && !isPaused(view) ? before : { lineage: newId(), since: Date.now() }),
-        ...{ repository: redact(repository.location), repositoryId: id, credentials },
-        ...{ schedule, verifySchedule, keep },
+        repository: redact(repository.location),
+        repositoryId: id,
+        credentials,
+        schedule,
+        verifySchedule,
+        keep,
         remoteOn,
       };
       for (const one of new Set(holders.length > 0 ? holders : machines)) {

@@ -14,7 +14,13 @@ async function backUp(cluster) {
     await cluster.put("backupResult", key, { attemptedAt: NOW, failures: 0, last });
   }
   return items.map(({ key, type, name, method, project }) => ({
-    ...{ id: key, item: key, time: NOW, format: "2", [type]: name, method, project },
+    id: key,
+    item: key,
+    time: NOW,
+    format: "2",
+    [type]: name,
+    method,
+    project,
   }));
 }
 
@@ -172,7 +178,8 @@ describe("the data of a lost machine", () => {
       machine: { id: "m1", name: "m1", directoryId: "m1" },
       manifest: { keyPrefix: "/flotilla/", items: listItems(cluster) },
       newest: new Map([["volume:data", { id: "1", time: NOW, method: "stop" }]]),
-      ...{ copies: new Map(), images: [] },
+      copies: new Map(),
+      images: [],
     });
     await cluster.put("machine", "m1", up);
     expect(adviseRestore(cluster, { units: [], volumes: ["data"] }, "m1").commands).toEqual([

@@ -261,11 +261,9 @@ function targetOf(step: Step): Target {
   const volume = type === "volume" && { id: item?.id ?? "", ...(path && { covers: [path] }) };
   const spared = step.spared.map((one) => below(path ?? "", one));
   return {
-    ...{
-      source,
-      name,
-      inPlace: { ...source, ...volume, ...(path && { path }), ...(owner && { owner }) },
-    },
+    source,
+    name,
+    inPlace: { ...source, ...volume, ...(path && { path }), ...(owner && { owner }) },
     ...(spared.length > 0 && { spared }),
     ...(only && { only: [...only] }),
   };

@@ -17,8 +17,14 @@ async function beginBackup(method: string) {
   await cluster.put("owner", "unit/shop-billing", { project: "shop" });
   await cluster.unit("shop-billing@1", "[Service]\nType=oneshot");
   await cluster.put("state", `${JOB}/m2`, {
-    ...{ hash: "", launched: true, load: "loaded", active: "activating", sub: "start" },
-    ...{ mainPid: 1, restarts: 0, changedAt: 0 },
+    hash: "",
+    launched: true,
+    load: "loaded",
+    active: "activating",
+    sub: "start",
+    mainPid: 1,
+    restarts: 0,
+    changedAt: 0,
   });
 
   const clock = { ms: 0 };
@@ -28,8 +34,14 @@ async function beginBackup(method: string) {
     return task === "draft" ? { stops: false, snapshots: {} } : [SAVED];
   }
   const item = {
-    ...{ key: SAVED.key, type: "volume", name: "shop_data", machine: "m2", project: "shop" },
-    ...{ method, users: [], writers: [] },
+    key: SAVED.key,
+    type: "volume",
+    name: "shop_data",
+    machine: "m2",
+    project: "shop",
+    method,
+    users: [],
+    writers: [],
   };
   const outcomes = saveItems(
     { ...cluster, now: () => clock.ms, runTask },

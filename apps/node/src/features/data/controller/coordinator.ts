@@ -155,7 +155,11 @@ export class Coordinator implements Controller {
   #recordOf(id: string, job: CaptureJob, origin: Origin): CheckpointRecord {
     const { targets, from = id, verb: _verb, retains: _retains, ...rest } = job;
     return {
-      ...{ ...rest, ...origin, state: "taking", at: Date.now(), pausedMs: 0 },
+      ...rest,
+      ...origin,
+      state: "taking",
+      at: Date.now(),
+      pausedMs: 0,
       projectCreatedAt: this.#options.view.records.project.get(job.project)?.value.createdAt ?? 0,
       ...(targets && { staged: { from, targets } }),
     };

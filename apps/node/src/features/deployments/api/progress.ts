@@ -34,7 +34,15 @@ export function describeDeployment(
   const data = states.every((state) => state === "done") ? "done" : pending;
   const containers = source.reader ? containersOf(stored, names, source.reader, source) : [];
   return {
-    ...{ id, project, action, author, at, phase, services, containers, warnings },
+    id,
+    project,
+    action,
+    author,
+    at,
+    phase,
+    services,
+    containers,
+    warnings,
     ...(failure && { failure }),
     ...(versions && { versions }),
     ...(restores && { restores }),
@@ -104,7 +112,11 @@ function containersOf(
       const detail = status === "unplaced" ? unplaced : (state?.progress ?? held);
       const machineName = view.machines.get(machine ?? "")?.value.name ?? machine;
       return {
-        ...{ name, service, unit, status, restarts: state?.restarts ?? 0 },
+        name,
+        service,
+        unit,
+        status,
+        restarts: state?.restarts ?? 0,
         ...(state && machine && machineName && { hash: state.hash, machine, machineName }),
         ...(detail && { detail }),
         ...(state?.warnings && { warnings: state.warnings }),

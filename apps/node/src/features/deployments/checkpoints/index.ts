@@ -53,12 +53,10 @@ function checkpointFindings(view: ClusterView): KnownFinding[] {
       .map((machine) => nameOfMachine(view, machine))
       .map(
         (name): KnownFinding => ({
-          ...{
-            severity: "warning",
-            code: "checkpoint-restore-waits",
-            where: project || "cluster",
-            key: name,
-          },
+          severity: "warning",
+          code: "checkpoint-restore-waits",
+          where: project || "cluster",
+          key: name,
           what: `${name} is down, and has yet to put the restored data in place`,
           hint: "start it; it finishes the restore before it starts the containers",
           causedBy: [machineDown(name)],

@@ -33,7 +33,10 @@ export function projectData(project: string, options: PlanOptions): ProjectData 
       : [{ name, ...place }],
   );
   return {
-    ...{ units, kept: parts, omitted: places, map },
+    units,
+    kept: parts,
+    omitted: places,
+    map,
     shared: parts.filter((part) =>
       map.overlapping(part).some(({ unit, writable }) => writable && !own.has(unit)),
     ),

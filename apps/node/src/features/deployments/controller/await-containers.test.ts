@@ -10,8 +10,12 @@ async function outcome(until: string, answers: (number | undefined)[]) {
   const containers = [{ status: "restarting", machine: "m1", state }];
   const unit = { name, service: "typo", shown: "typo-1", containers };
   const run = {
-    ...{ project: "shop", task: { deadlineMs: 300_000 }, memory: new StepMemory(0), nowMs: 0 },
-    ...{ reader: { unit: () => unit }, effects: { exitCode: async () => answers.shift() } },
+    project: "shop",
+    task: { deadlineMs: 300_000 },
+    memory: new StepMemory(0),
+    nowMs: 0,
+    reader: { unit: () => unit },
+    effects: { exitCode: async () => answers.shift() },
     view: { units: new Map(), states: new Map(), desired: new Map(), schedule: new Map() },
   };
   const look = () => awaitContainers({ type: "await", until, units: [name] }, run);

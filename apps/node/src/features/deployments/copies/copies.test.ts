@@ -34,7 +34,8 @@ async function startWithShop(capabilities = [COPIES_CAPABILITY]) {
     await settle();
   }
   const up = (copy?, version = 1) => ({
-    ...{ action: "up", services: [inCopy(service("web", { lines: LINES, version }))] },
+    action: "up",
+    services: [inCopy(service("web", { lines: LINES, version }))],
     ...(copy && { copy: { from: "shop", ...copy } }),
   });
   const file = () => world.files()["try-web@1.service"];

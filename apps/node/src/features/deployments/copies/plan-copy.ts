@@ -86,8 +86,12 @@ export async function planCopy(
     request: { ...request, services, defines: definedBy(request.defines, volumes, rules) },
     record: state === "filling" ? record : { ...record, state: "ready" },
     plan: {
-      ...{ from, allowEgress, ...(expiresAt && { expiresAt }) },
-      ...{ volumes, changes: [...changes.values()], files },
+      from,
+      allowEgress,
+      ...(expiresAt && { expiresAt }),
+      volumes,
+      changes: [...changes.values()],
+      files,
     },
     ...(fill && { fill }),
   };
@@ -202,7 +206,11 @@ async function recordFor(
   const { from: further, origin = further } = options.ownership.copy(from) ?? {};
   const revision = isKept ? known.checkpointOf : checkpointOf;
   return {
-    ...{ ...kept, from, allowEgress, withheld, state: known?.state ?? "filling" },
+    ...kept,
+    from,
+    allowEgress,
+    withheld,
+    state: known?.state ?? "filling",
     // A client may plan without services, to learn which volumes the copy gets.
     hosts: wanted.length === 0 ? {} : readHosts(hosts, wanted, withheld.hosts),
     ...(!isKept && origin && { origin }),

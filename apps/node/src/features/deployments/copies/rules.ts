@@ -60,7 +60,10 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
   const linked = listVolumes(source).flatMap(({ name, path }) => (path === undefined ? [] : name));
   const writerOf = writersBesideCopy(source, project);
   return {
-    ...{ project, from, allowEgress, hosts },
+    project,
+    from,
+    allowEgress,
+    hosts,
     origin: copy.origin ?? from,
     withheld: addressesOf(deployed, copy.withheld),
     volumeFor(name) {

@@ -97,7 +97,13 @@ export function planUp(target: Target, state: ProjectState): Program {
       .filter((one) => !isAwaited(one, target, all))
       .map((one) => one.service);
     const change = {
-      ...{ wanted, plan, deadlineMs, hasData, patient, inactive, unawaited },
+      wanted,
+      plan,
+      deadlineMs,
+      hasData,
+      patient,
+      inactive,
+      unawaited,
       idle: idleContainers(wanted, inactive, state),
       machines: regrouping.machinesOf(wanted),
     };

@@ -114,8 +114,11 @@ describe("down -v", () => {
     const { volumes, keptVolumes } = volumesToDelete(request, state, { exists });
     expect(volumes).toEqual(["shop_db", "1a"]);
     expect(Object.fromEntries(keptVolumes.map(({ name, reason }) => [name, reason]))).toEqual({
-      ...{ shop_tool: "unused", "2b": "unused", "shop.bind.data": "bind" },
-      ...{ shared: "external", theirs: "foreign" },
+      shop_tool: "unused",
+      "2b": "unused",
+      "shop.bind.data": "bind",
+      shared: "external",
+      theirs: "foreign",
     });
   });
 

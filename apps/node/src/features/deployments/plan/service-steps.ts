@@ -144,7 +144,10 @@ function updateSteps({ wanted, deadlineMs, hasData, patient, unawaited }: Servic
   // With its previous file, a job that has failed would have its previous result too.
   const revert = update.revert && !isJob(wanted);
   const strategy = {
-    ...{ atOnce, healthyMs, revert, canaries: 0 },
+    atOnce,
+    healthyMs,
+    revert,
+    canaries: 0,
     deadlineMs: deadlineMs + (isJob(wanted) ? 0 : healthyMs),
     ...(surge && { surge }),
     ...(patient && { patient }),

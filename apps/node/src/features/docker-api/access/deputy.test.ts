@@ -29,10 +29,14 @@ const units = new Map([
 
 const deputy = containerDeputy({
   view: {
-    ...{ units, rollouts: new Map(), records: { dockerSocket: new Map() } },
+    units,
+    rollouts: new Map(),
+    records: { dockerSocket: new Map() },
     schedule: new Map([...units.keys()].map((name) => [name, { value: { machine: "w1" } }])),
   },
-  ...{ models: new UnitModels(), machineId: "m1", ownership: { ownerOf: () => undefined } },
+  models: new UnitModels(),
+  machineId: "m1",
+  ownership: { ownerOf: () => undefined },
 });
 
 function ask(container: string, line: string, body = {}, machineId = "w1") {

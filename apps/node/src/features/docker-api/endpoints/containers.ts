@@ -77,8 +77,11 @@ function filtersOf(call: DockerCall): Record<string, FilterOf<Entry>> {
     label: byLabel(({ details }) => details.labels),
     network: (value) => (entry) =>
       entry.details.networks.some((name) => name === value || networkId(name).startsWith(value)),
-    ...{ before: byAge(-1), since: byAge(1), "is-task": byFlag(() => false) },
-    ...{ publish: byPort("PublicPort"), expose: byPort("PrivatePort") },
+    before: byAge(-1),
+    since: byAge(1),
+    "is-task": byFlag(() => false),
+    publish: byPort("PublicPort"),
+    expose: byPort("PrivatePort"),
   };
 }
 
@@ -104,11 +107,15 @@ function summaryOf(entry: Entry): object {
   if (known !== undefined) return known;
   const { Mounts, HostConfig } = inspectContainer(details);
   const summary = {
-    ...{ Id: details.id, Names: [`/${details.name}`] },
-    ...{ Image: details.imageName, ImageID: details.digest },
+    Id: details.id,
+    Names: [`/${details.name}`],
+    Image: details.imageName,
+    ImageID: details.digest,
     Command: details.command.map((word) => (word.includes(" ") ? `'${word}'` : word)).join(" "),
     Created: Math.floor(createdAt / 1_000),
-    ...{ Ports: portsOf(details), Labels: details.labels, State: details.dockerState },
+    Ports: portsOf(details),
+    Labels: details.labels,
+    State: details.dockerState,
     HostConfig: { NetworkMode: HostConfig["NetworkMode"] },
     NetworkSettings: { Networks: endpointsOf(details) },
     Mounts: Mounts.map((mount) => ({ ...zero.MOUNT, ...mount })),
@@ -123,7 +130,9 @@ function inspectionOf({ details, createdAt, hostName }: Entry): object {
   const published = Object.entries(known.NetworkSettings.Ports).filter(([, bindings]) => bindings);
   const [, restart = "no"] = /^Restart=(always|on-failure)$/m.exec(details.content) ?? [];
   return {
-    ...{ ...zero.CONTAINER, ...known, Created: new Date(createdAt).toISOString() },
+    ...zero.CONTAINER,
+    ...known,
+    Created: new Date(createdAt).toISOString(),
     State: {
       ...zero.STATE,
       ...known.State,
@@ -132,7 +141,9 @@ function inspectionOf({ details, createdAt, hostName }: Entry): object {
     Mounts: known.Mounts.map((mount) => ({ ...zero.MOUNT, ...mount })),
     Config: { ...zero.CONFIG, ...known.Config, Hostname: hostName },
     HostConfig: {
-      ...{ ...zero.HOST_CONFIG, ...known.HostConfig, AutoRemove: details.isTemporary },
+      ...zero.HOST_CONFIG,
+      ...known.HostConfig,
+      AutoRemove: details.isTemporary,
       Binds: details.mounts.flatMap(({ kind, source, destination, readOnly }) =>
         kind === "bind" || kind === "volume"
           ? `${source}:${destination}:${readOnly ? "ro" : "rw"}`

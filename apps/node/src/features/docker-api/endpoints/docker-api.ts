@@ -92,9 +92,18 @@ export class DockerApi {
     const execs = this.#execs.get(caller) ?? new Execs();
     this.#execs.set(caller, execs);
     await endpoint({
-      ...{ request, response, upgraded, signal, catalog, entries, execs },
-      ...{ name: decodeURIComponent(name), query: new URLSearchParams(search) },
-      ...{ minor: Number(minor ?? Infinity), client: caller(), backend: this.#backend },
+      request,
+      response,
+      upgraded,
+      signal,
+      catalog,
+      entries,
+      execs,
+      name: decodeURIComponent(name),
+      query: new URLSearchParams(search),
+      minor: Number(minor ?? Infinity),
+      client: caller(),
+      backend: this.#backend,
     });
   }
 }

@@ -32,8 +32,15 @@ const FILTERS: Readonly<Record<string, FilterOf<DockerEvent>>> = {
     const image = event.Actor.Attributes["image"];
     return image === value || image?.replace(/:[^:/]+$/, "") === value;
   },
-  ...{ container: byActor, network: byActor, volume: byActor, daemon: byActor, plugin: byActor },
-  ...{ node: byActor, service: byActor, secret: byActor, config: byActor },
+  container: byActor,
+  network: byActor,
+  volume: byActor,
+  daemon: byActor,
+  plugin: byActor,
+  node: byActor,
+  service: byActor,
+  secret: byActor,
+  config: byActor,
 };
 
 /** `GET /events`. */

@@ -25,8 +25,14 @@ const ConsoleSize = v.nullish(v.tuple([v.number(), v.number()]));
 const Creation = v.object({
   Cmd: v.pipe(v.nullish(v.array(v.string()), []), v.minLength(1, "No exec command specified")),
   Env: v.nullish(v.array(v.string()), []),
-  ...{ AttachStdin: yes, AttachStdout: yes, AttachStderr: yes, Tty: yes, Privileged: yes },
-  ...{ User: text, WorkingDir: text, ConsoleSize },
+  AttachStdin: yes,
+  AttachStdout: yes,
+  AttachStderr: yes,
+  Tty: yes,
+  Privileged: yes,
+  User: text,
+  WorkingDir: text,
+  ConsoleSize,
 });
 
 const Start = v.object({ Detach: yes, ConsoleSize });
@@ -53,7 +59,8 @@ export const createExec: Endpoint = async (call) => {
   const exec = call.execs.add({
     containerId: entry.details.id,
     command: {
-      ...{ argv: given.Cmd, environment: Object.fromEntries(variables) },
+      argv: given.Cmd,
+      environment: Object.fromEntries(variables),
       ...(given.User && { user: given.User }),
       ...(given.WorkingDir && { workingDirectory: given.WorkingDir }),
     },
@@ -177,10 +184,17 @@ export const inspectExec: Endpoint = ({ execs, name, response }) => {
   const { id, phase, exitCode, command, size, streams, containerId } = execs.get(name);
   const [entrypoint, ...rest] = command.argv;
   reply(response, {
-    ...{ ID: id, Running: phase === "running", ExitCode: exitCode, ContainerID: containerId },
+    ID: id,
+    Running: phase === "running",
+    ExitCode: exitCode,
+    ContainerID: containerId,
     ProcessConfig: { tty: size !== undefined, entrypoint, arguments: rest, privileged: false },
-    ...{ OpenStdin: streams.stdin, OpenStdout: streams.stdout, OpenStderr: streams.stderr },
-    ...{ CanRemove: false, DetachKeys: "", Pid: 0 },
+    OpenStdin: streams.stdin,
+    OpenStdout: streams.stdout,
+    OpenStderr: streams.stderr,
+    CanRemove: false,
+    DetachKeys: "",
+    Pid: 0,
   });
 };
 

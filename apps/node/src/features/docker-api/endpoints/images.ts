@@ -31,7 +31,9 @@ export const listImages: Endpoint = async (call) => {
     ...namesOf(image),
     Containers: containers.filter(({ details }) => details.digest === image.digest).length,
     Created: Math.floor((image.createdAt ?? 0) / 1_000),
-    ...{ Labels: null, ParentId: "", SharedSize: -1 },
+    Labels: null,
+    ParentId: "",
+    SharedSize: -1,
   }));
   reply(call.response, listed);
 };
@@ -47,15 +49,17 @@ export const inspectImage: Endpoint = async (call) => {
   if (!image || !isVisibleIn(call)(image)) throw new DockerError(404, `No such image: ${name}`);
   const [Os, Architecture, Variant] = image.platform.split("/");
   reply(call.response, {
-    ...{
-      ...namesOf(image),
-      Os,
-      Architecture,
-      Variant,
-      Config: { ...IMAGE_CONFIG, ...image.config },
-    },
+    ...namesOf(image),
+    Os,
+    Architecture,
+    Variant,
+    Config: { ...IMAGE_CONFIG, ...image.config },
     Created: image.createdAt === undefined ? NEVER : new Date(image.createdAt).toISOString(),
-    ...{ Parent: "", Comment: "", DockerVersion: "", Author: "", Metadata: { LastTagTime: NEVER } },
+    Parent: "",
+    Comment: "",
+    DockerVersion: "",
+    Author: "",
+    Metadata: { LastTagTime: NEVER },
     GraphDriver: { Data: {}, Name: "overlay2" },
     RootFS: { Type: "layers", Layers: image.layers.map(({ digest }) => digest) },
   });

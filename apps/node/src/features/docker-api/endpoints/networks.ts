@@ -91,8 +91,11 @@ export const inspectNetwork: Endpoint = (call) => {
     const place = placeOn(one, network.name);
     if (place === undefined) return [];
     const endpoint = {
-      ...{ Name: one.name, EndpointID: hashOf(`${one.id} ${network.name}`), MacAddress: "" },
-      ...{ IPv4Address: `${place.IPAddress}/${place.IPPrefixLen}`, IPv6Address: "" },
+      Name: one.name,
+      EndpointID: hashOf(`${one.id} ${network.name}`),
+      MacAddress: "",
+      IPv4Address: `${place.IPAddress}/${place.IPPrefixLen}`,
+      IPv6Address: "",
     };
     return [[one.id, endpoint]];
   });
@@ -137,16 +140,21 @@ function networkObject({ name, members, labels }: Network, { backend }: DockerCa
   const range = driverOf(name) === "bridge" ? networkSettings(backend.view)?.range : undefined;
   const Subnet = joined.find(({ own }) => own)?.own?.subnet ?? range;
   return {
-    ...{ Name: name, Id: networkId(name), Created: zero.NEVER, Scope: "local" },
-    ...{ Driver: driverOf(name), EnableIPv4: true, EnableIPv6: false },
+    Name: name,
+    Id: networkId(name),
+    Created: zero.NEVER,
+    Scope: "local",
+    Driver: driverOf(name),
+    EnableIPv4: true,
+    EnableIPv6: false,
     IPAM: { Driver: "default", Options: null, Config: Subnet ? [{ Subnet }] : null },
-    ...{ Internal: joined.some(({ internal }) => internal), Attachable: false, Ingress: false },
-    ...{
-      ConfigFrom: { Network: "" },
-      ConfigOnly: false,
-      Containers: {},
-      Options: {},
-      Labels: labels,
-    },
+    Internal: joined.some(({ internal }) => internal),
+    Attachable: false,
+    Ingress: false,
+    ConfigFrom: { Network: "" },
+    ConfigOnly: false,
+    Containers: {},
+    Options: {},
+    Labels: labels,
   };
 }

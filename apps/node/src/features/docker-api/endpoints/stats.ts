@@ -59,18 +59,17 @@ function statsObject({ details }: Entry, limit: number, usage?: Usage, previous?
     limit: limit || usage.machineBytes,
   };
   return {
-    ...{ name: `/${details.name}`, id: details.id, read: timeOf(usage), preread: timeOf(previous) },
-    ...{
-      pids_stats: { current: usage?.tasks },
-      blkio_stats: BLOCK_IO,
-      num_procs: 0,
-      storage_stats: {},
-    },
-    ...{
-      cpu_stats: cpuObject(usage),
-      precpu_stats: cpuObject(previous),
-      memory_stats: memory ?? {},
-    },
+    name: `/${details.name}`,
+    id: details.id,
+    read: timeOf(usage),
+    preread: timeOf(previous),
+    pids_stats: { current: usage?.tasks },
+    blkio_stats: BLOCK_IO,
+    num_procs: 0,
+    storage_stats: {},
+    cpu_stats: cpuObject(usage),
+    precpu_stats: cpuObject(previous),
+    memory_stats: memory ?? {},
     ...(networks.length > 0 && { networks: Object.fromEntries(networks) }),
   };
 }
@@ -90,10 +89,14 @@ export const top: Endpoint = async (call) => {
   const all = await readingApi(call, entry).containers.processes(entry.details.unit.name, options);
   const clock = (ms: number): string => new Date(ms).toISOString().slice(11, 19);
   const Processes = all.map(({ uid, pid, parentPid, startedAt, cpuMs, terminal, argv }) => [
-    ...[uid === 0 ? "root" : `${uid}`, `${pid}`, `${parentPid}`],
+    uid === 0 ? "root" : `${uid}`,
+    `${pid}`,
+    `${parentPid}`,
     `${Math.floor((100 * cpuMs) / Math.max(1_000, Date.now() - startedAt))}`,
-    ...[clock(startedAt).slice(0, 5), terminal === undefined ? "?" : `pts/${terminal}`],
-    ...[clock(cpuMs), argv.join(" ")],
+    clock(startedAt).slice(0, 5),
+    terminal === undefined ? "?" : `pts/${terminal}`,
+    clock(cpuMs),
+    argv.join(" "),
   ]);
   reply(call.response, {
     Processes,

@@ -18,20 +18,22 @@ export function ping({ response }: Pick<DockerCall, "response">): void {
 export const version: Endpoint = ({ response, backend: { view, machineId } }) => {
   const own = view.machines.get(machineId)?.value;
   const Details = {
-    ...{ ApiVersion: API_VERSION, MinAPIVersion: MIN_API_VERSION, GitCommit: "", GoVersion: "" },
-    ...{
-      Os: "linux",
-      Arch: own?.architecture ?? "",
-      KernelVersion: release(),
-      BuildTime: zero.NEVER,
-    },
+    ApiVersion: API_VERSION,
+    MinAPIVersion: MIN_API_VERSION,
+    GitCommit: "",
+    GoVersion: "",
+    Os: "linux",
+    Arch: own?.architecture ?? "",
+    KernelVersion: release(),
+    BuildTime: zero.NEVER,
   };
   reply(response, {
     Platform: { Name: `Flotilla ${own?.version ?? VERSION}` },
     Components: [
       { Name: "Engine", Version: ENGINE_VERSION, Details: { ...Details, Experimental: "false" } },
     ],
-    ...{ Version: ENGINE_VERSION, ...Details },
+    Version: ENGINE_VERSION,
+    ...Details,
   });
 };
 
@@ -41,20 +43,21 @@ export const info: Endpoint = (call) => {
   const all = visible(call).map(({ details }) => details);
   const running = all.filter(({ dockerState }) => dockerState === "running").length;
   reply(call.response, {
-    ...{ ...zero.INFO, ID: machineId, Name: config.name, ServerVersion: ENGINE_VERSION },
-    ...{
-      Containers: all.length,
-      ContainersRunning: running,
-      ContainersStopped: all.length - running,
-    },
+    ...zero.INFO,
+    ID: machineId,
+    Name: config.name,
+    ServerVersion: ENGINE_VERSION,
+    Containers: all.length,
+    ContainersRunning: running,
+    ContainersStopped: all.length - running,
     Images: new Set(all.map(({ digest }) => digest)).size,
-    ...{ NCPU: availableParallelism(), MemTotal: totalmem(), SystemTime: new Date().toISOString() },
-    ...{
-      OperatingSystem: "Flotilla",
-      OSType: "linux",
-      Architecture: machine(),
-      KernelVersion: release(),
-    },
+    NCPU: availableParallelism(),
+    MemTotal: totalmem(),
+    SystemTime: new Date().toISOString(),
+    OperatingSystem: "Flotilla",
+    OSType: "linux",
+    Architecture: machine(),
+    KernelVersion: release(),
     CgroupVersion: existsSync("/sys/fs/cgroup/cgroup.controllers") ? "2" : "1",
     DockerRootDir: config["data-dir"],
   });

@@ -49,7 +49,12 @@ function volumesOf(call: DockerCall): Volume[] {
 /** Its directory may be on another machine, so it has no `Mountpoint`. */
 function volumeObject({ name, labels }: Volume): object {
   return {
-    ...{ CreatedAt: NEVER, Driver: "local", Labels: labels, Mountpoint: "" },
-    ...{ Name: name, Options: null, Scope: "local" },
+    CreatedAt: NEVER,
+    Driver: "local",
+    Labels: labels,
+    Mountpoint: "",
+    Name: name,
+    Options: null,
+    Scope: "local",
   };
 }

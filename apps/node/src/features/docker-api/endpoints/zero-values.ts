@@ -13,25 +13,35 @@ export const CONTAINER: object = {
     "",
     "ResolvConfPath HostnamePath HostsPath LogPath MountLabel ProcessLabel AppArmorProfile",
   ),
-  ...{ Driver: "overlay2", Platform: "linux", ExecIDs: null },
+  Driver: "overlay2",
+  Platform: "linux",
+  ExecIDs: null,
   GraphDriver: { Data: {}, Name: "overlay2" },
 };
 
 /** `State`. */
 export const STATE: object = {
-  ...{ OOMKilled: false, Dead: false, Error: "", StartedAt: NEVER, FinishedAt: NEVER },
+  OOMKilled: false,
+  Dead: false,
+  Error: "",
+  StartedAt: NEVER,
+  FinishedAt: NEVER,
 };
 
 /** `Config`. */
 export const CONFIG: object = {
   ...zeros(false, "AttachStdin AttachStdout AttachStderr StdinOnce"),
-  ...{ Domainname: "", Volumes: null, OnBuild: null },
+  Domainname: "",
+  Volumes: null,
+  OnBuild: null,
 };
 
 /** An image's `Config`. */
 export const IMAGE_CONFIG: object = {
   ...zeros(null, "Cmd Entrypoint Env Labels OnBuild Volumes"),
-  ...{ ArgsEscaped: false, User: "", WorkingDir: "" },
+  ArgsEscaped: false,
+  User: "",
+  WorkingDir: "",
 };
 
 /** `HostConfig`. */
@@ -56,7 +66,10 @@ export const HOST_CONFIG: object = {
   ...zeros([], "ExtraHosts MaskedPaths ReadonlyPaths"),
   // As with this driver, only the API can read the logs.
   LogConfig: { Type: "local", Config: {} },
-  ...{ ConsoleSize: [0, 0], CgroupnsMode: "private", IpcMode: "private", Runtime: "runc" },
+  ConsoleSize: [0, 0],
+  CgroupnsMode: "private",
+  IpcMode: "private",
+  Runtime: "runc",
 };
 
 /** The fields that an entry of `Networks` shares with `NetworkSettings`. */
@@ -70,7 +83,8 @@ export const NETWORK_SETTINGS: object = {
   ...ADDRESSES,
   ...zeros("", "Bridge SandboxID SandboxKey LinkLocalIPv6Address"),
   ...zeros(null, "SecondaryIPAddresses SecondaryIPv6Addresses"),
-  ...{ HairpinMode: false, LinkLocalIPv6PrefixLen: 0 },
+  HairpinMode: false,
+  LinkLocalIPv6PrefixLen: 0,
 };
 
 /** An entry of `Networks`. */
@@ -101,9 +115,14 @@ export const INFO: object = {
   ...zeros("", "OSVersion HttpProxy HttpsProxy NoProxy Isolation InitBinary"),
   ...zeros([], "DriverStatus Labels SecurityOptions CDISpecDirs"),
   ...zeros({ ID: "", Expected: "" }, "ContainerdCommit RuncCommit InitCommit"),
-  ...{ GenericResources: null, Warnings: null, LiveRestoreEnabled: true },
-  ...{ Driver: "overlay2", LoggingDriver: "local", CgroupDriver: "cgroupfs" },
-  ...{ Runtimes: { runc: { path: "runc" } }, DefaultRuntime: "runc" },
+  GenericResources: null,
+  Warnings: null,
+  LiveRestoreEnabled: true,
+  Driver: "overlay2",
+  LoggingDriver: "local",
+  CgroupDriver: "cgroupfs",
+  Runtimes: { runc: { path: "runc" } },
+  DefaultRuntime: "runc",
   Plugins: {
     Volume: ["local"],
     Network: ["bridge", "host", "null"],
@@ -114,6 +133,8 @@ export const INFO: object = {
   RegistryConfig: { IndexConfigs: {}, InsecureRegistryCIDRs: [], Mirrors: null },
   Swarm: {
     ...zeros("", "NodeID NodeAddr Error"),
-    ...{ LocalNodeState: "inactive", ControlAvailable: false, RemoteManagers: null },
+    LocalNodeState: "inactive",
+    ControlAvailable: false,
+    RemoteManagers: null,
   },
 };

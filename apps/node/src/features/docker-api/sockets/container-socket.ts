@@ -44,7 +44,9 @@ export class ContainerSocket {
     const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
     const args = ["--max-semi-space-size=1", join(root, "dist/docker-relay.js")];
     const child = spawn(process.execPath, args, {
-      ...{ detached: true, cwd: this.directory, env: {} },
+      detached: true,
+      cwd: this.directory,
+      env: {},
       stdio: ["ignore", "pipe", "ignore"],
     });
     const settled = new AbortController();

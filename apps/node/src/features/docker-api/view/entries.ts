@@ -93,7 +93,9 @@ function entryOf(
   const { networks } = attached && attached.address === address ? attached : model.container;
   const [digest = ""] = pinnedImages(file.content).values();
   const details = describeContainer(container, {
-    ...{ content: file.content, section: model.container, config: images.get(digest) ?? {} },
+    content: file.content,
+    section: model.container,
+    config: images.get(digest) ?? {},
     // The record of an attachment may follow that of the start, and no event would announce it.
     attachment: address ? { address, networks, ports: attached?.ports ?? [] } : undefined,
     volumes: source.volumes(),
@@ -102,7 +104,12 @@ function entryOf(
     exposed: exposedBy(container, source),
   });
   return {
-    ...{ details, file, machine, isStopping, isLeaving, lastExitCode: times?.exitCode },
+    details,
+    file,
+    machine,
+    isStopping,
+    isLeaving,
+    lastExitCode: times?.exitCode,
     owner: ownerOf(name, file, source),
     isConfined: isConfined(file.content),
     isInCopy: isInCopy(file.content),

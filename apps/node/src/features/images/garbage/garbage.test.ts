@@ -29,7 +29,11 @@ async function setUp(...machines: string[]) {
   await put("desired", "web.service", { state: "launched" });
   await put("schedule", "web.service", { machine: "m1", reason: "" });
   await put("rollout", "web.service", {
-    ...{ hash: "new", units: ["web.service"], before: {}, phase: "done", reason: "" },
+    hash: "new",
+    units: ["web.service"],
+    before: {},
+    phase: "done",
+    reason: "",
     contents: { new: fileOf(RUNNING), old: fileOf(PREVIOUS) },
     strategy: { atOnce: 1, healthyMs: 0, deadlineMs: 1, canaries: 0, revert: false },
     history: [{ revision: 1, hash: "older", content: fileOf(HISTORIC), phase: "done" }],

@@ -138,7 +138,9 @@ async function relay(
   const route = `${local.replace(":name", () => name)}?${query}` as PeerRoute;
   const isJson = /\/(signal|stop-timeout)$/.test(local);
   const answer = await peers.open(machine, {
-    ...{ route, signal, ...(local.endsWith("/archive") && { timeoutMs: MOUNT_MS }) },
+    route,
+    signal,
+    ...(local.endsWith("/archive") && { timeoutMs: MOUNT_MS }),
     ...(isJson && { body: await readJson(request) }),
     ...(!isJson && request.method !== "GET" && { upload: bodyOf(request) }),
   });

@@ -22,7 +22,9 @@ export function aciHandlers(
   function optionsOf({ keys, known }: AciImport, context: JobContext): ImportOptions {
     const { signal, lease, report } = context;
     return {
-      ...{ signal, lease, transport: transfers.transport },
+      signal,
+      lease,
+      transport: transfers.transport,
       allowsPlainHttp: (url) => isListed(url, insecureRegistries),
       onStatus: (text) => void report({ type: "status", text }),
       keys:

@@ -54,7 +54,15 @@ export class Builds {
     const bases: NamedImage[] = [];
     let limits: ReturnType<typeof stepLimits> | undefined;
     const { image, key } = await buildImage({
-      ...{ dockerfile, target, buildArgs, labels, noCache, network, platform, lease, signal },
+      dockerfile,
+      target,
+      buildArgs,
+      labels,
+      noCache,
+      network,
+      platform,
+      lease,
+      signal,
       store: this.#store,
       contexts,
       findBuilt: (wanted) => this.#fetchBuilt(wanted, body, context),

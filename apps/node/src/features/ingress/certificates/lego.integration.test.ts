@@ -34,7 +34,9 @@ echo "{\\"error\\":\\"$HTTPS_PROXY $NO_PROXY $*\\"}"; exit 1\n`;
   writeFileSync(join(directory, "lego"), script, { mode: 0o755 });
   vi.stubEnv("PATH", directory).stubEnv("HTTPS_PROXY", "daemon").stubEnv("NO_PROXY", "daemon");
   const order = {
-    ...{ host: "a.test", server: { directory: "https://127.0.0.1/" }, credentials: "NO_PROXY=own" },
+    host: "a.test",
+    server: { directory: "https://127.0.0.1/" },
+    credentials: "NO_PROXY=own",
     dns: { provider: "rfc2136", propagationCheck: false },
     account: { key: generateKey(), url: "https://127.0.0.1/1" },
   };

@@ -142,8 +142,12 @@ function argumentsOf(path: string, { host, server, dns }: LegoOrder, version: Ve
     (one) => one.length > 0,
   );
   const flags = [
-    ...[`--path=${path}`, `--server=${server.directory}`, `--email=${ACCOUNT}`, "--accept-tos"],
-    ...[`--domains=${host}`, `--dns=${dns.provider}`],
+    `--path=${path}`,
+    `--server=${server.directory}`,
+    `--email=${ACCOUNT}`,
+    "--accept-tos",
+    `--domains=${host}`,
+    `--dns=${dns.provider}`,
     ...(resolvers ?? []).map((resolver) => `--dns.resolvers=${resolver}`),
   ];
   const skipsCheck = dns.propagationCheck === false;

@@ -24,8 +24,12 @@ export async function tryProvider(
   const [now, key] = [Date.now(), generateKey()];
   const authority = await createAuthority("Flotilla trial CA", now);
   const cert = await issueCertificate(authority, {
-    ...{ name: LOOPBACK, role: "ingress", publicKey: createPublicKey(key), hosts: [LOOPBACK] },
-    ...{ now, lifetimeMs: 6 * TRIAL_MS },
+    name: LOOPBACK,
+    role: "ingress",
+    publicKey: createPublicKey(key),
+    hosts: [LOOPBACK],
+    now,
+    lifetimeMs: 6 * TRIAL_MS,
   });
   const server = createServer({ key, cert }, ({ url }, response) => {
     response.statusCode = url === "/directory" ? 200 : 404;

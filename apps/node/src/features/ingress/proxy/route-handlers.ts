@@ -29,7 +29,8 @@ export interface RouteContext extends Forwarding {
 const COMPRESSIBLE = [
   ..."html plain css csv javascript markdown xml".split(" ").map((one) => `text/${one}*`),
   ..."javascript json wasm xml".split(" ").map((one) => `application/${one}*`),
-  ...["*+json*", "*+xml*"],
+  "*+json*",
+  "*+xml*",
 ];
 
 /**

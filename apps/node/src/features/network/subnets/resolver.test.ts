@@ -14,7 +14,8 @@ const table = (values: object) =>
 function cluster({ capabilities = ["network-addresses"], networks = [] as string[] } = {}) {
   const peer = { endpoint: "192.0.2.10", addresses: ["192.0.2.10"], routes: ["192.0.2.0/24"] };
   const view = {
-    ...{ units: new Map(), desired: new Map() },
+    units: new Map(),
+    desired: new Map(),
     machines: table({ m: { name: "n1", capabilities } }),
     records: {
       networkSettings: table({ cluster: { range: "10.210.0.0/16" } }),

@@ -276,7 +276,12 @@ describe("machines that must never be deleted", () => {
   /** A checkpoint is taken only on a machine that has the volume, so it races with no deletion. */
   const checkpoint = (world, machine) =>
     world.put("checkpoint", copy, {
-      ...{ project: "shop", projectCreatedAt: 0, deployment: "", term: 0, at: 0, pausedMs: 0 },
+      project: "shop",
+      projectCreatedAt: 0,
+      deployment: "",
+      term: 0,
+      at: 0,
+      pausedMs: 0,
       state: "ready",
       revision: 1,
       parts: [{ name: "data", machine, method: "copy", pause: "stop" }],

@@ -114,7 +114,15 @@ export function reports({ reports: all, silent }: Reports, scope: Scope): Report
     reports: all.map((report) => {
       const { machine, name, version, clockAheadMs, cpus, load, memory, cgroups, store } = report;
       return {
-        ...{ machine, name, version, clockAheadMs, cpus, load, memory, cgroups, store },
+        machine,
+        name,
+        version,
+        clockAheadMs,
+        cpus,
+        load,
+        memory,
+        cgroups,
+        store,
         disk: { ...report.disk, path: "" },
         unreachable: [],
         certificates: [],
@@ -136,7 +144,11 @@ export function diagnosis({ findings, machinesChecked }: Diagnosis, scope: Scope
   const ids = new Set(own.map(({ id }) => id));
   return {
     findings: own.map(({ severity, code, where, what, hint, id, cause }) => ({
-      ...{ severity, code, where, what: scope.conceal(what), hint: advice(hint, scope) },
+      severity,
+      code,
+      where,
+      what: scope.conceal(what),
+      hint: advice(hint, scope),
       ...(id && { id }),
       ...(cause && ids.has(cause) && { cause }),
     })),

@@ -27,8 +27,11 @@ async function setUp(limits = {}) {
   const state = await startImageState("m1");
   const grants = {
     ...newProject(0).grants,
-    ...{ hosts: ["shop.test", "*.preview.test"], ports: ["8000-8009/tcp"] },
-    ...{ volumes: ["blog_shared"], secrets: ["smtp"], networks: ["blog_public"] },
+    hosts: ["shop.test", "*.preview.test"],
+    ports: ["8000-8009/tcp"],
+    volumes: ["blog_shared"],
+    secrets: ["smtp"],
+    networks: ["blog_public"],
   };
   await state.put("project", "shop", { ...newProject(0), grants, limits });
   // These are in the name space of shop too.
@@ -40,7 +43,10 @@ async function setUp(limits = {}) {
   const admit = (name, content) =>
     resolveUnit([confinement.resolver], name, content, undefined, { project: "shop" });
   return {
-    ...{ ...state, ownership, confinement, admit },
+    ...state,
+    ownership,
+    confinement,
+    admit,
     refusals: (content, name = WEB) =>
       confinement
         .review("shop", [{ name, content }])
@@ -259,8 +265,14 @@ it("pins an admitted unit, claims its references, and enters only such units", a
   await store("shop-web.service", content);
   const runs = (text) =>
     put("state", "shop-web.service/m1", {
-      ...{ hash: unitHash(text), launched: true, load: "loaded", active: "active", sub: "running" },
-      ...{ mainPid: 1, restarts: 0, changedAt: 0 },
+      hash: unitHash(text),
+      launched: true,
+      load: "loaded",
+      active: "active",
+      sub: "running",
+      mainPid: 1,
+      restarts: 0,
+      changedAt: 0,
     });
   await runs(BASE);
   expect(() => confinement.checkEntry("shop", "shop-web.service")).toThrow("being replaced");
@@ -335,9 +347,13 @@ it("counts each instance as the largest file that scaling or a rollout can give 
   expect(["100m", "101m"].map(fits)).toEqual([true, false]);
   const hash = unitHash(sized("140m"));
   await put("rollout", "shop-web@blue.service", {
-    ...{ hash, units: ["shop-web@blue.service"], before: {}, contents: { [hash]: sized("140m") } },
+    hash,
+    units: ["shop-web@blue.service"],
+    before: {},
+    contents: { [hash]: sized("140m") },
     strategy: { atOnce: 1, healthyMs: 0, deadlineMs: 1, canaries: 0, revert: true },
-    ...{ phase: "running", reason: "" },
+    phase: "running",
+    reason: "",
   });
   expect(["20m", "21m"].map(fits)).toEqual([true, false]);
 });

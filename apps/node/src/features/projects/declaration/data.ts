@@ -69,15 +69,13 @@ export function listData(
     // A grant lets a project mount a volume, but not change how it is backed up.
     const backup = isExternal ? entry.backup : withSettings(entry, services);
     return {
-      ...{
-        ...entry,
-        backup,
-        isExternal,
-        name,
-        aliases,
-        mounts: mounts.get(entry.id) ?? [],
-        volumes: copies,
-      },
+      ...entry,
+      backup,
+      isExternal,
+      name,
+      aliases,
+      mounts: mounts.get(entry.id) ?? [],
+      volumes: copies,
       checkpoint: !aliases.some((alias) => checkpoints.exclude?.includes(alias)),
       capture: backup.method ?? (backup.snapshots ? "snapshot" : entry.pause),
     };

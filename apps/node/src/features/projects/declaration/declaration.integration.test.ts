@@ -44,7 +44,9 @@ describe("a declaration", () => {
     expect(stored(world)).not.toHaveProperty("pending");
     expect(stored(world).applied.services).toMatchObject([
       {
-        ...{ service: "constructor", kind: "service", settings: { update: UPDATE } },
+        service: "constructor",
+        kind: "service",
+        settings: { update: UPDATE },
         dependsOn: [{ service: "migrate", state: "completed", optional: false }],
         mounts: [
           { data: "volume:_db/pg", target: "/data", writable: true },

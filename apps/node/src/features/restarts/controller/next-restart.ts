@@ -23,14 +23,12 @@ export function nextRestart(record: RestartRecord, lookAt: LookAt): RestartStep 
   const nameOf = ({ unit, machine }: RestartPart): string =>
     machine ? `${unit} on ${machine}` : unit;
   const rollout: RolloutRecord = {
-    ...{
-      hash: NEW,
-      units: parts.map(nameOf),
-      before: {},
-      contents: {},
-      phase: "running",
-      reason: "",
-    },
+    hash: NEW,
+    units: parts.map(nameOf),
+    before: {},
+    contents: {},
+    phase: "running",
+    reason: "",
     strategy: { atOnce: 1, healthyMs, deadlineMs, canaries: 0, revert: false },
     excused: parts.filter(({ excused }) => excused).map(nameOf),
   };

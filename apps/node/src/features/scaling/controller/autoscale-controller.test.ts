@@ -37,14 +37,24 @@ async function startCluster(file = FILE) {
     units.map((unit) => ({ unit, pid: 7, atUsec: nowMs * 1_000, cpuUsec })),
   );
   const parts = {
-    ...{ store, keys, view, models, scaler, usage, now: () => nowMs },
+    store,
+    keys,
+    view,
+    models,
+    scaler,
+    usage,
+    now: () => nowMs,
     policies: new Policies(view, models),
     log: pino({ level: "silent" }),
   };
   const newLoop = () => new ServiceLoop(WEB, view.engine.createRevision, parts);
   const cluster = {
     ...parts,
-    ...{ put, admit, newLoop, loop: newLoop(), registry: new Registry(parts) },
+    put,
+    admit,
+    newLoop,
+    loop: newLoop(),
+    registry: new Registry(parts),
     numbers: () => numberedInstances(WEB, view).map(({ number }) => number),
     decisions: () => view.records.autoscaler.get(WEB)?.value.decisions ?? [],
     scale: (count, more = {}) =>
@@ -125,7 +135,12 @@ it.each([
     "the rollout of web@.service is running",
     ({ put }) =>
       put(keys.rollout(WEB), {
-        ...{ hash: "", units: [], before: {}, contents: {}, phase: "running", reason: "" },
+        hash: "",
+        units: [],
+        before: {},
+        contents: {},
+        phase: "running",
+        reason: "",
         strategy: { atOnce: 1, healthyMs: 0, deadlineMs: 1, canaries: 0, revert: true },
       }),
   ],

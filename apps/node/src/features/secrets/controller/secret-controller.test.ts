@@ -37,7 +37,11 @@ async function startCluster() {
   const sealer = { seal: async (_, value) => value, unseal: async (_, value) => value };
   const vault = new Vault({ ...parts, sealer });
   const cluster = {
-    ...{ store, view, vault, registry, leadership },
+    store,
+    view,
+    vault,
+    registry,
+    leadership,
     control: (term = leadership) => new SecretController(parts).run(term),
     set: (name, value) => vault.set("secret", name, Buffer.from(value)),
     async submit(name, source) {

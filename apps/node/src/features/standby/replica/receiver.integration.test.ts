@@ -30,7 +30,9 @@ it("a promotion does not wait for a transfer whose primary has gone silent", asy
   receiver.addRoutes(router);
   const server = createServer((request, response) =>
     handlers.get("PUT")({
-      ...{ request, response, signal: new AbortController().signal },
+      request,
+      response,
+      signal: new AbortController().signal,
       parameters: { name: "data", id: "0123456789abcdef" },
       query: new URLSearchParams("epoch=1"),
       caller: { machineId: "primary" },

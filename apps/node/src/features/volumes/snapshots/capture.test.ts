@@ -17,7 +17,11 @@ it.each([
 ])("flushes the pool first if it freezes units: %j", async (names, expected) => {
   calls.length = 0;
   const pool = {
-    ...{ reserve() {}, holds: () => true, directoryOf() {}, subvolumeOf() {}, pathOf() {} },
+    reserve() {},
+    holds: () => true,
+    directoryOf() {},
+    subvolumeOf() {},
+    pathOf() {},
     btrfs: async (_, verb) => calls.push(verb),
   };
   const capturer = new Capturer(pool, { usersOf: () => ["db.service"] }, () => 1);
@@ -41,7 +45,11 @@ it("accepts a freeze during which a unit exited, but not one during which a unit
 
 it("captures other units' volumes during a freeze, but not those of the frozen ones", async () => {
   const pool = {
-    ...{ reserve() {}, holds: () => true, directoryOf() {}, subvolumeOf() {}, pathOf() {} },
+    reserve() {},
+    holds: () => true,
+    directoryOf() {},
+    subvolumeOf() {},
+    pathOf() {},
     btrfs() {},
   };
   const capturer = new Capturer(pool, { usersOf: ({ id }) => [id] }, () => 1);

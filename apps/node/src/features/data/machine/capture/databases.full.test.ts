@@ -93,7 +93,9 @@ function instanceAt(database: Database, directory: string, cgroup?: string) {
     return child;
   }
   return {
-    ...{ run, query, start },
+    run,
+    query,
+    start,
     async serve() {
       if (database.server) start(database.server, "ignore");
       await waitFor("the database", () => query("SELECT 1;"), {

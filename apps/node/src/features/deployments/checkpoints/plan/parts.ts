@@ -21,7 +21,9 @@ export function partOf(data: Stored, freezes: boolean, options: PlanOptions): Pa
   const { name, id, machine, owner, snapshots = false } = data;
   const path = id === undefined ? name : data.path;
   return {
-    ...{ name, machine, method: snapshots ? "snapshot" : "copy" },
+    name,
+    machine,
+    method: snapshots ? "snapshot" : "copy",
     pause: (snapshots || freezes) && canFreeze(options.view, machine) ? "freeze" : "stop",
     ...(id !== undefined && { id }),
     ...(path && { path }),
@@ -85,7 +87,10 @@ export function describeParts(
       .filter(({ unit, writable }) => writable && !units.some(({ name }) => name === unit))
       .map(({ unit }) => (options.seesAll ? unit : "a unit outside the project"));
     return {
-      ...{ name, machineName: nameOfMachine(options.view, machine), method, pause },
+      name,
+      machineName: nameOfMachine(options.view, machine),
+      method,
+      pause,
       ...(path && path !== name && { path }),
       ...(units.length > 0 &&
         pause === "stop" &&
