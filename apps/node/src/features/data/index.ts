@@ -89,7 +89,7 @@ export {
 export { canReplaceData } from "./controller/replace-data.js";
 export { databaseFileWriters } from "./database-files.js";
 export { choiceOf, type Entry, entriesOf, hasChoice, splitName } from "./entries.js";
-export { isJob, runningJobs } from "./jobs.js";
+export { isBatchOrOneOff, runningJobs } from "./jobs.js";
 export { type Copy, openCopy } from "./machine/capture/copy.js";
 export { whileInUse } from "./machine/capture/mapped-writes.js";
 export { Pause } from "./machine/capture/pause.js";

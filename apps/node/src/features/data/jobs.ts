@@ -5,7 +5,7 @@ import type { FeatureContext } from "../feature.js";
 import { resourceId } from "../projects/index.js";
 
 /** Tells whether a unit runs to completion. Restarting it would run its work twice. */
-export function isJob(model: UnitModel): boolean {
+export function isBatchOrOneOff(model: UnitModel): boolean {
   return isBatch(model) || ONE_OFF_LABEL in (model.container?.labels ?? {});
 }
 
@@ -23,6 +23,6 @@ export function runningJobs(
       owner === project &&
       [...states.values()].some(({ value }) => value.sub === "start" || value.sub === "running");
     const model = hasProcess ? modelOf(name, view, models) : undefined;
-    return model !== undefined && isJob(model) ? name : [];
+    return model !== undefined && isBatchOrOneOff(model) ? name : [];
   });
 }

@@ -1,5 +1,5 @@
 import { modelOf } from "../../../state/ties.js";
-import { isJob, runningJobs } from "../../data/index.js";
+import { isBatchOrOneOff, runningJobs } from "../../data/index.js";
 import { applicationsOf, mayStop } from "../groups.js";
 import { type Item, type Known, listItems } from "../items.js";
 
@@ -55,7 +55,7 @@ function startingPeer(known: Known, items: readonly Item[]): Obstacle | undefine
   const { view, models } = known;
   const imageOf = (unit: string): string | undefined => {
     const model = modelOf(unit, view, models);
-    return model && !isJob(model) ? model.container?.image : undefined;
+    return model && !isBatchOrOneOff(model) ? model.container?.image : undefined;
   };
   const isStarting = (unit: string): boolean =>
     [...(view.states.get(unit)?.values() ?? [])].some(

@@ -8,7 +8,7 @@ import type { Holds, UnitFilter } from "../../data/index.js";
 import {
   DataMap,
   databaseFileWriters,
-  isJob,
+  isBatchOrOneOff,
   isWithin,
   NOT_DATA,
   Pause,
@@ -327,7 +327,9 @@ export class Saver {
 
   #servicesOf(items: readonly Item[]): string[] {
     const running = this.#parts.holds.running(writerOf(this.#parts, items));
-    return running.flatMap((model) => (model.container && !isJob(model) ? model.name.name : []));
+    return running.flatMap((model) =>
+      model.container && !isBatchOrOneOff(model) ? model.name.name : [],
+    );
   }
 
   #reportResumed(): void {

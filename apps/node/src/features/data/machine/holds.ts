@@ -9,7 +9,7 @@ import { NodeError } from "../../../errors.js";
 import { errorText } from "../../../job-error.js";
 import { nextToStop } from "../../../state/stop-order.js";
 import { parseUnit } from "../../../state/unit-models.js";
-import { isJob } from "../jobs.js";
+import { isBatchOrOneOff } from "../jobs.js";
 import { requireWhole } from "./marks.js";
 
 /** Selects units. */
@@ -121,14 +121,14 @@ export class Holds implements PreparationHook {
     signal: AbortSignal,
     reason = "its data is being backed up or restored",
   ): Promise<Hold> {
-    await this.#untilNone(() => this.running(matches).filter(isJob), signal);
+    await this.#untilNone(() => this.running(matches).filter(isBatchOrOneOff), signal);
     const since = performance.now();
     const block = this.block(matches, reason);
     const restarted = new Set<string>();
     try {
       await this.#untilNone(() => {
         const running = this.running(matches);
-        for (const model of nextToStop(running.filter((one) => !isJob(one)))) {
+        for (const model of nextToStop(running.filter((one) => !isBatchOrOneOff(one)))) {
           const unit = model.name.name;
           if (restarted.has(unit)) continue;
           restarted.add(unit);

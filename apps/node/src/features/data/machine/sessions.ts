@@ -2,7 +2,7 @@ import { anySignal } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import type { FeatureContext } from "../../feature.js";
-import { isJob } from "../jobs.js";
+import { isBatchOrOneOff } from "../jobs.js";
 import { DataMap } from "../map.js";
 import { isWithin } from "../places.js";
 import { type Operation, type Report, SESSION_MS } from "../protocol.js";
@@ -141,7 +141,7 @@ export class Sessions {
       case "prepare":
         return restore ? {} : { sizes: await disk.measure(parts, record.staged, signal) };
       case "quiesce": {
-        const isAwaited: UnitFilter = (model) => isJob(model) && capture.stops(model);
+        const isAwaited: UnitFilter = (model) => isBatchOrOneOff(model) && capture.stops(model);
         session.jobBlock ??= holds.block(isAwaited, restore ? REPLACING : PAUSED);
         return { jobs: holds.running(isAwaited).map(({ name }) => name.name) };
       }

@@ -1,38 +1,21 @@
 import { parseUnitName } from "@flotilla/units";
-import type { Caller } from "../../../api/auth/caller.js";
 import { checkUnit } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { resolveUnit, type UnitResolver } from "../../../state/unit-resolver.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
 import type { FeatureContext } from "../../feature.js";
-import type { Projects, Statement } from "../../projects/index.js";
-import type { CopyChange } from "../copies/plan-copy.js";
+import type { Projects } from "../../projects/index.js";
 import { withRecreateMark } from "../plan/compare-service.js";
-import type { PlanRequest } from "../plan/index.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectState } from "../plan/project-state.js";
-import type { HeldRules } from "../protection/review-routes.js";
+import type { Candidate } from "../protection/candidate.js";
 
 /** The parts of the daemon that {@link admit} uses. */
 export interface AdmissionOptions
   extends Pick<FeatureContext, "view">,
     Pick<Projects, "confinement" | "ownership"> {
   readonly resolvers: readonly UnitResolver[];
-}
-
-/** A planned deployment and its author. */
-export interface Candidate {
-  readonly id: string;
-  readonly request: PlanRequest;
-  readonly state: ProjectState;
-  readonly program: Program;
-  readonly caller: Caller;
-  readonly copy?: CopyChange;
-  /** The protected routes that must stay closed while it runs. Absent if it cannot change routes. */
-  readonly held?: HeldRules;
-  /** The facts that an `up` or a rollback declares besides its files. */
-  readonly statement?: Statement;
 }
 
 /**

@@ -6,17 +6,17 @@ import { NodeError } from "../../../errors.js";
 import type { TagDigests } from "../../images/index.js";
 import { planCopy, saveCopy } from "../copies/plan-copy.js";
 import type { Program } from "../plan/program.js";
+import type { Request, Submission } from "../plan/request.js";
+import type { Planned } from "../protection/candidate.js";
 import { reviewData } from "../protection/review-data.js";
 import { RouteGuard } from "../protection/route-guard.js";
 import type { Reservation, StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord } from "../records.js";
 import { admit } from "./admission.js";
-import type { Planned } from "./handlers/handler.js";
 import { handlerOf } from "./handlers/index.js";
 import type { DeployerOptions, Parts } from "./parts.js";
 import { stagedDigests } from "./staged-images.js";
 import { handOver, refuseEnded } from "./steps.js";
-import type { Request, Submission } from "./unattended.js";
 
 /** A deployment that has its program. */
 export interface Submitted {

@@ -1,10 +1,11 @@
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { checkpointsOf } from "../../data/index.js";
-import { ownValue, pinnedImages, type TagDigests, type TagScope } from "../../images/index.js";
+import { ownValue, type TagDigests, type TagScope } from "../../images/index.js";
 import type { CopyRecord, Projects } from "../../projects/index.js";
+import { tagsIn } from "../plan/pinned-tags.js";
 import type { Program } from "../plan/program.js";
-import type { Candidate } from "./admission.js";
+import type { Candidate } from "../protection/candidate.js";
 
 interface Source extends Pick<Projects, "ownership" | "revisions"> {
   readonly view: ClusterView;
@@ -69,10 +70,4 @@ export function withTagsInCommit(program: Program, images: TagDigests): Program 
     steps: task.steps.map((step) => (step.type === "data" ? { ...step, images } : step)),
   }));
   return { ...program, tasks };
-}
-
-/** Returns the digests that unit files pin, by tag. */
-export function tagsIn(files: readonly string[]): TagDigests {
-  const pins = files.flatMap((content) => [...pinnedImages(content)]);
-  return Object.fromEntries(pins.filter(([reference]) => !reference.includes("@")));
 }

@@ -1,10 +1,10 @@
 import { type CopyRecord, declarationOf, settingsOf } from "../../projects/index.js";
 import { dataIdOf } from "../../volumes/index.js";
 import type { ProjectState } from "../plan/project-state.js";
+import type { Request } from "../plan/request.js";
 import type { Command } from "./handlers/handler.js";
 import { chosenDigest, tagScope } from "./image-tags.js";
 import type { Parts } from "./parts.js";
-import type { Request } from "./unattended.js";
 
 /** Reads what the planner needs to know about a project, except its volumes. */
 export async function readState(

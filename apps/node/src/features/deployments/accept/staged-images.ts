@@ -6,11 +6,11 @@
 import { isActiveDeployment } from "@flotilla/client";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { Reservations, TagDigests } from "../../images/index.js";
+import { tagsIn } from "../plan/pinned-tags.js";
 import type { Program, Step } from "../plan/program.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
 import { QUEUE_CAPABILITY } from "../queue/queue.js";
 import { DEPLOYMENTS_CAPABILITY, type DeploymentRecord } from "../records.js";
-import { tagsIn } from "./image-tags.js";
 
 /** Lets builds and pulls work for the deployments of a log. */
 export function reservationsOf(deployments: DeploymentLog, view: ClusterView): Reservations {

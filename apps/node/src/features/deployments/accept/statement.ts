@@ -8,8 +8,8 @@ import {
   type StoredRevision,
   settingsOf,
 } from "../../projects/index.js";
+import type { UnattendedUp } from "../plan/request.js";
 import type { Parts } from "./parts.js";
-import type { UnattendedUp } from "./unattended.js";
 
 type Source = Pick<Parts, "view" | "models" | "ownership">;
 

@@ -7,9 +7,9 @@ import {
 import { isOneOf } from "@flotilla/internal";
 import type { FeatureContext } from "../../feature.js";
 import { waitingFor } from "../accept/claims.js";
-import { isMoving } from "../controller/write-steps.js";
 import { templateOf } from "../plan/names.js";
 import type { ProjectReader } from "../plan/project-reader.js";
+import { isMoving } from "../plan/rollout-phase.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
 import type { TaskRecord } from "../records.js";
 

@@ -6,8 +6,8 @@ import { launchOf } from "../../../state/launch.js";
 import { retainedReferences } from "../../../state/retained.js";
 import { DATA_CAPABILITY } from "../../data/index.js";
 import { anonymousName, listVolumes } from "../../volumes/index.js";
+import { whyNotRestorable } from "../accept/restorable.js";
 import { COPIES_CAPABILITY } from "../copies/rules.js";
-import { whyNotRestorable } from "./restorable.js";
 
 const ROLLBACK = { action: "rollback", data: true };
 const COPY = "0000000000aaaaaa";

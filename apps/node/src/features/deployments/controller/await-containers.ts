@@ -8,8 +8,8 @@ import { startOf } from "../plan/hooks.js";
 import { containerName } from "../plan/names.js";
 import type { AwaitStep, Step } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
+import { keepsCrashing, Readiness, UNPLACED_MS, type Verdict } from "../plan/readiness.js";
 import { blockedStart } from "./dependencies.js";
-import { keepsCrashing, Readiness, UNPLACED_MS, type Verdict } from "./readiness.js";
 import { recordInputs } from "./record-inputs.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
 

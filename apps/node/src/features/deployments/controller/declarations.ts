@@ -13,6 +13,7 @@ import {
   type WriteSource,
 } from "../../projects/index.js";
 import type { DeploymentLog, StoredDeployment } from "../queue/deployment-log.js";
+import { withoutPending } from "../queue/pending.js";
 
 /** The parts of the daemon that {@link DeclarationController} uses. */
 export interface DeclarationControllerOptions
@@ -25,16 +26,6 @@ export interface DeclarationControllerOptions
 
 /** Each pass reads every project, so it does not follow every change. Readers do not depend on it. */
 const PASS_MS = 2_000;
-
-/** Returns a declaration without its pending deployment, which must have ended. */
-export function withoutPending(
-  project: string,
-  { declaration, deployed }: Reading,
-  deployments: DeploymentLog,
-): Declaration {
-  const { record } = deployments.find(project, declaration.pending?.deployment ?? "") ?? {};
-  return concluded(declaration, record?.phase === "done", deployed);
-}
 
 /** Stores the outcome of the deployment that is ending. Resolves to false if that must be repeated. */
 export async function concludeDeclaration(

@@ -4,7 +4,7 @@ import { launchOf } from "../../../state/launch.js";
 import { hasBegun } from "../../../state/run.js";
 import { isHopeless, namesOf, unmetConditions } from "../../../state/start-conditions.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
-import { UNPLACED_MS } from "./readiness.js";
+import { UNPLACED_MS } from "../plan/readiness.js";
 import type { StepRun } from "./step-run.js";
 
 const GOALS = { started: "start", healthy: "be healthy", completed: "complete" };

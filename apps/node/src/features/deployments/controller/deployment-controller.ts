@@ -23,7 +23,7 @@ import { changesFile } from "../plan/service-steps.js";
 import { isJob } from "../plan/wanted.js";
 import type { DeploymentLog, StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
-import { confirmRevision } from "../rollback/vindicate.js";
+import { confirmRevision } from "../rollback/late-success.js";
 import { workingGroups } from "../rollback/working-groups.js";
 import { failureSince } from "./await-containers.js";
 import { awaitDependencies } from "./await-dependencies.js";

@@ -1,12 +1,13 @@
 import type { DeploymentFailure, RolloutFailure } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import { unitHash } from "../../../state/registry.js";
-import { dataStep } from "../checkpoints/controller/steps.js";
 import { containerName, templateOf } from "../plan/names.js";
 import { isWrite, type Step } from "../plan/program.js";
+import { isMoving } from "../plan/rollout-phase.js";
 import { awaitContainers, inTime } from "./await-containers.js";
+import { dataStep } from "./data-step.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
-import { awaitEarlierUpdate, isMoving, writeStep } from "./write-steps.js";
+import { awaitEarlierUpdate, writeStep } from "./write-steps.js";
 
 /** `kill` records its stop only after the container has ended, and within this time. */
 const KILL_RECORD_MS = 1_000;

@@ -4,7 +4,7 @@ import type { Origin, Prepared } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import type { DataJob, Program, Step, Task } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
-import type { Readiness } from "./readiness.js";
+import type { Readiness } from "../plan/readiness.js";
 
 /** The result of looking at a step once. */
 export type Outcome =

@@ -1,26 +1,23 @@
 import { isOneOf } from "@flotilla/internal";
-import type { RequestOp } from "@flotilla/kv";
-import { parseUnitName, podNameOf } from "@flotilla/units";
+import { parseUnitName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsByName } from "../../../state/claims.js";
 import { instancesOf } from "../../../state/instances.js";
-import { isBatch } from "../../../state/launch.js";
 import { newRollout } from "../../../state/new-rollout.js";
-import { checkPodChange, newRequest } from "../../../state/pods.js";
+import { checkPodChange } from "../../../state/pods.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
-import { deleteOp, destroyOps, putOp, unchanged, unitHash } from "../../../state/registry.js";
+import { deleteOp, destroyOps, putOp, unchanged } from "../../../state/registry.js";
 import { newRollback } from "../../../state/rollback.js";
-import { runOf, startsAgain } from "../../../state/run.js";
-import { parseUnit } from "../../../state/unit-models.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
 import { dropWrites } from "../../data/index.js";
-import { containerFile } from "../../pods/index.js";
 import { versionOf } from "../../projects/index.js";
 import { isRestarting, newRestart } from "../../restarts/index.js";
-import { homeFromContainers, homeToContainers } from "../../volumes/index.js";
+import { homeToContainers } from "../../volumes/index.js";
 import type { WriteStep } from "../plan/program.js";
+import { putOps } from "../plan/put-ops.js";
+import { STABLE_MS } from "../plan/readiness.js";
+import { isMoving } from "../plan/rollout-phase.js";
 import { inTime } from "./await-containers.js";
-import { STABLE_MS } from "./readiness.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
 type StepOf<Type> = Extract<WriteStep, { type: Type }>;
@@ -43,121 +40,11 @@ export function writeStep(step: WriteStep, run: StepRun): Outcome {
   }
 }
 
-/** Tells whether a rollout changes units without a further command. */
-export function isMoving(rollout: RolloutRecord | undefined): boolean {
-  return rollout?.phase === "running" || rollout?.phase === "reverting";
-}
-
 /** Waits for the rollout of a cancelled deployment or of another client, which may be migrating data. */
 export function awaitEarlierUpdate(run: StepRun): Outcome {
   const { service } = run.task;
   return inTime(run, `an earlier update of ${service}`, {
     hint: `if it hangs, run flotilla compose -p ${run.project} kill ${service}, and then this command again`,
-  });
-}
-
-/** Returns the writes that give a unit a file and a desired state. */
-export function putOps(
-  unit: string,
-  step: Omit<StepOf<"put">, "type" | "units">,
-  { keys, view, files, id }: Pick<StepRun, "keys" | "view" | "files" | "id">,
-): RequestOp[] {
-  const { desired: state, file, again, completedAt, hasRun, updateStop } = step;
-  refuseUnreadable(unreadableOfUnit(view, unit));
-  const known = view.units.get(unit)?.value;
-  const content = file === undefined ? known?.content : files[file];
-  // A one-off with `--rm` is destroyed when it exits, and an autoscaler removes replicas.
-  if (content === undefined) return [];
-  const ops: RequestOp[] = [];
-  if (content !== known?.content) {
-    checkPodChange(unit, content, view);
-    const record = { ...known, content, hash: unitHash(content) };
-    ops.push(putOp(keys.unit(unit), encodeRecord("unit", record)));
-  }
-  if (known === undefined) ops.push(...placeOps(unit, content, step, { keys, view }));
-  const wanted = view.desired.get(unit)?.value;
-  if (completedAt !== undefined) {
-    const launch = `${unitHash(content)}/${id}`;
-    const { model } = parseUnit(unit, content);
-    const isJob = model !== undefined && isBatch(model);
-    const machine = view.schedule.get(unit)?.value.machine ?? "";
-    const inputs = step.completedFor && { inputs: { files: step.completedFor } };
-    const finished = encodeRecord("finished", { launch, machine, at: completedAt, ...inputs });
-    const record = { ...wanted, state, run: id, ...(!isJob && { exited: launch }) };
-    ops.push(putOp(keys.desired(unit), encodeRecord("desired", record)));
-    return isJob ? [...ops, putOp(keys.finished(unit), finished)] : ops;
-  }
-  const isNewRun =
-    state === "launched" &&
-    (again || wanted?.state !== "launched" || startsAgain(runOf(view, unit)));
-  // The run is named after the step, so repeating the step does not run a job twice.
-  const record = {
-    ...wanted,
-    state,
-    ...newRequest(unit, id),
-    ...(isNewRun && { run: id }),
-    ...(isNewRun && hasRun && { lastRun: { launch: `${unitHash(content)}/${id}` } }),
-    ...(updateStop && { updateStop: { ...updateStop, run: wanted?.run ?? "" } }),
-  };
-  ops.push(putOp(keys.desired(unit), encodeRecord("desired", record)));
-  const kept = keptOps(unit, content, step.keeps ?? [], { keys, view });
-  return [...ops, ...kept, ...containerRunOps(unit, content, step, { keys, view, id })];
-}
-
-/** A service keeps its machine when it joins or leaves a pod. */
-function placeOps(
-  unit: string,
-  content: string,
-  { machines }: Pick<StepOf<"put">, "machines">,
-  source: Pick<StepRun, "keys" | "view">,
-): RequestOp[] {
-  const machine = machines?.[unit];
-  const ops = podNameOf(unit) ? homeFromContainers(parseUnit(unit, content).model, source) : [];
-  if (machine === undefined || !source.view.machines.has(machine)) return ops;
-  const record = encodeRecord("schedule", { machine, reason: "its service ran there before" });
-  return [...ops, putOp(source.keys.schedule(unit), record)];
-}
-
-/** A container whose record is written together with its pod's has followed that request. */
-function keptOps(
-  pod: string,
-  content: string,
-  keeps: readonly string[],
-  { keys, view }: Pick<StepRun, "keys" | "view">,
-): RequestOp[] {
-  const model = keeps.length === 0 ? undefined : parseUnit(pod, content).model;
-  return (model?.pod?.containers ?? []).flatMap(({ model: { name } }) => {
-    if (!keeps.includes(name.name)) return [];
-    const own = view.desired.get(name.name)?.value;
-    const state = own?.state === "launched" ? "launched" : "loaded";
-    return putOp(keys.desired(name.name), encodeRecord("desired", { ...own, state }));
-  });
-}
-
-/** Records the runs of a pod's containers as begun or as ended. */
-function containerRunOps(
-  pod: string,
-  content: string,
-  { begun = [], exited = [] }: Pick<StepOf<"put">, "begun" | "exited">,
-  { keys, view, id }: Pick<StepRun, "keys" | "view" | "id">,
-): RequestOp[] {
-  const names = [...begun, ...exited];
-  const model = names.length === 0 ? undefined : parseUnit(pod, content).model;
-  if (model?.pod === undefined) return [];
-  return model.pod.containers.flatMap((container) => {
-    const { name } = container.model.name;
-    if (!names.includes(name)) return [];
-    const file = containerFile(container, model, { content, hash: unitHash(content) });
-    const end = exited.includes(name) && { exit: { code: 0, failed: false } };
-    const lastRun = { launch: `${file.hash}/${id}`, ...end };
-    const run = { state: "launched", run: id, lastRun } as const;
-    return [
-      putOp(keys.unit(name), encodeRecord("unit", file)),
-      putOp(
-        keys.desired(name),
-        encodeRecord("desired", { ...view.desired.get(name)?.value, ...run }),
-      ),
-    ];
   });
 }
 

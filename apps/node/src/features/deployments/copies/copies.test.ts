@@ -5,7 +5,7 @@ import { ADMIN, service, startWorld } from "../../../../test/support/deployment-
 import { parseUnit } from "../../../state/unit-models.js";
 import { resolveUnit } from "../../../state/unit-resolver.js";
 import { removeProject } from "../../projects/index.js";
-import { CopyController } from "./controller.js";
+import { CopyController } from "../controller/copy-controller.js";
 import { copyGrants } from "./plan-copy.js";
 import { COPIES_CAPABILITY, copyResolver } from "./rules.js";
 

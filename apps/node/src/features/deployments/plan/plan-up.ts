@@ -2,7 +2,6 @@ import type { UpRequest } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { withContainers } from "../../../state/pods.js";
-import { STABLE_MS } from "../controller/readiness.js";
 import { compareService } from "./compare-service.js";
 import { failedStarts } from "./hooks.js";
 import { withJobData } from "./job-data.js";
@@ -20,6 +19,7 @@ import {
   isLive,
   type ProjectState,
 } from "./project-state.js";
+import { STABLE_MS } from "./readiness.js";
 import { keepsShape, Regrouping } from "./regrouping.js";
 import {
   changesFile,

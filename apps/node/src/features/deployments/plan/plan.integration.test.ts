@@ -2,7 +2,7 @@ import { withPodContainers } from "@flotilla/units";
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { IMAGE, service, startWorld } from "../../../../test/support/deployment-world.js";
-import { Readiness } from "../controller/readiness.js";
+import { Readiness } from "./readiness.js";
 
 const shape = fc.record({
   version: fc.constantFrom(1, 1, 2),

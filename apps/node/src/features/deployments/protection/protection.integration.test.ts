@@ -14,7 +14,7 @@ import { ingressResolver } from "../../ingress/resolver.js";
 import { unitFence } from "../../ingress/route-fence.js";
 import { routeFor } from "../../ingress/route-table.js";
 import { whyClosed } from "../../ingress/status.js";
-import { CopyController } from "../copies/controller.js";
+import { CopyController } from "../controller/copy-controller.js";
 import { COPIES_CAPABILITY, copyResolver } from "../copies/rules.js";
 import { reservedRoutes } from "./reserve-routes.js";
 import { holdController } from "./route-guard.js";

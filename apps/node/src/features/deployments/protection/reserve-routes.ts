@@ -9,7 +9,7 @@ import {
   newClaims,
   routeFence,
 } from "../../ingress/index.js";
-import type { Candidate } from "../accept/admission.js";
+import type { Candidate } from "./candidate.js";
 
 /** The routes that a deployment adds or changes, which its record stores until its units have them. */
 export interface RouteReservation {

@@ -6,6 +6,8 @@ import type { UnitModel } from "@flotilla/units";
 import { unitHash } from "../../../state/registry.js";
 import { volumesOf } from "../../../state/ties.js";
 import type { ParsedUnit } from "../../../state/unit-models.js";
+import type { FeatureContext } from "../../feature.js";
+import type { Projects } from "../../projects/index.js";
 import {
   changesDeclaration,
   declarationAfter,
@@ -16,11 +18,12 @@ import {
   type ProjectDatum,
 } from "../../projects/index.js";
 import { allModels, policiesOf } from "../../volumes/index.js";
-import type { Planned } from "../accept/handlers/handler.js";
-import type { Parts } from "../accept/parts.js";
 import { destroyedUnits } from "../plan/program.js";
+import type { Planned } from "./candidate.js";
 
-type Source = Pick<Parts, "view" | "models" | "ownership" | "revisions">;
+interface Source
+  extends Pick<FeatureContext, "view" | "models">,
+    Pick<Projects, "ownership" | "revisions"> {}
 
 /** Adds the changes to a finished plan, and a warning for each standby or backup that it removes. */
 export async function reviewData(planned: Planned, source: Source): Promise<Planned> {

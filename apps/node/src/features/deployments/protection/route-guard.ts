@@ -16,11 +16,11 @@ import {
   routeName,
 } from "../../ingress/index.js";
 import { loadDeclaration, type Projects, routesOf } from "../../projects/index.js";
-import type { Candidate } from "../accept/admission.js";
-import type { UnattendedUp } from "../accept/unattended.js";
 import type { PlanRequest } from "../plan/index.js";
 import type { Target } from "../plan/plan-up.js";
+import type { UnattendedUp } from "../plan/request.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
+import type { Candidate } from "./candidate.js";
 import { formerRoutes, keepProtection, keptRoutes, routesIn } from "./keep-protection.js";
 import { type RouteReservation, reservationFor } from "./reserve-routes.js";
 import {

@@ -1,5 +1,7 @@
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
+import type { FeatureContext } from "../../feature.js";
+import type { Projects } from "../../projects/index.js";
 import {
   changedServices,
   deployedGroups,
@@ -7,10 +9,14 @@ import {
   type StoredRevision,
   type UnitGroup,
 } from "../../projects/index.js";
-import type { Parts } from "../accept/parts.js";
 import { FORCED } from "../plan/compare-service.js";
+import type { DeploymentLog } from "../queue/deployment-log.js";
 
-type Source = Pick<Parts, "view" | "models" | "ownership" | "revisions" | "deployments">;
+interface Source
+  extends Pick<FeatureContext, "view" | "models">,
+    Pick<Projects, "ownership" | "revisions"> {
+  readonly deployments: DeploymentLog;
+}
 
 /** Returns the revision with this number. Throws NodeError if it is not kept. */
 export async function findRevision(

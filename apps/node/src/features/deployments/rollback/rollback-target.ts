@@ -15,8 +15,8 @@ import {
   type UnitGroup,
 } from "../../projects/index.js";
 import { currentVersion } from "../../secrets/index.js";
-import { tagsIn } from "../accept/image-tags.js";
 import { isTimer } from "../plan/names.js";
+import { tagsIn } from "../plan/pinned-tags.js";
 import type { Target } from "../plan/plan-up.js";
 import { isDown, type ProjectState } from "../plan/project-state.js";
 import type { RestoredService } from "../plan/wanted.js";

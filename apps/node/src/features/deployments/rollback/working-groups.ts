@@ -1,8 +1,8 @@
 import { isActive } from "../../../state/rollout-history.js";
 import type { FeatureContext } from "../../feature.js";
 import { deployedGroups, type Projects, type UnitGroup, versionOf } from "../../projects/index.js";
-import { STABLE_MS } from "../controller/readiness.js";
 import type { Container, ProjectReader, ProjectUnit } from "../plan/project-reader.js";
+import { STABLE_MS } from "../plan/readiness.js";
 
 /** The parts of the daemon that {@link workingGroups} uses. */
 export interface WorkingGroupsOptions

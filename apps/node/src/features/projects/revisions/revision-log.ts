@@ -171,7 +171,7 @@ export class RevisionLog {
   }
 
   /** Removes the mark of a failed or cancelled revision whose services have come up after all. */
-  vindicate(project: string, { outcome: _, ...revision }: StoredRevision): Promise<void> {
+  markSuccessful(project: string, { outcome: _, ...revision }: StoredRevision): Promise<void> {
     return this.#rewrite(project, revision);
   }
 

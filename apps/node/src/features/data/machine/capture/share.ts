@@ -1,7 +1,7 @@
 import type { UnitModel } from "@flotilla/units";
 import type { FeatureContext } from "../../../feature.js";
 import { databaseFileWriters } from "../../database-files.js";
-import { isJob } from "../../jobs.js";
+import { isBatchOrOneOff } from "../../jobs.js";
 import { DataMap, type DataRef } from "../../map.js";
 import type { CheckpointRecord, Part } from "../../records.js";
 import { replacedBy } from "../../targets.js";
@@ -152,7 +152,9 @@ export class CaptureShare {
 
   #servicesOf(parts: readonly Part[]): string[] {
     const { holds } = this.#options;
-    const services = holds.running((model) => !isJob(model) && this.#writes(model, parts));
+    const services = holds.running(
+      (model) => !isBatchOrOneOff(model) && this.#writes(model, parts),
+    );
     return services.flatMap(({ name, container }) => (container ? name.name : []));
   }
 }

@@ -1,10 +1,10 @@
 import type { Caller } from "../../../../api/auth/caller.js";
 import type { TagDigests } from "../../../images/index.js";
 import type { Program } from "../../plan/program.js";
+import type { Request } from "../../plan/request.js";
+import type { Candidate, Planned } from "../../protection/candidate.js";
 import type { StoredDeployment } from "../../queue/deployment-log.js";
-import type { Candidate } from "../admission.js";
 import type { Parts } from "../parts.js";
-import type { Request } from "../unattended.js";
 
 /** A request for one project. */
 export interface Command<Given extends Request> {
@@ -14,9 +14,6 @@ export interface Command<Given extends Request> {
   /** The images that the deployment has built or pulled so far. */
   readonly staged: TagDigests;
 }
-
-/** A plan that belongs to no deployment yet. */
-export type Planned = Omit<Candidate, "id">;
 
 /** A plan, and the deployment that has reserved the project for it. */
 export interface Reserved extends Candidate {

@@ -1,4 +1,4 @@
-import type { Request } from "../unattended.js";
+import type { Request } from "../../plan/request.js";
 import type { Handler } from "./handler.js";
 import { lifecycleHandler } from "./lifecycle.js";
 import { removalHandler } from "./removal.js";

@@ -2,6 +2,7 @@ import { loadDeclaration, type Statement } from "../../../projects/index.js";
 import { chooseCheckpoint, withData } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
 import { type PlanRequest, planDeployment } from "../../plan/index.js";
+import type { UnattendedRollback } from "../../plan/request.js";
 import { findRevision, previousRevision } from "../../rollback/choose-revision.js";
 import { leftAlone, rollbackTarget } from "../../rollback/rollback-target.js";
 import type { Parts } from "../parts.js";
@@ -17,7 +18,6 @@ import {
   submitNewServices,
   withPlanWarnings,
 } from "../steps.js";
-import type { UnattendedRollback } from "../unattended.js";
 import type { Command, Handler } from "./handler.js";
 
 /** `rollback`, with or without data. */

@@ -3,8 +3,9 @@ import { withData } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
 import { type PlanRequest, planDeployment } from "../../plan/index.js";
 import type { Program } from "../../plan/program.js";
+import { afterStopping, type UnattendedUp } from "../../plan/request.js";
 import { newVolumeHomes } from "../../plan/volume-homes.js";
-import { vindicateRevision } from "../../rollback/vindicate.js";
+import { markRevisionSuccessful } from "../../rollback/late-success.js";
 import type { Parts } from "../parts.js";
 import { readState } from "../read-state.js";
 import { statementOfUp } from "../statement.js";
@@ -18,7 +19,6 @@ import {
   storeTags,
   submitNewServices,
 } from "../steps.js";
-import { afterStopping, type UnattendedUp } from "../unattended.js";
 import type { Admitted, Command, Handler } from "./handler.js";
 
 /** `up`, by a client or by an automatic update. */
@@ -54,7 +54,7 @@ export const upHandler: Handler<UnattendedUp> = {
     const admitted = chooseTags(await check(reserved, parts), parts);
     await takeResources(admitted, parts);
     await storeProgram(admitted, parts);
-    if (makesRevision(admitted.program)) await vindicateRevision(admitted.state, parts);
+    if (makesRevision(admitted.program)) await markRevisionSuccessful(admitted.state, parts);
     const revision = await beginRevision(admitted, parts);
     await declare(admitted, parts);
     await storeTags(admitted, parts);

@@ -1,8 +1,8 @@
 import { checkpointsOf } from "../../../data/index.js";
-import type { Request } from "../../accept/unattended.js";
 import type { PlanRequest } from "../../plan/index.js";
 import type { Program } from "../../plan/program.js";
 import type { ProjectState } from "../../plan/project-state.js";
+import type { Request } from "../../plan/request.js";
 import { findCheckpoint } from "./choose.js";
 import { withDrops } from "./extend-program.js";
 import { withCheckpoint } from "./plan-checkpoint.js";

@@ -5,10 +5,10 @@ import type {
   UpRequest,
 } from "@flotilla/client";
 import type { TagDigests } from "../../images/index.js";
-import { templateOf } from "../plan/names.js";
-import type { ProjectUnit } from "../plan/project-reader.js";
-import type { ProjectState } from "../plan/project-state.js";
-import { isJob } from "../plan/wanted.js";
+import { templateOf } from "./names.js";
+import type { ProjectUnit } from "./project-reader.js";
+import type { ProjectState } from "./project-state.js";
+import { isJob } from "./wanted.js";
 
 /** An `up` of the cluster's own. The API does not accept its additional fields. */
 export interface UnattendedUp extends UpRequest {

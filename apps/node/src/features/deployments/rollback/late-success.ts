@@ -1,13 +1,21 @@
+import type { FeatureContext } from "../../feature.js";
+import type { Projects } from "../../projects/index.js";
 import { changedServices, deployedGroups, versionOf } from "../../projects/index.js";
-import type { DeployerOptions } from "../accept/parts.js";
 import type { Program } from "../plan/program.js";
 import { hasStatus, type ProjectState } from "../plan/project-state.js";
+import type { DeploymentLog } from "../queue/deployment-log.js";
+
+interface Source
+  extends Pick<FeatureContext, "view" | "models">,
+    Pick<Projects, "ownership" | "revisions"> {
+  readonly deployments: DeploymentLog;
+}
 
 /** An `up` that has succeeded removes the mark of the failed or cancelled revision that it completes. */
 export async function confirmRevision(
   project: string,
   { tasks }: Program,
-  options: Pick<DeployerOptions, "revisions" | "view" | "models" | "ownership">,
+  options: Source,
 ): Promise<void> {
   const last = (await options.revisions.stored(project)).at(-1);
   if (last?.outcome === undefined) return;
@@ -20,7 +28,7 @@ export async function confirmRevision(
   const changed = last.groups.filter(({ service }) => last.changed.includes(service));
   const isSame = changedServices(deployedGroups(project, options), last.groups).length === 0;
   if (isSame && changed.every(({ service }) => isReady(service))) {
-    await options.revisions.vindicate(project, last);
+    await options.revisions.markSuccessful(project, last);
   }
 }
 
@@ -28,9 +36,9 @@ export async function confirmRevision(
  * A deployment that timed out or was cancelled may have reached its goal later. Its revision then loses
  * the mark, so that a rollback from the next one returns to it.
  */
-export async function vindicateRevision(
+export async function markRevisionSuccessful(
   { project, units }: ProjectState,
-  options: DeployerOptions,
+  options: Source,
 ): Promise<void> {
   const { revisions, deployments } = options;
   const last = (await revisions.confirm(project)).at(-1);
@@ -52,5 +60,5 @@ export async function vindicateRevision(
     .filter(({ service }) => last.changed.includes(service))
     .filter(({ role, service }) => role === "container" && !isScheduled(service))
     .every((unit) => hasStatus(unit, "healthy", "running", "completed", "exited"));
-  if (hasFiles && isUp) await revisions.vindicate(project, last);
+  if (hasFiles && isUp) await revisions.markSuccessful(project, last);
 }

@@ -1,24 +1,24 @@
 import type { DeploymentFailure, VolumeInfo } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
-import { transactions } from "../../../../state/guarded-writes.js";
-import { encodeRecord } from "../../../../state/records.js";
-import { noneUnder, putOp, unchanged } from "../../../../state/registry.js";
-import { isCompletedJob, runOf } from "../../../../state/run.js";
-import { REQUEST_BYTES } from "../../../../store/node-store.js";
-import { txnOpsMax } from "../../../../store/txn-limit.js";
+import { transactions } from "../../../state/guarded-writes.js";
+import { encodeRecord } from "../../../state/records.js";
+import { noneUnder, putOp, unchanged } from "../../../state/registry.js";
+import { isCompletedJob, runOf } from "../../../state/run.js";
+import { REQUEST_BYTES } from "../../../store/node-store.js";
+import { txnOpsMax } from "../../../store/txn-limit.js";
 import {
   type CheckpointRecord,
   commitWrites,
   type Part,
   type Prepared,
   type Target,
-} from "../../../data/index.js";
-import { setProjectTags } from "../../../images/index.js";
-import { resourceId } from "../../../projects/index.js";
-import { listVolumes, unchangedVolumes } from "../../../volumes/index.js";
-import { ANSWER_MS, type Outcome, type StepRun } from "../../controller/step-run.js";
-import { writeStep } from "../../controller/write-steps.js";
-import type { DataStep } from "../../plan/program.js";
+} from "../../data/index.js";
+import { setProjectTags } from "../../images/index.js";
+import { resourceId } from "../../projects/index.js";
+import { listVolumes, unchangedVolumes } from "../../volumes/index.js";
+import type { DataStep } from "../plan/program.js";
+import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
+import { writeStep } from "./write-steps.js";
 
 /**
  * Has the machines prepare the data, and then commits it in one transaction: the checkpoint, the

@@ -1,4 +1,4 @@
-import type { Container } from "../plan/project-reader.js";
+import type { Container } from "./project-reader.js";
 
 /** The verdict on one container. `failed` has a reason that follows the container's name. */
 export type Verdict =

@@ -12,8 +12,8 @@ import { forgetProjectTags } from "../../images/index.js";
 import { type CopyRecord, ownedVolumes } from "../../projects/index.js";
 import type { Deployer } from "../accept/deployer.js";
 import { describeDeployment } from "../api/progress.js";
+import { type CopyOptions, isEmpty } from "../copies/plan-copy.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
-import { type CopyOptions, isEmpty } from "./plan-copy.js";
 
 /** The parts of the daemon that {@link CopyController} uses. */
 export interface CopyControllerOptions

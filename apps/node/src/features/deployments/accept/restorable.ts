@@ -1,6 +1,6 @@
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
-import type { Deployer } from "../accept/deployer.js";
+import type { Deployer } from "./deployer.js";
 
 const PLANNER: Caller = { kind: "local", role: "admin", name: "history" };
 

@@ -1,0 +1,24 @@
+import type { Caller } from "../../../api/auth/caller.js";
+import type { Statement } from "../../projects/index.js";
+import type { CopyChange } from "../copies/plan-copy.js";
+import type { PlanRequest } from "../plan/index.js";
+import type { Program } from "../plan/program.js";
+import type { ProjectState } from "../plan/project-state.js";
+import type { HeldRules } from "./review-routes.js";
+
+/** A planned deployment and its author. */
+export interface Candidate {
+  readonly id: string;
+  readonly request: PlanRequest;
+  readonly state: ProjectState;
+  readonly program: Program;
+  readonly caller: Caller;
+  readonly copy?: CopyChange;
+  /** The protected routes that must stay closed while it runs. Absent if it cannot change routes. */
+  readonly held?: HeldRules;
+  /** The facts that an `up` or a rollback declares besides its files. */
+  readonly statement?: Statement;
+}
+
+/** A plan that belongs to no deployment yet. */
+export type Planned = Omit<Candidate, "id">;
