@@ -1,4 +1,5 @@
 export { abortable, anySignal, sleep } from "./signals.js";
+export { findUnfinishedUpdate } from "./unfinished-update.js";
 
 /** Returns an error's message, or the text of any other thrown value. */
 export function messageOf(error: unknown): string {

@@ -2,8 +2,10 @@ import type { DownRequest, KeptVolume } from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { managersOf } from "./deployment/dispatch.js";
+import { fetchPlan, printWarnings } from "./deployment/plan.js";
+import { deploy } from "./deployment/submit.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
+import { ifAbsent } from "./ownership.js";
 import { loadComposeProject } from "./project.js";
 import { scopeOf } from "./selection.js";
 import { stopTimeoutOf } from "./timeout-option.js";
@@ -49,8 +51,13 @@ export async function down(
     ...(file && volumesOf(file)),
     ...(rmi && { images: rmi }),
   };
-  const plan = await (await managersOf(api, project)).planDown(context, project, request, dryRun);
-  const { services, oneOffs, volumes, keptVolumes, images, dropsCheckpoints: checkpoints } = plan;
+
+  const plan = await fetchPlan(context, project, request);
+  const { volumes, keptVolumes = [], images = [], dropsCheckpoints: checkpoints = [] } = plan;
+  const services = plan.services.map(({ service }) => service).sort();
+  const oneOffs = plan.containers
+    .filter((container) => !services.includes(container.service))
+    .map((container) => container.name);
   const keptFor = (wanted: KeptVolume["reason"]): string[] =>
     keptVolumes.flatMap(({ name, reason }) => (reason === wanted ? name : []));
   for (const volume of keptFor("foreign")) {
@@ -69,7 +76,7 @@ export async function down(
     ...(hasKeys && { store: project }),
   };
   if (dryRun) {
-    for (const warning of plan.warnings) context.warn(printable(warning));
+    printWarnings(context, plan);
     const lines = [
       ...result.services.map((service) => `  remove ${printable(service)}\n`),
       ...oneOffs.map((name) => `  remove ${printable(name)}\n`),
@@ -82,7 +89,10 @@ export async function down(
     ];
     return output.show(result, () => `${lines.join("")}Dry run: nothing was changed.\n`);
   }
-  const deleted = await plan.run();
+
+  const isAbsent = plan.settled && !(await api.projects.get(project).catch(ifAbsent));
+  const submitted = isAbsent ? undefined : await deploy(context, project, request);
+  const deleted = submitted?.plan.volumes ?? [];
   for (const volume of deleted) await output.say(`  volume ${volume}: deleted\n`);
   for (const line of sparedLines) await output.say(line);
   for (const one of checkpoints) await output.say(`  checkpoint of revision ${one}: deleted\n`);

@@ -1,9 +1,10 @@
 import { parseSignal } from "@flotilla/units";
 import { CliError } from "../../errors.js";
-import { managersOf } from "./deployment/dispatch.js";
+import { fetchPlan, printWarnings } from "./deployment/plan.js";
+import { reportKill } from "./deployment/report-kill.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { readSelection } from "./selection.js";
-import { requireReached, requireStopped } from "./unreachable.js";
+import { requireReached, requireStopped, track, withoutReport } from "./unreachable.js";
 
 /** `flotilla compose kill`. As in Docker, a container that gets SIGKILL is not restarted. */
 export async function kill(
@@ -17,8 +18,18 @@ export async function kill(
     throw new CliError(`--signal: "${options.signal}" is not a signal`, { exitCode: 2 });
   }
   const project = await projectNameOf(invocation);
-  const request = { signal, ...(await readSelection(invocation, names)) };
-  const missed = await (await managersOf(context.api, project)).kill(context, project, request);
+  const selection = await readSelection(invocation, names);
+
+  // A kill selects the same containers as a stop, but does not wait for other deployments.
+  const plan = await fetchPlan(context, project, { action: "stop", ...selection });
+  printWarnings(context, plan);
+  const reaches = signal === "SIGKILL" ? plan.reaches : withoutReport(plan.reaches);
+  const findUnconfirmed = track(context.api, reaches);
+
+  const killed = await context.api.deployments.kill(project, { signal, ...selection });
+  await reportKill(context, killed, signal, findUnconfirmed);
+
+  const missed = await findUnconfirmed();
   if (signal === "SIGKILL") requireStopped(missed);
   else requireReached(`send ${signal} to`, missed);
 }

@@ -1,11 +1,11 @@
 import type { Project } from "@flotilla/compose";
 import { type BindPlan, bindMountsOf, type ConvertedService } from "@flotilla/compose/convert";
 import { printable } from "../../output/printable.js";
+import { requireUpdated } from "../../require-updated.js";
 import { ProjectData } from "./data/index.js";
 import { deployedServices } from "./deployed.js";
-import { managersHave } from "./deployment/submit.js";
 import type { Invocation } from "./invocation.js";
-import { checkOwners, ifAbsent, resourcesOf } from "./ownership.js";
+import { checkOwners, resourcesOf } from "./ownership.js";
 import { StoredFiles } from "./stored-files.js";
 import { checkConfinement } from "./up/confinement.js";
 import { fetchImages, type ImageOptions, planImages } from "./up/images.js";
@@ -29,19 +29,18 @@ export interface ProvidedService {
 
 /**
  * Converts a service for a one-off container, and gives the cluster its image, secrets, uploads and
- * pinned paths. If it keeps data on a machine and is not deployed, this chooses that machine. Managers
- * of an earlier release do that only for a container, which `create` must give the service.
+ * pinned paths. If it keeps data on a machine and is not deployed, this chooses that machine.
  */
 export async function provideService(
   invocation: Invocation,
   original: Project,
   request: OneOffRequest,
   options: ImageOptions,
-  create: () => Promise<void>,
 ): Promise<ProvidedService> {
   const { service: name, unit, change } = request;
   const { context } = invocation;
   const { api } = context;
+  await requireUpdated(api, `run a container of ${name}`);
   const [stored, machines, images, units, states] = await Promise.all([
     StoredFiles.open(api, original.name),
     api.machines(),
@@ -64,15 +63,6 @@ export async function provideService(
   await checkConfinement(api, project, data.conversion, [oneOff]);
   const needsHome =
     /^Sticky=yes/m.test(service.content) && !deployedServices(units, project.name).has(name);
-  const canPin =
-    machines.some(({ capabilities }) => capabilities?.includes("declarations")) &&
-    managersHave(machines, "declarations");
-  if (needsHome && !canPin) {
-    await create();
-    return provideService(invocation, original, request, options, () => {
-      throw new Error(`cannot choose a machine for ${name}: it has no replica`);
-    });
-  }
   checkCluster(project, [service], [], {
     machines,
     units: [],
@@ -81,7 +71,7 @@ export async function provideService(
   });
   await data.check([name]);
   await checkOwners(context, project, [oneOff]);
-  await api.projects.addResources(project.name, resourcesOf(project, [oneOff])).catch(ifAbsent);
+  await api.projects.addResources(project.name, resourcesOf(project, [oneOff]));
   // Another service may be the one that builds the image.
   const users = services.filter(({ image }) => image.reference === service.image.reference);
   await fetchImages(invocation, planImages(users, images, options), users, {

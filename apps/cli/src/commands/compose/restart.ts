@@ -1,8 +1,10 @@
-import { managersOf } from "./deployment/dispatch.js";
+import { fetchPlan } from "./deployment/plan.js";
+import { warnOfEdits } from "./deployment/planned-edits.js";
+import { deploy } from "./deployment/submit.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { readRestartSelection } from "./selection.js";
 import { stopTimeoutOf } from "./timeout-option.js";
-import { requireReached } from "./unreachable.js";
+import { requireReached, track, withoutReport } from "./unreachable.js";
 
 /** Options of `flotilla compose restart`. */
 export interface RestartOptions {
@@ -16,11 +18,18 @@ export async function restart(
   names: readonly string[],
   options: RestartOptions,
 ): Promise<void> {
+  const { context } = invocation;
   const timeout = stopTimeoutOf(options.timeout);
   const project = await projectNameOf(invocation);
   const selection = await readRestartSelection(invocation, names);
   const scope = { ...selection.scope, ...(!options.deps && { restartsAfter: {} }) };
-  const managers = await managersOf(invocation.context.api, project);
   const request = { action: "restart", ...selection, scope, ...timeout } as const;
-  requireReached("restart", await managers.restart(invocation, project, request));
+
+  const plan = await fetchPlan(context, project, request);
+  if (plan.services.length === 0) return context.warn("no container to restart");
+  await warnOfEdits(invocation, project, plan);
+
+  const submitted = await deploy(context, project, request);
+  const findMissed = track(context.api, withoutReport(submitted.plan.reaches));
+  requireReached("restart", await findMissed());
 }

@@ -1,6 +1,8 @@
+import type { RemoveRequest } from "@flotilla/client";
 import { printable } from "../../output/printable.js";
 import { confirm } from "./confirm.js";
-import { managersOf } from "./deployment/dispatch.js";
+import { fetchPlan, printWarnings } from "./deployment/plan.js";
+import { removePlanned } from "./deployment/remove-planned.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { readSelection } from "./selection.js";
 import { requestStop } from "./stop.js";
@@ -23,17 +25,23 @@ export async function rm(
   const { output, warn } = context;
   if (options.stop) await requestStop(invocation, given, {});
   const project = await projectNameOf(invocation);
-  const managers = await managersOf(context.api, project);
-  const { containers, reaches, run } = await managers.planRemoval(context, project, {
+  const selection = await readSelection(invocation, given);
+  const request: RemoveRequest = {
     action: "rm",
-    ...(await readSelection(invocation, given)),
+    ...selection,
     ...(options.volumes && { volumes: true }),
-  });
+  };
+
+  const plan = await fetchPlan(context, project, request);
+  printWarnings(context, plan);
+  const { containers, reaches } = plan;
   if (containers.length === 0) return warn("No stopped containers");
+
   const shown = [...new Set(containers.map(({ name }) => printable(name)))];
   await output.say(`Going to remove ${shown.join(", ")}\n`);
   if (!options.force && !(await confirm())) return;
-  await run();
+
+  await removePlanned(context, project, request, plan);
   for (const name of shown) await output.say(`  ${name}: removed\n`);
   warnOfUnconfirmed(context, await track(context.api, reaches)());
 }

@@ -9,16 +9,12 @@ import { CliError } from "../../errors.js";
 import { numberOption } from "../../number-option.js";
 import { printable } from "../../output/printable.js";
 import { shortTime } from "../../output/times.js";
+import { requireUpdated } from "../../require-updated.js";
 import { nameOf, omittedRow } from "./checkpoints.js";
 import { confirm } from "./confirm.js";
-import { olderManagers } from "./deployment/dispatch.js";
 import { follow } from "./deployment/follow.js";
-import {
-  deploymentsOn,
-  managersHave,
-  needsNewerManagers,
-  submitInTurn,
-} from "./deployment/submit.js";
+import { printWarnings } from "./deployment/plan.js";
+import { submitInTurn } from "./deployment/submit.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import type { ComposeOptions } from "./project.js";
 import { accessRows } from "./restored-access.js";
@@ -49,15 +45,12 @@ export async function rollback(
   const { api, output } = context;
   const body = given === undefined ? {} : { revision: numberOption("REVISION", given) };
   const project = await projectNameOf(invocation);
-  if ((await deploymentsOn(api, project)) === undefined) {
-    if (data || dryRun) throw needsNewerManagers(data ? "--data" : "--dry-run");
-    return (await olderManagers()).rollback(context, project, body, detach);
-  }
+  await requireUpdated(api, `roll back project ${project}`);
   const request = {
     action: "rollback",
     ...body,
     ...(revertProtection && { revertProtection }),
-    ...(await activeProfiles(invocation)),
+    ...activeProfiles(invocation),
   } as const;
   if (dryRun) {
     const plan = await api.deployments.plan(project, { ...request, ...(data && { data }) });
@@ -90,16 +83,12 @@ export async function rollback(
   await output.show(result, () => text + (isKept ? advice : ""));
 }
 
-/** A manager of an earlier release knows no profiles, and restores the services of all. */
-async function activeProfiles({
-  context,
-  command,
-  environment,
-}: Invocation): Promise<Pick<RollbackRequest, "profiles">> {
+/** Returns the profiles that `--profile` or `COMPOSE_PROFILES` names. */
+function activeProfiles({ command, environment }: Invocation): Pick<RollbackRequest, "profiles"> {
   const { profile = [] } = command.optsWithGlobals<ComposeOptions>();
   const profiles =
     profile.length > 0 ? profile : environment["COMPOSE_PROFILES"]?.match(/[^,\s]+/g);
-  return profiles && managersHave(await context.api.machines(), "declarations") ? { profiles } : {};
+  return profiles ? { profiles } : {};
 }
 
 /** The cluster refuses the rollback if its plan is no longer the one that was confirmed. */
@@ -169,10 +158,6 @@ function dataPlanText(project: string, plan: DeploymentPlan, access: readonly st
     `All containers stop meanwhile. Everything that was written to the restored data since ${shortTime(at)} is discarded.\n`,
     kept ? `The replaced data is kept as the checkpoint of revision ${kept}.\n` : "",
   ].join("");
-}
-
-function printWarnings({ warn }: Context, { warnings }: DeploymentPlan): void {
-  for (const warning of warnings) warn(printable(warning));
 }
 
 function resultOf({ deployment: { revision }, plan }: SubmittedDeployment): ProjectRollback {

@@ -62,10 +62,9 @@ export async function runInService(
     const mounts = all.flatMap((mount) => asProjectMount(project, binds, mount) ?? []);
     return withOneOff(project, { service, command, options, environment, mounts, targets });
   };
-  const create = (): Promise<void> => up(invocation, [service], { deps: false, start: false });
   const generated = `${project.name}-${service}-run-${randomBytes(6).toString("hex")}`;
   const request = { service, unit: `${generated}.service`, change };
-  const provided = await provideService(invocation, project, request, images, create);
+  const provided = await provideService(invocation, project, request, images);
   const { converted, binds } = provided;
   const others = all.filter((mount) => asProjectMount(project, binds, mount) === undefined);
   const plan = await place(invocation, change(binds), provided, others);

@@ -1,8 +1,10 @@
-import { managersOf } from "./deployment/dispatch.js";
+import { follow } from "./deployment/follow.js";
+import { fetchPlan, printWarnings } from "./deployment/plan.js";
+import { submitInTurn } from "./deployment/submit.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { readSelection } from "./selection.js";
 import { stopTimeoutOf } from "./timeout-option.js";
-import { requireStopped, type Unconfirmed } from "./unreachable.js";
+import { requireStopped, track, type Unconfirmed } from "./unreachable.js";
 
 /** Options of `flotilla compose stop`. */
 export interface StopOptions {
@@ -28,6 +30,17 @@ export async function requestStop(
   const stopTimeout = stopTimeoutOf(timeout);
   const project = await projectNameOf(invocation);
   const selection = await readSelection(invocation, names);
-  const managers = await managersOf(context.api, project);
-  return managers.stop(context, project, { action: "stop", ...selection, ...stopTimeout });
+  const request = { action: "stop", ...selection, ...stopTimeout } as const;
+
+  const plan = await fetchPlan(context, project, request);
+  const stopsNothing = plan.services.length === 0 && plan.containers.length === 0;
+  if (stopsNothing) {
+    printWarnings(context, plan);
+    return track(context.api, plan.reaches)();
+  }
+
+  const submitted = await submitInTurn(context, project, request);
+  const findUnconfirmed = track(context.api, submitted.plan.reaches);
+  await follow(context, { ...submitted, findUnconfirmed });
+  return findUnconfirmed();
 }

@@ -2,8 +2,8 @@ import type { Client, DownMachine, ReachedContainer } from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
+import { requireUpdated } from "../../require-updated.js";
 import type { Container } from "./containers.js";
-import { olderManagers } from "./deployment/dispatch.js";
 
 /** A container that a machine may still run. A machine that counts as down may only be partitioned. */
 export interface Unconfirmed {
@@ -34,13 +34,13 @@ export async function reachOf(
   api: Client,
   containers: readonly Container[],
 ): Promise<ReachedContainer[]> {
-  const isKnown = containers.every(({ unit }) => unit.mayRunOn !== undefined);
-  const older = isKnown ? undefined : await (await olderManagers()).machinesOf(api, containers);
-  return containers.map((one) => ({
-    name: one.name,
-    unit: one.unit.name,
-    machines: older?.get(one) ?? one.unit.mayRunOn ?? [],
-    isReported: one.state !== undefined && !one.unit.global,
+  const unknown = containers.find(({ unit }) => unit.mayRunOn === undefined);
+  if (unknown) await requireUpdated(api, `change container ${unknown.name}`);
+  return containers.map(({ name, unit, state }) => ({
+    name,
+    unit: unit.name,
+    machines: unit.mayRunOn ?? [],
+    isReported: state !== undefined && !unit.global,
   }));
 }
 

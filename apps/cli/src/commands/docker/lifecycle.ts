@@ -1,13 +1,23 @@
 import { oneOffOf } from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
+import { requireUpdated } from "../../require-updated.js";
 import { hasProcess, isStopped } from "../compose/containers.js";
 import { selectDeployed, timerOf } from "../compose/deployed.js";
-import { type Managers, managersOf } from "../compose/deployment/dispatch.js";
+import { fetchPlan, printWarnings } from "../compose/deployment/plan.js";
+import { removePlanned } from "../compose/deployment/remove-planned.js";
+import { deploy } from "../compose/deployment/submit.js";
 import { destroyAndWait } from "../compose/destroy.js";
 import { stopContainers } from "../compose/stop-containers.js";
 import { stopTimeoutOf, timeoutOption } from "../compose/timeout-option.js";
-import { reachOf, requireStopped, track, warnOfUnconfirmed } from "../compose/unreachable.js";
+import {
+  reachOf,
+  requireReached,
+  requireStopped,
+  track,
+  warnOfUnconfirmed,
+  withoutReport,
+} from "../compose/unreachable.js";
 import { ClusterPoller } from "../compose/up/cluster-poller.js";
 import { removeAnonymousVolumes } from "../images/one-off.js";
 import { warnOfStaleCopies } from "./local-edits.js";
@@ -98,11 +108,17 @@ export const restart: Verb<{ timeout?: string }> = (invocation, names, { timeout
 async function launch(
   context: Context,
   containers: Containers,
-  request: Parameters<Managers["launch"]>[2],
+  request: { readonly action: "start" | "restart"; readonly stopTimeoutMs?: number },
 ): Promise<void> {
   for (const project of new Set(containers.flatMap((one) => one.project ?? []))) {
     const own = containers.filter((one) => one.project === project);
-    await (await managersOf(context.api, project)).launch(context, project, request, own);
+    const selected = { ...request, units: own.map(({ unit }) => unit.name), scope: {} };
+    const plan = await fetchPlan(context, project, selected);
+    if (request.action === "restart") {
+      const findMissed = track(context.api, withoutReport(plan.reaches));
+      requireReached("restart", await findMissed());
+    }
+    await deploy(muted(context), project, selected);
   }
   const others = containers.filter(({ project }) => project === undefined);
   if (request.action === "start") await startUnits(context, others);
@@ -141,6 +157,9 @@ export const rm: Verb<{ force?: boolean; volumes?: boolean }> = async (
     throw new CliError(message, { hint: "stop it first, or add --force" });
   }
   async function remove(containers: Containers): Promise<void> {
+    // A refusal must come before the stop.
+    if (containers.some(({ unit }) => unit.compose))
+      await requireUpdated(context.api, "remove the containers of a project");
     const running = containers.filter((one) => !isStopped(one));
     const findUnconfirmed = track(context.api, await reachOf(context.api, containers));
     await stopContainers(muted(context), running, 0);
@@ -167,11 +186,11 @@ export async function removeOneOffs(
 async function removeReplicas(context: Context, all: Containers, volumes: boolean): Promise<void> {
   const left = new Set(all.flatMap(({ unit }) => (unit.compose ? unit.name : [])));
   for (const project of new Set(all.flatMap(({ unit }) => unit.compose?.project ?? []))) {
-    const managers = await managersOf(context.api, project);
     const request = { action: "rm", units: [...left], volumes } as const;
-    const { containers, run } = await managers.planRemoval(muted(context), project, request);
-    if (containers.length > 0) await run();
-    for (const { unit } of containers) left.delete(unit);
+    const plan = await fetchPlan(context, project, request);
+    printWarnings(muted(context), plan);
+    if (plan.containers.length > 0) await removePlanned(context, project, request, plan);
+    for (const { unit } of plan.containers) left.delete(unit);
   }
   const hint = "also name the containers that need it";
   if (left.size > 0) throw new CliError(`cannot remove ${[...left].join(", ")}`, { hint });

@@ -2,12 +2,12 @@ import { randomBytes } from "node:crypto";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { knowSelection, olderManagers } from "../compose/deployment/dispatch.js";
+import { requireUpdated } from "../../require-updated.js";
 import type { Invocation } from "../compose/invocation.js";
 import { withComposeErrors } from "../compose/project.js";
 import { ClusterPoller, readSnapshot } from "../compose/up/cluster-poller.js";
 import { transfer } from "../images/manage.js";
-import { type Attachment, runOneOff } from "../images/one-off.js";
+import { runOneOff } from "../images/one-off.js";
 import { withRunExitCode } from "../images/run.js";
 import { credentialsFor, toCliError } from "../images/shared.js";
 import { variablesOf } from "./exec.js";
@@ -34,7 +34,6 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
     const mounts = mountsOf(options);
     const variables = await variablesOf(options, environment);
     const [project] = await Promise.all([ownProject(context), checkNames(context, options)]);
-    const beforeStart = await nameGuard(context, options);
     const prefix = project ? `${project}_` : "";
     const networks = (options.network ?? ["bridge"]).map((one) =>
       one.replace(/^bridge$/, `${prefix}default`),
@@ -50,12 +49,11 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
     if (!isAttached) {
       const unit = `${stem}.service`;
       await context.api.put(unit, { content, desired: "loaded" });
-      await beforeStart?.(unit);
       return await awaitDetached(context, unit, starts);
     }
     const credentials = await credentialsFor([image], environment, context);
     const body = { image, credentials, content, name: stem, remove: options.rm === true };
-    await runOneOff(context, body, { ...options, copies: plan.copies, beforeStart });
+    await runOneOff(context, body, { ...options, copies: plan.copies });
   } catch (error) {
     const failure = withRunExitCode(toCliError(error));
     if (!(failure instanceof CliError)) throw failure;
@@ -71,6 +69,8 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
 /** Removes the containers with `--rm` that have exited, and checks the names in the options. */
 async function checkNames(context: Context, options: RunOptions): Promise<void> {
   const { name, link = [], network = [] } = options;
+  // The cluster refuses a name that is taken.
+  if (name) await requireUpdated(context.api, "name a container");
   const all = containersIn(await readSnapshot(context.api));
   await removeOneOffs(context, all.filter(isExpired), true);
   for (const one of [name ?? [], ...link.map((text) => text.split(":"))].flat())
@@ -81,15 +81,6 @@ async function checkNames(context: Context, options: RunOptions): Promise<void> 
     const hint = "flotilla docker network ls lists the networks";
     throw new CliError(printable(`network ${one} not found`), { hint });
   }
-}
-
-/** The cluster refuses a name that is taken, unless its managers are of an earlier release. */
-async function nameGuard(
-  { api }: Context,
-  { name }: RunOptions,
-): Promise<Attachment["beforeStart"]> {
-  if (!name || knowSelection(await api.machines())) return undefined;
-  return (await olderManagers()).guardName(api, name);
 }
 
 /** Pulls the image as `--pull` says. Returns a name that a unit can use, which an ID is not. */

@@ -22,8 +22,6 @@ export interface Attachment {
   readonly tty?: boolean | undefined;
   readonly quiet?: boolean | undefined;
   readonly copies: readonly CopiedPath[];
-  /** Runs once the unit exists. If it throws, the container does not start. */
-  readonly beforeStart?: ((unit: string) => Promise<void>) | undefined;
 }
 
 const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
@@ -34,15 +32,14 @@ const POLL_MS = 100;
 export async function runOneOff(
   { api, warn }: Context,
   given: PostRun,
-  { interactive = false, tty = false, quiet = false, copies, beforeStart }: Attachment,
+  { interactive = false, tty = false, quiet = false, copies }: Attachment,
 ): Promise<void> {
   const hasCopies = copies.length > 0;
-  const held = hasCopies || beforeStart !== undefined;
   const body: PostRun = {
     ...given,
     ...(interactive && { interactive }),
     ...terminalOption(tty, interactive),
-    ...(held && { held }),
+    ...(hasCopies && { held: true }),
     ...(hasCopies && { remove: false }),
   };
   using progress = new TransferProgress(process.stderr, { quiet });
@@ -55,11 +52,10 @@ export async function runOneOff(
 
   async function onAttached(): Promise<void> {
     progress[Symbol.dispose]();
-    await beforeStart?.(unit);
     if (hasCopies) {
       copyBack = await (await import("./copied-paths.js")).copyPathsIn(api, unit, copies);
     }
-    if (held) await api.put(unit, { desired: "launched" }, { signal });
+    if (hasCopies) await api.put(unit, { desired: "launched" }, { signal });
     if (own === undefined) return;
     const input = inBase64(own.input);
     api.containers.input(unit, input, { signal: finished.signal }).catch((error: unknown) => {

@@ -1,6 +1,5 @@
 import type { Client, MachineInfo } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
-import { knowSelection, olderManagers } from "../deployment/dispatch.js";
 import { deploymentsOf } from "../up/pods.js";
 import type { DataFacts } from "./groups.js";
 
@@ -11,9 +10,8 @@ export type Suits = (machine: MachineInfo, services: readonly ConvertedService[]
 export async function askWhatSuits(
   api: Client,
   asked: readonly ConvertedService[],
-  { project, machines }: Pick<DataFacts, "project" | "machines">,
+  { project }: Pick<DataFacts, "project">,
 ): Promise<Suits> {
-  if (!knowSelection(machines)) return (await olderManagers()).suits;
   const services = deploymentsOf(asked).map(({ unit, content }) => ({ unit, content }));
   const allowed =
     services.length === 0 ? {} : await api.deployments.allowedMachines(project, { services });

@@ -1,38 +1,14 @@
 import {
   type Client,
   ClientError,
-  type DeploymentInfo,
   type DeploymentRequest,
-  type MachineInfo,
   type PutDeployment,
   type SubmittedDeployment,
 } from "@flotilla/client";
 import type { Context } from "../../../context.js";
-import { CliError } from "../../../errors.js";
-import { ifAbsent } from "../ownership.js";
 import { withRetries } from "../up/cluster-poller.js";
 import { follow } from "./follow.js";
 import { Place } from "./turn.js";
-
-/** Returns the error for a feature that only the cluster's own deployments have. */
-export function needsNewerManagers(feature: string): CliError {
-  return new CliError(`cannot use ${feature}: the flotillad of a manager is too old`, {
-    hint: "nothing was changed; update all managers first",
-  });
-}
-
-/** Tells whether all managers have a capability. The others refuse the request fields that need it. */
-export function managersHave(machines: readonly MachineInfo[], capability: string): boolean {
-  return machines.every(
-    ({ capabilities = [] }) =>
-      !capabilities.includes("deployments") || capabilities.includes(capability),
-  );
-}
-
-/** Lists a project's last deployments. Resolves to undefined if a manager is too old to run them. */
-export function deploymentsOn(api: Client, project: string): Promise<DeploymentInfo[] | undefined> {
-  return api.deployments.list(project).catch(ifAbsent);
-}
 
 /** Tells whether a request was refused because another deployment of the project came first. */
 export function isOvertaken(error: unknown): boolean {

@@ -1,9 +1,8 @@
 import { randomUUID } from "node:crypto";
-import { type DeploymentInfo, isActiveDeployment, type Turn } from "@flotilla/client";
+import type { DeploymentInfo, Turn } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { printable } from "../../../output/printable.js";
 import { shortTime } from "../../../output/times.js";
-import { ifAbsent } from "../ownership.js";
 import { withRetries } from "../up/cluster-poller.js";
 import { onInterrupt } from "./follow.js";
 
@@ -36,8 +35,7 @@ export class Place implements AsyncDisposable {
     clearInterval(this.#renewal);
     this.#interruption ??= onInterrupt(() => this[Symbol.asyncDispose]());
     for (;;) {
-      const turn = await withRetries(() => this.#ask(), ["uncertain"]).catch(ifAbsent);
-      if (turn === undefined) return this.#waitWithoutQueue();
+      const turn = await withRetries(() => this.#ask(), ["uncertain"]);
       if (turn.isNext) break;
       if (turn.active) this.#announce(turn.active, turn.ahead);
     }
@@ -74,16 +72,6 @@ export class Place implements AsyncDisposable {
   #ask(): Promise<Turn> {
     const ageMs = Math.ceil(performance.now() - this.#beganMs);
     return this.#context.api.deployments.awaitTurn(this.#project, this.id, { ageMs });
-  }
-
-  /** A manager of an earlier release keeps no queue. */
-  async #waitWithoutQueue(): Promise<void> {
-    const { deployments } = this.#context.api;
-    this.#stopWaiting();
-    const other = (await deployments.list(this.#project)).find(isActiveDeployment);
-    if (other === undefined) return;
-    this.#announce(other, 0);
-    for await (const _ of deployments.follow(this.#project, other.id));
   }
 
   #announce(other: Pick<DeploymentInfo, "id" | "action" | "author" | "at">, ahead: number): void {

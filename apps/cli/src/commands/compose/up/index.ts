@@ -7,12 +7,12 @@ import {
 } from "@flotilla/client";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
+import { requireUpdated } from "../../../require-updated.js";
 import { pauseWarning, withEstimate } from "../checkpoints.js";
 import { saveLocalPaths } from "../data/local-paths.js";
-import { knowSelection, olderManagers } from "../deployment/dispatch.js";
 import { follow } from "../deployment/follow.js";
 import { reserve } from "../deployment/reservation.js";
-import { isOvertaken, managersHave, needsNewerManagers, submit } from "../deployment/submit.js";
+import { isOvertaken, submit } from "../deployment/submit.js";
 import { Place } from "../deployment/turn.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
 import { readSnapshot } from "./cluster-poller.js";
@@ -36,6 +36,7 @@ export async function up(
 ): Promise<void> {
   const beganMs = performance.now();
   const selection = await select(invocation, names, options);
+  await requireUpdated(invocation.context.api, `deploy project ${selection.project.name}`);
   async function deployInTurn(all: UpOptions): Promise<void> {
     const project = selection.project.name;
     await using place = new Place(invocation.context, project, beganMs);
@@ -83,10 +84,6 @@ async function deploy(
   const { api, output } = context;
   let read = await readProject(invocation, selection, options);
   const { project, data, deployments } = read;
-  if (deployments === undefined && (options.checkpoint ?? data.conversion.checkpoints.keep)) {
-    throw needsNewerManagers("checkpoints");
-  }
-  if (deployments === undefined) return (await olderManagers()).up(invocation, read, options);
   if (deployments.some(isActiveDeployment) && !options.dryRun) return afterOthers();
   const request = upRequest(read, options);
   const planning = api.deployments.plan(project.name, request).catch(asScaleError(options));
@@ -102,16 +99,6 @@ async function deploy(
   const isLimited = await (copy ? confine(read) : confining);
   const { services } = read;
   const changes = await planning;
-  const mayDrop = read.mates.length > 0 && !knowSelection(read.machines);
-  const dropped = mayDrop ? (await olderManagers()).unneededMates(read, changes) : [];
-  if (dropped.length > 0) {
-    return deploy(
-      invocation,
-      { ...selection, dropped: [...(selection.dropped ?? []), ...dropped] },
-      options,
-      place,
-    );
-  }
   if (options.keepsProtection) checkProtectionKept(changes);
   for (const warning of changes.warnings) context.warn(printable(warning));
   let plan = projectPlan(read, changes, options);
@@ -151,15 +138,7 @@ async function deploy(
 /** Sends everything that only the client has. Meanwhile no other deployment can retag or delete it. */
 async function prepareAndSubmit(
   invocation: Invocation,
-  {
-    project: { name },
-    services,
-    data,
-    stored,
-    localPaths,
-    machines,
-    deployments = [],
-  }: ReadProject,
+  { project: { name }, services, data, stored, localPaths, deployments }: ReadProject,
   {
     plan,
     request,
@@ -176,7 +155,7 @@ async function prepareAndSubmit(
     place.used();
     return submitted;
   }
-  const copy = managersHave(machines, "declarations") && request.copy;
+  const { copy } = request;
   await using reservation = await reserve(api, name, id, { after, ...(copy && { copy }) });
   place.used();
   if (plan.images.length > 0) {

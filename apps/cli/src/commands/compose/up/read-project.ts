@@ -9,7 +9,6 @@ import { type JobFiles, readJobFiles } from "../data/job-inputs.js";
 import { type LocalPathsPlan, withLocalPaths } from "../data/local-paths.js";
 import { refuseAbandonedWrites } from "../data/upload-writes.js";
 import { type DeployedService, deployedServices, isInOthersPod } from "../deployed.js";
-import { deploymentsOn } from "../deployment/submit.js";
 import type { Invocation } from "../invocation.js";
 import { loadComposeProject } from "../project.js";
 import { StoredFiles } from "../stored-files.js";
@@ -24,8 +23,6 @@ export interface Selection {
   readonly names: readonly string[];
   /** The named services and their dependencies. */
   readonly selected: ReadonlySet<string>;
-  /** Services of inactive profiles that need not stay in their pod. */
-  readonly dropped?: readonly string[];
 }
 
 /** A project, converted for the cluster as it is now. */
@@ -38,8 +35,6 @@ export interface ReadProject {
   readonly orphans: readonly DeployedService[];
   /** Services that are not selected, and are deployed only because they share a pod, or have done so. */
   readonly inactive: readonly string[];
-  /** The deployed services of inactive profiles that share a pod with an active one. */
-  readonly mates: readonly string[];
   /** The command names only some of the services. */
   readonly isPartial: boolean;
   readonly recreates: (service: string) => boolean;
@@ -49,20 +44,19 @@ export interface ReadProject {
   readonly machines: readonly MachineInfo[];
   readonly images: readonly ImageInfo[];
   readonly snapshot: Snapshot;
-  /** Undefined if a manager is too old to run deployments. */
-  readonly deployments: readonly DeploymentInfo[] | undefined;
+  readonly deployments: readonly DeploymentInfo[];
 }
 
 /** Reads the cluster and converts the selected services. It changes nothing. */
 export async function readProject(
   invocation: Invocation,
-  { names, selected, dropped = [], ...loaded }: Selection,
+  { names, selected, ...loaded }: Selection,
   options: UpOptions,
 ): Promise<ReadProject> {
   const { api } = invocation.context;
   const { name } = loaded.project;
   const [deployments, stored, machines, images, units, states] = await Promise.all([
-    deploymentsOn(api, name),
+    api.deployments.list(name),
     StoredFiles.open(api, name),
     api.machines(),
     imagesOf(api, name, options.from),
@@ -70,36 +64,19 @@ export async function readProject(
     api.states(),
   ]);
   const pods = deployedPods(units, name);
-  const mates = deployments ? inactiveMates(loaded.project, pods) : [];
-  const whole = await withServices(
-    invocation,
-    loaded.project,
-    mates.filter((one) => !dropped.includes(one)),
-  );
+  const mates = inactiveMates(loaded.project, pods);
+  const whole = await withServices(invocation, loaded.project, mates);
   const project = scaled(whole, options.scale ?? []);
   const isNamed = (service: string): boolean =>
     names.length === 0 ? !mates.includes(service) : names.includes(service);
-  // Without deployments, only a new container runs a completed job again.
-  const reruns = (service: string): boolean =>
-    deployments === undefined &&
-    options.watched?.includes(service) === true &&
-    units.some(
-      ({ compose, finished }) =>
-        finished && compose?.project === name && compose.service === service,
-    );
-  const isForced = (service: string): boolean =>
-    (options.forceRecreate === true && isNamed(service)) || reruns(service);
+  const isForced = (service: string): boolean => options.forceRecreate === true && isNamed(service);
   const { copy } = copyRequest(options);
-  if (copy && deployments === undefined) {
-    const message = `cannot make project ${name} a copy of ${copy.from}: a manager is too old`;
-    throw new CliError(message, { hint: "update all managers first" });
-  }
   const state = { units, states, stored, machines, recreates: isForced, copy };
   const data = await ProjectData.open(invocation, project, state);
   const isSelected = options.deps ? (service: string): boolean => selected.has(service) : isNamed;
   const services = withPodMates(data.conversion.services, isSelected, pods);
   const inactive = services.map(({ service }) => service).filter((one) => !isSelected(one));
-  const localPaths = deployments && (await data.localPaths(project, services));
+  const localPaths = await data.localPaths(project, services);
   const binds = withLocalPaths(await data.binds(services), localPaths);
   if (localPaths) {
     await refuseAbandonedWrites(api, {
@@ -129,7 +106,6 @@ export async function readProject(
     machines,
     images,
     deployments,
-    mates,
     isPartial: names.length > 0,
     recreates: (service) => isForced(service) || relinked.has(service),
     localPaths,

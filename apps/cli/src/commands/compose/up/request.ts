@@ -1,5 +1,4 @@
 import type { UpRequest, WantedService } from "@flotilla/client";
-import { managersHave } from "../deployment/submit.js";
 import { resourcesOf } from "../ownership.js";
 import { copyRequest } from "./copy.js";
 import { checkOptions, type UpOptions } from "./options.js";
@@ -15,8 +14,8 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
     services: deploymentsOf(services).map((one) => wantedService(one, read, options)),
     remove: removeOrphans ? orphans.map(({ service }) => service) : [],
     inactive,
-    ...(read.isPartial && managersHave(read.machines, "route-holds") && { partial: true }),
-    ...(managersHave(read.machines, "declarations") && { declared: declaredServices(read) }),
+    ...(read.isPartial && { partial: true }),
+    declared: declaredServices(read),
     until: start === false ? "created" : awaited ? "started" : "ready",
     awaited: [...(awaited ?? [])],
     checkpointPolicy: read.data.conversion.checkpoints,
@@ -29,7 +28,7 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
 
 function wantedService(
   deployment: Deployment,
-  { project, recreates, jobFiles, snapshot, machines }: ReadProject,
+  { project, recreates, jobFiles, snapshot }: ReadProject,
   options: UpOptions,
 ): WantedService {
   const { service, unit, content, instances, timer, update, onePerMachine } = deployment;
@@ -41,13 +40,11 @@ function wantedService(
   });
   const isWatched = names.some((name) => options.watched?.includes(name));
   const files = jobFiles.get(service);
-  const isDue =
+  const rerun =
     (isWatched || files?.haveChanged === true) &&
     snapshot.units.some((one) => one.finished && instances.includes(one.name));
-  // A manager of an earlier release runs a completed job again only in a new container.
-  const rerun = isDue && managersHave(machines, "deployment-queue");
   const isForced = names.some(recreates) && options.recreate !== false;
-  const recreate = isForced || (isDue && !rerun) ? "always" : options.recreate === false && "never";
+  const recreate = isForced ? "always" : options.recreate === false && "never";
   const backups = (deployment.members ?? [deployment]).flatMap(({ service, backups = [] }) =>
     backups.map((setting) => ({ service, ...setting })),
   );
@@ -70,7 +67,7 @@ function wantedService(
     restartsAfter: deployment.dependencies.flatMap((one) => (one.restart ? one.service : [])),
     ...(recreate && { recreate }),
     ...(rerun && { rerun }),
-    ...(files && managersHave(machines, "declarations") && { files: files.digest }),
+    ...(files && { files: files.digest }),
     ...(backups.length > 0 && { backups }),
   };
 }

@@ -1,0 +1,13 @@
+import { findUnfinishedUpdate } from "@flotilla/internal";
+import { NodeError } from "../errors.js";
+import type { ClusterView } from "./cluster-view.js";
+
+/** Refuses an operation, such as `restore a backup`, while a running machine is older than 0.5.0. */
+export function requireUpdated(view: Pick<ClusterView, "machines">, operation: string): void {
+  const machines = [...view.machines.values()].map((entry) => entry.value);
+  const update = findUnfinishedUpdate(machines);
+  if (update === undefined) return;
+  throw new NodeError("update-conflict", `cannot ${operation}: ${update.reason}`, {
+    hint: update.hint,
+  });
+}
