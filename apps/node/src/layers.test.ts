@@ -79,6 +79,38 @@ it("has no cycle between features", () => {
   expect(cyclic.map(({ name }) => name)).toEqual([]);
 });
 
+it.each(FEATURES)(
+  "lets $name extend others only through its contributions",
+  ({ name, needs = {} }) => {
+    // Matches `projects.leftovers.push(` and `secrets.vault.addGuard(`.
+    const others = ["needs", "units", ...Object.keys(needs)].join("|");
+    const registration = new RegExp(`\\b(${others})(\\.\\w+)+\\.(push|unshift|add\\w*)\\(`, "g");
+    const own = sources.filter((file) => featureOf(file) === name);
+    expect(own.flatMap((file) => texts.get(file).match(registration) ?? [])).toEqual([]);
+  },
+);
+
+it("offers features no list that they could add to", () => {
+  const offered = /^export interface (\w+ extends Feature|MachineUnits|RunningParts) \{$.*?^\}/gms;
+  const interfaces = [...texts.values()].flatMap((text) => text.match(offered) ?? []);
+  const mutableList = /^ {2}(readonly )?\w+\??: ((\w+|\(.*\))\[\]|(Array|Set)<.*>);$/gm;
+  expect(interfaces.length).toBeGreaterThan(5);
+  expect(interfaces.flatMap((text) => text.match(mutableList) ?? [])).toEqual([]);
+});
+
+it("has a contributor for each extension point, and its owner reads it", () => {
+  const featuresWith = (code) =>
+    sources.filter((file) => texts.get(file).includes(code)).map(featureOf);
+  const points = [...texts].flatMap(([file, text]) =>
+    [...text.matchAll(/const (\w+): ExtensionPoint</g)].map(([, point]) => ({ file, point })),
+  );
+  expect(points.length).toBeGreaterThan(5);
+  for (const { file, point } of points) {
+    expect(featuresWith(`.to(${point})`), point).toContain(featureOf(file));
+    expect(featuresWith(`${point}.contribute(`), point).not.toEqual([]);
+  }
+});
+
 it("reads a feature's records only in that feature and in those that import it", () => {
   const strays = FEATURES.flatMap(({ name, kinds = {} }) =>
     Object.keys(kinds).flatMap((kind) => {

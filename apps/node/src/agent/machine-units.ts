@@ -57,6 +57,8 @@ export interface MachineUnitsOptions {
   readonly presence: MachinePresence;
   /** Prepare what units need before they start, in this order. */
   readonly hooks?: readonly PreparationHook[];
+  /** The proxies besides ingress that must drop a unit before it stops. */
+  readonly proxyDrains?: readonly ProxyDrain[];
   /** Saves the view on disk. A unit with data stops only afterwards, because its data may then move. */
   readonly saveState?: () => Promise<void>;
   /** Replaces the runtime and the supervisor, as the scale benchmark does. */
@@ -65,7 +67,7 @@ export interface MachineUnitsOptions {
 }
 
 /** Seconds that a machine stays registered without a flotillad during a handover. */
-const HANDOVER_SECONDS = 60;
+export const HANDOVER_SECONDS = 60;
 
 /** Runs this machine's units, monitors their health and publishes their state. */
 export interface MachineUnits {
@@ -74,12 +76,6 @@ export interface MachineUnits {
   readonly fences: UnitFences;
   /** Restarts those of the named units that should be running but have exited. */
   relaunch(names: readonly string[]): void;
-  /** Tasks that run before a handover, which lasts `seconds`. They must be quick and never reject. */
-  readonly beforeHandOver: ((seconds: number) => Promise<void>)[];
-  /** Tasks that run in a shutdown once the units have left, while the API and the store are open. */
-  readonly beforeShutdown: (() => Promise<void>)[];
-  /** The proxies besides ingress that must drop a unit before it stops. */
-  readonly proxyDrains: ProxyDrain[];
   /** Returns the times and the last exit of a loaded container, also if they cannot be published. */
   containerOf(name: string): StateRecord["container"];
   /** Withdraws a unit from traffic, then restarts it. */
@@ -212,7 +208,7 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       (supervisor.content(name) ?? "").includes("Ingress") &&
       loadedModel(name)?.flotilla.ingress !== undefined,
   });
-  const proxyDrains: ProxyDrain[] = [];
+  const { proxyDrains = [] } = options;
   const leaving: LeavingUnits = new LeavingUnits({
     drainOf: (name) => proxyDrains.map((drainOf) => drainOf(name)).find(Boolean),
     isBackend(name) {
@@ -363,7 +359,6 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     runs[Symbol.dispose]();
     return runLog.synced();
   };
-  const beforeHandOver: MachineUnits["beforeHandOver"] = [];
 
   return {
     supervisor,
@@ -375,9 +370,6 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
     fences: host.fences,
     relaunch: (names) => agent.relaunch(names),
     suspendProbes: (names) => health.suspend(names),
-    beforeHandOver,
-    beforeShutdown: [],
-    proxyDrains,
     containerOf: (name) => containerOf(unitStatus(supervisor, name)),
     async restart(name) {
       await withdraw(name);
@@ -407,7 +399,6 @@ export async function startMachineUnits(options: MachineUnitsOptions): Promise<M
       { what: "agent", close: () => agent[Symbol.asyncDispose]() },
     ],
     async handOver() {
-      await Promise.all(beforeHandOver.map((task) => task(HANDOVER_SECONDS)));
       health[Symbol.dispose]();
       pods[Symbol.dispose]();
       serving[Symbol.dispose]();

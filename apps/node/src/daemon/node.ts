@@ -263,7 +263,15 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const lastState = new LastStateWriter({ ...known, dataDirectory, hasStore });
   const saveState = (): Promise<void> => lastState.save();
   const hooks = features.flatMap((feature) => feature.hooks ?? []);
-  const units = await startMachineUnits({ ...known, directory, presence, hooks, saveState });
+  const proxyDrains = features.flatMap((feature) => feature.proxyDrain ?? []);
+  const units = await startMachineUnits({
+    ...known,
+    directory,
+    presence,
+    hooks,
+    proxyDrains,
+    saveState,
+  });
   const intervalMs = config["engine-interval"] * 1_000;
   const gates = features.flatMap(({ rolloutGate }) => rolloutGate ?? []);
   const beforePlan = async (leadership: number): Promise<void> => {
@@ -300,6 +308,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
     api,
     presence,
     units,
+    features,
     engine,
     health,
     storeAnswers,

@@ -2,7 +2,7 @@ import type { ClusterInfo, Health } from "@flotilla/client";
 import type { Logger } from "pino";
 import { machineCapacity } from "../agent/machine-capacity.js";
 import type { MachinePresence } from "../agent/machine-presence.js";
-import type { MachineUnits } from "../agent/machine-units.js";
+import { HANDOVER_SECONDS, type MachineUnits } from "../agent/machine-units.js";
 import { moveUnitsAway } from "../agent/move-away.js";
 import type { ApiServer } from "../api/api-server.js";
 import { type Closer, closeAll } from "../closers.js";
@@ -10,6 +10,7 @@ import { type ApiTls, readApiTls } from "../config/api-access.js";
 import type { Config } from "../config/options.js";
 import { fixedChanges } from "../config/reload.js";
 import type { Engine } from "../engine/engine.js";
+import type { Feature } from "../features/feature.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import type { NodeStore } from "../store/node-store.js";
 
@@ -55,6 +56,7 @@ export interface NodeParts {
   readonly api: ApiServer;
   readonly presence: MachinePresence;
   readonly units: MachineUnits;
+  readonly features: readonly Feature[];
   readonly engine: Engine | undefined;
   readonly health: () => Health;
   readonly storeAnswers: () => Promise<boolean>;
@@ -143,18 +145,19 @@ export class RunningNode implements FlotillaNode {
   }
 
   async drain(): Promise<void> {
-    const { log, units, storeAnswers, closers } = this.#parts;
+    const { log, units, features, storeAnswers, closers } = this.#parts;
     await this.#parts.beforeEnd();
     await moveUnitsAway({ ...this.#parts, supervisor: units.supervisor });
-    await Promise.allSettled(units.beforeShutdown.map((task) => task()));
+    await Promise.allSettled(features.map((feature) => feature.beforeShutdown?.()));
     await closeAll(closers, log, storeAnswers);
   }
 
   async handOver(): Promise<void> {
-    const { log, api, units, engine, storeAnswers, joined, closers } = this.#parts;
+    const { log, api, units, features, engine, storeAnswers, joined, closers } = this.#parts;
     await api.finishChanges();
     await this.#parts.beforeEnd();
     await engine?.resign().catch(() => undefined);
+    await Promise.all(features.map((feature) => feature.beforeHandOver?.(HANDOVER_SECONDS)));
     await units.handOver();
     joined.length = 0;
     await closeAll(closers, log, storeAnswers);

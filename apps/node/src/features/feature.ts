@@ -2,6 +2,7 @@ import type { Finding } from "@flotilla/client";
 import type { KeyValue } from "@flotilla/kv";
 import type { PreparationHook } from "@flotilla/supervisor";
 import type { Logger } from "pino";
+import type { ProxyDrain } from "../agent/leaving-units.js";
 import type { MachinePresence } from "../agent/machine-presence.js";
 import type { MachineUnits } from "../agent/machine-units.js";
 import type { ApiServer } from "../api/api-server.js";
@@ -27,6 +28,7 @@ import type { UnitModels } from "../state/unit-models.js";
 import type { UnitResolver } from "../state/unit-resolver.js";
 import type { DaemonStore } from "../store/daemon-store.js";
 import type { NodeStore } from "../store/node-store.js";
+import type { Contributed, Contribution } from "./contributions.js";
 
 /** The parts of the daemon that exist before the machine registers. The view is still empty. */
 export interface FeatureContext {
@@ -85,10 +87,18 @@ export interface Feature {
   readonly events?: EventSources;
   readonly unitRoutes?: UnitExtension;
   readonly rolloutGate?: RolloutGate;
+  /** Values for the extension points of the features that it needs. */
+  readonly contributions?: readonly Contribution[];
+  /** Makes a unit wait, before it stops, until a proxy other than ingress has dropped it. */
+  readonly proxyDrain?: ProxyDrain;
   /** Runs on the leader before each plan, to write records that the plan depends on. */
   beforePlan?(leadership: number): Promise<void>;
   /** Adds routes, controllers and background tasks. */
   start?(parts: RunningParts): void;
+  /** Runs before a handover, which lasts `seconds`. It must be quick and never reject. */
+  beforeHandOver?(seconds: number): Promise<void>;
+  /** Runs in a shutdown once the units have left, while the API and the store are open. */
+  beforeShutdown?(): Promise<void>;
   /** Called after the units were stopped or handed over, while the store is still open. */
   close?(): Promise<void>;
 }
@@ -111,5 +121,5 @@ export interface FeatureDefinition<Opened extends Feature = Feature, Needs = unk
     readonly [K in keyof Needs]: FeatureDefinition<Needs[K] & Feature>;
   } & Readonly<Record<string, FeatureDefinition>>;
   /** Must be quick, because the machine registers only afterwards. */
-  open(context: FeatureContext, needs: Needs): Promise<Opened>;
+  open(context: FeatureContext, needs: Needs, contributed: Contributed): Promise<Opened>;
 }

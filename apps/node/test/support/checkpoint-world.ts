@@ -116,7 +116,7 @@ export async function startCheckpointWorld() {
     preparing++;
     return track(coordinator.prepare(...request).finally(() => preparing--));
   };
-  world.revisions.checkpoints.push((project) => describeCheckpoints(view, project));
+  world.contributed.checkpoints.push((project) => describeCheckpoints(view, project));
   await world.changeLeader();
   for (const id of ["m1", "m2"]) {
     const capabilities = ["checkpoints", "freezer"];

@@ -72,13 +72,19 @@ export async function startWorld() {
     const key = "image:localhost/base:latest";
     return model.container ? { [key]: pins[key] ?? tags.base } : {};
   };
+  const contributed = {
+    checkpoints: [],
+    restoreChecks: [],
+    workingServices: [(project) => workingGroups(project, parts, clock.ms)],
+  };
   const parts = {
     ...state,
     ownership,
     writer,
     planner,
     confinement,
-    revisions: new RevisionLog({ ...state, ownership, writer }),
+    contributed,
+    revisions: new RevisionLog({ ...state, ...contributed, ownership, writer }),
     deployments: new DeploymentLog(state),
     reader: new ProjectReader({ view, models, planner, ownership }),
     resolvers: [pin, confinement.resolver],
@@ -87,7 +93,6 @@ export async function startWorld() {
     log: pino({ level: "silent" }),
     now: () => clock.ms,
   };
-  parts.revisions.observers.push((project) => workingGroups(project, parts, clock.ms));
   const deployer = new Deployer(parts);
   const more = { controllers: () => [] };
   /** Such as `start db@1 v1`, `up db@1 v1` and `stop db@1`, in order. */

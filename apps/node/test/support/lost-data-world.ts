@@ -9,13 +9,13 @@ import { Binder } from "../../src/features/volumes/controller/binder.js";
 import { MoveController } from "../../src/features/volumes/controller/move-controller.js";
 import { newCopyId } from "../../src/features/volumes/copies.js";
 import { clusterFindings } from "../../src/features/volumes/findings.js";
+import { recoveryHint } from "../../src/features/volumes/recovery-hint.js";
 import {
   moveUnit,
   moveVolume,
   removeVolume,
   runMove,
 } from "../../src/features/volumes/routes/volume-changes.js";
-import { wayOut } from "../../src/features/volumes/way-out.js";
 import { unitHash } from "../../src/state/registry.js";
 import { NOW, SETTINGS, startBackupState } from "./backup-state.js";
 
@@ -39,7 +39,7 @@ export async function startLostDataWorld() {
     log: pino({ level: "silent" }),
     member: { describe: () => ({ members: [] }) },
     groups: new StandbyGroups(state),
-    volumes: { wayOut: (group) => wayOut(known, group) },
+    volumes: { recoveryHint: (group) => recoveryHint(known, group) },
     advice: {},
   };
   known.advice = { ...backupAdvice(known), promotion: (name) => advisePromotion(known, name) };

@@ -86,7 +86,7 @@ export function planInterfaces(facts: InterfaceFacts): InterfacePlan {
   const mac = routed.find((one) => one.mac)?.mac;
   const via = `via ${gateway} dev ${link}`;
   const outward = endpoints.find(({ internal }) => !internal) ?? routed[0];
-  const wayOut = (one: Endpoint): string => {
+  const nextHop = (one: Endpoint): string => {
     if (one.uplink === undefined) return `${via} src ${main}`;
     const isRouted = one.uplink.mode?.startsWith("l3");
     return `${isRouted ? "" : `via ${one.own?.gateway} `}dev ${nameOf(one)}`;
@@ -108,7 +108,7 @@ export function planInterfaces(facts: InterfaceFacts): InterfacePlan {
     `route add ${gateway} dev ${link} src ${main}`,
     `route add ${range} ${via} src ${main}`,
     ...subnets.map((own) => `route add ${own.subnet} ${via} src ${own.address}`),
-    ...(outward === undefined ? [] : [`route add default ${wayOut(outward)}`]),
+    ...(outward === undefined ? [] : [`route add default ${nextHop(outward)}`]),
     // The answers of a published port must return through the host that has translated it.
     ...(direct.length > 0 && routed.length > 0
       ? [

@@ -6,7 +6,7 @@ import { imagesFeature } from "../images/index.js";
 import { localPathsFeature } from "../local-paths/index.js";
 import { poolsFeature } from "../pools/index.js";
 import { projectsFeature } from "../projects/index.js";
-import { secretsFeature } from "../secrets/index.js";
+import { SECRET_CONSUMERS, secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import { backupClaims } from "./claims.js";
 import type { BackupNeeds } from "./context.js";
@@ -56,12 +56,12 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
   const context = { ...given, ...needs, log, closing: closing.signal };
   const { holds } = needs.data;
   let loop: PassLoop | undefined;
-  needs.secrets.delivery.addConsumer((machine) =>
+  const credentialsOf = (machine: string): string[] =>
     [...view.records.backupOperation.values()]
       .filter(({ value }) => value.machines.includes(machine))
-      .map(({ value }) => credentialsId(value.credentials, "machine")),
-  );
+      .map(({ value }) => credentialsId(value.credentials, "machine"));
   return {
+    contributions: [SECRET_CONSUMERS.contribute(credentialsOf)],
     capabilities: await resticVersion().then(
       () => [BACKUP_CAPABILITY],
       () => [],

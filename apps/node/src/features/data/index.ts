@@ -50,7 +50,7 @@ import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
-import { type Volumes, volumesFeature } from "../volumes/index.js";
+import { VOLUME_WAITS, type Volumes, volumesFeature } from "../volumes/index.js";
 import { dataConstraint } from "./constraint.js";
 import { Coordinator } from "./controller/coordinator.js";
 import { type Replacement, replaceData } from "./controller/replace-data.js";
@@ -189,7 +189,6 @@ async function openData(given: FeatureContext, { projects, volumes }: Needs): Pr
       return sessions.run(operation, ...rest);
     },
   };
-  volumes.waits.push((model) => sessions.whyWaits(model));
   const directing = {
     ...context,
     ask: askMachines(context, requests),
@@ -206,6 +205,7 @@ async function openData(given: FeatureContext, { projects, volumes }: Needs): Pr
     sessions,
     replace: (replacement) => replaceData(directing, replacement),
     hooks: [holds],
+    contributions: [VOLUME_WAITS.contribute((model) => sessions.whyWaits(model))],
     checks: { cluster: () => sharingFindings(known) },
     capabilities: [
       CHECKPOINT_CAPABILITY,

@@ -1,12 +1,20 @@
 import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
 import type { UnitResolver } from "../../state/unit-resolver.js";
 import { containerStoreFeature } from "../container-store/index.js";
+import type { Contributed } from "../contributions.js";
 import { type Data, dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { type Images, imagesFeature } from "../images/index.js";
-import { type Ingress, ingressFeature } from "../ingress/index.js";
+import { IMAGE_RESERVATIONS, type Images, imagesFeature } from "../images/index.js";
+import { ingressFeature, RESERVED_ROUTES } from "../ingress/index.js";
 import { podsFeature } from "../pods/index.js";
-import { DECLARATIONS_CAPABILITY, type Projects, projectsFeature } from "../projects/index.js";
+import {
+  DECLARATIONS_CAPABILITY,
+  PROJECT_LEFTOVERS,
+  type Projects,
+  projectsFeature,
+  RESTORE_CHECKS,
+  WORKING_SERVICES,
+} from "../projects/index.js";
 import { restartsFeature } from "../restarts/index.js";
 import { scalingFeature } from "../scaling/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
@@ -54,7 +62,6 @@ export interface Deployments extends Feature {
 interface Needs extends Readonly<Record<string, Feature>> {
   readonly data: Data;
   readonly images: Images;
-  readonly ingress: Ingress;
   readonly projects: Projects;
   readonly secrets: Secrets;
   readonly volumes: Volumes;
@@ -96,31 +103,42 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
   open: openDeployments,
 };
 
-async function openDeployments(context: FeatureContext, needs: Needs): Promise<Deployments> {
-  const { ownership, confinement, writer, revisions, leftovers } = needs.projects;
+async function openDeployments(
+  context: FeatureContext,
+  needs: Needs,
+  contributed: Contributed,
+): Promise<Deployments> {
+  const { ownership, confinement, writer, revisions } = needs.projects;
   const parts = {
     ...context,
     ownership,
     confinement,
     writer,
     revisions,
-    leftovers,
+    leftovers: contributed.to(PROJECT_LEFTOVERS),
     log: context.log.child({ part: "deployments" }),
     coordinator: needs.data.coordinator,
     deployments: new DeploymentLog(context),
     reader: new ProjectReader({ ...context, ownership }),
   };
-  revisions.observers.push((project) => workingGroups(project, parts, Date.now()));
-  const checkpoints = openCheckpoints(parts, needs.projects);
+  const checkpoints = openCheckpoints(parts);
   const deployer: Deployments["deployer"] = (resolvers) =>
     new Deployer({ ...parts, resolvers, digestOf: needs.images.digestOf });
-  needs.images.reservations.push(reservationsOf(parts.deployments, context.view));
-  needs.ingress.reservations.push(() => reservedRoutes(context.view));
-  leftovers.push(copyGrants(parts));
-  leftovers.push(lastFilesLeftovers({ ...parts, vault: needs.secrets.vault }));
-  leftovers.push(deploymentLeftovers(context, parts.deployments));
+  let allResolvers: readonly UnitResolver[] = [];
   return {
-    ...checkpoints,
+    checks: checkpoints.checks,
+    contributions: [
+      ...checkpoints.contributions,
+      WORKING_SERVICES.contribute((project) => workingGroups(project, parts, Date.now())),
+      RESTORE_CHECKS.contribute((project, revision) =>
+        whyNotRestorable(deployer(allResolvers), project, revision),
+      ),
+      IMAGE_RESERVATIONS.contribute(reservationsOf(parts.deployments, context.view)),
+      RESERVED_ROUTES.contribute(() => reservedRoutes(context.view)),
+      PROJECT_LEFTOVERS.contribute(copyGrants(parts)),
+      PROJECT_LEFTOVERS.contribute(lastFilesLeftovers({ ...parts, vault: needs.secrets.vault })),
+      PROJECT_LEFTOVERS.contribute(deploymentLeftovers(context, parts.deployments)),
+    ],
     capabilities: context.member.isWorker
       ? []
       : [
@@ -137,11 +155,9 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     deployer,
     start(running) {
       const { router, engine, resolvers } = running;
+      allResolvers = resolvers;
       checkpoints.start(running);
       deploymentRoutes(router, { ...parts, resolvers, digestOf: needs.images.digestOf });
-      revisions.restoreChecks.push((project, revision) =>
-        whyNotRestorable(deployer(resolvers), project, revision),
-      );
       const copies = { ...parts, deployer: deployer(resolvers), now: Date.now };
       engine?.addController("copies", new CopyController(copies));
       engine?.addController("route holds", holdController(parts));

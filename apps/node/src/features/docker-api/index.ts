@@ -1,6 +1,7 @@
 import type { Server } from "node:http";
 import { resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import type { ProxyDrain } from "../../agent/leaving-units.js";
 import { CONFINED_PIN } from "../../state/confined.js";
 import { COPY_PIN } from "../../state/copy-pin.js";
 import { projectOfFile } from "../../state/project-of-file.js";
@@ -81,16 +82,18 @@ async function openDockerApi(parts: FeatureContext, { images, projects }: Needs)
     ownerOf: (unit, file) => ownerOf(unit, file, context),
   });
   const choice = { ...context, runsDocker: () => own.isDockerAt("/var/run/docker.sock") };
+  let drainOf: ProxyDrain | undefined;
   return {
     capabilities: [CAPABILITY],
     hooks: [hook],
+    proxyDrain: (unit) => drainOf?.(unit),
     resolver: socketResolver(choice, (request) => isScoped(request, projects)),
     checks: { machine: () => socketFindings(config.name, requested ? own : undefined, hook) },
     start(running) {
       const { router, units } = running;
       router.deputize(containerDeputy(context));
       socketRoutes(router, { ...choice, supervisor: units.supervisor });
-      units.proxyDrains.push(proxyDrain(context, units.supervisor));
+      drainOf = proxyDrain(context, units.supervisor);
       hook.start(units.supervisor).catch((error: unknown) => {
         log.warn({ reason: messageOf(error) }, "cannot delete the sockets of earlier containers");
       });

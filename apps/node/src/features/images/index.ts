@@ -9,10 +9,11 @@ import type { RegistryClientOptions } from "@flotilla/image/registry";
 import { CONFINEMENT } from "../../state/confined.js";
 import { NO_CONTAINER_INIT } from "../../state/container-init.js";
 import { DOCKER_ENGINE } from "../../state/docker-engine.js";
+import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Names, namesFeature } from "../names/index.js";
 import { type Network, networkFeature } from "../network/index.js";
-import { type Projects, projectsFeature } from "../projects/index.js";
+import { PROJECT_LEFTOVERS, type Projects, projectsFeature } from "../projects/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { imagesWithoutRegistry } from "./archives.js";
 import { AttachedRuns } from "./attached-runs.js";
@@ -74,12 +75,13 @@ export type { ImageTags, Reservations, TagScope };
 /** A deployment has only seconds, so it reports a rate limit instead of waiting for its end. */
 const DEPLOYMENT_RETRY_MS = 2_000;
 
+/** The units that may start here at short notice. The machine keeps their images. */
+export const EXPECTED_UNITS: ExtensionPoint<() => readonly string[]> = new ExtensionPoint();
+/** The deployments that builds and pulls work for. */
+export const IMAGE_RESERVATIONS: ExtensionPoint<Reservations> = new ExtensionPoint();
+
 /** The services that images offer to other features. */
 export interface Images extends Feature {
-  /** Each lists units that may start here at short notice. The machine keeps their images. */
-  readonly expectedUnits: (() => readonly string[])[];
-  /** The deployments that builds and pulls work for. */
-  readonly reservations: Reservations[];
   /** Returns the one-off containers that would stop if this daemon exited. */
   readonly attachedUnits: () => string[];
   /** Returns the options of a client for a reference's registry, with the cluster's login and CA. */
@@ -134,13 +136,14 @@ export const imagesFeature: FeatureDefinition<Images, Needs> = {
 async function openImages(
   context: FeatureContext,
   { secrets, network, names, projects }: Needs,
+  contributed: Contributed,
 ): Promise<Images> {
   const { ownership } = projects;
   const { view, machineId, member } = context;
   const { commands } = context.directory;
   const log = context.log.child({ part: "images" });
-  const expectedUnits: Images["expectedUnits"] = [];
-  const reservations: Images["reservations"] = [];
+  const expectedUnits = contributed.to(EXPECTED_UNITS);
+  const reservations = contributed.to(IMAGE_RESERVATIONS);
   const { available, missing, limitations } = await checkContainerSupport({
     oci: context.config["oci-runtime"],
   });
@@ -152,7 +155,6 @@ async function openImages(
   const catalog = new Catalog(view, machineId);
   const base = { ...context, log, service, catalog };
   const writer = new CatalogWriter(base);
-  projects.leftovers.push({ remove: (project) => writer.forgetProject(project) });
   const imagesOf: ImagesOf = ({ project }) =>
     project === undefined
       ? undefined
@@ -208,8 +210,9 @@ async function openImages(
   const { signal } = closing;
 
   return {
-    expectedUnits,
-    reservations,
+    contributions: [
+      PROJECT_LEFTOVERS.contribute({ remove: (project) => writer.forgetProject(project) }),
+    ],
     attachedUnits: () => attached.units(),
     async clientOptionsFor(reference) {
       const { accessOptions, connectionOptions } = await import("./registry-access.js");

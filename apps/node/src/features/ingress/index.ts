@@ -2,10 +2,17 @@ import { join, resolve } from "node:path";
 import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
 import { isConfined } from "../../state/confined.js";
+import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Network, networkFeature } from "../network/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
-import { findTmpfs, type Secrets, secretsFeature } from "../secrets/index.js";
+import {
+  findTmpfs,
+  SECRET_CONSUMERS,
+  SECRET_REMOVAL_GUARDS,
+  type Secrets,
+  secretsFeature,
+} from "../secrets/index.js";
 import { MachineAddresses } from "./addresses/machine-addresses.js";
 import { ADDRESS_KINDS } from "./addresses/records.js";
 import { addressRoutes } from "./addresses/routes.js";
@@ -53,11 +60,8 @@ export {
 } from "./route-table.js";
 export { ClusterRoutes };
 
-/** The services that ingress offers to other features. */
-export interface Ingress extends Feature {
-  /** Each function lists routes that no unit has yet, and that no other may take. */
-  readonly reservations: (() => readonly Claim[])[];
-}
+/** The routes that no unit has yet, and that no other may take. */
+export const RESERVED_ROUTES: ExtensionPoint<() => readonly Claim[]> = new ExtensionPoint();
 
 interface Needs {
   readonly secrets: Secrets;
@@ -66,7 +70,7 @@ interface Needs {
 }
 
 /** HTTP and HTTPS routes to containers, their certificates, and floating addresses. */
-export const ingressFeature: FeatureDefinition<Ingress, Needs> = {
+export const ingressFeature: FeatureDefinition<Feature, Needs> = {
   name: "ingress",
   kinds: { ...INGRESS_KINDS, ...ADDRESS_KINDS },
   followers: INGRESS_FOLLOWERS,
@@ -75,7 +79,11 @@ export const ingressFeature: FeatureDefinition<Ingress, Needs> = {
   open: openIngress,
 };
 
-async function openIngress(context: FeatureContext, needs: Needs): Promise<Ingress> {
+async function openIngress(
+  context: FeatureContext,
+  needs: Needs,
+  contributed: Contributed,
+): Promise<Feature> {
   const {
     secrets,
     network,
@@ -89,14 +97,14 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Ingre
   const parts = { ...context, routes, log, projectOf, projectOfSecret };
   const closing = new AbortController();
   const { delivery } = secrets;
-  delivery.addConsumer((machine) => {
+  const proxySecrets = SECRET_CONSUMERS.contribute((machine) => {
     if (!view.machines.get(machine)?.value.capabilities?.includes(INGRESS_CAPABILITY)) return [];
     return routes.table().routes.flatMap(({ rule }) => {
       const key = view.records.ingressCertificate.get(rule.host)?.value.issued?.key.id;
       return [key, loginIdOf(view, rule)].flatMap((id) => id ?? []);
     });
   });
-  secrets.vault.guardRemoval((kind, name) => {
+  const keepAcmeSecrets = SECRET_REMOVAL_GUARDS.contribute((kind, name) => {
     const { eab, dns } = view.records.ingressSettings.get(ACME_SETTINGS)?.value ?? {};
     if (kind !== "secret" || (name !== eab?.secret && name !== dns?.credentials)) return;
     throw new NodeError("unit-differs", `cannot remove secret ${name}: the ACME settings use it`, {
@@ -130,11 +138,11 @@ async function openIngress(context: FeatureContext, needs: Needs): Promise<Ingre
   const directory = (): string => proxy?.logDirectory ?? "";
   const metrics = proxy && new RequestMetrics({ routes, directory, log });
   let addresses: MachineAddresses | undefined;
-  const reservations: Ingress["reservations"] = [];
+  const reservations = contributed.to(RESERVED_ROUTES);
   const fence = unitFence({ ...parts, reserved: () => reservations.flatMap((list) => list()) });
 
   return {
-    reservations,
+    contributions: [proxySecrets, keepAcmeSecrets],
     capabilities: [OPTIONS_CAPABILITY, HOLDS_CAPABILITY, ...(proxy ? [INGRESS_CAPABILITY] : [])],
     metrics: metrics && (() => metrics.render()),
     hooks: proxy ? [proxy.hook] : [],

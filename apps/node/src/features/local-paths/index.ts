@@ -3,7 +3,12 @@
 // Unit files name only the upload, so every earlier version of a unit runs its own stored copy.
 import { deleteOp } from "../../state/registry.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { type ProjectLeftovers, type Projects, projectsFeature } from "../projects/index.js";
+import {
+  PROJECT_LEFTOVERS,
+  type ProjectLeftovers,
+  type Projects,
+  projectsFeature,
+} from "../projects/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import { localPathsHook } from "./hook.js";
@@ -24,8 +29,8 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
   kinds: LOCAL_PATH_KINDS,
   needs: { projects: projectsFeature, secrets: secretsFeature, volumes: volumesFeature },
   async open(context, { projects }) {
-    projects.leftovers.push(leftoversOf(context));
     return {
+      contributions: [PROJECT_LEFTOVERS.contribute(leftoversOf(context))],
       capabilities: [LOCAL_PATHS_CAPABILITY],
       hooks: [localPathsHook(context)],
       start({ router }) {

@@ -4,7 +4,7 @@ import { authorityFingerprint } from "../../pki/fingerprint.js";
 import { isTrial } from "../../state/trial.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { imagesFeature } from "../images/index.js";
-import { type Secrets, secretsFeature } from "../secrets/index.js";
+import { SECRET_REMOVAL_GUARDS, type Secrets, secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import { leftoverSweeper } from "./controller/leftovers.js";
 import type { PoolController } from "./controller/pool-controller.js";
@@ -36,7 +36,7 @@ async function openPools(context: FeatureContext, { secrets }: Needs): Promise<F
   const isEnrolled = config["api-cert-file"] === enrollment.certFile;
   const closing = new AbortController();
   const { vault } = secrets;
-  vault.guardRemoval((kind, name) => {
+  const keepProviderSecrets = SECRET_REMOVAL_GUARDS.contribute((kind, name) => {
     const [pool] = [...view.records.pool].find(([, { value }]) => value.secret === name) ?? [];
     if (kind === "secret" && pool !== undefined) {
       throw new NodeError("pool-conflict", `cannot remove secret ${name}: used by pool ${pool}`, {
@@ -72,6 +72,7 @@ async function openPools(context: FeatureContext, { secrets }: Needs): Promise<F
 
   return {
     capabilities: isEnrolled && !member.isWorker ? [POOLS_CAPABILITY] : [],
+    contributions: [keepProviderSecrets],
     events: poolEvents,
     unitRoutes: {
       explain({ name, unplaced }) {

@@ -1,3 +1,4 @@
+import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { scalingFeature } from "../scaling/index.js";
 import { volumesFeature } from "../volumes/index.js";
@@ -9,7 +10,12 @@ import { ProjectWriter } from "./project-writer.js";
 import { PROJECT_KINDS } from "./records.js";
 import type { ProjectLeftovers } from "./removal.js";
 import { resourceRoutes } from "./resource-routes.js";
-import { RevisionLog } from "./revisions/revision-log.js";
+import {
+  type CheckpointSource,
+  type RestoreCheck,
+  RevisionLog,
+  type WorkingServices,
+} from "./revisions/revision-log.js";
 import { Revocations } from "./revocations.js";
 import { projectRoutes } from "./routes.js";
 
@@ -31,14 +37,21 @@ export { hasFailed, hasWorked } from "./revisions/worked.js";
 export { nameOf } from "./routes.js";
 export type { Ownership };
 
+/** The records of other features that the removal of a project deletes. */
+export const PROJECT_LEFTOVERS: ExtensionPoint<ProjectLeftovers> = new ExtensionPoint();
+/** The checkpoints of revisions. A revision is kept for as long as it has one. */
+export const REVISION_CHECKPOINTS: ExtensionPoint<CheckpointSource> = new ExtensionPoint();
+/** The checks that mark a checkpoint in a project's history as not restorable. */
+export const RESTORE_CHECKS: ExtensionPoint<RestoreCheck> = new ExtensionPoint();
+/** The reports from which revisions learn that a version has worked. */
+export const WORKING_SERVICES: ExtensionPoint<WorkingServices> = new ExtensionPoint();
+
 /** The services that projects offer to other features. */
 export interface Projects extends Feature {
   readonly ownership: Ownership;
   readonly confinement: Confinement;
   readonly writer: ProjectWriter;
   readonly revisions: RevisionLog;
-  /** The records of other features that the removal of a project deletes. */
-  readonly leftovers: ProjectLeftovers[];
 }
 
 /** Projects: their resources, grants and revisions. */
@@ -49,15 +62,25 @@ export const projectsFeature: FeatureDefinition<Projects> = {
   open: openProjects,
 };
 
-async function openProjects(context: FeatureContext): Promise<Projects> {
+async function openProjects(
+  context: FeatureContext,
+  _needs: unknown,
+  contributed: Contributed,
+): Promise<Projects> {
   const ownership = new Ownership(context);
   const confinement = new Confinement({ ...context, ownership });
   const writer = new ProjectWriter({ ...context, ownership });
-  const revisions = new RevisionLog({ ...context, ownership, writer });
+  const revisions = new RevisionLog({
+    ...context,
+    ownership,
+    writer,
+    checkpoints: contributed.to(REVISION_CHECKPOINTS),
+    restoreChecks: contributed.to(RESTORE_CHECKS),
+    workingServices: contributed.to(WORKING_SERVICES),
+  });
   const revocations = new Revocations({ ...context, ownership, confinement, writer });
-  const leftovers: ProjectLeftovers[] = [];
+  const leftovers = contributed.to(PROJECT_LEFTOVERS);
   return {
-    leftovers,
     beforePlan: (leadership) => revocations.stopUnits(leadership),
     checks: { cluster: () => revocations.findings() },
     ownership,

@@ -27,29 +27,27 @@ export interface DeliveryOptions {
   readonly ask: AskManager;
   /** The machine's current lease. */
   readonly lease: () => bigint | undefined;
+  readonly consumers: readonly ValueConsumer[];
 }
+
+/** Returns the IDs of the values that a machine needs for something other than a unit. */
+export type ValueConsumer = (machine: string) => readonly string[];
 
 const STORE_MS = 5_000;
 
 /** Brings values from the managers to the machines whose units need them. */
 export class Delivery {
   readonly #options: DeliveryOptions;
-  readonly #consumers: ((machine: string) => readonly string[])[] = [];
 
   constructor(options: DeliveryOptions) {
     this.#options = options;
   }
 
-  /** Lets machines fetch further values. `consumer` returns the IDs that one machine needs. */
-  addConsumer(consumer: (machine: string) => readonly string[]): void {
-    this.#consumers.push(consumer);
-  }
-
   /** The values that a machine's units and consumers need. */
   neededOn(machine: string): Set<string> {
-    const { view, planner, models } = this.#options;
+    const { view, planner, models, consumers } = this.#options;
     const units = [...planner.globalUnits(machine), ...view.scheduledOn(machine)];
-    const needed = new Set(this.#consumers.flatMap((consumer) => consumer(machine)));
+    const needed = new Set(consumers.flatMap((consumer) => consumer(machine)));
     for (const unit of units) {
       const file = fileOn(view, unit, machine);
       if (file === undefined || view.desired.get(unit)?.value.state === "inactive") continue;

@@ -1,9 +1,10 @@
 import { unitStatus } from "../../agent/unit-status.js";
 import { PassLoop } from "../../pass-loop.js";
+import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { clusterKeyPath } from "./cluster-key.js";
 import { SecretController } from "./controller/secret-controller.js";
-import { Delivery } from "./delivery.js";
+import { Delivery, type ValueConsumer } from "./delivery.js";
 import { keyFindings } from "./findings.js";
 import { SecretHook } from "./hook.js";
 import { KeyRing } from "./key-ring.js";
@@ -15,7 +16,7 @@ import { askThrough, secretPeerRoutes } from "./routes/peer-routes.js";
 import { secretRoutes } from "./routes/secret-routes.js";
 import type { Sealer } from "./sealer.js";
 import { secretClaims } from "./usage.js";
-import { Vault } from "./vault.js";
+import { type RemovalGuard, Vault } from "./vault.js";
 
 export { type ClusterKey, clusterKeyPath, readClusterKeys } from "./cluster-key.js";
 export { KeyFiles } from "./key-files.js";
@@ -28,6 +29,11 @@ export { type Vault, valueKey } from "./vault.js";
 
 /** How soon values that no unit on this machine needs are deleted from tmpfs. */
 const PRUNE_MS = 2_000;
+
+/** The values that machines may fetch besides those of their units. */
+export const SECRET_CONSUMERS: ExtensionPoint<ValueConsumer> = new ExtensionPoint();
+/** The checks that every removal of a secret or config file must pass, even a forced one. */
+export const SECRET_REMOVAL_GUARDS: ExtensionPoint<RemovalGuard> = new ExtensionPoint();
 
 /** The services that secrets offer to other features. */
 export interface Secrets extends Feature {
@@ -53,7 +59,11 @@ export const secretsFeature: FeatureDefinition<Secrets> = {
   open: openSecrets,
 };
 
-async function openSecrets(context: FeatureContext): Promise<Secrets> {
+async function openSecrets(
+  context: FeatureContext,
+  _needs: unknown,
+  contributed: Contributed,
+): Promise<Secrets> {
   const { view, peers, machineId } = context;
   const log = context.log.child({ part: "secrets" });
   let running: RunningParts | undefined;
@@ -61,8 +71,17 @@ async function openSecrets(context: FeatureContext): Promise<Secrets> {
   let rotation: KeyRotation | undefined;
   const lease = (): bigint | undefined => running?.presence.lease;
   const ring = createRing(context);
-  const vault = new Vault({ ...context, sealer: ring });
-  const delivery = new Delivery({ ...context, ring, vault, ask: askThrough(peers), lease });
+  const removalGuards = contributed.to(SECRET_REMOVAL_GUARDS);
+  const consumers = contributed.to(SECRET_CONSUMERS);
+  const vault = new Vault({ ...context, sealer: ring, removalGuards });
+  const delivery = new Delivery({
+    ...context,
+    ring,
+    vault,
+    ask: askThrough(peers),
+    lease,
+    consumers,
+  });
   const tmpfs = findTmpfs();
   if (tmpfs === undefined)
     log.warn("no tmpfs on /run or /dev/shm: units with secrets run elsewhere");

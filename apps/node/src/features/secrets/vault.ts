@@ -17,6 +17,7 @@ export interface VaultOptions {
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
   readonly sealer: Sealer;
+  readonly removalGuards?: readonly RemovalGuard[];
 }
 
 /** Throws NodeError if another feature still needs the secret or config file. */
@@ -50,15 +51,9 @@ export function unknownSecret(kind: SecretKind, name: string): NodeError {
 /** The cluster's secrets and config files: metadata in ordinary records, values encrypted beside them. */
 export class Vault {
   readonly #options: VaultOptions;
-  readonly #removalGuards: RemovalGuard[] = [];
 
   constructor(options: VaultOptions) {
     this.#options = options;
-  }
-
-  /** Adds a check that every removal must pass, even a forced one. */
-  guardRemoval(guard: RemovalGuard): void {
-    this.#removalGuards.push(guard);
   }
 
   /** Lists the metadata by name. Works on any machine. */
@@ -147,7 +142,7 @@ export class Vault {
       await view.refresh();
       const known = view.records[kind].get(name);
       if (known === undefined) throw unknownSecret(kind, name);
-      for (const guard of this.#removalGuards) guard(kind, name);
+      for (const guard of this.#options.removalGuards ?? []) guard(kind, name);
       refuseInUse(`${kind} ${name}`, claimsOn(view, `${kind}:${name}`), force);
       const claims = claimFence(this.#options);
       const { key: start, rangeEnd } = noneUnder(valueKey(keys, valueId(reference, "")));

@@ -42,7 +42,7 @@ function findingOf(context: StandbyContext, group: StandbyGroup): KnownFinding |
       code: "standby-not-promoted",
       where,
       what: `${primary} is down, and the standby was not promoted: ${problem}`,
-      hint: context.volumes.wayOut(group),
+      hint: context.volumes.recoveryHint(group),
       explains: group.units.flatMap((unit) => [
         unitDown(unit),
         { codes: ["data-machine-down", "data-split"], where: unit },

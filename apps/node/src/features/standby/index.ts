@@ -2,8 +2,14 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { StoredData } from "../../state/placement-constraint.js";
 import { modelOf, volumesOf } from "../../state/ties.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
-import { type Images, imagesFeature } from "../images/index.js";
-import { conflict, ORPHAN_CAPABILITY, type Volumes, volumesFeature } from "../volumes/index.js";
+import { EXPECTED_UNITS, imagesFeature } from "../images/index.js";
+import {
+  conflict,
+  ORPHAN_CAPABILITY,
+  VOLUME_ANNOTATIONS,
+  type Volumes,
+  volumesFeature,
+} from "../volumes/index.js";
 import type { StandbyContext } from "./context.js";
 import { StandbyController } from "./controller/standby-controller.js";
 import { standbyEvents } from "./events.js";
@@ -30,7 +36,6 @@ const CAPABILITY = "standby";
 const LEASE_SECONDS_MIN = 10;
 
 interface Needs {
-  readonly images: Images;
   readonly volumes: Volumes;
 }
 
@@ -51,11 +56,12 @@ export const standbyFeature: FeatureDefinition<Feature, Needs> = {
   open: openStandby,
 };
 
-async function openStandby(given: FeatureContext, { images, volumes }: Needs): Promise<Feature> {
+async function openStandby(given: FeatureContext, { volumes }: Needs): Promise<Feature> {
   const { view, models, config, machineId } = given;
   const log = given.log.child({ part: "standby" });
   const context: StandbyContext = { ...given, log, volumes, groups: new StandbyGroups(given) };
   let canFence = (): boolean => false;
+  let isRegistered = (): boolean => false;
   const hook: LeaseHook = new LeaseHook(context, (name) => lease.deadlineOf(name));
   const lease = new VolumeLease(context, {
     ttlSeconds: Math.max(LEASE_SECONDS_MIN, Math.ceil(config["machine-ttl"])),
@@ -66,19 +72,20 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
   const receiver = new Receiver(context, keeper);
   const tasks: AsyncDisposable[] = [lease];
   // A failover must not wait for a pull.
-  images.expectedUnits.push(() => {
+  const unitsOfStandbys = EXPECTED_UNITS.contribute(() => {
     const own = standbyVolumes(view).filter(
       (name) => view.records.volume.get(name)?.value.standby?.machine === machineId,
     );
     return own.flatMap((name) => context.groups.of(name)?.units ?? []);
   });
-  volumes.annotations.push(({ name, state }) => {
+  const standbyField = VOLUME_ANNOTATIONS.contribute(({ name, state }) => {
     const standby = state !== "orphaned" && state !== "deleting" && standbyInfo(context, name);
     return standby ? { standby } : {};
   });
   return {
     capabilities: [CAPABILITY, ORPHAN_CAPABILITY],
     hooks: [hook],
+    contributions: [unitsOfStandbys, standbyField],
     advice: { promotion: (name) => advisePromotion(context, name) },
     async resolver({ model, warn }) {
       for (const { volume, standby } of model.flotilla.volumePolicies ?? []) {
@@ -106,6 +113,7 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
     },
     start({ router, engine, units, presence }) {
       canFence = () => units.fences.canFence;
+      isRegistered = () => presence.validMs > 0;
       hook.start(units);
       lease.start();
       receiver.addRoutes(router);
@@ -116,9 +124,9 @@ async function openStandby(given: FeatureContext, { images, volumes }: Needs): P
         startPromoter(context, receiver),
         startCleanup(context, receiver, keeper),
       );
-      units.beforeHandOver.push((seconds) => lease.handOver(seconds));
-      units.beforeShutdown.push(() => volumesHaveLeft(context, () => presence.validMs > 0));
     },
+    beforeHandOver: (seconds) => lease.handOver(seconds),
+    beforeShutdown: () => volumesHaveLeft(context, isRegistered),
     async close() {
       await Promise.all([receiver.close(), ...tasks.map((task) => task[Symbol.asyncDispose]())]);
     },

@@ -15,8 +15,8 @@ import type { VolumeContext } from "./context.js";
 import { keptCopies } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";
 import { activeMove } from "./placement.js";
+import { type AdviceContext, homesOf, recoveryHint } from "./recovery-hint.js";
 import { replicaFindings } from "./replica-findings.js";
-import { type AdviceContext, homesOf, wayOut } from "./way-out.js";
 
 /** Finds units that may lose their data or wait for it, failed moves and orphaned copies. */
 export function clusterFindings(context: VolumeContext & AdviceContext): KnownFinding[] {
@@ -83,7 +83,7 @@ function tieFindings(model: UnitModel, context: AdviceContext): KnownFinding[] {
   // Other features hold units back too, for reasons of their own.
   const homes = new Set(homesOf(context, group));
   if (activeMove(view, group) || (tie.machine === undefined && homes.size < 2)) return [];
-  const hint = wayOut(context, group);
+  const hint = recoveryHint(context, group);
   if (tie.machine === undefined) {
     return [{ severity: "error", code: "data-split", where, what: tie.reason, hint }];
   }

@@ -24,6 +24,9 @@ import { FILE_ENTRY } from "./volume-disk.js";
 /** How long the leader has to begin a conversion. It does not while a backup runs, or after a failure. */
 const CONVERSION_MS = 5_000;
 
+/** Returns why a unit must wait before it gets its volumes, if it must. */
+export type VolumeWait = (model: UnitModel) => string | undefined;
+
 /**
  * Provides a unit's volumes. It is also the machine's own check of the placement: a unit with data
  * starts only if the cluster's records name this machine and the data is still on its disk.
@@ -31,7 +34,7 @@ const CONVERSION_MS = 5_000;
 export class VolumeHook implements PreparationHook {
   readonly name: string = "volumes";
   /** A volume that is being restored may be missing, which must not fail its unit. */
-  readonly waits: ((model: UnitModel) => string | undefined)[] = [];
+  readonly #waits: readonly VolumeWait[];
   readonly #context: VolumeContext;
   readonly #local: LocalVolumes;
   readonly #memory: MemoryVolumes;
@@ -44,7 +47,9 @@ export class VolumeHook implements PreparationHook {
     local: LocalVolumes,
     memory: MemoryVolumes,
     directoryId: string,
+    waits: readonly VolumeWait[],
   ) {
+    this.#waits = waits;
     this.#memory = memory;
     this.#context = context;
     this.#local = local;
@@ -122,7 +127,7 @@ export class VolumeHook implements PreparationHook {
     if (move !== undefined && !move.warming) return "its data is being moved";
     const frozen = names.find((name) => this.#local.isFrozen(name));
     if (frozen !== undefined) return `volume ${frozen} is being backed up`;
-    return this.waits.map((whyWaits) => whyWaits(model)).find(Boolean);
+    return this.#waits.map((whyWaits) => whyWaits(model)).find(Boolean);
   }
 
   /** The conversion is a move, which would stop the unit a second time. */

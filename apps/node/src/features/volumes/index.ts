@@ -9,6 +9,7 @@ import type { Records } from "../../state/records.js";
 import { isSticky } from "../../state/ties.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { ResolveRequest } from "../../state/unit-resolver.js";
+import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { moveClaims } from "./claims.js";
 import { conflict } from "./context.js";
@@ -21,13 +22,14 @@ import { watchEmptyCopies } from "./empty-copies.js";
 import { Fetcher } from "./fetcher.js";
 import { clusterFindings, machineFindings } from "./findings.js";
 import { VOLUME_FOLLOWERS } from "./followers.js";
-import { VolumeHook } from "./hook.js";
+import { VolumeHook, type VolumeWait } from "./hook.js";
 import { LocalVolumes } from "./local-volumes.js";
 import { MemoryVolumes } from "./memory-volumes.js";
 import { type DataGroup, dataConstraint, refuseSplitUpdate } from "./placement.js";
 import { refuseSplitPod } from "./pod-homes.js";
 import { checkPolicies, policiesOf, policyOf } from "./policy.js";
 import { VOLUME_KINDS } from "./records.js";
+import { dataHint, recoveryHint } from "./recovery-hint.js";
 import { LINK_CAPABILITY, linkRoutes } from "./routes/link-routes.js";
 import { copySource, volumePeerRoutes } from "./routes/peer-routes.js";
 import { snapshotRoutes } from "./routes/snapshot-routes.js";
@@ -40,7 +42,6 @@ import { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapsho
 import { UserSnapshots } from "./snapshots/user-snapshots.js";
 import { storedVolumes } from "./stored-data.js";
 import { VolumeDisk } from "./volume-disk.js";
-import { dataHint, wayOut } from "./way-out.js";
 
 export { allModels, dataIdOf, findVolume, listVolumes, unknownVolume } from "./catalog.js";
 export { moveBlockers } from "./claims.js";
@@ -91,17 +92,18 @@ export { RESERVE_BYTES } from "./snapshots/pool-size.js";
 export { FILE_ENTRY, VolumeDisk } from "./volume-disk.js";
 export type { Frozen, LocalVolumes };
 
+/** The fields that other features add to a volume's description. */
+export const VOLUME_ANNOTATIONS: ExtensionPoint<VolumeAnnotation> = new ExtensionPoint();
+/** The conditions that a unit waits for before it gets its volumes, such as the end of a restore. */
+export const VOLUME_WAITS: ExtensionPoint<VolumeWait> = new ExtensionPoint();
+
 /** What other features may do with this machine's volumes. */
 export interface Volumes extends Feature {
   readonly local: LocalVolumes;
   readonly pool: SnapshotPool;
   readonly sizes: VolumeSizes;
-  /** Other features add theirs when they open. */
-  readonly annotations: VolumeAnnotation[];
-  /** Each returns why a unit must wait before it gets its volumes, if it must. Other features add theirs. */
-  readonly waits: VolumeHook["waits"];
   /** Returns the hint for units whose data is on a machine that is down. */
-  wayOut(group: DataGroup): string;
+  recoveryHint(group: DataGroup): string;
   /** Takes synced snapshots of these copies at one instant. Their units are frozen meanwhile if there are several. */
   capture(copies: readonly CopyName[], group: string, freeBytes?: number): Promise<Snapshot[]>;
   /** Freezes the units that `units` lists. They keep their health, and so their routes. */
@@ -134,7 +136,11 @@ function volumesWith(view: ClusterView, test: (copy: Records["volumeCopy"]) => b
   );
 }
 
-async function openVolumes(given: FeatureContext): Promise<Volumes> {
+async function openVolumes(
+  given: FeatureContext,
+  _needs: unknown,
+  contributed: Contributed,
+): Promise<Volumes> {
   const { view, directory } = given;
   const advice: DataAdvice = {};
   const context = { ...given, advice, log: given.log.child({ part: "volumes" }) };
@@ -156,17 +162,21 @@ async function openVolumes(given: FeatureContext): Promise<Volumes> {
   let suspendProbes: MachineUnits["suspendProbes"];
   const capturer = new Capturer(pool, local, (unit) => pidOf(unit));
   const memory = new MemoryVolumes(resolve(directory.path, "memory-volumes"));
-  const hook = new VolumeHook(context, local, memory, directory.directoryId);
+  const hook = new VolumeHook(
+    context,
+    local,
+    memory,
+    directory.directoryId,
+    contributed.to(VOLUME_WAITS),
+  );
   let snapshotReports: PassLoop | undefined;
   let emptyCopies: AsyncDisposable | undefined;
   const binder = new Binder(context);
   const converter = new Converter(context);
   const sizes = new VolumeSizes(disk, closing.signal);
-  const annotations: VolumeAnnotation[] = [];
+  const annotations = contributed.to(VOLUME_ANNOTATIONS);
   return {
-    annotations,
-    waits: hook.waits,
-    wayOut: (group) => wayOut(context, group),
+    recoveryHint: (group) => recoveryHint(context, group),
     local,
     pool,
     sizes,

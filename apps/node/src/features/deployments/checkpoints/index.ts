@@ -3,20 +3,22 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import { checkpointsOf, machinesOf } from "../../data/index.js";
 import type { Feature, FeatureContext } from "../../feature.js";
-import { cannotRemove, type Projects } from "../../projects/index.js";
+import { cannotRemove, PROJECT_LEFTOVERS, REVISION_CHECKPOINTS } from "../../projects/index.js";
 import { checkpointRoutes } from "./routes.js";
 
 export { findCheckpoint } from "./plan/choose.js";
 export { type Fill, withFill } from "./plan/plan-fill.js";
 
 /** The share of checkpoints in the feature. */
-export type Checkpoints = Required<Pick<Feature, "checks" | "start">>;
+export type Checkpoints = Required<Pick<Feature, "checks" | "contributions" | "start">>;
 
 /** Adds checkpoints to the projects' revisions and to the API. */
-export function openCheckpoints(context: FeatureContext, projects: Projects): Checkpoints {
+export function openCheckpoints(context: FeatureContext): Checkpoints {
   const { view } = context;
-  projects.revisions.checkpoints.push((project) => describeCheckpoints(view, project));
-  projects.leftovers.push({
+  const descriptions = REVISION_CHECKPOINTS.contribute((project) =>
+    describeCheckpoints(view, project),
+  );
+  const removalCheck = PROJECT_LEFTOVERS.contribute({
     async check(project) {
       const { revision } = checkpointsOf(view, project)[0] ?? {};
       const hint = `flotilla compose -p ${project} rm-checkpoint ${revision}`;
@@ -25,6 +27,7 @@ export function openCheckpoints(context: FeatureContext, projects: Projects): Ch
     remove: async () => {},
   });
   return {
+    contributions: [descriptions, removalCheck],
     checks: { cluster: () => checkpointFindings(view) },
     start({ router }) {
       checkpointRoutes(router, context);

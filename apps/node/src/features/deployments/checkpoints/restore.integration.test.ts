@@ -211,7 +211,7 @@ describe("a rollback with data", () => {
 
   it("is planned for each checkpoint of the history", async () => {
     const world = await upgraded();
-    world.revisions.restoreChecks.push((...which) => whyNotRestorable(world.deployer, ...which));
+    world.contributed.restoreChecks.push((...which) => whyNotRestorable(world.deployer, ...which));
     const problem = async () => (await world.revisions.list("shop"))[0].checkpoint.problem;
     expect(await problem()).toBeUndefined();
     await world.addVolume("shop_db", "m1");
@@ -222,7 +222,7 @@ describe("a rollback with data", () => {
 
   it("is marked in the history, and refused in its plan, while a disk has no room", async () => {
     const world = await upgraded();
-    world.revisions.restoreChecks.push((...which) => whyNotRestorable(world.deployer, ...which));
+    world.contributed.restoreChecks.push((...which) => whyNotRestorable(world.deployer, ...which));
     const problem = async (isBrief = false) =>
       (await world.revisions.list("shop", isBrief))[0].checkpoint.problem;
     // m1 has this release, and m2 an earlier one.

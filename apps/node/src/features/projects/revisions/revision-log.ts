@@ -39,15 +39,20 @@ type Origin = Pick<
 >;
 
 /** Returns the checkpoints of a project, by revision. */
-type CheckpointSource = (project: string) => ReadonlyMap<number, CheckpointInfo>;
+export type CheckpointSource = (project: string) => ReadonlyMap<number, CheckpointInfo>;
 
-type Observer = (project: string) => readonly UnitGroup[];
+/** Returns those deployed services of a project that work now. */
+export type WorkingServices = (project: string) => readonly UnitGroup[];
 
-type RestoreCheck = (project: string, revision: number) => Promise<string | undefined>;
+/** Returns the reason if the checkpoint of a revision cannot be restored now. */
+export type RestoreCheck = (project: string, revision: number) => Promise<string | undefined>;
 
 /** The parts of the daemon that {@link RevisionLog} uses. */
 export interface RevisionLogOptions extends StateSource, Pick<FeatureContext, "store" | "keys"> {
   readonly writer: ProjectWriter;
+  readonly checkpoints?: readonly CheckpointSource[];
+  readonly restoreChecks?: readonly RestoreCheck[];
+  readonly workingServices?: readonly WorkingServices[];
 }
 
 const REVISIONS_MAX = 10;
@@ -72,12 +77,6 @@ const StoredSchema: v.GenericSchema<StoredRevision> = fields({
 
 /** The revisions of projects. They are under the private prefix, so no machine's view holds them. */
 export class RevisionLog {
-  /** Other features add theirs when they open. A revision is kept for as long as it has a checkpoint. */
-  readonly checkpoints: CheckpointSource[] = [];
-  /** Each returns the reason if the checkpoint of a revision cannot be restored now. */
-  readonly restoreChecks: RestoreCheck[] = [];
-  /** Each returns those deployed services of a project that work now. */
-  readonly observers: Observer[] = [];
   readonly #options: RevisionLogOptions;
 
   constructor(options: RevisionLogOptions) {
@@ -110,8 +109,9 @@ export class RevisionLog {
   async list(project: string, isBrief = false): Promise<ProjectRevision[]> {
     const all = await this.known(project);
     const checkpoints = this.#checkpointsOf(project);
+    const { restoreChecks = [] } = this.#options;
     const checked = [...checkpoints].map(async ([revision, checkpoint]) => {
-      for (const check of isBrief ? [] : this.restoreChecks) {
+      for (const check of isBrief ? [] : restoreChecks) {
         const problem = await check(project, revision);
         if (problem !== undefined) checkpoints.set(revision, { ...checkpoint, problem });
       }
@@ -176,7 +176,7 @@ export class RevisionLog {
   }
 
   /**
-   * Records that the versions in `working`, and those that the observers report, were seen to work.
+   * Records that the versions in `working`, and those that `workingServices` reports, were seen to work.
    * Returns the stored revisions.
    */
   async confirm(project: string, working: readonly UnitGroup[] = []): Promise<StoredRevision[]> {
@@ -195,7 +195,7 @@ export class RevisionLog {
   ): StoredRevision[] {
     return withConfirmations(revisions, () => [
       ...working,
-      ...this.observers.flatMap((observer) => observer(project)),
+      ...(this.#options.workingServices ?? []).flatMap((list) => list(project)),
     ]);
   }
 
@@ -206,7 +206,8 @@ export class RevisionLog {
   }
 
   #checkpointsOf(project: string): Map<number, CheckpointInfo> {
-    return new Map(this.checkpoints.flatMap((source) => [...source(project)]));
+    const { checkpoints = [] } = this.#options;
+    return new Map(checkpoints.flatMap((source) => [...source(project)]));
   }
 
   /** Returns the change that adds a revision and drops the oldest. One that is too large is skipped. */

@@ -37,7 +37,7 @@ import {
   usersByVolume,
   type VolumeMove,
 } from "../placement.js";
-import { type AdviceContext, homesOf, wayOut } from "../way-out.js";
+import { type AdviceContext, homesOf, recoveryHint } from "../recovery-hint.js";
 
 /** The parts that requests about volumes depend on. */
 export type ChangeContext = VolumeContext & AdviceContext;
@@ -107,7 +107,7 @@ function move(
       homesOf(context, group).every((one) => context.view.machines.has(one))
     )
       throw planned;
-    throw conflict(planned.message, wayOut(context, start));
+    throw conflict(planned.message, recoveryHint(context, start));
   };
   return runMove(context, plan, signal);
 }

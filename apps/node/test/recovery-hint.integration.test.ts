@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { dataHint } from "../src/features/volumes/way-out.js";
+import { dataHint } from "../src/features/volumes/recovery-hint.js";
 import { modelOf, tieOf } from "../src/state/ties.js";
 import { NOW } from "./support/backup-state.js";
 import { commandsOf, startLostDataWorld } from "./support/lost-data-world.js";

@@ -24,7 +24,7 @@ export interface AdviceContext extends MoveKnown {
  * Returns the hint for units whose data is on a machine that is down, or on several machines. It is
  * one sequence of complete commands, each taken from the decision that will accept it.
  */
-export function wayOut(known: AdviceContext, start: DataGroup): string {
+export function recoveryHint(known: AdviceContext, start: DataGroup): string {
   const { view } = known;
   const group = connectedGroup(start, usersByVolume(allModels(known)));
   const down = homesOf(known, group).filter((machine) => !view.machines.has(machine));
@@ -43,7 +43,7 @@ export function wayOut(known: AdviceContext, start: DataGroup): string {
   return `start ${names(down)} to lose nothing${second}; if ${isOne ? "it is" : "they are"} lost, ${advice}`;
 }
 
-/** Returns {@link wayOut} for a unit whose data is not together on a machine that keeps running it. */
+/** Returns {@link recoveryHint} for a unit whose data is not together on a machine that keeps running it. */
 export function dataHint(known: AdviceContext, unit: string): string | undefined {
   const { view, models } = known;
   const model = modelOf(unit, view, models);
@@ -52,7 +52,7 @@ export function dataHint(known: AdviceContext, unit: string): string | undefined
   if (home === undefined || activeMove(view, group)) return undefined;
   const machine = view.machines.get(home)?.value;
   const isSettled = machine && machine.availability !== "draining" && other === undefined;
-  return isSettled ? undefined : wayOut(known, group);
+  return isSettled ? undefined : recoveryHint(known, group);
 }
 
 /** Each volume gets the best that is left: its standby, a later copy, a backup, an earlier copy, nothing. */
