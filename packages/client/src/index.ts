@@ -32,6 +32,7 @@ export type {
 } from "./api/machines.js";
 export * from "./api/membership.js";
 export type * from "./api/network.js";
+export type * from "./api/paths.js";
 export type { PlannedMove, PlannedUnit, PlanRequest, PlanResult, SideEffect } from "./api/plan.js";
 export * from "./api/pools.js";
 export * from "./api/projects.js";

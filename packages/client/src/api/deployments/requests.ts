@@ -1,7 +1,9 @@
 // The changes that a client can ask of a project.
+
 import type { MountBackup } from "../backups.js";
 import type { CheckpointPolicy } from "../checkpoints.js";
 import type { CopyRequest } from "../copies.js";
+import type { PathMount } from "../paths.js";
 import type { ProjectResources } from "../projects.js";
 
 /** The rolling update of one service. Times are milliseconds. */
@@ -73,6 +75,11 @@ export interface UpRequest {
     /** The entries of `expose`, if it has `profiles` here. */
     readonly exposed?: readonly string[];
   }[];
+  /**
+   * The local paths that these services mount. Their treatments are stored once the deployment has
+   * succeeded. The managers need the capability `path-treatments`.
+   */
+  readonly paths?: readonly PathMount[];
   /** The state that containers must reach. `created` leaves new ones stopped. Default: `ready`. */
   readonly until?: "created" | "started" | "ready";
   /** Services that must be `ready` even if `until` is `started`, besides those that others wait for. */

@@ -28,6 +28,7 @@ export function statementOfUp(
     settings: Object.fromEntries(services.map((one) => [one.unit, settingsIn(one)])),
     profiles: withProfiles(declared),
     checkpoints: policyAfter(project, checkpointPolicy, files, declaration, source),
+    ...(request.paths && { paths: request.paths }),
     leaving: [...remove, ...(request.partial ? [] : undeclared(request, declaration))],
   };
 }

@@ -11,6 +11,7 @@ import type {
 import { PROJECT_RESOURCE_KINDS } from "@flotilla/client";
 import { isValidUnitName, parseCalendar, parseSignal } from "@flotilla/units";
 import * as v from "valibot";
+import { PathMountSchema } from "../../projects/index.js";
 
 const SERVICES_MAX = 500;
 const NAMES_MAX = 5_000;
@@ -123,6 +124,7 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
         v.maxLength(NAMES_MAX),
       ),
     ),
+    paths: optional(v.pipe(v.array(PathMountSchema), v.maxLength(NAMES_MAX))),
     awaited: optional(names),
     until: optional(v.picklist(["created", "started", "ready"])),
     deadlineMs: optional(count(1)),

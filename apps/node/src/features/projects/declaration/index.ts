@@ -22,6 +22,7 @@ export {
   DECLARATIONS_CAPABILITY,
   type Declaration,
   deployedUnit,
+  PathMountSchema,
   type ProjectSpec,
   type ServiceSettings,
   type ServiceSpec,
@@ -30,4 +31,5 @@ export {
 export { type RouteEntry, routesOf } from "./routes.js";
 export { type ProjectSettings, settingsOf } from "./settings.js";
 export { concluded } from "./transitions.js";
+export { treatedMounts } from "./treatments.js";
 export { declarationWrite, type WriteSource } from "./write.js";

@@ -2,7 +2,14 @@
  * The declaration of a project: its services, data and routes. It outlives the project's units, and
  * never starts or rewrites one. Unit text stays in units, programs and revisions.
  */
-import type { BackupMethod, CheckpointPolicy, MountBackup, ServiceUpdate } from "@flotilla/client";
+import type {
+  BackupMethod,
+  CheckpointPolicy,
+  MountBackup,
+  PathMount,
+  ServiceUpdate,
+  TreatedPath,
+} from "@flotilla/client";
 import type { IngressRule, StartCondition } from "@flotilla/units";
 import * as v from "valibot";
 import { fields } from "../../../state/kinds/kind.js";
@@ -100,6 +107,11 @@ export interface DataEntry {
   readonly source: DataSource;
   /** The file or directory in the volume, if only that is mounted. */
   readonly subpath?: string;
+  /**
+   * The local path of the Compose file that it stands for, as the last `up` has submitted it. A move turns a
+   * path in place into a pinned copy, so only the volume's copy tells which of the two it is now.
+   */
+  readonly local?: TreatedPath;
   /** No service mounts `retired` data any more. */
   readonly state: "declared" | "retired";
   /** The choices of the Compose file. `unit` is the template or global unit that runs `command`. */
@@ -131,6 +143,7 @@ export interface Pending {
     readonly profiles: readonly string[];
   })[];
   readonly checkpoints: CheckpointPolicy;
+  readonly paths?: readonly PathMount[];
   /** The services that leave the declaration if they have no unit once it has succeeded. */
   readonly leaving: readonly string[];
 }
@@ -213,6 +226,21 @@ export const ProjectSpecSchema: v.GenericSchema<ProjectSpec> = fields({
   checkpoints: PolicySchema,
 });
 
+const path = v.pipe(v.string(), v.maxLength(4_096));
+const treatedPath = {
+  source: path,
+  shown: path,
+  treatment: v.picklist(["upload", "pin", "in-place", "host"]),
+};
+
+/** The submitted and the stored form of a {@link PathMount}. */
+export const PathMountSchema: v.GenericSchema<PathMount> = v.object({
+  ...treatedPath,
+  service: v.string(),
+  target: path,
+  readOnly: v.boolean(),
+});
+
 const entry = fields({
   id: v.string(),
   source: v.union([
@@ -224,6 +252,7 @@ const entry = fields({
     fields({ type: v.picklist(["anonymous", "upload"]), service: v.string(), target: v.string() }),
   ]),
   subpath: optional(v.string()),
+  local: optional(fields(treatedPath)),
   state: v.picklist(["declared", "retired"]),
   backup: fields({
     method: optional(v.picklist(["none", "snapshot", "dump", "stop", "live", "freeze"])),
@@ -245,6 +274,7 @@ export const DeclarationSchema: v.GenericSchema<DeclarationRecord> = fields({
       settings: v.record(v.string(), ServiceSettingsSchema),
       profiles: v.array(fields({ service: v.string(), profiles: names, exposed: optional(names) })),
       checkpoints: PolicySchema,
+      paths: optional(v.array(PathMountSchema)),
       leaving: names,
     }),
   ),

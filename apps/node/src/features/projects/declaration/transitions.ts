@@ -12,6 +12,7 @@ import {
   type Pending,
   type ServiceSpec,
 } from "./records.js";
+import { withoutUploadTreatments, withTreatments } from "./treatments.js";
 
 /** The declaration of a project that was never deployed. */
 export const NOTHING_DECLARED: Declaration = {
@@ -31,6 +32,7 @@ const FORMER_MAX = 500;
 export function withDeployed(known: Declaration, files: readonly ImportedService[]): Declaration {
   const { applied, pending } = known;
   const services = new Map(applied.services.map((one) => [one.service, one]));
+  const changed = new Set<string>();
   for (const { spec } of files) {
     const before = services.get(spec.service);
     const { profiles, exposed, settings } = before ?? {};
@@ -43,10 +45,12 @@ export function withDeployed(known: Declaration, files: readonly ImportedService
       ...(pause && { pause }),
     };
     const isNew = before?.sourceHash !== spec.sourceHash;
+    if (isNew) changed.add(spec.service);
     services.set(spec.service, pending && isNew ? withStated(kept, pending) : kept);
   }
   const data = files.flatMap((one) => one.data);
-  return withServices(withData(known, data), [...services.values()]);
+  const current = withoutUploadTreatments(known, changed);
+  return withServices(withData(current, data), [...services.values()]);
 }
 
 /** Applies a revision that an earlier release has recorded. It had no other services. */
@@ -94,7 +98,8 @@ export function concluded(
     .filter(({ service }) => deployed.has(service) || !leaving.has(service))
     .map((one) => withStated(one, pending));
   const applied = { ...known.applied, checkpoints: pending.checkpoints };
-  return withServices({ ...known, applied }, services);
+  const declaration = withServices({ ...known, applied }, services);
+  return withTreatments(declaration, pending.paths ?? []);
 }
 
 function withStated(service: ServiceSpec, pending: Pending): ServiceSpec {
@@ -117,6 +122,7 @@ function withData(known: Declaration, found: readonly ImportedData[]): Declarati
     entries.set(one.id, {
       ...one,
       source: before?.source.type === "path" ? before.source : one.source,
+      ...(before?.local && { local: before.local }),
       state: "declared",
       backup: before && seen.has(one.id) ? joinedBackup(before.backup, one.backup) : one.backup,
       pause: before?.pause ?? (pending ? "freeze" : "stop"),
@@ -153,6 +159,12 @@ function withServices(known: Declaration, given: readonly ServiceSpec[]): Declar
 
 function withRetired(entries: readonly DataEntry[], services: readonly ServiceSpec[]): DataEntry[] {
   const mounted = new Set(services.flatMap(({ mounts }) => mounts.map(({ data }) => data)));
+  // An upload that is a config file is among no service's mounts.
+  for (const { id, source, local } of entries) {
+    if (source.type !== "upload" || local === undefined) continue;
+    if (services.some(({ service }) => service === source.service)) mounted.add(id);
+  }
+
   const isLasting = ({ source }: DataEntry): boolean =>
     source.type === "path"
       ? source.machines.length > 0
