@@ -21,6 +21,7 @@ export { cdiCapability, composeValue, isCdiName } from "./container/compose-keys
 export { checkContainerIntent } from "./container/detect.js";
 export { isDockerSocket } from "./container/docker-socket.js";
 export { type HostUsersNeed, hostUsersNeed, type Privileges } from "./container/host-users.js";
+export { withoutManagedKeys } from "./container/managed-keys.js";
 export { containerNameOf, podNameOf, serviceNameOf } from "./container/names.js";
 export {
   containerHostName,
