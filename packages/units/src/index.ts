@@ -18,6 +18,7 @@ export {
 } from "./calendar/timestamp.js";
 export { healthTestCommand } from "./container/commands.js";
 export { cdiCapability, composeValue, isCdiName } from "./container/compose-keys.js";
+export { type ComposeSection, readComposeSection } from "./container/compose-section.js";
 export { checkContainerIntent } from "./container/detect.js";
 export { isDockerSocket } from "./container/docker-socket.js";
 export { type HostUsersNeed, hostUsersNeed, type Privileges } from "./container/host-users.js";

@@ -1,14 +1,21 @@
-import { type OneOff, oneOffOf } from "@flotilla/client";
+import type { OneOff } from "@flotilla/client";
+import { importContainerName, importOneOff, ONE_OFF_LABEL } from "@flotilla/internal/compose";
 import { type Placement, readPlacement, requestsOf } from "@flotilla/scheduler";
-import type { Diagnostic, HealthSettings, PodSection, UnitModel } from "@flotilla/units";
+import type {
+  ComposeSection,
+  Diagnostic,
+  HealthSettings,
+  PodSection,
+  UnitModel,
+} from "@flotilla/units";
 import {
   isValidUnitName,
   loadUnit,
   parseUnitFile,
   parseUnitName,
+  readComposeSection,
   readHealth,
 } from "@flotilla/units";
-import { ONE_OFF_LABEL } from "./launch.js";
 
 const NOTHING_READ: ReturnType<typeof readPlacement> = {
   placement: { requests: {} },
@@ -16,6 +23,7 @@ const NOTHING_READ: ReturnType<typeof readPlacement> = {
 };
 const NO_CHECKS: ReturnType<typeof readHealth> = { health: undefined, diagnostics: [] };
 
+/** The facts of a unit file. Features read these fields, and not the file's text. */
 export interface ParsedUnit {
   readonly model: UnitModel | undefined;
   /** The unit's placement preferences beyond fleet's options. */
@@ -23,7 +31,11 @@ export interface ParsedUnit {
   /** The unit's health checks. */
   readonly health: HealthSettings | undefined;
   readonly diagnostics: readonly Diagnostic[];
-  /** The [X-Compose] section of a unit that `flotilla compose` generated. */
+  /** Present if the Compose converter has written the file, also for a one-off container. */
+  readonly composeSection?: ComposeSection;
+  /** The `container_name` of its service. */
+  readonly containerName?: string;
+  /** The Compose service that the unit is a part of. */
   readonly compose?: { readonly project: string; readonly service: string };
   /** It is a container of `flotilla run`, `compose run` or `docker run`. */
   readonly isOneOff?: boolean;
@@ -88,20 +100,26 @@ function parseUncached(name: string, content: string): ParsedUnit {
   const own = [...read.diagnostics, ...checks.diagnostics];
   const model = own.length > 0 ? undefined : unit;
   const placement = model?.pod ? podPlacement(read.placement, model.pod) : read.placement;
-  const [project, service] = ["Project", "Service"].map((key) =>
-    file.values("X-Compose", key).at(-1),
-  );
+
+  const composeSection = readComposeSection(file);
+  const { project, service, format = 1 } = composeSection ?? {};
+  const description = model?.unit.description ?? "";
+  const containerName = importContainerName(description);
+
   // `docker run` writes an [X-Compose] section that names no project.
-  const isOfDockerRun = !project && file.values("X-Compose", "Format").length > 0;
+  const isOfDockerRun = !project && format > 1;
   const labels = model?.container?.labels;
   const isOneOff = labels !== undefined && (isOfDockerRun || ONE_OFF_LABEL in labels);
-  const oneOff = model && oneOffOf({ description: model.unit.description ?? "", content });
+  const oneOff = importOneOff(description, content);
+
   return {
     model,
     placement,
     health: checks.health,
     diagnostics: [...diagnostics, ...own],
-    ...(project && service ? { compose: { project, service } } : {}),
+    ...(composeSection && { composeSection }),
+    ...(project && service && { compose: { project, service } }),
+    ...(containerName && { containerName }),
     ...(isOneOff && { isOneOff }),
     ...(oneOff && { oneOff }),
   };

@@ -44,6 +44,8 @@ export interface UnitInfo {
   readonly exited?: boolean;
   /** The Compose project and service that the unit belongs to. */
   readonly compose?: { readonly project: string; readonly service: string };
+  /** The `container_name` of its Compose service. Absent on older nodes. */
+  readonly containerName?: string;
   /** The image of a container unit, as its file names it. Absent on older nodes. */
   readonly image?: string;
   /** The pod that the unit is a container of, such as `web-pod@1.service`. */

@@ -1,3 +1,4 @@
+import { isUploadSource } from "@flotilla/internal/compose";
 import { type NetworkAttachment, oneOffOf, splitPins, type VolumeInfo } from "../index.js";
 import type { DockerContainer } from "./names.js";
 import { type DockerHealth, type DockerState, healthOf, stateOf } from "./state.js";
@@ -183,7 +184,7 @@ function mountsOf(
   const paths = binds.map(
     (one): DockerMount => ({
       ...one,
-      kind: one.source.includes("/flotilla-compose/") ? "upload" : "bind",
+      kind: isUploadSource(one.source) ? "upload" : "bind",
     }),
   );
   const taken = new Set([...declared, ...paths].map(({ destination }) => destination));

@@ -1,4 +1,5 @@
 import { createHash } from "node:crypto";
+import { importContainerName } from "@flotilla/internal/compose";
 import {
   type ContainerStatus,
   containerStatus,
@@ -29,13 +30,13 @@ export interface DockerContainer extends PlacedUnit {
   readonly isTemporary: boolean;
 }
 
-const OF_SERVICE = /^Compose service .*, named (\S+)$/;
-
 const stemOf = ({ name }: UnitInfo): string => name.replace(/\.service$/, "").replace("@", "-");
 
 function givenName(unit: UnitInfo): string | undefined {
   const facts = oneOffOf(unit);
-  return facts?.command === "docker" ? facts.name : OF_SERVICE.exec(unit.description)?.[1];
+  if (facts?.command === "docker") return facts.name;
+  // Older nodes do not send the field.
+  return unit.containerName ?? importContainerName(unit.description);
 }
 
 /**

@@ -2,7 +2,7 @@ import { isIPv4 } from "node:net";
 import { formatPool, isMacAddress, parsePool, UnitsError } from "@flotilla/units";
 import type { Network, Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
-import { type ServiceContext, sortedEntries } from "./context.js";
+import { type ServiceContext, sortedEntries, useAddition } from "./context.js";
 import type { Report } from "./report.js";
 
 const IGNORED = {
@@ -108,11 +108,10 @@ export function addressOptions(context: ServiceContext, key: string): string[] {
   const { subnets = "supported" } = options;
   const isOmitted = pool !== "" && subnets !== "supported" && !isNeeded;
   if (isOmitted) report.warn(["networks", key, "ipam"], IGNORED[subnets]);
-  return [
-    ...(ip ? [`ip=${ip}`] : []),
-    ...(mac ? [`mac=${mac}`] : []),
-    ...(pool === "" || isOmitted ? [] : [pool]),
-  ];
+  // The releases without subnets refused macvlan and ipvlan.
+  const hasPool =
+    pool !== "" && !isOmitted && (hasUplink(network) || useAddition(context, "subnets"));
+  return [...(ip ? [`ip=${ip}`] : []), ...(mac ? [`mac=${mac}`] : []), ...(hasPool ? [pool] : [])];
 }
 
 function mayHaveReplicas({ mode, replicas, extension }: ServiceContext): boolean {

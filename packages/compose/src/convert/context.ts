@@ -2,6 +2,7 @@ import type { Project } from "../model/project.js";
 import type { Service } from "../model/service.js";
 import type { Binds } from "./binds.js";
 import type { Deployed } from "./deployed.js";
+import type { Addition, Dialect } from "./dialects.js";
 import type { Extension } from "./extension.js";
 import type { HostPaths } from "./host-paths.js";
 import type { PodWriter } from "./pods.js";
@@ -12,6 +13,7 @@ import type {
   ConvertedService,
   ConvertOptions,
   External,
+  OneOffOptions,
   StoredFile,
   UploadMount,
 } from "./types.js";
@@ -28,8 +30,11 @@ export interface ProjectContext {
   readonly hostPaths: HostPaths;
   readonly uploads: Uploads;
   readonly report: Report;
-  /** Write the unit as the first converter did, to recognise a deployed service that is unchanged. */
-  readonly legacy: boolean;
+  /** The services whose completion another service waits for. */
+  readonly awaitedJobs: ReadonlySet<string>;
+  readonly dialect: Dialect;
+  /** Present if the unit is for a one-off container, and not for the service's replicas. */
+  readonly oneOff?: OneOffOptions;
   /** Tells whether a service's variables from outside the Compose file are stored as a secret. */
   readonly hidesVariables: (service: string) => boolean;
 }
@@ -39,6 +44,8 @@ export interface ServiceContext extends ProjectContext {
   readonly name: string;
   readonly service: Service;
   readonly extension: Extension;
+  /** The dialect has format 1. */
+  readonly legacy: boolean;
   readonly mode: ConvertedService["mode"];
   readonly replicas: number;
   /** The pod that the service shares with others. */
@@ -50,7 +57,14 @@ export interface ServiceContext extends ProjectContext {
     readonly externals: External[];
     readonly volumes: Set<string>;
     readonly backups: BackupSetting[];
+    readonly additions: Set<Addition>;
   };
+}
+
+/** Records that a service calls for an addition, and tells whether its dialect writes that. */
+export function useAddition({ dialect, needs }: ServiceContext, addition: Addition): boolean {
+  needs.additions.add(addition);
+  return !dialect.lacks.includes(addition);
 }
 
 /** Returns the number of replicas that a service asks for. */

@@ -1,41 +1,23 @@
 import { dependencyOrder } from "../dependency-order.js";
+import { ComposeError } from "../errors.js";
 import type { Project } from "../model/project.js";
-import type { Service } from "../model/service.js";
-import { writeAutoUpdate } from "./auto-update.js";
-import { writeAutoscale } from "./autoscale.js";
 import { planBinds } from "./binds.js";
 import { readCheckpoints } from "./checkpoints.js";
-import { type ProjectContext, replicasOf, type ServiceContext } from "./context.js";
+import type { ProjectContext } from "./context.js";
+import { convertServices, type WrittenService } from "./convert-services.js";
 import { readDeployed } from "./deployed.js";
-import { writeDockerApi } from "./docker-api.js";
-import { warnOfDifferences } from "./docker-differences.js";
+import { CURRENT_DIALECT } from "./dialects.js";
 import { withBoundVolumes } from "./driver-options.js";
-import { readExtension, writeStore } from "./extension.js";
-import { writeHooks } from "./hooks.js";
 import { planHostPaths } from "./host-paths.js";
-import { writeImage } from "./image.js";
-import { writeIngress } from "./ingress.js";
-import { checkProjectKeys, checkServiceKeys } from "./key-support.js";
-import { writeLabels } from "./labels.js";
-import { keepLegacyUnits, writeFormat } from "./legacy.js";
-import { updatePolicy, writeDependencies, writeHealth, writeRestart } from "./lifecycle.js";
-import { writeLogging } from "./logging.js";
-import { writeMounts } from "./mounts.js";
-import { descriptionOf, unitStem } from "./names.js";
-import { writeNetworks } from "./networks.js";
-import { needsOwnMachine, writePlacement, writeResources } from "./placement.js";
-import { PodWriter } from "./pods.js";
-import { writeProcess, writeSecurity } from "./process.js";
+import { keepDeployedDialects } from "./keep-deployed.js";
+import { checkProjectKeys } from "./key-support.js";
+import { finishOneOff } from "./one-off.js";
+import { readingOnce } from "./reading-once.js";
 import { Report } from "./report.js";
-import { convertSchedule } from "./schedule.js";
-import { writeSecrets } from "./secrets.js";
+import { serviceFacts } from "./service-facts.js";
 import { serviceMounts } from "./service-mounts.js";
-import { writeFencing } from "./shares.js";
-import type { Conversion, ConvertedService, ConvertOptions } from "./types.js";
-import { UnitWriter } from "./unit-writer.js";
+import type { Conversion, ConvertOptions, OneOffOptions } from "./types.js";
 import { Uploads } from "./uploads.js";
-
-const REPLICAS_MAX = 1_000;
 
 /**
  * Converts a project to `.container` and `.pod` units. It changes nothing, and reads only through
@@ -53,151 +35,82 @@ export async function convertProject(
   project: Project,
   options: ConvertOptions,
 ): Promise<Conversion> {
-  const whole = options.wholeProject && { wholeProject: withBoundVolumes(options.wholeProject) };
-  return convert(withBoundVolumes(project), { ...options, ...whole });
+  const context = await planProject(withBoundVolumes(project), {
+    ...options,
+    files: readingOnce(options.files),
+    wholeProject: options.wholeProject && withBoundVolumes(options.wholeProject),
+  });
+  return convert(context);
 }
 
-async function convert(project: Project, options: ConvertOptions): Promise<Conversion> {
+/** Makes the decisions that concern several services, such as the treatment of local paths. */
+async function planProject(project: Project, options: ConvertOptions): Promise<ProjectContext> {
   const report = new Report(project);
   checkProjectKeys(project, report);
+
   const mounts = serviceMounts(project, report);
   const deployed = readDeployed(options.deployed);
-  const inputs = {
-    project,
-    options,
-    mounts,
-    deployed,
-    report,
-    uploads: new Uploads(project, options, report),
-  };
+  const uploads = new Uploads(project, options, report);
+  const inputs = { project, options, mounts, deployed, report, uploads };
   const binds = await planBinds(inputs);
-  const hostPaths = planHostPaths(mounts, binds);
-  const shared = { ...inputs, binds, hostPaths };
+
   const { privateVariables = "unit" } = options;
   const hidesVariables = (service: string): boolean =>
     privateVariables === "secret" ||
     (privateVariables === "unsupported" && deployed.get(service)?.hidesVariables === true);
-  const current = await convertServices({ ...shared, legacy: false, hidesVariables });
+
+  return {
+    ...inputs,
+    binds,
+    hostPaths: planHostPaths(mounts, binds),
+    awaitedJobs: awaitedJobs(project),
+    dialect: CURRENT_DIALECT,
+    hidesVariables,
+  };
+}
+
+async function convert(context: ProjectContext): Promise<Conversion> {
+  const { project, options, binds, hostPaths, report } = context;
+  const current = await convertServices(dependencyOrder(project), context);
   const checkpoints = readCheckpoints(options.wholeProject ?? project, binds, report);
   report.check();
-  const services = await keepLegacyUnits(current, shared, ({ legacy }) => {
-    const silent = new Report(project);
-    const uploads = new Uploads(project, options, silent);
-    const earlier = { report: silent, uploads, legacy, hidesVariables: () => false };
-    return convertServices({ ...shared, ...earlier });
-  });
+
+  const written = await keepDeployedDialects(current, context);
   return {
     project: project.name,
-    services,
+    services: written.map(({ converted }) => ({ ...converted, facts: serviceFacts(converted) })),
     binds: [...binds.plans.values()],
     hostPaths: [...new Set(hostPaths.values())],
     checkpoints,
     notices: report.notices,
     keyOf: (service, line) => report.originOf(service, line),
+    oneOffUnit: (service, oneOff) => convertOneOff(written, service, oneOff),
   };
 }
 
-async function convertServices(shared: ProjectContext): Promise<ConvertedService[]> {
-  const { project, options, report, legacy } = shared;
-  const pods = PodWriter.plan(project, report);
-  const awaited = awaitedJobs(project);
-  const drafts = new Map<ServiceContext, Draft>();
-  for (const name of dependencyOrder(project)) {
-    const service = project.services[name]!;
-    const pod = pods.get(name);
-    const unit = new UnitWriter(report, name, pod && ((...line) => pod.take(name, ...line)));
-    if (options.deployed !== undefined && !legacy) writeFormat(unit);
-    const extension = readExtension(service, unit);
-    const mode = modeOf(service, awaited.has(name) || extension.job === true);
-    const needs = {
-      files: [],
-      uploads: [],
-      externals: [],
-      volumes: new Set<string>(),
-      backups: [],
-    };
-    const replicas = pod?.replicas ?? replicasOf(service);
-    const own = { name, service, extension, mode, replicas, pod, unit, needs };
-    const context = { ...shared, ...own };
-    drafts.set(context, await convertService(context));
+/** Converts a service again with the same inputs, this time as a one-off container. */
+async function convertOneOff(
+  services: readonly WrittenService[],
+  name: string,
+  oneOff: OneOffOptions,
+): Promise<string> {
+  const service = services.find((candidate) => candidate.name === name);
+  if (service === undefined || service.converted.pod !== undefined) {
+    const cause = service
+      ? "it shares its network through network_mode"
+      : "there is no such service";
+    throw new ComposeError(
+      "unsupported",
+      `cannot convert ${name} to a one-off container: ${cause}`,
+    );
   }
-  const contexts = [...drafts.keys()];
-  const services = [...drafts].map(([context, draft]) => {
-    writeFencing(context, contexts);
-    return { ...draft, content: context.unit.finish(draft.unit) };
-  });
-  const finished = new Map(
-    [...new Set(pods.values())].map((one) => [
-      one,
-      one.finish(Math.min(one.replicas, REPLICAS_MAX)),
-    ]),
-  );
-  return services.map((one) => {
-    const writer = pods.get(one.service);
-    return writer === undefined ? one : { ...one, pod: finished.get(writer)! };
-  });
-}
 
-/** A service whose file still lacks the lines that depend on the other services of its pod. */
-type Draft = Omit<ConvertedService, "content">;
-
-async function convertService(context: ServiceContext): Promise<Draft> {
-  const { project, name, mode, replicas, unit, needs } = context;
-  const stem = unitStem(project, name);
-  checkServiceKeys(context);
-  if (replicas > REPLICAS_MAX) {
-    unit.refuse(["deploy", "replicas"], `the limit is ${REPLICAS_MAX} replicas`);
-  }
-  unit.plain("Unit.Description", descriptionOf(project, name), []);
-  const image = await writeImage(context);
-  writeLogging(context);
-  writeProcess(context);
-  writeLabels(context);
-  writeNetworks(context);
-  await writeMounts(context);
-  await writeSecrets(context);
-  writeSecurity(context);
-  warnOfDifferences(context);
-  writeHealth(context);
-  writeHooks(context);
-  writeRestart(context);
-  writeResources(context);
-  writePlacement(context);
-  const dependencies = writeDependencies(context);
-  await writeIngress(context);
-  writeStore(context);
-  writeDockerApi(context);
-  const autoscale = writeAutoscale(context);
-  const { min = 0, max = REPLICAS_MAX } = autoscale ?? {};
-  const count = replicas === 0 ? 0 : Math.min(Math.max(replicas, min), max, REPLICAS_MAX);
-  unit.plain("X-Compose.Project", project.name, []);
-  unit.plain("X-Compose.Service", name, []);
-  writeAutoUpdate(context);
-  const timer = convertSchedule(context, `${stem}1.service`);
-  const numbers = Array.from({ length: count }, (_, i) => i + 1);
-  return {
-    service: name,
-    file: `${stem}.container`,
-    unit: `${stem}.service`,
-    instances: (mode === "global" ? [""] : numbers).map((number) => `${stem}${number}.service`),
-    ...(autoscale && { autoscale }),
-    ...(timer && { timer }),
-    mode,
-    image,
-    dependencies,
-    update: updatePolicy(context),
-    onePerMachine: needsOwnMachine(context),
-    files: needs.files,
-    ...(needs.uploads.length > 0 && { uploads: needs.uploads }),
-    externals: needs.externals,
-    volumes: [...needs.volumes],
-    ...(needs.backups.length > 0 && { backups: needs.backups }),
-  };
-}
-
-function modeOf({ deploy }: Service, isJob: boolean): ConvertedService["mode"] {
-  if (deploy?.mode === "global") return "global";
-  return isJob || deploy?.mode === "replicated-job" ? "job" : "replicated";
+  const { project } = service.context;
+  const report = new Report(project);
+  const [container] = await convertServices([name], { ...service.context, oneOff, report });
+  const sections = finishOneOff(project.name, name, oneOff, report);
+  report.check();
+  return `${container!.converted.content}\n${sections}`;
 }
 
 /** Returns the services whose completion another service waits for. */

@@ -4,6 +4,7 @@ import {
   loadUnit,
   parseUnitFile,
   podContainerFiles,
+  readComposeSection,
   type VolumePolicy,
 } from "@flotilla/units";
 import { UPLOAD_DIRECTORY } from "./volume-line.js";
@@ -25,6 +26,8 @@ export interface DeployedService {
   readonly configs: readonly string[];
   /** The targets of those, if the first converter wrote the unit. It made every file a config file. */
   readonly legacyFiles: readonly string[];
+  /** The format of its dialect. */
+  readonly format: number;
   /** The value of Home=. */
   readonly home: string | undefined;
   readonly policies: readonly VolumePolicy[];
@@ -51,8 +54,8 @@ export function readDeployed(units: ReadonlyMap<string, string> = new Map()): De
   for (const { name, file } of files) {
     const { unit } = loadUnit(name, file);
     const { volumes = [], binds = [] } = unit?.container ?? {};
-    const isLegacy = file.values("X-Compose", "Format").length === 0;
-    const configs = (isLegacy && unit?.flotilla.configs) || [];
+    const { service = "", format = 1, home } = readComposeSection(file) ?? {};
+    const configs = (format === 1 && unit?.flotilla.configs) || [];
     const mounts = new Map<string, DeployedMount>();
     for (const { name: source, destination, subpath, readOnly } of volumes) {
       if (source) mounts.set(absolute(destination), { kind: "volume", source, subpath, readOnly });
@@ -61,12 +64,13 @@ export function readDeployed(units: ReadonlyMap<string, string> = new Map()): De
       const kind = source.includes(`/${UPLOAD_DIRECTORY}/`) ? "upload" : "host";
       mounts.set(absolute(destination), { kind, source, readOnly });
     }
-    services.set(file.values("X-Compose", "Service").at(-1) ?? "", {
+    services.set(service, {
       mounts,
       configs: file.values("X-Flotilla", "Config").map((value) => value.split(",", 1)[0] ?? ""),
       legacyFiles: configs.map(({ options }) => absolute(`${options["target"]}`)),
       opensIpv6: unit?.container?.labels[IPV6_PORTS_LABEL] === "yes",
-      home: file.values("X-Compose", "Home").at(-1),
+      format,
+      home,
       policies: unit?.flotilla.volumePolicies ?? [],
       hidesVariables: file.values("X-Flotilla", "Secret").some((one) => one.endsWith("=variables")),
     });

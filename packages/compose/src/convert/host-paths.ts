@@ -11,6 +11,7 @@ import { ancestorsOf, usesBySource } from "./local-paths.js";
 import { needsOwnMachine } from "./placement.js";
 import type { ServiceMounts } from "./service-mounts.js";
 import type { HostPath } from "./types.js";
+import type { UnitWriter } from "./unit-writer.js";
 import { writeVolume } from "./volume-line.js";
 
 /** Paths that every machine has its own version of. Writing to them ties a unit to no machine. */
@@ -19,11 +20,6 @@ const SYSTEM_PATH =
 
 /** The kernel provides these, and a directory in place of Docker's socket would keep Docker from starting. */
 const NEVER_CREATED = /^\/(proc|sys|tmp$|dev$)|\/docker\.sock$/;
-
-/** Tells whether every machine has its own version of a path. */
-export function isSystemPath(path: string): boolean {
-  return SYSTEM_PATH.test(path);
-}
 
 /** Parts of the operating system. A container that only reads them can use any machine's. */
 const SYSTEM_FILES =
@@ -80,14 +76,18 @@ function byOutermostPath(uses: readonly HostMount[]): HostPaths {
 }
 
 /** Mounts a path of the machine. */
-export function writeHostPath({ unit }: ServiceContext, mount: Mount, path: KeyPath): void {
+export function writeHostPath(
+  { dialect, unit }: ServiceContext,
+  mount: Mount,
+  path: KeyPath,
+): void {
   const source = resolve(mount.source ?? "");
   if (isWindowsPath(source)) {
     unit.refuse(path, `no machine has the path ${source}`, "give the machine's absolute path");
     return;
   }
   const { propagation = "rprivate", recursive = "enabled" } = mount.bind ?? {};
-  if (!/^r?private$/.test(propagation)) {
+  if (!/^r?private$/.test(propagation) && dialect.format >= 3) {
     unit.plain("X-Compose.Follow", posix.resolve("/", mount.target), path);
   }
   if (/^r?shared$/.test(propagation)) {
@@ -104,7 +104,12 @@ export function writeHostPath({ unit }: ServiceContext, mount: Mount, path: KeyP
     unit.plain("X-Compose.Populate", posix.resolve("/", mount.target), path);
     unit.requires("volume-options", path);
   }
-  if ((SYSTEM_PATH.test(source) && NEVER_CREATED.test(source)) || !mayCreate(mount)) return;
+  const mustExist = SYSTEM_PATH.test(source) && (NEVER_CREATED.test(source) || dialect.format < 3);
+  if (!mustExist && mayCreate(mount)) writeCreateDirectory(unit, source, path);
+}
+
+/** Makes a missing path of the machine a directory before each start, as Docker does. */
+export function writeCreateDirectory(unit: UnitWriter, source: string, path: KeyPath): void {
   const command = ["/bin/sh", "-c", 'test -e "$0" || mkdir -p "$0"', source];
   unit.arguments("Service.ExecStartPre", command, path);
 }
@@ -131,6 +136,7 @@ export function writeHome(context: ServiceContext, mounts: readonly Mount[]): vo
       : (before?.home ?? (here || (seesWrites ? "any" : undefined)));
   const isTied = home !== undefined || own.some((mount) => !mount.read_only);
   const { sticky = isTied || undefined } = extension;
-  if (sticky !== undefined) unit.raw("X-Flotilla.Sticky", sticky ? "yes" : "no");
+  // The command that creates a one-off chooses its machine.
+  if (sticky !== undefined && !context.oneOff) unit.raw("X-Flotilla.Sticky", sticky ? "yes" : "no");
   if (home !== undefined) unit.raw("X-Compose.Home", home);
 }

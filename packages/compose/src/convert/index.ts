@@ -4,5 +4,6 @@ export { hostPathsOf } from "./host-paths.js";
 export { copyOptions, localFiles, OPEN_TO_ALL } from "./local-files.js";
 export { bindVolumePrefix, isSharedUploadVolume, storedFilePrefix } from "./names.js";
 export { formatKeyPath } from "./report.js";
+export { serviceFacts } from "./service-facts.js";
 export type * from "./types.js";
 export { writableUploadName } from "./upload-mounts.js";

@@ -17,7 +17,8 @@ const DEADLINE_MS = 300_000;
 const JOB_DEADLINE_MS = 3_600_000;
 
 /** Converts `healthcheck`. As in Docker, a failing check does not restart the container. */
-export function writeHealth({ service: { healthcheck = {} }, mode, unit }: ServiceContext): void {
+export function writeHealth({ service, mode, dialect, unit }: ServiceContext): void {
+  const { healthcheck = {} } = service;
   const { test, disable, retries } = healthcheck;
   if (disable || test?.[0] === "NONE") {
     unit.raw("Container.HealthCmd", "none");
@@ -35,7 +36,7 @@ export function writeHealth({ service: { healthcheck = {} }, mode, unit }: Servi
   }
   if (retries) unit.raw("Container.HealthRetries", retries, ["healthcheck", "retries"]);
   const startIntervalMs = durationMs(healthcheck.start_interval);
-  if (startIntervalMs > 0) {
+  if (startIntervalMs > 0 && dialect.format >= 3) {
     // Quadlet has no such key, and earlier managers refuse unknown keys from limited callers.
     const label = `flotilla.start-interval-ms=${startIntervalMs}`;
     unit.raw("Container.Label", label, ["healthcheck", "start_interval"]);

@@ -1,4 +1,4 @@
-import type { ServiceContext } from "./context.js";
+import { type ServiceContext, useAddition } from "./context.js";
 
 const JOURNAL = "output goes to the unit's journal";
 const OPTIONS = ["logging", "options"];
@@ -6,11 +6,10 @@ const OPTIONS = ["logging", "options"];
 /** The defaults of Docker's `local` driver. `json-file` has one file, and no default size. */
 const LOCAL = { size: "20m", files: "5" };
 
-/** Matches the lines that {@link writeLogging} writes. */
-export const LOG_LIMITS: RegExp = /^Label=flotilla\.log-max-(?:size|file)=\d+\n/gm;
-
 /** Converts `logging`. */
-export function writeLogging({ service: { logging }, unit }: ServiceContext): void {
+export function writeLogging(context: ServiceContext): void {
+  const { service, unit } = context;
+  const { logging } = service;
   if (logging === undefined) return;
   const { driver = "json-file" } = logging;
   if (!/^(json-file|local|journald|none)$/.test(driver)) {
@@ -30,7 +29,7 @@ export function writeLogging({ service: { logging }, unit }: ServiceContext): vo
     unit.warn([...OPTIONS, "max-size"], "the default applies: write a positive size, such as 10m");
   } else if (!isPositive(files)) {
     unit.warn([...OPTIONS, "max-file"], "the default applies: write a positive number, such as 3");
-  } else {
+  } else if (useAddition(context, "log-limits")) {
     // Earlier machines refuse LogOpt=, and earlier managers refuse unknown keys from limited callers.
     unit.raw("Container.Label", `flotilla.log-max-size=${bytes}`, [...OPTIONS, "max-size"]);
     unit.raw("Container.Label", `flotilla.log-max-file=${files}`, [...OPTIONS, "max-file"]);

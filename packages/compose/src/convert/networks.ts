@@ -1,7 +1,7 @@
 import { IPV6_PORTS_LABEL } from "@flotilla/units";
 import type { Port } from "../model/service.js";
 import { addressOptions, hasUplink } from "./addresses.js";
-import { type ServiceContext, sortedEntries } from "./context.js";
+import { type ServiceContext, sortedEntries, useAddition } from "./context.js";
 
 const MODES = ["host", "none", "bridge", "default"];
 /** Aliases become options of Network=, so they must not contain its separators. */
@@ -43,9 +43,9 @@ function writePorts(context: ServiceContext): void {
     return;
   }
   for (const [index, port] of ports.entries()) {
-    unit.plain("Container.PublishPort", portText(port), ["ports", index]);
+    unit.plain("Container.PublishPort", portText(context, port), ["ports", index]);
   }
-  if (ports.every(({ host_ip: ip }) => ip)) return;
+  if (ports.every(({ host_ip: ip }) => ip) || !useAddition(context, "ipv6-ports")) return;
   unit.raw("Container.Label", `${IPV6_PORTS_LABEL}=yes`, ["ports"]);
 }
 
@@ -71,7 +71,7 @@ function networkMode({ project, service }: ServiceContext): string | undefined {
 }
 
 function writeAttachments(context: ServiceContext): void {
-  const { project, name, service, unit } = context;
+  const { project, service, unit } = context;
   for (const [key, settings] of sortedEntries(service.networks)) {
     const { name: network = key, internal } = project.networks[key] ?? {};
     const aliases = settings?.aliases ?? [];
@@ -88,19 +88,30 @@ function writeAttachments(context: ServiceContext): void {
     const text = options.length === 0 ? network : `${network}:${options.join(",")}`;
     unit.plain("Container.Network", text, ["networks", key]);
   }
-  unit.plain("Container.NetworkAlias", name, []);
+  writeAliases(context);
+  for (const [index, link] of (service.links ?? []).entries()) {
+    if (link.includes(":")) unit.plain("Container.NetworkLink", link, ["links", index]);
+  }
+}
+
+/** Writes the names under which other containers reach this one on all of its networks. */
+function writeAliases({ name, service, oneOff, unit }: ServiceContext): void {
+  if (oneOff?.command === "compose" && !oneOff.useAliases) return;
+  const isGeneratedName = oneOff?.command === "docker" && !oneOff.isNamed;
+  if (!isGeneratedName) unit.plain("Container.NetworkAlias", name, []);
+
   // As aliases, these names keep their address when the container moves.
   const { container_name: container, hostname } = service;
   if (container !== name) unit.plain("Container.NetworkAlias", container, ["container_name"]);
   if (hostname !== name && hostname !== container) {
     unit.plain("Container.NetworkAlias", hostname, ["hostname"]);
   }
-  for (const [index, link] of (service.links ?? []).entries()) {
-    if (link.includes(":")) unit.plain("Container.NetworkLink", link, ["links", index]);
-  }
 }
 
-function portText({ host_ip: ip, published, target, protocol }: Port): string {
+function portText(context: ServiceContext, port: Port): string {
+  const { published, target, protocol } = port;
+  const isImplied = port.host_ip === "0.0.0.0" && !useAddition(context, "wildcard-address");
+  const ip = isImplied ? undefined : port.host_ip;
   const host = published === "0" ? "" : (published ?? "");
   const address = ip?.includes(":") ? `[${ip}]` : ip;
   const prefix = address ? `${address}:${host}:` : host && `${host}:`;

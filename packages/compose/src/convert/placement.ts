@@ -70,6 +70,9 @@ export function writePlacement(context: ServiceContext): void {
     if (os !== "linux") unit.refuse(["platform"], "only Linux containers are supported");
     else if (architecture) requireArchitecture(context, architecture, ["platform"]);
   }
+
+  // The rest places replicas relative to each other.
+  if (context.oneOff !== undefined) return;
   if (mode === "global") {
     unit.raw("X-Fleet.Global", "true", ["deploy", "mode"]);
     return;

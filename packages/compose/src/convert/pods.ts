@@ -1,6 +1,6 @@
 import { isPodOwnedKey } from "@flotilla/units";
 import type { KeyPath, Project } from "../model/project.js";
-import { replicasOf, type ServiceContext } from "./context.js";
+import { type ProjectContext, replicasOf, type ServiceContext } from "./context.js";
 import type { Report } from "./report.js";
 import type { ConvertedPod } from "./types.js";
 import { type UnitKey, UnitWriter } from "./unit-writer.js";
@@ -52,11 +52,14 @@ export class PodWriter {
     this.#unit = new UnitWriter(report, owner);
   }
 
-  /** Returns the pod of each service that has one. */
-  static plan(project: Project, report: Report): ReadonlyMap<string, PodWriter> {
+  /** Returns the pod of each of these services that has one. */
+  static plan(
+    names: readonly string[],
+    { project, report }: ProjectContext,
+  ): ReadonlyMap<string, PodWriter> {
     const pods = new Map<string, PodWriter>();
     const owners = new Map<string, string>();
-    for (const name of Object.keys(project.services)) {
+    for (const name of names) {
       const owner = networkOwner(project, name, owners);
       if (owner === name) continue;
       const pod = pods.get(owner) ?? new PodWriter(project, owner, report);

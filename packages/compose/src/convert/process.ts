@@ -52,7 +52,7 @@ export function writeSecurity(context: ServiceContext): void {
       ["privileged"],
       "the container gets all capabilities and the machine's devices; unlike in Docker, /sys/fs/cgroup stays read-only",
     );
-    unit.raw("X-Compose.Privileged", "true", ["privileged"]);
+    if (context.dialect.format >= 3) unit.raw("X-Compose.Privileged", "true", ["privileged"]);
     unit.raw("Container.AddCapability", "all", ["privileged"]);
   } else {
     if (dropped.length > 0) unit.words("Container.DropCapability", dropped, ["cap_drop"]);

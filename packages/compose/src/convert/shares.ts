@@ -85,6 +85,7 @@ function staysPut(context: ServiceContext, all: readonly ServiceContext[]): bool
     needs.volumes.size > 0 || needs.externals.some(({ kind }) => kind === "volume");
   return (
     mode === "global" ||
+    context.oneOff?.machine !== undefined ||
     (pod ? all.filter((one) => one.pod === pod) : [context]).some(hasVolume) ||
     placed.values("X-Flotilla.Sticky").at(-1) === "yes" ||
     new Set(machines).size === 1

@@ -102,6 +102,62 @@ export interface Conversion {
   readonly notices: readonly Notice[];
   /** Returns the Compose key behind a line, such as `Network=host`, of a service's units. */
   readonly keyOf: (service: string, line: string) => KeyPath | undefined;
+  /**
+   * Returns the unit file of a one-off container with a service's definition. It needs the same stored
+   * files and volumes as the service, but is none of its replicas. The service must not be in a pod.
+   */
+  readonly oneOffUnit: (service: string, options: OneOffOptions) => Promise<string>;
+}
+
+/** The settings of a one-off container that a service's definition cannot express. */
+export type OneOffOptions = (ComposeRunOptions | DockerRunOptions) & {
+  /** Further mounts of volumes and of the machine's paths, as `SOURCE:TARGET[:OPTIONS]`. */
+  readonly volumes: readonly string[];
+  /** The ID of the machine that must run it. */
+  readonly machine: string | undefined;
+  /** It writes to copies of local paths, which only its own command copies back. */
+  readonly hasCopies: boolean;
+};
+
+/** A container of `compose run`. */
+export interface ComposeRunOptions {
+  readonly command: "compose";
+  /** Other containers reach it under the service's names. */
+  readonly useAliases: boolean;
+}
+
+/** A container of `docker run`. It has the name of the service. */
+export interface DockerRunOptions {
+  readonly command: "docker";
+  /** The user has chosen the name, so other containers can resolve it. */
+  readonly isNamed: boolean;
+  /** The command waits for its end. */
+  readonly isAttached: boolean;
+  /** It is removed when it stops. */
+  readonly remove: boolean;
+  /** Each is `CONTAINER[:ALIAS]`. */
+  readonly links: readonly string[];
+  /** Its access to Docker's socket. */
+  readonly dockerApi: string | undefined;
+}
+
+/** The settings in a service's unit file that clients act on. A pod's apply to all of its services. */
+export interface ServiceFacts {
+  /** Whether it stays on its first machine. Undefined if the file does not say. */
+  readonly sticky: boolean | undefined;
+  /** The ID of the machine on which it should first run. */
+  readonly home: string | undefined;
+  /** It selects machines by name or ID. */
+  readonly namesMachine: boolean;
+  /** It selects machines in any way, also by metadata or capabilities. */
+  readonly hasConstraints: boolean;
+  /** False for the network modes `host` and `none`. */
+  readonly needsNetwork: boolean;
+  readonly mountsDockerSocket: boolean;
+  /** The volumes for which it asks for a standby. */
+  readonly standbyVolumes: readonly string[];
+  /** The absolute paths of its mounts in the container, except secrets and config files. */
+  readonly mountTargets: readonly string[];
 }
 
 /** One service as a unit file. */
@@ -112,6 +168,8 @@ export interface ConvertedService {
   /** The cluster's name for `file`. */
   readonly unit: string;
   readonly content: string;
+  /** The settings in `content`, as fields. */
+  readonly facts: ServiceFacts;
   /** The units that must run: the template's instances, or the global unit. */
   readonly instances: readonly string[];
   /** The bounds of `x-flotilla.autoscale`. `instances` is then only the initial count. */

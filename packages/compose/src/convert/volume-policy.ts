@@ -2,7 +2,7 @@ import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
 import type { Mapping } from "../model/values.js";
 import { takeBackupSettings } from "./backup-settings.js";
-import type { ServiceContext } from "./context.js";
+import { type ServiceContext, useAddition } from "./context.js";
 import { absolute } from "./deployed.js";
 import { readMapping } from "./extension.js";
 import { fitsVolumeLine } from "./volume-line.js";
@@ -49,9 +49,6 @@ interface Policy extends MountedData {
   readonly from: KeyPath;
 }
 
-/** The lines without options, which only keep the others of their volume in their positions. */
-export const EMPTY_POLICIES: RegExp = /^VolumePolicy=\S+\n/gm;
-
 /** A line of VolumePolicy=. */
 export interface PolicyLine extends Policy {
   /** It follows all other lines, because the unit's model lists its mount after the others. */
@@ -67,8 +64,9 @@ export function policyLines(context: ServiceContext, mounts: readonly MountedDat
   const differs = (a: Policy, b: Policy): boolean =>
     a.volume === b.volume && a.subpath !== b.subpath && `${a.options}` !== `${b.options}`;
   const paired = new Set(
-    all.flatMap((a) => (!context.legacy && all.some((b) => differs(a, b)) ? (a.volume ?? []) : [])),
+    all.flatMap((a) => (all.some((b) => differs(a, b)) ? (a.volume ?? []) : [])),
   );
+  if (paired.size > 0 && !useAddition(context, "policy-per-mount")) paired.clear();
   return all.flatMap((policy) => {
     const { volume = "", subpath = "", mount, options } = policy;
     if (options.length === 0 && !paired.has(volume)) return [];

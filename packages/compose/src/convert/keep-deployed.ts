@@ -1,0 +1,156 @@
+import { parseUnitFile, podContainerFiles } from "@flotilla/units";
+import type { ProjectContext } from "./context.js";
+import { convertServices, type WrittenService } from "./convert-services.js";
+import { type Addition, CURRENT_DIALECT, DIALECTS } from "./dialects.js";
+import { Report } from "./report.js";
+
+const UNTIL = "until the service changes or up --force-recreate";
+const ONCE = "once the service changes, or after up --force-recreate";
+const KEPT =
+  "it keeps the unit that an earlier release wrote, until it changes or up --force-recreate";
+const OPENED =
+  "they will also be open on the machine's IPv6 addresses; to prevent that, publish them on 0.0.0.0";
+
+/** A notice about a key of a service. */
+interface KeyNotice {
+  readonly level: "ignore" | "warn";
+  readonly key: string;
+  readonly message: string;
+}
+
+/** The effects of the additions that a kept unit lacks. */
+const NOTICES: Partial<Record<Addition, KeyNotice>> = {
+  "container-name": {
+    level: "ignore",
+    key: "container_name",
+    message: `commands find the container by this name ${ONCE}`,
+  },
+  "log-limits": { level: "ignore", key: "logging", message: `these limits apply ${ONCE}` },
+  "policy-per-mount": {
+    level: "warn",
+    key: "volumes",
+    message: `the backup setting of one mount applies to all of its volume, ${UNTIL}`,
+  },
+  "ipv6-ports": { level: "ignore", key: "ports", message: `they open over IPv6 too ${ONCE}` },
+  subnets: {
+    level: "warn",
+    key: "networks",
+    message: "it gets an address of the subnet once it changes, or after up --force-recreate",
+  },
+};
+
+const VARIABLES_IN_CLEAR: KeyNotice = {
+  level: "warn",
+  key: "environment",
+  message: `values from env_file and variables stay in clear in the deployed unit, ${UNTIL}`,
+};
+
+/**
+ * Returns the services, with each unchanged one in the dialect in which it is deployed. An update of
+ * Flotilla then restarts nothing, although the same Compose file now yields other lines.
+ */
+export async function keepDeployedDialects(
+  services: readonly WrittenService[],
+  context: ProjectContext,
+): Promise<WrittenService[]> {
+  const kept = new Map<string, WrittenService>();
+  for (const [unit, members] of byDeployedUnit(services)) {
+    const deployedFile = context.options.deployed?.get(unit);
+    const isRecreated = members.some(({ name }) => context.options.recreates?.(name));
+    if (deployedFile === undefined || isRecreated || matches(members, deployedFile)) continue;
+
+    const reproduced = await reproduce(members, deployedFile, context);
+    for (const service of reproduced ?? []) kept.set(service.name, service);
+  }
+
+  for (const current of services) {
+    const earlier = kept.get(current.name);
+    if (earlier === undefined) warnOfOpenedPorts(current, context);
+    else reportKept(earlier, current, context.report);
+  }
+  return services.map((current) => kept.get(current.name) ?? current);
+}
+
+/** Groups services by the unit that deploys them. Those of a pod are kept or changed together. */
+function byDeployedUnit(services: readonly WrittenService[]): Map<string, WrittenService[]> {
+  const groups = new Map<string, WrittenService[]>();
+  for (const service of services) {
+    const { unit } = service.converted.pod ?? service.converted;
+    const members = groups.get(unit) ?? [];
+    members.push(service);
+    groups.set(unit, members);
+  }
+  return groups;
+}
+
+/** Converts a unit's services in the dialect that yields its deployed file. Undefined if they have changed. */
+async function reproduce(
+  members: readonly WrittenService[],
+  deployedFile: string,
+  context: ProjectContext,
+): Promise<WrittenService[] | undefined> {
+  const { project, deployed } = context;
+  const names = members.map(({ name }) => name);
+  const formats = names.map((name) => deployed.get(name)?.format);
+  const candidates = DIALECTS.filter(({ format }) => formats.includes(format));
+
+  // In any dialect, variables are in clear if a machine could not hold secrets at the time.
+  const hidesVariables = (name: string): boolean =>
+    context.hidesVariables(name) && deployed.get(name)?.hidesVariables === true;
+  // The conversion in the current dialect has reported the file's problems.
+  const report = new Report(project);
+
+  for (const dialect of candidates) {
+    const attempt = await convertServices(names, { ...context, dialect, hidesVariables, report });
+    if (matches(attempt, deployedFile)) return attempt;
+  }
+  return undefined;
+}
+
+/** Tells whether a deployed file defines the same containers as these services. */
+function matches(members: readonly WrittenService[], deployedFile: string): boolean {
+  const isPod = members.some(({ converted }) => converted.pod !== undefined);
+  if (!isPod) return members.every(({ converted }) => converted.content === deployedFile);
+
+  const containers = podContainerFiles(parseUnitFile(deployedFile));
+  const contents = new Map(containers.map(({ file, content }) => [file, content]));
+  return members.every(
+    ({ converted: { file, content, pod } }) =>
+      contents.get(file) === content && deployedFile.startsWith(pod?.content ?? ""),
+  );
+}
+
+/** Reports the keys that have no effect yet, because a service keeps its earlier unit. */
+function reportKept(earlier: WrittenService, current: WrittenService, report: Report): void {
+  const path = ["services", current.name];
+  const omitted = earlier.context.dialect.lacks.filter((addition) =>
+    current.additions.has(addition),
+  );
+  const notices = omitted.flatMap((addition) => NOTICES[addition] ?? []);
+  if (hasSecretVariables(current) && !hasSecretVariables(earlier)) notices.push(VARIABLES_IN_CLEAR);
+  for (const { level, key, message } of notices) report[level]([...path, key], message);
+
+  const isOlderFormat = earlier.context.dialect.format < CURRENT_DIALECT.format;
+  if (notices.length === 0 && isOlderFormat && settingsOf(earlier) !== settingsOf(current)) {
+    report.ignore(path, KEPT);
+  }
+}
+
+/** Warns if a deployed service's ports are about to open over IPv6. */
+function warnOfOpenedPorts(service: WrittenService, { deployed, report }: ProjectContext): void {
+  const wasClosed = deployed.get(service.name)?.opensIpv6 === false;
+  if (wasClosed && service.additions.has("ipv6-ports")) {
+    report.warn(["services", service.name, "ports"], OPENED);
+  }
+}
+
+function hasSecretVariables({ converted }: WrittenService): boolean {
+  return converted.files.some(({ isEnvironment }) => isEnvironment);
+}
+
+/** Returns a text that is equal for files that differ only in Format=. */
+function settingsOf({ converted }: WrittenService): string {
+  const { assignments } = parseUnitFile(converted.content);
+  const settings = assignments.filter(({ key }) => key !== "Format");
+  return settings.map(({ key, value }) => `${key}=${value}`).join("\n");
+}

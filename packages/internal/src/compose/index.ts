@@ -1,0 +1,3 @@
+export * from "./annotations.js";
+export * from "./names.js";
+export * from "./one-off.js";
