@@ -91,7 +91,7 @@ it.each(FEATURES)(
 );
 
 it("offers features no list that they could add to", () => {
-  const offered = /^export interface (\w+ extends Feature|MachineUnits|RunningParts) \{$.*?^\}/gms;
+  const offered = /^export interface (\w+ extends Feature|RunningParts) \{$.*?^\}/gms;
   const interfaces = [...texts.values()].flatMap((text) => text.match(offered) ?? []);
   const mutableList = /^ {2}(readonly )?\w+\??: ((\w+|\(.*\))\[\]|(Array|Set)<.*>);$/gm;
   expect(interfaces.length).toBeGreaterThan(5);

@@ -13,7 +13,7 @@ import { encodeRecord } from "../state/records.js";
 import { unitHash } from "../state/registry.js";
 import { UnitModels } from "../state/unit-models.js";
 import { MachinePresence } from "./machine-presence.js";
-import { startMachineUnits } from "./machine-units.js";
+import { startMachineUnits } from "./start-machine-units.js";
 
 const keys = registryKeys("/flotilla/");
 const log = pino({ level: "silent" });

@@ -1,50 +1,47 @@
-import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
-import type { JobResult, LocalSupervisor, PreparationHook, UnitStatus } from "@flotilla/supervisor";
-import { attachmentOf, type UnitModel } from "@flotilla/units";
+import type { JobResult, LocalSupervisor, UnitStatus } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import type { Closer } from "../closers.js";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
 import type { ClusterPlanner } from "../state/cluster-planner.js";
-import { ClusterView } from "../state/cluster-view.js";
-import { isElsewhere } from "../state/dependencies.js";
+import type { ClusterView } from "../state/cluster-view.js";
 import { fileOn } from "../state/file-on.js";
 import type { RegistryKeys } from "../state/keys.js";
 import { launchOf } from "../state/launch.js";
 import type { StateRecord } from "../state/records.js";
 import { unchanged } from "../state/registry.js";
 import { hasHome } from "../state/ties.js";
-import { type ParsedUnit, parseUnit, type UnitModels } from "../state/unit-models.js";
+import type { UnitModels } from "../state/unit-models.js";
 import { Agent } from "./agent.js";
 import { completionOf, isDone } from "./completion.js";
 import { ContainerTimes } from "./container-times.js";
 import { endpointOf } from "./endpoint.js";
 import { gaveUp } from "./gave-up.js";
-import { FirstStarts } from "./health/first-starts.js";
+import type { FirstStarts } from "./health/first-starts.js";
 import { HealthMonitor, type HealthState } from "./health/health-monitor.js";
 import { healthSettings } from "./health/settings.js";
-import { HeldStarts } from "./held-starts.js";
-import { HostUnits } from "./host-units.js";
-import { readLastState } from "./last-state.js";
+import type { HeldStarts } from "./held-starts.js";
+import type { HostUnits } from "./host-units.js";
 import { LeavingUnits, type ProxyDrain } from "./leaving-units.js";
 import { MachineEndpoints } from "./machine-endpoints.js";
 import type { MachinePresence } from "./machine-presence.js";
 import { PodMonitor } from "./pod-monitor.js";
-import { PreparationFailures } from "./preparation-failures.js";
-import { recoverEarlierRuns } from "./runs/earlier-runs.js";
-import { RunLog } from "./runs/run-log.js";
+import type { PreparationFailures } from "./preparation-failures.js";
+import type { RunLog } from "./runs/run-log.js";
 import { RunRecorder } from "./runs/run-recorder.js";
 import { ServiceRegistrar } from "./service-registrar.js";
 import { ServingUnits } from "./serving-units.js";
 import { Sidekicks } from "./sidekicks.js";
 import { StatePublisher } from "./state-publisher.js";
 import { survivesDaemon } from "./survivors.js";
-import { startUnitHost, type UnitFences } from "./unit-host.js";
+import { UnitFiles } from "./unit-files.js";
+import type { UnitFences, UnitHost } from "./unit-host.js";
 import { unitStatus } from "./unit-status.js";
 import { workersHaveStopped } from "./workers-first.js";
 
+/** The parts of the daemon that {@link MachineUnits} uses. */
 export interface MachineUnitsOptions {
   readonly config: Config;
   readonly directory: DataDirectory;
@@ -55,386 +52,468 @@ export interface MachineUnitsOptions {
   readonly planner: ClusterPlanner;
   /** Registered, unless the view is a saved one. Adopted units run under its lease. */
   readonly presence: MachinePresence;
-  /** Prepare what units need before they start, in this order. */
-  readonly hooks?: readonly PreparationHook[];
   /** The proxies besides ingress that must drop a unit before it stops. */
   readonly proxyDrains?: readonly ProxyDrain[];
   /** Saves the view on disk. A unit with data stops only afterwards, because its data may then move. */
   readonly saveState?: () => Promise<void>;
-  /** Replaces the runtime and the supervisor, as the scale benchmark does. */
-  readonly startHost?: typeof startUnitHost;
   readonly log: Logger;
 }
 
 /** Seconds that a machine stays registered without a flotillad during a handover. */
 export const HANDOVER_SECONDS = 60;
 
-/** Runs this machine's units, monitors their health and publishes their state. */
-export interface MachineUnits {
+/** The interval between the agent's passes while nothing changes. */
+const AGENT_INTERVAL_MS = 2_000;
+
+/** The running supervisor, and the parts that had to exist before it. */
+export interface Supervision {
+  readonly host: UnitHost;
+  readonly runLog: RunLog;
+  readonly heldStarts: HeldStarts;
+  readonly failures: PreparationFailures;
+  readonly hostUnits: HostUnits;
+  readonly firstStarts: FirstStarts;
+}
+
+/**
+ * Connects the components around this machine's supervisor, which do not know each other.
+ *
+ * - The agent loads, starts and stops units, as the cluster's records say.
+ * - The run recorder, the health monitor and the pod monitor observe them.
+ * - The publisher writes their states to the store.
+ * - `serving` (container networks), the registrar (discovery) and `leaving` (proxies) decide which of
+ *   them get traffic.
+ */
+export class MachineUnits {
   readonly supervisor: LocalSupervisor;
   readonly serving: ServingUnits;
   readonly fences: UnitFences;
-  /** Restarts those of the named units that should be running but have exited. */
-  relaunch(names: readonly string[]): void;
-  /** Returns the times and the last exit of a loaded container, also if they cannot be published. */
-  containerOf(name: string): StateRecord["container"];
-  /** Withdraws a unit from traffic, then restarts it. */
-  restart(name: string): Promise<JobResult>;
-  /** Keeps the units' health as it is until the result is disposed of, because they cannot answer. */
-  suspendProbes(names: readonly string[]): Disposable;
-  /** The units that were not started from the saved view, each with the reason. */
-  leftOut(): ReadonlyMap<string, string>;
-  /** Makes every unit stop with this process, including those that cannot run elsewhere. */
-  abandon(): void;
-  /** Resolves once the state of every adopted unit is published. */
-  published(): Promise<void>;
-  /** Stop the units and withdraw their published state. They are closed in reverse order. */
-  readonly closers: readonly Closer[];
-  /**
-   * An alternative to closing: leaves the units running and their state published for a limited
-   * time.
-   */
-  handOver(): Promise<void>;
-}
+  readonly #options: MachineUnitsOptions;
+  readonly #supervision: Supervision;
+  readonly #machineId: string;
+  readonly #files: UnitFiles;
+  readonly #runs: RunRecorder;
+  readonly #health: HealthMonitor;
+  readonly #pods: PodMonitor;
+  readonly #leaving: LeavingUnits;
+  readonly #sidekicks: Sidekicks;
+  readonly #agent: Agent;
+  readonly #times: ContainerTimes;
+  readonly #publisher: StatePublisher;
+  readonly #registrar: ServiceRegistrar;
 
-/** Starts, or adopts, the units that the cluster has scheduled to this machine. */
-export async function startMachineUnits(options: MachineUnitsOptions): Promise<MachineUnits> {
-  const { config, directory, store, keys, view, models, planner, presence, log } = options;
-  const { machineId } = directory;
-  const runLog = await RunLog.open(directory.path, log);
-  // The daemon replaces that file soon after it has registered.
-  const earlier = runLog.isNew ? await readLastState(directory.path, log) : undefined;
-  const held = new HeldStarts();
-  let beforeStart: RunRecorder["beforeStart"] = () => undefined;
-  const afterRecord = (name: string, may: boolean): boolean | Promise<boolean> =>
-    may && (beforeStart(name)?.then(() => true) ?? true);
-  const failures = new PreparationFailures();
-  let wakeAgent = (): void => {};
-  const hostUnits = new HostUnits({
-    isInCluster: (name) => view.units.has(name),
-    onAnswer: () => wakeAgent(),
-    log,
-  });
-  const firstStarts = new FirstStarts({
-    directory: join(directory.path, "first-starts"),
-    view,
-    machineId,
-    log,
-  });
-  const host = await (options.startHost ?? startUnitHost)({
-    config,
-    directory,
-    presence,
-    isElsewhere: (name) => isElsewhere(name, machineId, view) || hostUnits.isActive(name),
-    mayStart(name, signal) {
-      const may = held.ask(name, signal);
-      if (typeof may === "boolean") return afterRecord(name, may);
-      return may.then((answer) => afterRecord(name, answer));
-    },
-    hooks: [...(options.hooks ?? []).map((hook) => failures.watch(hook)), firstStarts],
-    log,
-  });
-  const { supervisor, launches } = host;
-  const parsed = (name: string): ParsedUnit | undefined => {
-    const unit = fileOn(view, name, machineId);
-    return unit && models.get(name, unit);
-  };
-  // The file in the cluster may be the next version already.
-  const loadedFile = (name: string): ParsedUnit | undefined => {
-    const content = supervisor.content(name) ?? "";
-    const isCurrent = fileOn(view, name, machineId)?.content === content;
-    return isCurrent ? parsed(name) : parseUnit(name, content);
-  };
-  if (runLog.isNew) {
-    const saved = new ClusterView({ store, keys });
-    saved.showSaved(earlier ?? []);
-    await recoverEarlierRuns(runLog, saved, machineId, supervisor);
+  /** The supervisor notifies the components in the order in which they are created here. */
+  constructor(options: MachineUnitsOptions, supervision: Supervision) {
+    const { directory, store, view, models, presence, log } = options;
+    const { host, runLog, heldStarts } = supervision;
+    const { supervisor } = host;
+    const files = new UnitFiles(view, models, directory.machineId, supervisor);
+    this.supervisor = supervisor;
+    this.fences = host.fences;
+    this.#options = options;
+    this.#supervision = supervision;
+    this.#machineId = directory.machineId;
+    this.#files = files;
+
+    // Observe the units, and derive which of them may get traffic.
+    this.#runs = new RunRecorder({
+      runs: runLog,
+      view,
+      supervisor,
+      launchOf: (name) => this.#agent.loadedUnit(name)?.launch,
+      parsed: (name) => files.loaded(name),
+    });
+    this.#health = this.#createHealthMonitor();
+    this.#pods = this.#createPodMonitor();
+    this.serving = new ServingUnits({
+      supervisor,
+      isReady: (name) => this.#isHealthy(name),
+      isRouted: (name) => files.isRouted(name),
+      hasIngress: (name) => files.hasIngress(name),
+    });
+    this.#leaving = this.#createLeavingUnits();
+
+    // Take over the adopted units, and follow the schedule.
+    this.#sidekicks = new Sidekicks({
+      supervisor,
+      wantedBy: (name) => files.startedBy(name),
+      log: log.child({ part: "agent" }),
+    });
+    this.#agent = this.#createAgent();
+    this.#runs.observeAll();
+
+    // Publish the states. Times are noted at once, because a run may be over before it is published.
+    this.#times = new ContainerTimes({
+      isContainer: (name) => files.isContainer(name),
+      publishedOf: (name) => this.#publishedState(name),
+      now: Date.now,
+    });
+    supervisor.onChange((status) => this.#observeContainer(status));
+    this.#publisher = this.#createPublisher();
+    if (host.warnings) host.warnings.onChange = (name) => this.#publisher.changed(name);
+    const endpoints = new MachineEndpoints({ store, presence, log });
+    this.#repairRecordsAfterReconnects(endpoints);
+
+    // Let units start, and register those that are ready in discovery.
+    presence.onBeat(() => heldStarts.lookAgain());
+    heldStarts.decideBy((name) => this.#agent.mayStart(name));
+    this.#registrar = this.#createRegistrar(endpoints);
   }
-  const runs = new RunRecorder({
-    runs: runLog,
-    view,
-    supervisor,
-    launchOf: (name) => agent.loadedUnit(name)?.launch,
-    parsed: loadedFile,
-  });
 
-  const health: HealthMonitor = new HealthMonitor({
-    supervisor,
-    host: config["public-ip"],
-    pipes: directory.commands,
-    settingsOf(name, { healthCheck }) {
-      const startIntervalMs = healthCheck && firstStarts.startIntervalMs(name);
-      if (startIntervalMs === undefined) return healthSettings(parsed(name)?.health, healthCheck);
-      const hasOwnInterval = loadedFile(name)?.model?.container?.health.intervalMs !== undefined;
-      return healthSettings(parsed(name)?.health, healthCheck, { startIntervalMs, hasOwnInterval });
-    },
-    wasHealthy: (name) => view.states.get(name)?.get(machineId)?.value.health === "healthy",
-    onChange(name) {
-      if (health.state(name) === "healthy") void firstStarts.noteHealthy(name);
-      publisher.changed(name);
-      refresh(name);
-      pods.changed(name);
-    },
-    log: log.child({ part: "health" }),
-  });
-  const hasGivenUp = (status: UnitStatus): boolean =>
-    health.gaveUp(status.name) ||
-    (gaveUp(status, parsed(status.name)?.model) && !runs.hasFinished(status.name));
-  const pods: PodMonitor = new PodMonitor({
-    supervisor,
-    loadedUnit: (name) => agent.loadedUnit(name),
-    healthOf: (name) => health.state(name),
-    isLaunched: (name) => (view.units.has(name) ? launchOf(view, name) !== undefined : undefined),
-    gaveUp: hasGivenUp,
-    onChange(pod) {
-      publisher.changed(pod);
-      refresh(pod);
-    },
-    onStarted: (containers) => agent.relaunch(containers),
-    log: log.child({ part: "pods" }),
-  });
-  // A container that fails here is retried with its whole pod.
-  const needsRetry = (status: UnitStatus): boolean =>
-    pods.gaveUp(status.name) || (!pods.podOf(status.name) && hasGivenUp(status));
-  const healthOf = (name: string): HealthState | undefined =>
-    pods.health(name) ?? health.state(name);
-  const isHealthy = (name: string): boolean => (healthOf(name) ?? "healthy") === "healthy";
-  const loadedModel = (name: string): UnitModel | undefined => loadedFile(name)?.model;
-  const serving = new ServingUnits({
-    supervisor,
-    isReady: isHealthy,
-    isRouted: (name) => isRouted(loadedModel(name)),
-    hasIngress: (name) =>
-      (supervisor.content(name) ?? "").includes("Ingress") &&
-      loadedModel(name)?.flotilla.ingress !== undefined,
-  });
-  const { proxyDrains = [] } = options;
-  const leaving: LeavingUnits = new LeavingUnits({
-    drainOf: (name) => proxyDrains.map((drainOf) => drainOf(name)).find(Boolean),
-    isBackend(name) {
-      const content = supervisor.content(name) ?? "";
-      if (!content.includes("Ingress")) return false;
-      const isActive = unitStatus(supervisor, name)?.active === "active";
-      return isActive && parseUnit(name, content).model?.flotilla.ingress !== undefined;
-    },
-    publish(name) {
-      publisher.changed(name);
-      return publisher.settled();
-    },
-  });
-  const refresh = (name: string): void => {
-    serving.refresh(name);
-    registrar.refresh(name);
-  };
-  const withdraw = async (name: string): Promise<void> => {
-    // A pod takes its containers down, and gets no connections while one of them stops.
-    const pod = pods.podOf(name);
-    const names = [name, ...(pod === undefined ? pods.containersOf(name) : [pod])];
-    await Promise.all(
-      names.flatMap((one) => [
-        serving.withdraw(one),
-        registrar.withdraw(one),
-        leaving.withdraw(one),
-      ]),
-    );
-  };
-  const sidekicks = new Sidekicks({
-    supervisor,
-    wantedBy: (name) => wantedBy(parsed(name)?.model),
-    log: log.child({ part: "agent" }),
-  });
-  const agent: Agent = new Agent({
-    view,
-    presence,
-    supervisor,
-    launches,
-    models,
-    planner,
-    hostUnits,
-    runs,
-    machineId,
-    onLoaded(name) {
-      const loaded = agent.loadedUnit(name);
-      const model =
-        loaded && fileOn(view, name, machineId)?.hash === loaded.hash
-          ? parsed(name)?.model
-          : undefined;
-      if (model || !loaded) host.setSurvivor(name, !!model && survivesDaemon(model, view, models));
-      sidekicks.refresh(name);
-      runs.loaded(name, loaded?.hash);
-      if (loaded === undefined) health.forget(name);
-      else if (loaded.launch === undefined) health.resetRestarts(name);
-      publisher.changed(name);
-      refresh(name);
-      pods.changed(name);
-    },
-    gaveUp(name) {
-      const status = unitStatus(supervisor, name);
-      return status !== undefined && needsRetry(status);
-    },
-    hasClaimed: (name) => publisher.hasClaimed(name),
-    async beforeStop(name) {
-      const content = supervisor.content(name) ?? "";
-      const model = /Volume|Mount|Sticky/.test(content) && parseUnit(name, content).model;
-      const isShuttingDown = view.machines.get(machineId)?.value.schedulable === false;
-      if (model && isShuttingDown) await workersHaveStopped(model, supervisor, loadedModel);
-      await Promise.all([withdraw(name), model && hasHome(model) && options.saveState?.()]);
-    },
-    ttlSeconds: config["machine-ttl"],
-    intervalMs: 2_000,
-    log: log.child({ part: "agent" }),
-  });
-  wakeAgent = () => agent.wake();
-  beforeStart = (name) => runs.beforeStart(name);
-  runs.observeAll();
-  const times = new ContainerTimes({
-    isContainer: (name) => supervisor.content(name)?.includes("[Container]") ?? false,
-    publishedOf: (name) => view.states.get(name)?.get(machineId)?.value,
-    now: Date.now,
-  });
-  const containerOf = (status: UnitStatus | undefined): StateRecord["container"] => {
-    const hash = status && agent.loadedUnit(status.name)?.hash;
-    return status && hash ? times.observe(status, hash) : undefined;
-  };
-  // A start or an exit may be over before the state is published.
-  supervisor.onChange(containerOf);
-  const publisher: StatePublisher = new StatePublisher({
-    store,
-    keys,
-    presence,
-    supervisor,
-    machineId,
-    loadedUnit: (name) => agent.loadedUnit(name),
-    healthOf,
-    progressOf: (name) => health.progress(name),
-    warningsOf: (name) => host.warnings?.of(name) ?? [],
-    isLeaving: (name) => leaving.has(name),
-    gaveUp: needsRetry,
-    isUnprepared: (status) => failures.isUnprepared(status),
-    onUnloaded(name) {
-      failures.forget(name);
-      times.forget(name);
-    },
-    containerOf,
-    isDone: (status, loaded) => isDone(status, loaded, parsed(status.name)?.model),
-    runOf: (name, launch) => runs.recordOf(name, launch),
-    completionOf: (status, loaded) =>
-      completionOf(status, loaded, { view, models, keys, machineId }),
-    placeOf: (name) => unchanged(keys.schedule(name), view.schedule.get(name)?.modRevision ?? 0),
-    view,
-    onClaimed() {
-      held.lookAgain();
-      agent.wake();
-    },
-    log,
-  });
-  if (host.warnings) host.warnings.onChange = (name) => publisher.changed(name);
-  const endpoints = new MachineEndpoints({ store, presence, log });
-  let { watches } = view;
-  view.onChange(() => {
-    if (view.watches === watches) return;
-    watches = view.watches;
-    publisher.reconcile(view.states);
-    endpoints.verify();
-  });
-  presence.onBeat(() => held.lookAgain());
-  held.decideBy((name) => agent.mayStart(name));
-  const registrar = new ServiceRegistrar({
-    endpoints,
-    supervisor,
-    host: config["public-ip"],
-    machineId,
-    domain: config.domain,
-    ttlSeconds: config["machine-ttl"],
-    endpointOf(name) {
-      const { address } = unitStatus(supervisor, name) ?? {};
-      const pod = pods.podOf(name);
-      return endpointOf(parsed(name)?.model, address, pod ? parsed(pod)?.model : undefined);
-    },
-    isReady: (name) => isHealthy(name) && !serving.isWithdrawn(name),
-    log,
-  });
+  /** Has the agent compare the units with the schedule again. */
+  wake(): void {
+    this.#agent.wake();
+  }
 
-  const closeRuns = (): Promise<void> => {
-    runs[Symbol.dispose]();
-    return runLog.synced();
-  };
+  /** Records that a unit is about to start. The start must wait for the result, if there is one. */
+  recordStart(name: string): Promise<void> | undefined {
+    return this.#runs.beforeStart(name);
+  }
 
-  return {
-    supervisor,
-    serving,
-    leftOut: () => agent.leftOut,
-    abandon() {
-      for (const { name } of supervisor.list()) host.setSurvivor(name, false);
-    },
-    fences: host.fences,
-    relaunch: (names) => agent.relaunch(names),
-    suspendProbes: (names) => health.suspend(names),
-    containerOf: (name) => containerOf(unitStatus(supervisor, name)),
-    async restart(name) {
-      await withdraw(name);
-      try {
-        // As in Docker, a requested restart does not count against the start limit.
-        supervisor.resetFailed(name);
-        return await supervisor.restart(name);
-      } finally {
-        // The unit is still up if the restart did not happen.
-        publisher.changed(name);
-        refresh(name);
-        pods.changed(name);
-      }
-    },
-    async published() {
-      await Promise.all([publisher.settled(), registrar.settled()]);
-    },
-    closers: [
-      { what: "discovery", close: () => registrar[Symbol.asyncDispose](), needsStore: true },
-      { what: "serving", close: async () => serving[Symbol.dispose]() },
-      { what: "states", close: () => publisher[Symbol.asyncDispose]() },
-      { what: "runs", close: closeRuns },
-      { what: "units", close: () => host.shutdown() },
-      { what: "sidekicks", close: async () => sidekicks[Symbol.dispose]() },
-      { what: "pods", close: async () => pods[Symbol.dispose]() },
-      { what: "health", close: async () => health[Symbol.dispose]() },
-      { what: "agent", close: () => agent[Symbol.asyncDispose]() },
-    ],
-    async handOver() {
-      health[Symbol.dispose]();
-      pods[Symbol.dispose]();
-      serving[Symbol.dispose]();
-      sidekicks[Symbol.dispose]();
-      await agent[Symbol.asyncDispose]();
-      await publisher[Symbol.asyncDispose]();
-      await closeRuns();
-      let keptMs: number;
-      try {
-        keptMs = await presence.handOver(HANDOVER_SECONDS, async (lease) => {
-          await publisher.moveTo(lease);
-          await registrar.moveTo(lease);
-        });
-        log.info(
-          { seconds: HANDOVER_SECONDS },
-          "leaving units running for the next flotillad to adopt",
-        );
-      } catch (error) {
-        // As after a SIGKILL, the current lease limits how long the units keep running.
-        keptMs = presence.validMs;
-        log.warn(
-          { reason: messageOf(error) },
-          "cannot extend the lease for the handover; units keep running only until it expires",
-        );
-      }
-      await host.detach(keptMs);
-    },
-  };
-}
+  /** Restarts those of the named units that should be running but have exited. */
+  relaunch(names: readonly string[]): void {
+    this.#agent.relaunch(names);
+  }
 
-function wantedBy(model: UnitModel | undefined): readonly string[] {
-  const install = model?.install;
-  return install === undefined ? [] : [...install.wantedBy, ...install.requiredBy];
-}
+  /** Withdraws a unit from traffic, then restarts it. */
+  async restart(name: string): Promise<JobResult> {
+    await this.#withdraw(name);
+    try {
+      // As in Docker, a requested restart does not count against the start limit.
+      this.supervisor.resetFailed(name);
+      return await this.supervisor.restart(name);
+    } finally {
+      // The unit is still up if the restart did not happen.
+      this.#reportWithPod(name);
+    }
+  }
 
-function isRouted(model: UnitModel | undefined): boolean {
-  const hasAlias = attachmentOf(model)?.networks.some(({ aliases }) => aliases.length > 0) ?? false;
-  return hasAlias || (model?.flotilla.ingress?.length ?? 0) > 0;
+  /** Returns the times and the last exit of a loaded container, also if they cannot be published. */
+  containerOf(name: string): StateRecord["container"] {
+    return this.#observeContainer(unitStatus(this.supervisor, name));
+  }
+
+  /** Keeps the units' health as it is until the result is disposed of, because they cannot answer. */
+  suspendProbes(names: readonly string[]): Disposable {
+    return this.#health.suspend(names);
+  }
+
+  /** Returns the units that were not started from the saved view, each with the reason. */
+  leftOut(): ReadonlyMap<string, string> {
+    return this.#agent.leftOut;
+  }
+
+  /** Makes every unit stop with this process, including those that cannot run elsewhere. */
+  abandon(): void {
+    for (const { name } of this.supervisor.list()) this.#supervision.host.setSurvivor(name, false);
+  }
+
+  /** Resolves once the state of every adopted unit is published. */
+  async published(): Promise<void> {
+    await Promise.all([this.#publisher.settled(), this.#registrar.settled()]);
+  }
+
+  /** The steps that stop the units and withdraw their published state. They run in reverse order. */
+  get closers(): readonly Closer[] {
+    return [
+      { what: "discovery", close: () => this.#registrar[Symbol.asyncDispose](), needsStore: true },
+      { what: "serving", close: async () => this.serving[Symbol.dispose]() },
+      { what: "states", close: () => this.#publisher[Symbol.asyncDispose]() },
+      { what: "runs", close: () => this.#closeRuns() },
+      { what: "units", close: () => this.#supervision.host.shutdown() },
+      { what: "sidekicks", close: async () => this.#sidekicks[Symbol.dispose]() },
+      { what: "pods", close: async () => this.#pods[Symbol.dispose]() },
+      { what: "health", close: async () => this.#health[Symbol.dispose]() },
+      { what: "agent", close: () => this.#agent[Symbol.asyncDispose]() },
+    ];
+  }
+
+  /** Closes, but leaves the units running and their state published, for the next daemon to adopt. */
+  async handOver(): Promise<void> {
+    this.#health[Symbol.dispose]();
+    this.#pods[Symbol.dispose]();
+    this.serving[Symbol.dispose]();
+    this.#sidekicks[Symbol.dispose]();
+    await this.#agent[Symbol.asyncDispose]();
+    await this.#publisher[Symbol.asyncDispose]();
+    await this.#closeRuns();
+
+    const leaseMs = await this.#moveToHandoverLease();
+    await this.#supervision.host.detach(leaseMs);
+  }
+
+  #createHealthMonitor(): HealthMonitor {
+    const { config, directory, log } = this.#options;
+    const { firstStarts } = this.#supervision;
+    return new HealthMonitor({
+      supervisor: this.supervisor,
+      host: config["public-ip"],
+      pipes: directory.commands,
+      settingsOf: (name, { healthCheck }) => {
+        const declared = this.#files.wanted(name)?.health;
+        const startIntervalMs = healthCheck && firstStarts.startIntervalMs(name);
+        if (startIntervalMs === undefined) return healthSettings(declared, healthCheck);
+
+        const container = this.#files.loaded(name)?.model?.container;
+        const hasOwnInterval = container?.health.intervalMs !== undefined;
+        return healthSettings(declared, healthCheck, { startIntervalMs, hasOwnInterval });
+      },
+      wasHealthy: (name) => this.#publishedState(name)?.health === "healthy",
+      onChange: (name) => {
+        if (this.#health.state(name) === "healthy") void firstStarts.noteHealthy(name);
+        this.#reportWithPod(name);
+      },
+      log: log.child({ part: "health" }),
+    });
+  }
+
+  #createPodMonitor(): PodMonitor {
+    const { view, log } = this.#options;
+    return new PodMonitor({
+      supervisor: this.supervisor,
+      loadedUnit: (name) => this.#agent.loadedUnit(name),
+      healthOf: (name) => this.#health.state(name),
+      isLaunched: (name) => (view.units.has(name) ? launchOf(view, name) !== undefined : undefined),
+      gaveUp: (status) => this.#hasGivenUp(status),
+      onChange: (pod) => this.#report(pod),
+      onStarted: (containers) => this.relaunch(containers),
+      log: log.child({ part: "pods" }),
+    });
+  }
+
+  #createLeavingUnits(): LeavingUnits {
+    const { proxyDrains = [] } = this.#options;
+    return new LeavingUnits({
+      drainOf: (name) => proxyDrains.map((drainOf) => drainOf(name)).find(Boolean),
+      isBackend: (name) =>
+        this.#files.hasIngress(name) && unitStatus(this.supervisor, name)?.active === "active",
+      publish: (name) => {
+        this.#publisher.changed(name);
+        return this.#publisher.settled();
+      },
+    });
+  }
+
+  #createAgent(): Agent {
+    const { config, view, models, planner, presence, log } = this.#options;
+    const { host, hostUnits } = this.#supervision;
+    return new Agent({
+      view,
+      presence,
+      supervisor: this.supervisor,
+      launches: host.launches,
+      models,
+      planner,
+      hostUnits,
+      runs: this.#runs,
+      machineId: this.#machineId,
+      onLoaded: (name) => this.#afterLoadOrUnload(name),
+      gaveUp: (name) => {
+        const status = unitStatus(this.supervisor, name);
+        return status !== undefined && this.#needsRetry(status);
+      },
+      hasClaimed: (name) => this.#publisher.hasClaimed(name),
+      beforeStop: (name) => this.#beforeStop(name),
+      ttlSeconds: config["machine-ttl"],
+      intervalMs: AGENT_INTERVAL_MS,
+      log: log.child({ part: "agent" }),
+    });
+  }
+
+  #createPublisher(): StatePublisher {
+    const { store, keys, view, models, presence, log } = this.#options;
+    const { host, failures, heldStarts } = this.#supervision;
+    const machineId = this.#machineId;
+    return new StatePublisher({
+      store,
+      keys,
+      view,
+      presence,
+      supervisor: this.supervisor,
+      machineId,
+      loadedUnit: (name) => this.#agent.loadedUnit(name),
+      healthOf: (name) => this.#healthOf(name),
+      progressOf: (name) => this.#health.progress(name),
+      warningsOf: (name) => host.warnings?.of(name) ?? [],
+      isLeaving: (name) => this.#leaving.has(name),
+      gaveUp: (status) => this.#needsRetry(status),
+      isUnprepared: (status) => failures.isUnprepared(status),
+      containerOf: (status) => this.#observeContainer(status),
+      isDone: (status, loaded) => isDone(status, loaded, this.#files.wanted(status.name)?.model),
+      runOf: (name, launch) => this.#runs.recordOf(name, launch),
+      completionOf: (status, loaded) =>
+        completionOf(status, loaded, { view, models, keys, machineId }),
+      placeOf: (name) => unchanged(keys.schedule(name), view.schedule.get(name)?.modRevision ?? 0),
+      onUnloaded: (name) => {
+        failures.forget(name);
+        this.#times.forget(name);
+      },
+      onClaimed: () => {
+        heldStarts.lookAgain();
+        this.wake();
+      },
+      log,
+    });
+  }
+
+  #createRegistrar(endpoints: MachineEndpoints): ServiceRegistrar {
+    const { config, log } = this.#options;
+    return new ServiceRegistrar({
+      endpoints,
+      supervisor: this.supervisor,
+      host: config["public-ip"],
+      machineId: this.#machineId,
+      domain: config.domain,
+      ttlSeconds: config["machine-ttl"],
+      endpointOf: (name) => {
+        const address = unitStatus(this.supervisor, name)?.address;
+        const pod = this.#pods.podOf(name);
+        const podModel = pod ? this.#files.wanted(pod)?.model : undefined;
+        return endpointOf(this.#files.wanted(name)?.model, address, podModel);
+      },
+      isReady: (name) => this.#isHealthy(name) && !this.serving.isWithdrawn(name),
+      log,
+    });
+  }
+
+  /** Compares the published records with the store whenever the view begins a new watch. */
+  #repairRecordsAfterReconnects(endpoints: MachineEndpoints): void {
+    const { view } = this.#options;
+    let knownWatches = view.watches;
+    view.onChange(() => {
+      if (view.watches === knownWatches) return;
+      knownWatches = view.watches;
+      this.#publisher.reconcile(view.states);
+      endpoints.verify();
+    });
+  }
+
+  /** Tells the other components that the agent has loaded, launched, stopped or unloaded a unit. */
+  #afterLoadOrUnload(name: string): void {
+    const loaded = this.#agent.loadedUnit(name);
+    this.#updateSurvivor(name, loaded?.hash);
+    this.#sidekicks.refresh(name);
+    this.#runs.loaded(name, loaded?.hash);
+
+    if (loaded === undefined) this.#health.forget(name);
+    else if (loaded.launch === undefined) this.#health.resetRestarts(name);
+    this.#reportWithPod(name);
+  }
+
+  /** Sets whether a unit outlives a dead daemon. A unit with an outdated file keeps its setting. */
+  #updateSurvivor(name: string, loadedHash: string | undefined): void {
+    const { view, models } = this.#options;
+    const { host } = this.#supervision;
+    if (loadedHash === undefined) {
+      host.setSurvivor(name, false);
+    } else if (loadedHash === fileOn(view, name, this.#machineId)?.hash) {
+      const model = this.#files.wanted(name)?.model;
+      if (model) host.setSurvivor(name, survivesDaemon(model, view, models));
+    }
+  }
+
+  /**
+   * Withdraws a unit from traffic. A unit with data also waits until the view is saved and, in a
+   * shutdown, until the services that may still write to it have stopped.
+   */
+  async #beforeStop(name: string): Promise<void> {
+    const { view, saveState } = this.#options;
+    const model = this.#files.loadedWithData(name);
+    const isShuttingDown = view.machines.get(this.#machineId)?.value.schedulable === false;
+    if (model && isShuttingDown) {
+      await workersHaveStopped(model, this.supervisor, (unit) => this.#files.loaded(unit)?.model);
+    }
+
+    const withdrawn = this.#withdraw(name);
+    const saved = model && hasHome(model) ? saveState?.() : undefined;
+    await Promise.all([withdrawn, saved]);
+  }
+
+  /** Takes a unit out of all traffic, together with its pod or, if it is a pod, its containers. */
+  async #withdraw(name: string): Promise<void> {
+    const pod = this.#pods.podOf(name);
+    const related = pod === undefined ? this.#pods.containersOf(name) : [pod];
+    const withdrawals = [name, ...related].flatMap((unit) => [
+      this.serving.withdraw(unit),
+      this.#registrar.withdraw(unit),
+      this.#leaving.withdraw(unit),
+    ]);
+    await Promise.all(withdrawals);
+  }
+
+  /** Publishes a unit's state, and decides again whether it gets traffic. */
+  #report(name: string): void {
+    this.#publisher.changed(name);
+    this.serving.refresh(name);
+    this.#registrar.refresh(name);
+  }
+
+  /** Reports a unit, and then its pod, whose state derives from those of its containers. */
+  #reportWithPod(name: string): void {
+    this.#report(name);
+    this.#pods.changed(name);
+  }
+
+  #healthOf(name: string): HealthState | undefined {
+    return this.#pods.health(name) ?? this.#health.state(name);
+  }
+
+  /** Tells whether a unit is healthy or has no health check. */
+  #isHealthy(name: string): boolean {
+    const health = this.#healthOf(name);
+    return health === undefined || health === "healthy";
+  }
+
+  /** Tells whether this machine has stopped restarting a unit that keeps failing. */
+  #hasGivenUp(status: UnitStatus): boolean {
+    const { name } = status;
+    if (this.#health.gaveUp(name)) return true;
+    return gaveUp(status, this.#files.wanted(name)?.model) && !this.#runs.hasFinished(name);
+  }
+
+  /** Tells whether a unit needs another attempt. A container in a pod gets one with its whole pod. */
+  #needsRetry(status: UnitStatus): boolean {
+    if (this.#pods.gaveUp(status.name)) return true;
+    const isInPod = this.#pods.podOf(status.name) !== undefined;
+    return !isInPod && this.#hasGivenUp(status);
+  }
+
+  #publishedState(name: string): StateRecord | undefined {
+    return this.#options.view.states.get(name)?.get(this.#machineId)?.value;
+  }
+
+  /** Notes a container's start or exit, and returns its times. */
+  #observeContainer(status: UnitStatus | undefined): StateRecord["container"] {
+    if (status === undefined) return undefined;
+    const hash = this.#agent.loadedUnit(status.name)?.hash;
+    return hash ? this.#times.observe(status, hash) : undefined;
+  }
+
+  #closeRuns(): Promise<void> {
+    this.#runs[Symbol.dispose]();
+    return this.#supervision.runLog.synced();
+  }
+
+  /** Moves the machine's records to a long lease. Returns the milliseconds that they remain valid. */
+  async #moveToHandoverLease(): Promise<number> {
+    const { presence, log } = this.#options;
+    try {
+      const leaseMs = await presence.handOver(HANDOVER_SECONDS, async (lease) => {
+        await this.#publisher.moveTo(lease);
+        await this.#registrar.moveTo(lease);
+      });
+      log.info(
+        { seconds: HANDOVER_SECONDS },
+        "leaving units running for the next flotillad to adopt",
+      );
+      return leaseMs;
+    } catch (error) {
+      // As after a SIGKILL, the current lease limits how long the units keep running.
+      log.warn(
+        { reason: messageOf(error) },
+        "cannot extend the lease for the handover; units keep running only until it expires",
+      );
+      return presence.validMs;
+    }
+  }
 }

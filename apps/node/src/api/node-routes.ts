@@ -83,7 +83,7 @@ export class NodeRoutes {
     this.#options = options;
     this.#unplaced = new UnplacedReasons(view, planner);
     this.#reader = new UnitReader(view, models, this.#unplaced);
-    this.router = new Router().guard(storeGuard({ ...options, isUp: () => this.#isUp }));
+    this.router = new Router().guard(storeGuard({ view, health, isUp: () => this.#isUp }));
     const fleet = fleetApi({
       view,
       registry,
@@ -108,7 +108,7 @@ export class NodeRoutes {
 
   /** Registers the remaining routes. */
   up({ units, engine, cluster }: UpNode): void {
-    const { supervisor, restart } = units;
+    const { supervisor } = units;
     const { config, store, keys, view, models, registry, planner } = this.#options;
     const { machineId, commands, health, peers, resolvers = [], misspelt = [] } = this.#options;
     const { events, extensions } = this.#options;
@@ -145,7 +145,7 @@ export class NodeRoutes {
       view,
       models,
       supervisor,
-      restart,
+      restart: (name) => units.restart(name),
       reader,
       machineId,
       publicIp: config["public-ip"],

@@ -1,18 +1,13 @@
 import type { ClusterInfo, Health } from "@flotilla/client";
-import type { Logger } from "pino";
 import { machineCapacity } from "../agent/machine-capacity.js";
-import type { MachinePresence } from "../agent/machine-presence.js";
-import { HANDOVER_SECONDS, type MachineUnits } from "../agent/machine-units.js";
+import { HANDOVER_SECONDS } from "../agent/machine-units.js";
 import { moveUnitsAway } from "../agent/move-away.js";
-import type { ApiServer } from "../api/api-server.js";
 import { type Closer, closeAll } from "../closers.js";
 import { type ApiTls, readApiTls } from "../config/api-access.js";
 import type { Config } from "../config/options.js";
 import { fixedChanges } from "../config/reload.js";
-import type { Engine } from "../engine/engine.js";
-import type { Feature } from "../features/feature.js";
+import type { Feature, FeatureContext, RunningParts } from "../features/feature.js";
 import type { ClusterView } from "../state/cluster-view.js";
-import type { NodeStore } from "../store/node-store.js";
 
 /** Timeout for writing a reloaded configuration to the store, in milliseconds. */
 const RELOAD_MS = 5_000;
@@ -41,34 +36,21 @@ export interface FlotillaNode {
   handOver(): Promise<void>;
 }
 
-/** The components of a started node. */
+/** The parts of a started node that its features do not get. */
 export interface NodeParts {
-  readonly config: Config;
-  readonly log: Logger;
-  readonly machineId: string;
-  readonly socket: string;
   readonly version: string;
-  readonly member: NodeStore;
-  readonly view: ClusterView;
   readonly dns: { readonly address: string } | undefined;
   /** The current TLS files, shared with the client that calls other nodes. */
-  readonly access: { tls: ApiTls | undefined };
-  readonly api: ApiServer;
-  readonly presence: MachinePresence;
-  readonly units: MachineUnits;
+  readonly certificate: { tls: ApiTls | undefined };
   readonly features: readonly Feature[];
-  readonly engine: Engine | undefined;
   readonly health: () => Health;
   readonly storeAnswers: () => Promise<boolean>;
   /** Stops saving the view, and stops an attempt to join that is still in progress. */
   readonly beforeEnd: () => Promise<void>;
   /** Rejects if a node that started without a quorum cannot join. */
-  readonly joinFailed: Promise<never>;
-  /**
-   * Closers of the components that take part in the cluster, in opening order. `closers` also runs
-   * them.
-   */
-  readonly joined: Closer[];
+  readonly joined: Promise<void>;
+  /** The steps that stop the units and leave the cluster. One of `closers` runs them, in reverse. */
+  readonly leaveSteps: Closer[];
   readonly closers: Closer[];
 }
 
@@ -79,21 +61,26 @@ export class RunningNode implements FlotillaNode {
   readonly socket: string;
   readonly dns: string | undefined;
   readonly failed: Promise<never>;
+  readonly #context: FeatureContext;
+  readonly #running: RunningParts;
   readonly #parts: NodeParts;
 
-  constructor(parts: NodeParts) {
-    const { machineId, api, socket, dns, member, presence } = parts;
-    this.machineId = machineId;
-    this.apiUrl = api.url;
-    this.socket = socket;
-    this.dns = dns?.address;
-    this.failed = Promise.race([member.failed, presence.failed, parts.joinFailed]);
+  constructor(context: FeatureContext, running: RunningParts, parts: NodeParts) {
+    this.#context = context;
+    this.#running = running;
     this.#parts = parts;
+    this.machineId = context.machineId;
+    this.apiUrl = running.api.url;
+    this.socket = context.directory.socket;
+    this.dns = parts.dns?.address;
+
+    const joinFailed = new Promise<never>((_resolve, reject) => parts.joined.catch(reject));
+    this.failed = Promise.race([context.member.failed, running.presence.failed, joinFailed]);
   }
 
   /** The cluster's records as this node has them. */
   get view(): ClusterView {
-    return this.#parts.view;
+    return this.#context.view;
   }
 
   /** Whether the store answers this machine's heartbeats. */
@@ -103,7 +90,8 @@ export class RunningNode implements FlotillaNode {
 
   /** The cluster as this node sees it. */
   cluster(): ClusterInfo {
-    const { config, machineId, member, view, dns } = this.#parts;
+    const { config, machineId, member, view } = this.#context;
+    const { dns } = this.#parts;
     const leader = view.engine?.value;
     return {
       version: this.#parts.version,
@@ -118,15 +106,17 @@ export class RunningNode implements FlotillaNode {
   }
 
   async reload(next: Config): Promise<void> {
-    const { config, log, access, api, presence } = this.#parts;
+    const { config, log } = this.#context;
+    const { api, presence } = this.#running;
+    const { certificate } = this.#parts;
     // Set the level first, so that it applies to the rest of the reload.
     log.level = next["log-level"];
     log.info("reloading configuration");
     const fixed = fixedChanges(config, next);
     if (fixed.length > 0)
       log.warn({ options: fixed }, "these settings take effect after a restart");
-    access.tls = readApiTls(next) ?? access.tls;
-    api.renew(access.tls);
+    certificate.tls = readApiTls(next) ?? certificate.tls;
+    api.renew(certificate.tls);
     const { metadata, capacity } = next;
     await presence.update(
       { metadata, capacity: machineCapacity(capacity) },
@@ -135,7 +125,9 @@ export class RunningNode implements FlotillaNode {
   }
 
   report(): void {
-    const { log, units, health } = this.#parts;
+    const { log } = this.#context;
+    const { units } = this.#running;
+    const { health } = this.#parts;
     const listed = units.supervisor
       .list()
       .map(({ name, active, sub }) => `${name} ${active} (${sub})`);
@@ -145,21 +137,25 @@ export class RunningNode implements FlotillaNode {
   }
 
   async drain(): Promise<void> {
-    const { log, units, features, storeAnswers, closers } = this.#parts;
+    const { view, machineId, log } = this.#context;
+    const { presence, units } = this.#running;
+    const { features, storeAnswers, closers } = this.#parts;
     await this.#parts.beforeEnd();
-    await moveUnitsAway({ ...this.#parts, supervisor: units.supervisor });
+    await moveUnitsAway({ presence, view, machineId, storeAnswers, supervisor: units.supervisor });
     await Promise.allSettled(features.map((feature) => feature.beforeShutdown?.()));
     await closeAll(closers, log, storeAnswers);
   }
 
   async handOver(): Promise<void> {
-    const { log, api, units, features, engine, storeAnswers, joined, closers } = this.#parts;
+    const { log } = this.#context;
+    const { api, units, engine } = this.#running;
+    const { features, storeAnswers, leaveSteps, closers } = this.#parts;
     await api.finishChanges();
     await this.#parts.beforeEnd();
     await engine?.resign().catch(() => undefined);
     await Promise.all(features.map((feature) => feature.beforeHandOver?.(HANDOVER_SECONDS)));
     await units.handOver();
-    joined.length = 0;
+    leaveSteps.length = 0;
     await closeAll(closers, log, storeAnswers);
   }
 }

@@ -51,6 +51,7 @@ import { resolve } from "node:path";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import { VOLUME_WAITS, type Volumes, volumesFeature } from "../volumes/index.js";
+import { DATA_CAPABILITY_USERS } from "./capability-users.js";
 import { dataConstraint } from "./constraint.js";
 import { Coordinator } from "./controller/coordinator.js";
 import { type Replacement, replaceData } from "./controller/replace-data.js";
@@ -146,79 +147,74 @@ export const dataFeature: FeatureDefinition<Data, Needs> = {
   kinds: CHECKPOINT_KINDS,
   constraint: dataConstraint,
   needs: { projects: projectsFeature, volumes: volumesFeature },
-  capabilityUsers: {
-    [CAPTURE_CAPABILITY]: ({ records }) =>
-      [...records.declaration].flatMap(([project, { value }]) =>
-        value.applied.services.some(({ settings }) => settings?.backups)
-          ? `the backup settings of project ${project}`
-          : [],
-      ),
-    [CHECKPOINT_CAPABILITY]: ({ records }) =>
-      [...records.checkpoint.values()].map(
-        ({ value }) => `a checkpoint of project ${value.project}`,
-      ),
-    [DATA_CAPABILITY]: ({ records }) =>
-      [...records.checkpoint.values()].flatMap(({ value }) =>
-        value.restore ? "a restore from a backup" : [],
-      ),
-    // An earlier release would delete the inner data when it restores such a checkpoint.
-    [MAP_CAPABILITY]: ({ records }) =>
-      [...records.checkpoint.values()].flatMap(({ value: { project, parts } }) =>
-        parts.some(({ excluded }) => excluded) ? `a checkpoint of project ${project}` : [],
-      ),
-  },
+  capabilityUsers: DATA_CAPABILITY_USERS,
   open: openData,
 };
 
-async function openData(given: FeatureContext, { projects, volumes }: Needs): Promise<Data> {
-  const context = { ...given, log: given.log.child({ part: "data" }) };
-  const { local, freeze } = volumes;
+async function openData(context: FeatureContext, { projects, volumes }: Needs): Promise<Data> {
+  const { directory, store, keys, view, models, peers, machineId } = context;
+  const { ownership } = projects;
+  const log = context.log.child({ part: "data" });
   const closing = new AbortController();
-  const holds = new Holds(context.log);
-  const disk = new CheckpointDisk(local, resolve(context.directory.path));
-  const flusher = new Flusher(context.directory.commands);
-  const machine = { disk, holds, flusher, freeze, closing: closing.signal };
-  const sessions = new Sessions({ ...context, ...machine });
-  const known = { ...context, ownership: projects.ownership };
-  const places = new PlaceReports({ ...context, ...machine, volumeDisk: local.disk });
-  const requests: Pick<Sessions, "run"> = {
-    async run(operation, ...rest) {
-      // The plan may be older than a link, a rename or the start of a Redis, which decide whom to pause.
-      if (operation === "prepare" || operation === "estimate")
-        await places.refresh([context.machineId]);
-      return sessions.run(operation, ...rest);
-    },
-  };
-  const directing = {
-    ...context,
-    ask: askMachines(context, requests),
-    now: () => performance.now(),
-  };
-  const coordinator = new Coordinator(directing);
-  const hasFreezer =
-    process.getuid?.() === 0 && / cgroup2 /.test(readFileSync("/proc/self/mounts", "utf8"));
+
+  // Every machine pauses its own units, captures and replaces its own data, and reports its real paths.
+  const holds = new Holds(log);
+  const disk = new CheckpointDisk(volumes.local, resolve(directory.path));
+  const flusher = new Flusher(directory.commands);
+  const sessions = new Sessions({
+    view,
+    models,
+    machineId,
+    disk,
+    holds,
+    flusher,
+    freeze: volumes.freeze,
+    closing: closing.signal,
+  });
+  const places = new PlaceReports({
+    store,
+    keys,
+    view,
+    models,
+    peers,
+    machineId,
+    log,
+    flusher,
+    volumeDisk: volumes.local.disk,
+    closing: closing.signal,
+  });
+  const requests = withFreshPlaces(sessions, () => places.refresh([machineId]));
+
+  // A manager directs an attempt by sending requests to the machines, including its own.
+  const ask = askMachines({ peers, machineId }, requests);
+  const now = (): number => performance.now();
+  const coordinator = new Coordinator({ store, keys, view, models, log, ask, now });
+
+  const capabilities = [CHECKPOINT_CAPABILITY, DATA_CAPABILITY, MAP_CAPABILITY, CAPTURE_CAPABILITY];
+  if (hasFreezer()) capabilities.push(FREEZER_CAPABILITY);
+
   return {
+    // Services for other features.
     holds,
     places,
     flusher,
     coordinator,
     sessions,
-    replace: (replacement) => replaceData(directing, replacement),
+    replace: (replacement) =>
+      replaceData({ store, keys, view, models, machineId, log, ask, now }, replacement),
+
+    // Additions to the core and to volumes.
+    capabilities,
     hooks: [holds],
     contributions: [VOLUME_WAITS.contribute((model) => sessions.whyWaits(model))],
-    checks: { cluster: () => sharingFindings(known) },
-    capabilities: [
-      CHECKPOINT_CAPABILITY,
-      DATA_CAPABILITY,
-      MAP_CAPABILITY,
-      CAPTURE_CAPABILITY,
-      ...(hasFreezer ? [FREEZER_CAPABILITY] : []),
-    ],
+    checks: { cluster: () => sharingFindings({ view, models, ownership }) },
+
     start({ router, units, engine }) {
       holds.start(units);
       flusher.start(units.supervisor);
       places.start({ router, units });
-      dataRoutes(router, known, places);
+
+      dataRoutes(router, { view, models, ownership }, places);
       sessionRoute(router, requests);
       engine?.addController("checkpoints", coordinator);
     },
@@ -227,4 +223,23 @@ async function openData(given: FeatureContext, { projects, volumes }: Needs): Pr
       await places[Symbol.asyncDispose]();
     },
   };
+}
+
+/**
+ * Wraps `sessions` so that the machine inspects its paths again before it chooses the units to pause.
+ * A link, a rename or the start of a Redis since the plan can change that choice.
+ */
+function withFreshPlaces(sessions: Sessions, refresh: () => Promise<void>): Pick<Sessions, "run"> {
+  return {
+    async run(operation, ...request) {
+      if (operation === "prepare" || operation === "estimate") await refresh();
+      return sessions.run(operation, ...request);
+    },
+  };
+}
+
+/** Tells whether this machine can freeze containers, which takes root and cgroup v2. */
+function hasFreezer(): boolean {
+  const isRoot = process.getuid?.() === 0;
+  return isRoot && readFileSync("/proc/self/mounts", "utf8").includes(" cgroup2 ");
 }

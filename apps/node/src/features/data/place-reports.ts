@@ -13,13 +13,15 @@ const INTERVAL_MS = 15_000;
 /** A network file system may never answer. */
 const REFRESH_MS = 5_000;
 
+type PlaceReportsOptions = ReporterContext & Pick<FeatureContext, "peers" | "log">;
+
 /** Keeps the real paths in the map up to date. */
 export class PlaceReports implements AsyncDisposable {
-  readonly #context: FeatureContext & ReporterContext;
+  readonly #context: PlaceReportsOptions;
   #reporter: PlaceReporter | undefined;
   #loop: PassLoop | undefined;
 
-  constructor(context: FeatureContext & ReporterContext) {
+  constructor(context: PlaceReportsOptions) {
     this.#context = context;
   }
 

@@ -1,47 +1,34 @@
-import { resolve } from "node:path";
-import type { Pins } from "@flotilla/client";
-import { messageOf } from "@flotilla/internal";
-import type { MachineUnits } from "../../agent/machine-units.js";
-import { PassLoop } from "../../pass-loop.js";
-import type { ClusterView } from "../../state/cluster-view.js";
+// A volume is a directory on one machine, and its units run there. Each machine keeps its own volumes
+// (`MachineVolumes`). The leader chooses the machine of a new volume (`Binder`), moves volumes between
+// machines (`MoveController`), and converts them when their policy changes (`Converter`).
+
 import type { DataAdvice } from "../../state/data-advice.js";
-import type { Records } from "../../state/records.js";
-import { isSticky } from "../../state/ties.js";
-import { parseUnit } from "../../state/unit-models.js";
-import type { ResolveRequest } from "../../state/unit-resolver.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { VOLUME_CAPABILITY_USERS } from "./capability-users.js";
 import { moveClaims } from "./claims.js";
-import { conflict } from "./context.js";
 import { Binder } from "./controller/binder.js";
 import { Converter } from "./controller/converter.js";
 import { MoveController } from "./controller/move-controller.js";
-import { isWarmingConversion, PRECOPY_CAPABILITY } from "./conversion.js";
+import { PRECOPY_CAPABILITY } from "./conversion.js";
 import type { CopyName } from "./copies.js";
-import { watchEmptyCopies } from "./empty-copies.js";
-import { Fetcher } from "./fetcher.js";
 import { clusterFindings, machineFindings } from "./findings.js";
 import { VOLUME_FOLLOWERS } from "./followers.js";
-import { VolumeHook, type VolumeWait } from "./hook.js";
-import { LocalVolumes } from "./local-volumes.js";
-import { MemoryVolumes } from "./memory-volumes.js";
-import { type DataGroup, dataConstraint, refuseSplitUpdate } from "./placement.js";
-import { refuseSplitPod } from "./pod-homes.js";
-import { checkPolicies, policiesOf, policyOf } from "./policy.js";
+import type { VolumeWait } from "./hook.js";
+import type { LocalVolumes } from "./local-volumes.js";
+import { MachineVolumes } from "./machine-volumes.js";
+import { type DataGroup, dataConstraint } from "./placement.js";
 import { VOLUME_KINDS } from "./records.js";
 import { dataHint, recoveryHint } from "./recovery-hint.js";
+import { volumeResolver } from "./resolver.js";
 import { LINK_CAPABILITY, linkRoutes } from "./routes/link-routes.js";
-import { copySource, volumePeerRoutes } from "./routes/peer-routes.js";
-import { snapshotRoutes } from "./routes/snapshot-routes.js";
+import { volumePeerRoutes } from "./routes/peer-routes.js";
 import { type VolumeAnnotation, volumeRoutes } from "./routes/volume-routes.js";
-import { VolumeSizes } from "./sizes.js";
-import { Capturer, type Frozen } from "./snapshots/capture.js";
+import type { VolumeSizes } from "./sizes.js";
+import type { Frozen } from "./snapshots/capture.js";
 import { snapshotFindings } from "./snapshots/findings.js";
-import { thaw } from "./snapshots/freezer.js";
 import { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapshots/pool.js";
-import { UserSnapshots } from "./snapshots/user-snapshots.js";
 import { storedVolumes } from "./stored-data.js";
-import { VolumeDisk } from "./volume-disk.js";
 
 export { allModels, dataIdOf, findVolume, listVolumes, unknownVolume } from "./catalog.js";
 export { moveBlockers } from "./claims.js";
@@ -99,7 +86,9 @@ export const VOLUME_WAITS: ExtensionPoint<VolumeWait> = new ExtensionPoint();
 
 /** What other features may do with this machine's volumes. */
 export interface Volumes extends Feature {
+  /** The copies on this machine's disk, and the units that mount them. */
   readonly local: LocalVolumes;
+  /** The btrfs file system of the volumes with snapshots. */
   readonly pool: SnapshotPool;
   readonly sizes: VolumeSizes;
   /** Returns the hint for units whose data is on a machine that is down. */
@@ -110,106 +99,61 @@ export interface Volumes extends Feature {
   readonly freeze: (units: () => readonly string[]) => Promise<Frozen>;
 }
 
-const SNAPSHOT_REPORT_MS = 30_000;
-
 /** Volumes and sticky units. */
 export const volumesFeature: FeatureDefinition<Volumes> = {
   name: "volumes",
   kinds: VOLUME_KINDS,
   followers: VOLUME_FOLLOWERS,
   constraint: { ...dataConstraint, storedData: storedVolumes, operations: moveClaims },
-  capabilityUsers: {
-    volumes: (view) => volumesWith(view, () => true),
-    [LINK_CAPABILITY]: (view) => volumesWith(view, ({ path }) => path !== undefined),
-    [SNAPSHOT_CAPABILITY]: (view) => volumesWith(view, ({ snapshots }) => snapshots === true),
-    [PRECOPY_CAPABILITY]: ({ records }) =>
-      [...records.volumeMove.values()]
-        .flatMap(({ value }) => (isWarmingConversion(value) ? value.volumes : []))
-        .map(({ name }) => `the conversion of volume ${name}`),
-  },
+  capabilityUsers: VOLUME_CAPABILITY_USERS,
   open: openVolumes,
 };
 
-function volumesWith(view: ClusterView, test: (copy: Records["volumeCopy"]) => boolean): string[] {
-  return [...view.records.volumeCopy].flatMap(([key, { value }]) =>
-    test(value) && !value.discard ? `volume ${key.slice(0, key.lastIndexOf("@"))}` : [],
-  );
-}
-
 async function openVolumes(
-  given: FeatureContext,
+  daemon: FeatureContext,
   _needs: unknown,
   contributed: Contributed,
 ): Promise<Volumes> {
-  const { view, directory } = given;
-  const advice: DataAdvice = {};
-  const context = { ...given, advice, log: given.log.child({ part: "volumes" }) };
-  const closing = new AbortController();
-  const disk = new VolumeDisk(
-    resolve(directory.path, "volumes"),
-    closing.signal,
-    (name) => policyOf(context, name).snapshots,
-  );
-  const { pool } = disk;
-  const { log } = context;
-  await disk
-    .openPool()
-    .catch((error: unknown) =>
-      log.error({ reason: messageOf(error) }, "volumes with snapshots are unavailable"),
-    );
-  const local = new LocalVolumes(context, disk);
-  let pidOf = (_unit: string): number => 0;
-  let suspendProbes: MachineUnits["suspendProbes"];
-  const capturer = new Capturer(pool, local, (unit) => pidOf(unit));
-  const memory = new MemoryVolumes(resolve(directory.path, "memory-volumes"));
-  const hook = new VolumeHook(
-    context,
-    local,
-    memory,
-    directory.directoryId,
+  const { directory, store, keys, view, models, planner, peers, machineId } = daemon;
+  const log = daemon.log.child({ part: "volumes" });
+
+  const machine = await MachineVolumes.open(
+    { store, keys, view, models, machineId, log },
+    directory,
     contributed.to(VOLUME_WAITS),
   );
-  let snapshotReports: PassLoop | undefined;
-  let emptyCopies: AsyncDisposable | undefined;
+  const { local, sizes, capturer } = machine;
+  const { pool } = local.disk;
+
+  // Hints for lost data name standbys and backups. Those features open later, so `start` fills this in.
+  const advice: DataAdvice = {};
+  const context = { store, keys, view, models, planner, peers, machineId, log, local, advice };
   const binder = new Binder(context);
   const converter = new Converter(context);
-  const sizes = new VolumeSizes(disk, closing.signal);
-  const annotations = contributed.to(VOLUME_ANNOTATIONS);
+
+  const capabilities = ["volumes", LINK_CAPABILITY, PRECOPY_CAPABILITY];
+  if (pool.isAvailable) capabilities.push(SNAPSHOT_CAPABILITY);
+
   return {
-    recoveryHint: (group) => recoveryHint(context, group),
+    // Services for other features.
     local,
     pool,
     sizes,
+    recoveryHint: (group) => recoveryHint(context, group),
     capture: (copies, group, freeBytes) => capturer.capture(copies, group, freeBytes),
-    async freeze(units) {
-      const probes = suspendProbes(units());
-      const resumeProbes = (): void => probes[Symbol.dispose]();
-      const frozen = await capturer.freeze(units).catch((error: unknown) => {
-        resumeProbes();
-        throw error;
-      });
-      return { thaw: () => frozen.thaw().finally(resumeProbes) };
-    },
+    freeze: (units) => machine.freeze(units),
+
+    // Additions to the core.
+    capabilities,
+    hooks: [machine.hook],
+    resolver: volumeResolver(view),
     beforePlan: (leadership) => binder.run(leadership),
     rolloutGate: converter,
-    capabilities: [
-      "volumes",
-      LINK_CAPABILITY,
-      PRECOPY_CAPABILITY,
-      ...(pool.isAvailable ? [SNAPSHOT_CAPABILITY] : []),
-    ],
-    hooks: [hook],
     unitRoutes: {
       explain({ name }) {
         const hint = dataHint(context, name);
         return hint === undefined ? {} : { dataHint: hint };
       },
-    },
-    resolver: async (request) => {
-      refuseSplitUpdate(request, view);
-      refuseSplitPod(request, view);
-      checkPolicies(request.model, view);
-      return requiredPins(request, view);
     },
     checks: {
       cluster: () => clusterFindings(context),
@@ -218,67 +162,19 @@ async function openVolumes(
         ...(await machineFindings(context, local)),
       ],
     },
-    start(running) {
-      const { router } = running;
-      Object.assign(advice, running.advice);
-      const { supervisor } = running.units;
-      for (const { name, mainPid, active } of supervisor.list()) {
-        const content = supervisor.content(name) ?? "";
-        const isRunning = mainPid > 0 || active === "deactivating";
-        const model =
-          isRunning && content.includes("[Container]") && parseUnit(name, content).model;
-        if (model) hook.noteAdopted(model, content);
-        if (model) thaw(name, mainPid).catch(() => undefined);
-      }
-      suspendProbes = running.units.suspendProbes;
-      memory
-        .unmountUnused()
-        .catch((error: unknown) =>
-          log.warn({ reason: messageOf(error) }, "cannot unmount a tmpfs volume"),
-        );
-      pidOf = (unit) => supervisor.list().find(({ name }) => name === unit)?.mainPid ?? 0;
-      const parts = { ...context, local };
-      volumePeerRoutes(router, parts);
-      volumeRoutes(router, parts, annotations);
-      linkRoutes(router, parts);
-      const snapshots = new UserSnapshots(context, local, capturer);
-      snapshotRoutes(router, parts, snapshots);
-      const pass = (): Promise<void> => snapshots.report();
-      snapshotReports = new PassLoop({ pass, intervalMs: SNAPSHOT_REPORT_MS, log });
-      snapshotReports.wake();
-      sizes.serve(router);
-      running.engine?.addController("moves", new MoveController(context));
-      running.engine?.addController("conversions", converter);
-      local.start();
-      emptyCopies = watchEmptyCopies(context, local);
-      new Fetcher(context, local, copySource(parts)).start(closing.signal);
-    },
-    async close() {
-      closing.abort();
-      await snapshotReports?.[Symbol.asyncDispose]();
-      await emptyCopies?.[Symbol.asyncDispose]();
-      await local[Symbol.asyncDispose]();
-      await pool
-        .close()
-        .catch((error: unknown) =>
-          log.warn({ reason: messageOf(error) }, "cannot unmount the snapshot pool"),
-        );
-    },
-  };
-}
 
-/** Keeps a unit away from machines whose flotillad would ignore the keys that protect its data. */
-function requiredPins({ name, model }: ResolveRequest, view: ClusterView): Pins {
-  const hasVolumes = ((model.pod ?? model.container)?.volumes.length ?? 0) > 0;
-  if (!hasVolumes && !isSticky(model) && model.flotilla.machines === undefined) return {};
-  const [prefix, type] = name.split("@.");
-  for (const [unit, { value }] of isSticky(model) ? view.schedule : []) {
-    const isAffected = type === undefined ? unit === name : unit.startsWith(`${prefix}@`);
-    const machine = isAffected ? view.machines.get(value.machine)?.value : undefined;
-    if (machine === undefined || machine.capabilities?.includes("volumes")) continue;
-    const message = `${unit} runs on ${machine.name}, whose flotillad does not support Sticky=`;
-    throw conflict(message, "upgrade that machine first");
-  }
-  const hasSnapshots = policiesOf(model).some(({ snapshots }) => snapshots);
-  return { "volumes:local": "required", ...(hasSnapshots && { "snapshots:btrfs": "required" }) };
+    start(running) {
+      const { router, engine } = running;
+      Object.assign(advice, running.advice);
+
+      volumePeerRoutes(router, context);
+      volumeRoutes(router, context, contributed.to(VOLUME_ANNOTATIONS));
+      linkRoutes(router, context);
+      machine.start(running, context);
+
+      engine?.addController("moves", new MoveController(context));
+      engine?.addController("conversions", converter);
+    },
+    close: () => machine.close(),
+  };
 }

@@ -1,0 +1,43 @@
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { FeatureDefinition } from "../feature.js";
+import {
+  CAPTURE_CAPABILITY,
+  CHECKPOINT_CAPABILITY,
+  type CheckpointRecord,
+  DATA_CAPABILITY,
+  MAP_CAPABILITY,
+} from "./records.js";
+
+/** Names what depends on each of the feature's capabilities, so that `update rollback` can refuse. */
+export const DATA_CAPABILITY_USERS: NonNullable<FeatureDefinition["capabilityUsers"]> = {
+  [CAPTURE_CAPABILITY]: backupSettings,
+  [CHECKPOINT_CAPABILITY]: (view) => attemptsIn(view).map(describeCheckpoint),
+  [DATA_CAPABILITY]: restoresInProgress,
+  [MAP_CAPABILITY]: nestedCheckpoints,
+};
+
+function backupSettings(view: ClusterView): string[] {
+  return [...view.records.declaration].flatMap(([project, { value: declaration }]) => {
+    const hasSettings = declaration.applied.services.some(({ settings }) => settings?.backups);
+    return hasSettings ? `the backup settings of project ${project}` : [];
+  });
+}
+
+function restoresInProgress(view: ClusterView): string[] {
+  const restores = attemptsIn(view).filter((attempt) => attempt.restore);
+  return restores.map(() => "a restore from a backup");
+}
+
+/** Names the checkpoints that leave out inner data. An earlier release would delete that in a rollback. */
+function nestedCheckpoints(view: ClusterView): string[] {
+  const nested = attemptsIn(view).filter(({ parts }) => parts.some((part) => part.excluded));
+  return nested.map(describeCheckpoint);
+}
+
+function attemptsIn(view: ClusterView): CheckpointRecord[] {
+  return [...view.records.checkpoint.values()].map(({ value }) => value);
+}
+
+function describeCheckpoint({ project }: CheckpointRecord): string {
+  return `a checkpoint of project ${project}`;
+}

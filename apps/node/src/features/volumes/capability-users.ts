@@ -1,0 +1,27 @@
+import type { ClusterView } from "../../state/cluster-view.js";
+import type { Records } from "../../state/records.js";
+import type { FeatureDefinition } from "../feature.js";
+import { isWarmingConversion, PRECOPY_CAPABILITY } from "./conversion.js";
+import { LINK_CAPABILITY } from "./routes/link-routes.js";
+import { SNAPSHOT_CAPABILITY } from "./snapshots/pool.js";
+
+/** Names what depends on each of the feature's capabilities, so that `update rollback` can refuse. */
+export const VOLUME_CAPABILITY_USERS: NonNullable<FeatureDefinition["capabilityUsers"]> = {
+  volumes: (view) => volumesWith(view, () => true),
+  [LINK_CAPABILITY]: (view) => volumesWith(view, (copy) => copy.path !== undefined),
+  [SNAPSHOT_CAPABILITY]: (view) => volumesWith(view, (copy) => copy.snapshots === true),
+  [PRECOPY_CAPABILITY]: warmingConversions,
+};
+
+/** Names the volumes with a copy that passes `test` and is not being deleted. */
+function volumesWith(view: ClusterView, test: (copy: Records["volumeCopy"]) => boolean): string[] {
+  const copies = [...view.records.volumeCopy];
+  const matching = copies.filter(([, { value: copy }]) => test(copy) && !copy.discard);
+  return matching.map(([key]) => `volume ${key.slice(0, key.lastIndexOf("@"))}`);
+}
+
+function warmingConversions(view: ClusterView): string[] {
+  const moves = [...view.records.volumeMove.values()].map(({ value }) => value);
+  const volumes = moves.filter(isWarmingConversion).flatMap((move) => move.volumes);
+  return volumes.map(({ name }) => `the conversion of volume ${name}`);
+}
