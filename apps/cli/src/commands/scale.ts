@@ -1,14 +1,14 @@
 import type { Client, ScalePlan, UnitInfo } from "@flotilla/client";
-import type { UnitName } from "@flotilla/units";
+import { ClientError } from "@flotilla/client";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
+import { requireUpdated } from "../require-updated.js";
 import { instanceDropIns } from "../units/local-drop-ins.js";
 import type { UnitContext } from "../units/outcome.js";
 import { podPathOf, withTheirContainers } from "../units/pod-arguments.js";
 import { unitArgument } from "../units/unit-argument.js";
 import { dropInOwner, hasContainerSection, readUnitFile } from "../units/unit-source.js";
 import { poll, type WaitOptions } from "../units/wait.js";
-import { ifUnsupported } from "./autoscale/lookup.js";
 import { raiseState, report } from "./desire.js";
 import { destroy, reportRemovals } from "./destroy.js";
 
@@ -28,7 +28,7 @@ export async function scale(
   count: string,
   options: ScaleOptions,
 ): Promise<void> {
-  const { missing, surplus, hasRoute } = await instancesToScale(context, arg, count);
+  const { missing, surplus } = await instancesToScale(context, arg, count);
   const template = unitArgument(podPathOf(arg) ?? arg).name.name;
   if (missing.length + surplus.length === 0)
     context.output.say(`${template} has ${count} instances\n`);
@@ -36,7 +36,7 @@ export async function scale(
   // If instances are both added and removed, the new ones must run first.
   const startsHere =
     missing.length > 0 &&
-    (!hasRoute || surplus.length > 0 || (await needsLocalFiles(context.api, template, missing)));
+    (surplus.length > 0 || (await needsLocalFiles(context.api, template, missing)));
   if (startsHere) {
     const push = (...errors: unknown[]): void => {
       hasFailed = true;
@@ -46,7 +46,7 @@ export async function scale(
     await raiseState({ ...context, failures: { push } }, missing, "launched", starting);
   }
   // The route would create an instance whose local file was refused from the template instead.
-  if (!hasRoute || hasFailed) return destroy(context, surplus, options);
+  if (hasFailed) return destroy(context, surplus, options);
   // It also starts and removes the instances' sidekicks.
   const { start, remove } = await context.api.scaling.scale(template, { count: Number(count) });
   if (start.length > 0) await reportLaunches(context, start, options);
@@ -100,8 +100,6 @@ export async function instancesToScale(
 ): Promise<{
   readonly missing: string[];
   readonly surplus: readonly string[];
-  /** False for an older daemon. */
-  readonly hasRoute: boolean;
 }> {
   const { name: template, path } = unitArgument(podPathOf(arg) ?? arg);
   if (!template.isTemplate) {
@@ -118,26 +116,19 @@ export async function instancesToScale(
     const message = `cannot scale ${template.name} to ${count}: the limit is ${INSTANCES_MAX} instances`;
     throw new CliError(message, { exitCode: 2 });
   }
-  const planned = await api.scaling.plan(template.name, wanted).catch(ifUnsupported);
-  const { start, remove } = planned ?? (await planHere(api, template, wanted));
+  const { start, remove } = await planScale(api, template.name, wanted);
   // Keep the argument's directory, so that the template's file is found there.
   const asGiven = (name: string): string =>
     path.replace(/@(?=\.\w+$)/, name.slice(name.lastIndexOf("@"), name.lastIndexOf(".")));
-  return { missing: start.map(asGiven), surplus: remove, hasRoute: planned !== undefined };
+  return { missing: start.map(asGiven), surplus: remove };
 }
 
-/** Plans for a daemon that has no scale route. */
-async function planHere(api: Client, template: UnitName, wanted: number): Promise<ScalePlan> {
-  const instance = (i: number): string => `${template.prefix}@${i}.${template.type}`;
-  const units = await api.units();
-  const known = new Map(units.map((unit) => [unit.name, unit]));
-  const missing = Array.from({ length: wanted }, (_, i) => instance(i + 1)).filter(
-    (name) => known.get(name)?.desired !== "launched",
-  );
-  const numbers = units.map(({ name }) => Number(/@(\d+)\.[a-z]+$/.exec(name)?.[1] ?? 0));
-  const surplus = [...new Set(numbers)]
-    .filter((i) => i > wanted && known.has(instance(i)))
-    .sort((a, b) => b - a)
-    .map(instance);
-  return { start: missing, remove: surplus };
+async function planScale(api: Client, template: string, count: number): Promise<ScalePlan> {
+  try {
+    return await api.scaling.plan(template, count);
+  } catch (error) {
+    const lacksRoute = ClientError.is(error) && error.code === "not-found";
+    if (lacksRoute) await requireUpdated(api, `scale ${template}`);
+    throw error;
+  }
 }

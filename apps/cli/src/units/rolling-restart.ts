@@ -19,25 +19,16 @@ export async function beginRestart(
     return await api.putRollingRestart(name, request);
   } catch (error) {
     if (!ClientError.is(error) || error.code !== "unit-differs") throw error;
-    await followRestart(api, await api.rollingRestart(name));
+    await waitForRestart(api, name);
     return api.putRollingRestart(name, request);
   }
 }
 
 /** Resolves when a rolling restart has ended. The cluster enforces its deadlines. */
-export async function followRestart(
-  api: Client,
-  first: RollingRestartInfo,
-  onRestarted?: (unit: RollingRestartInfo["units"][number]) => Promise<void>,
-): Promise<RollingRestartInfo> {
-  let info = first;
-  while (info.phase === "running") {
+async function waitForRestart(api: Client, name: string): Promise<void> {
+  for (;;) {
+    const restart = await withRetries(() => api.rollingRestart(name));
+    if (restart.phase !== "running") return;
     await sleep(POLL_MS);
-    const before = info.units;
-    info = await withRetries(() => api.rollingRestart(first.name));
-    for (const [index, unit] of info.units.entries()) {
-      if (unit.restarted && !before[index]?.restarted) await onRestarted?.(unit);
-    }
   }
-  return info;
 }

@@ -15,6 +15,5 @@ it("warns of a checkpoint's freeze only if it is known to be long", () => {
   expect(pauseWarning(planOf())).toBeUndefined();
   expect(pauseWarning(planOf({ pauseMs: 300 }))).toBeUndefined();
   expect(pauseWarning(planOf({ pauseMs: 6_000 }))).toContain("db does not serve");
-  expect(pauseWarning(planOf({ data: [{ ...db, pause: "stop" }] }))).toContain("snapshots");
-  expect(pauseWarning(planOf({ revision: undefined }))).toContain("db does not serve");
+  expect(pauseWarning(planOf({ data: [{ ...db, pause: "stop" }] }))).toContain("backup: freeze");
 });

@@ -40,11 +40,8 @@ export function withEstimate<Plan extends CheckpointChanges>(
 
 /** Returns the warning about the services that a checkpoint stops, or freezes for long. */
 export function pauseWarning({ checkpoint }: CheckpointChanges): string | undefined {
-  const { revision, data = [], pauseMs } = checkpoint ?? {};
-  // A machine of an earlier release gives no estimate, and copies everything during the pause. It stops
-  // the writers for a checkpoint, and freezes them for a copy of the project.
-  const mayBeOlder = revision === undefined || data.some(({ pause }) => pause === "stop");
-  const isLong = pauseMs === undefined ? mayBeOlder : pauseMs > TOLERABLE_PAUSE_MS;
+  const { data = [], pauseMs = 0 } = checkpoint ?? {};
+  const isLong = pauseMs > TOLERABLE_PAUSE_MS;
   const slow = data.filter(
     ({ method, pause }) => pause === "stop" || (isLong && method === "copy"),
   );

@@ -1,6 +1,5 @@
-import { type Client, ClientError, type UnitInfo } from "@flotilla/client";
+import type { UnitInfo } from "@flotilla/client";
 import { CliError } from "../../errors.js";
-import { concurrently } from "../../units/concurrently.js";
 
 /** The units of one service in the cluster. */
 export interface DeployedService {
@@ -78,17 +77,4 @@ export function replicaOf(unit: string): number | undefined {
 export function containerName(service: string, unit: string): string {
   const replica = replicaOf(unit);
   return replica === undefined ? service : `${service}-${replica}`;
-}
-
-/** Destroys units. Those that are gone already are skipped. */
-export async function destroyUnits(api: Client, names: readonly string[]): Promise<void> {
-  // Templates and timers go first, or they could bring an instance back.
-  const isSource = (name: string): boolean => name.includes("@.") || isTimer(name);
-  for (const group of [names.filter(isSource), names.filter((name) => !isSource(name))]) {
-    await concurrently(group, (name) =>
-      api.destroy(name).catch((error: unknown) => {
-        if (!ClientError.is(error) || error.code !== "unknown-unit") throw error;
-      }),
-    );
-  }
 }

@@ -1,26 +1,29 @@
 import type { Client } from "@flotilla/client";
+import { ClientError } from "@flotilla/client";
 import { CliError } from "../../errors.js";
-import { destroyUnits } from "./deployed.js";
+import { concurrently } from "../../units/concurrently.js";
 import { STOP_MS } from "./stop-containers.js";
-import type { ClusterPoller } from "./up/cluster-poller.js";
+import { ClusterPoller } from "./up/cluster-poller.js";
 
-/** Destroys units, and waits until no machine has them or the `others`. */
-export async function destroyAndWait(
-  api: Client,
-  names: readonly string[],
-  poller: ClusterPoller,
-  { others = [], timeoutMs = 0 }: { others?: readonly string[]; timeoutMs?: number } = {},
-): Promise<void> {
-  const awaited = new Set([...names, ...others]);
-  await destroyUnits(api, names);
-  const deadline = performance.now() + STOP_MS + timeoutMs;
-  while (awaited.size > 0) {
-    const left = (await poller.next()).states.find(({ name }) => awaited.has(name));
+/** Destroys the units of one-off containers, and waits until no machine has them. */
+export async function destroyAndWait(api: Client, names: readonly string[]): Promise<void> {
+  if (names.length === 0) return;
+  await concurrently(names, (name) => api.destroy(name).catch(ignoreUnknownUnit));
+
+  using poller = new ClusterPoller(api);
+  const deadline = performance.now() + STOP_MS;
+  for (;;) {
+    const { states } = await poller.next();
+    const left = states.find(({ name }) => names.includes(name));
     if (left === undefined) return;
     if (performance.now() < deadline) continue;
     throw new CliError(`timed out waiting for ${left.name} to stop`, {
       code: "timeout",
-      hint: "run the command again to remove the remaining services",
+      hint: "run the command again to remove the remaining containers",
     });
   }
+}
+
+function ignoreUnknownUnit(error: unknown): void {
+  if (!ClientError.is(error) || error.code !== "unknown-unit") throw error;
 }

@@ -1,9 +1,4 @@
-import {
-  type Client,
-  ClientError,
-  type PostDeployment,
-  type ProjectResources,
-} from "@flotilla/client";
+import { ClientError, type PostDeployment } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../context.js";
@@ -41,17 +36,11 @@ export async function checkOwners(
   services: readonly ConvertedService[],
 ): Promise<void> {
   const resources = resourcesOf(project, services);
-  const warnings = await api.projects.checkResources(project.name, resources).catch(ifAbsent);
-  for (const text of warnings ?? []) warn(`warning: ${printable(text)}`);
+  const warnings = await api.projects.checkResources(project.name, resources);
+  for (const text of warnings) warn(`warning: ${printable(text)}`);
 }
 
-/** Returns what a project owns, or undefined if the cluster is too old to have projects. */
-export async function ownedBy(api: Client, project: string): Promise<ProjectResources | undefined> {
-  const found = await api.projects.get(project).catch(ifAbsent);
-  return found?.owns ?? (await api.projects.list().then(() => ({}), ifAbsent));
-}
-
-/** Ignores the error of a route that an earlier release lacks, or of an object that does not exist. */
+/** For `catch`: turns the error `not-found` into undefined, and rethrows any other. */
 export function ifAbsent(error: unknown): undefined {
   if (!ClientError.is(error) || error.code !== "not-found") throw error;
 }

@@ -16,7 +16,7 @@ import { socketRows } from "./up/socket-rows.js";
 
 /**
  * Returns the plan's rows for the paths of machines and the sockets that a rollback's services mount. It
- * only warns if the cluster cannot tell, because a manager may be older, and the rollback may have begun.
+ * only warns if the cluster cannot tell, because the rollback may have begun.
  */
 export async function accessRows(
   context: Context,

@@ -68,8 +68,8 @@ Service=db
   },
 );
 
-it("warns, and continues, if the manager is too old to give a revision's files", async () => {
-  const missing = () => Promise.reject(new ClientError("not-found", "no such route"));
+it("warns, and continues, if the cluster cannot give a revision's files", async () => {
+  const missing = () => Promise.reject(new ClientError("not-found", "no such revision"));
   const text = await printed(PLAN, { detach: true }, missing);
   expect(text).toContain("warning: cannot list the host paths and Docker sockets that revision 2");
   expect(text).toContain(ROWS);

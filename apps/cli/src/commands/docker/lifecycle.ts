@@ -18,7 +18,6 @@ import {
   warnOfUnconfirmed,
   withoutReport,
 } from "../compose/unreachable.js";
-import { ClusterPoller } from "../compose/up/cluster-poller.js";
 import { removeAnonymousVolumes } from "../images/one-off.js";
 import { warnOfStaleCopies } from "./local-edits.js";
 import { type DockerContainer, findContainer, getContainer, listContainers } from "./names.js";
@@ -79,7 +78,7 @@ export const start: Verb = (invocation, names) => {
 export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }) =>
   change(context, names, async (containers) => {
     const findUnconfirmed = track(context.api, await reachOf(context.api, containers));
-    await stopContainers(muted(context), containers, timeoutOption(timeout));
+    await stopContainers(context.api, containers, timeoutOption(timeout));
     const unconfirmed = await findUnconfirmed();
     // One that may still run keeps its name and its volumes, so that the stop can be repeated.
     const temporary = containers.filter(
@@ -122,7 +121,7 @@ async function launch(
   }
   const others = containers.filter(({ project }) => project === undefined);
   if (request.action === "start") await startUnits(context, others);
-  else await restartUnits(context, others, request.stopTimeoutMs, startUnits);
+  else await restartUnits(context, others, request.stopTimeoutMs);
 }
 
 /** `flotilla docker rm`. It never deletes named volumes or the data of bind mounts. */
@@ -162,7 +161,7 @@ export const rm: Verb<{ force?: boolean; volumes?: boolean }> = async (
       await requireUpdated(context.api, "remove the containers of a project");
     const running = containers.filter((one) => !isStopped(one));
     const findUnconfirmed = track(context.api, await reachOf(context.api, containers));
-    await stopContainers(muted(context), running, 0);
+    await stopContainers(context.api, running, 0);
     const oneOffs = containers.filter(({ isOneOff }) => isOneOff);
     await removeOneOffs(context, oneOffs, volumes);
     await removeReplicas(context, containers, volumes);
@@ -178,8 +177,7 @@ export async function removeOneOffs(
   volumes: boolean,
 ): Promise<void> {
   const units = all.map(({ unit }) => unit.name);
-  using poller = new ClusterPoller(api);
-  await destroyAndWait(api, units, poller);
+  await destroyAndWait(api, units);
   if (volumes && units.length > 0) await removeAnonymousVolumes(api, units);
 }
 

@@ -13,39 +13,45 @@ export async function startUnits(context: Context, all: readonly Container[]): P
   const idle = all.filter(isIdle);
   // A one-off that has exited is still active.
   const exited = idle.filter(({ state }) => state?.sub === "exited");
-  await stopContainers(muted(context), exited, 0);
+  await stopContainers(context.api, exited, 0);
   await startContainers(muted(context), asServices(idle), idle);
 }
 
-/** Stops containers, and has `start` start them again. */
+/** Stops containers, and starts them again. */
 export async function restartUnits(
   context: Context,
   containers: readonly Container[],
   timeoutMs: number | undefined,
-  start: typeof startUnits,
 ): Promise<void> {
   if (containers.length === 0) return;
   await refuseRestart(context, containers);
-  await stopContainers(muted(context), containers, timeoutMs);
-  const stopped = containersOf(asServices(containers), await readSnapshot(context.api));
-  const named = (one: Container): Container => ({
-    ...one,
-    name: containers.find(({ unit }) => unit.name === one.unit.name)?.name ?? one.name,
-  });
-  await start(context, stopped.map(named));
+  await stopContainers(context.api, containers, timeoutMs);
+
+  // The start needs the new states, under the names that the user knows.
+  const names = new Map(containers.map(({ unit, name }) => [unit.name, name]));
+  const snapshot = await readSnapshot(context.api);
+  const stopped = containersOf(asServices(containers), snapshot).map((container) => ({
+    ...container,
+    name: names.get(container.unit.name) ?? container.name,
+  }));
+  await startUnits(context, stopped);
 }
 
 /** Throws if one of these containers would be stopped and not start again. */
-export async function refuseRestart({ api }: Context, all: readonly Container[]): Promise<void> {
-  // This changes nothing, but fails if the caller may not start one again.
-  for (const { unit } of all.filter((one) => one.unit.desired === "launched" && hasProcess(one))) {
+async function refuseRestart({ api }: Context, all: readonly Container[]): Promise<void> {
+  const running = all.filter(hasProcess).filter(({ unit }) => unit.desired === "launched");
+  for (const { unit } of running) {
+    // This changes nothing, but fails if the caller may not start the container again.
     await api.put(unit.name, { desired: "launched" });
   }
-  requireReached("restart", await track(api, withoutReport(await reachOf(api, all)))());
+
+  const reaches = await reachOf(api, all);
+  const findMissed = track(api, withoutReport(reaches));
+  requireReached("restart", await findMissed());
 }
 
 /** Tells whether a start has an effect on a container. */
-export function isIdle(container: Container): boolean {
+function isIdle(container: Container): boolean {
   return !hasProcess(container) || container.status === "stopping";
 }
 

@@ -16,9 +16,10 @@ async function uploads(refuse, body = {}, content = "FROM scratch\nCOPY . /") {
     kinds.push(contextCache?.isPartial ? "partial" : contextCache ? kind : "plain");
     refuse(contextCache);
   };
+  const api = { images: { build }, machines: async () => [{ name: "n1" }] };
   const options = { body, source, environment: { HOME }, progress: { count: (_, tar) => tar } };
-  await sendBuild({ images: { build } }, options);
-  await sendBuild({ images: { build } }, options);
+  await sendBuild(api, options);
+  await sendBuild(api, options);
   return kinds;
 }
 
@@ -34,19 +35,16 @@ it("sends everything if the builder has lost the context", async () => {
   expect(await uploads(refuse)).toEqual(["kept", "changes", "kept"]);
 });
 
-it("sends a plain context to an earlier release", async () => {
+it("asks for an update if a release before 0.5.0 refuses the request", async () => {
   const refuse = (contextCache) => {
     if (contextCache) throw new ClientError("bad-request", "contextCache: Invalid key");
   };
-  expect(await uploads(refuse)).toEqual(["kept", "plain", "changes", "plain"]);
+  await expect(uploads(refuse)).rejects.toThrow("n1 still runs a release before 0.5.0");
 });
 
-it.for([
-  new ClientError("context-incomplete", ""),
-  new ClientError("bad-request", "contextCache.isPartial: Invalid key"),
-])("sends the paths that the Dockerfile does not name after $code", async (error) => {
+it("sends the paths that the Dockerfile does not name if the builder needs them", async () => {
   const refuse = ({ isPartial }) => {
-    if (isPartial) throw error;
+    if (isPartial) throw new ClientError("context-incomplete", "");
   };
   const kinds = await uploads(refuse, {}, "FROM base\nCOPY a /");
   expect(kinds).toEqual(["partial", "kept", "partial", "kept"]);

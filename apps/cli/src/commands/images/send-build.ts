@@ -6,10 +6,10 @@ import { type Client, ClientError, type ImageInfo, type PostBuild } from "@floti
 import {
   type LocalContextOptions,
   packChanges,
-  packContext,
   type UploadedContext,
 } from "@flotilla/image/build/context";
 import type { Environment } from "../../global-options.js";
+import { requireUpdated } from "../../require-updated.js";
 import type { TransferProgress } from "./progress.js";
 
 /** The builder keeps an unused context for as long. */
@@ -47,11 +47,11 @@ export async function sendBuild(api: Client, build: LocalBuild): Promise<ImageIn
       if (!ClientError.is(error)) throw error;
       await saved;
       if (error.code === "context-not-cached" && previous) return sendChanges(undefined, onlyUsed);
-      // An earlier release refuses the fields that it lacks.
-      const isRefused = error.code === "bad-request" && error.message.includes("contextCache");
-      if (!isRefused && error.code !== "context-incomplete") throw error;
-      if (contextCache.isPartial) return sendChanges(undefined, false);
-      return send(body, await packContext(source));
+      if (error.code === "context-incomplete" && contextCache.isPartial)
+        return sendChanges(undefined, false);
+      // An outdated manager refuses the fields that it lacks.
+      if (error.code === "bad-request") await requireUpdated(api, "build the image");
+      throw error;
     } finally {
       await saved;
     }

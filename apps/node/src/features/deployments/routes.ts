@@ -143,7 +143,10 @@ function idOf({ parameters: { id = "" } }: Pick<Call, "parameters">): string {
   });
 }
 
-/** An earlier release would ignore the record, and the caller would wait in vain. */
+/**
+ * Throws if one of these machines would ignore a deployment's record. The code is `not-found`, on which
+ * the CLIs up to 0.5.0 write the units themselves.
+ */
 function refuseOlder(machines: readonly string[], { view }: DeployerOptions): void {
   const older = machines
     .flatMap((id) => view.machines.get(id)?.value ?? [])

@@ -14,7 +14,9 @@ it.each([
   ["a revision that had Flotilla's", { "docker-api:ci": "flotilla" }, true, "control", "cluster"],
   ["a limited caller's revision", { [CONFINED_PIN]: "ci" }, true, "control", "project"],
 ])("plans the socket of %s", async (_, pins, hasDocker, access, scope) => {
-  const machines = new Map([["m1", { value: { id: "m1", capabilities: [CAPABILITY] } }]]);
+  const machines = new Map([
+    ["m1", { value: { id: "m1", capabilities: [CAPABILITY, "data-map"] } }],
+  ]);
   const view = { machines, units: new Map(), records: { dockerSocket: new Map() } };
   const parts = { view, machineId: "m1", runsDocker: async () => hasDocker };
   const file = { name: "ci@.service", content: withPins(FILE, pins) };

@@ -4,7 +4,6 @@ import * as v from "valibot";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Router, readJson } from "../../api/router.js";
-import { NodeError } from "../../errors.js";
 import { isConfined } from "../../state/confined.js";
 import { isInCopy } from "../../state/copy-pin.js";
 import { encodeRecord } from "../../state/records.js";
@@ -21,7 +20,12 @@ import {
   scopeOf,
   socketMountOf,
 } from "./access/mount.js";
-import { type ChoiceOptions, choosePin, ENGINE_ROUTE, olderManager } from "./access/resolver.js";
+import {
+  type ChoiceOptions,
+  choosePin,
+  ENGINE_ROUTE,
+  requireUpdatedManagers,
+} from "./access/resolver.js";
 import { SETTINGS_NAME, settingOf, USES } from "./records.js";
 import { readUsage, USAGE_ROUTE } from "./view/usage.js";
 
@@ -51,11 +55,7 @@ export function socketRoutes(router: Router, parts: Parts): void {
     })
     .on("PUT /flotilla/v1/docker-socket", async ({ request, response }) => {
       const settings = checked(Settings, await readJson(request));
-      const older = settings.use === "flotilla" && olderManager(parts);
-      if (older) {
-        const message = `cannot switch the socket: manager ${older} does not serve Docker's API`;
-        throw new NodeError("update-conflict", message, { hint: "update all managers first" });
-      }
+      if (settings.use === "flotilla") requireUpdatedManagers(view, "switch the socket");
       const record = encodeRecord("dockerSocket", settings);
       await view.reaches(
         (await store.put(keys.of("dockerSocket", SETTINGS_NAME), record)).revision,

@@ -5,7 +5,7 @@ import { unitHash } from "../../state/registry.js";
 import { modelOf, tieOf } from "../../state/ties.js";
 import { Converter } from "./controller/converter.js";
 import { MoveController } from "./controller/move-controller.js";
-import { PRECOPY_CAPABILITY } from "./conversion.js";
+import { checkPolicies } from "./policy.js";
 
 const PLAIN = "data@0123456789abcdef/m2";
 const REPLACE = { type: "replace", units: ["db.service"] } as const;
@@ -16,7 +16,7 @@ async function start({ older = "" } = {}) {
   const cluster = { ...(await startBackupState()), log: pino({ level: "silent" }) };
   const { view, models, store, keys, put } = cluster;
   for (const [id, { value }] of [...view.machines]) {
-    const added = id === older ? ["snapshots"] : ["snapshots", PRECOPY_CAPABILITY];
+    const added = id === older ? ["snapshots"] : ["snapshots", "data-map"];
     await put("machine", id, { ...value, capabilities: [...value.capabilities, ...added] });
   }
   await cluster.unit("db", "Volume=data:/data");
@@ -86,13 +86,19 @@ it("lets the rollout continue if the copy fails", async () => {
   ]);
 });
 
-it("stops no unit before its new file while a machine has an earlier release", async () => {
-  const { tick, admit, replace, runs, move } = await start({ older: "m3" });
-  await tick();
-  expect([admit(), runs("db")]).toEqual([REPLACE, true]);
+it("converts no volume until the last machine before 0.5.0 is updated or down", async () => {
+  const { tick, replace, runs, view, models, remove } = await start({ older: "m3" });
+  // A manager that was not yet updated has accepted the file.
   await replace();
   await tick();
-  expect([move().warming, runs("db")]).toEqual([undefined, false]);
+  expect([view.records.volumeMove.size, runs("db")]).toEqual([0, true]);
+  expect(() => checkPolicies(modelOf("db.service", view, models), view)).toThrow(
+    /cannot turn on snapshots for volume data: \S+ still runs a release before 0.5.0/,
+  );
+
+  await remove("machine", "m3");
+  await tick();
+  expect(view.records.volumeMove.size).toBe(1);
 });
 
 it("stops a site only after the worker that shares its volume", async () => {

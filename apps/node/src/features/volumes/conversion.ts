@@ -17,13 +17,6 @@ import type { VolumeMove } from "./placement.js";
 /** The machine can take every part in a conversion that warms. */
 export const PRECOPY_CAPABILITY = "live-conversion";
 
-/** Tells whether conversions can warm. A leader of an earlier release would never end the warming. */
-export function canPrecopy({ machines }: ClusterView): boolean {
-  return [...machines.values()].every(({ value }) =>
-    value.capabilities?.includes(PRECOPY_CAPABILITY),
-  );
-}
-
 /** Returns the volumes of a move that stay on their machine, and are copied to btrfs. */
 export function convertedBy({ to, volumes }: VolumeMove): VolumeMove["volumes"] {
   return volumes.filter(({ fetch, previous }) => fetch && previous?.machine === to);
@@ -36,9 +29,8 @@ export function isWarmingConversion({ warming, failure, volumes }: VolumeMove): 
 
 /** Tells whether the units of a conversion gain nothing by running longer. */
 export function isPrecopied(view: ClusterView, move: VolumeMove): boolean {
-  const isReported = convertedBy(move).every(({ name, id, previous }) => {
+  return convertedBy(move).every(({ name, id, previous }) => {
     const key = copyKey({ name, id: previous!.id }, move.to);
     return view.records.volumeCopy.get(key)?.value.precopied === id;
   });
-  return isReported || !canPrecopy(view);
 }

@@ -1,6 +1,7 @@
 import type { UnitModel, VolumePolicy } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { requireUpdated } from "../../state/require-updated.js";
 import { volumesOf } from "../../state/ties.js";
 import { allModels } from "./catalog.js";
 import { conflict, type VolumeContext } from "./context.js";
@@ -83,12 +84,14 @@ function checkSnapshots(name: string, { records, machines }: ClusterView): void 
     const message = `volume ${name} cannot have snapshots: it is the machine's own ${copy.path}`;
     throw conflict(message, "use a named volume");
   }
+  const isPlain = copy !== undefined && !copy.snapshots;
+  if (isPlain) requireUpdated({ machines }, `turn on snapshots for volume ${name}`);
   const own = machines.get(home?.machine ?? "");
   const candidates = own === undefined ? [...machines.values()] : [own];
   if (candidates.some(({ value }) => value.capabilities?.includes(SNAPSHOT_CAPABILITY))) return;
   const reason = own ? `its machine ${own.value.name} does not` : "no machine can";
   throw conflict(
     `volume ${name} cannot have snapshots: ${reason} support them`,
-    "install btrfs-progs there, update flotillad if it is older than this one, and restart it",
+    "install btrfs-progs there, and restart flotillad",
   );
 }

@@ -39,7 +39,7 @@ export async function withRetries<T>(
 }
 
 /**
- * Lets any number of waiting services share one poll. The cluster's events start a poll early. They
+ * Polls the units and their states. Callers share a poll. The cluster's events start a poll early. They
  * are only a hint, so a stream that fails or is refused costs nothing but time.
  */
 export class ClusterPoller implements Disposable {
@@ -72,17 +72,6 @@ export class ClusterPoller implements Disposable {
       return snapshot;
     });
     return this.#next;
-  }
-
-  /** Like `next`, but does not wait for a change. */
-  current(): Promise<Snapshot> {
-    this.#outdate();
-    return this.next();
-  }
-
-  /** Starts a poll early, for a moment that no event marks. */
-  readIn(ms: number): void {
-    if (ms > 0 && ms < this.#pollMs) setTimeout(() => this.#outdate(), Math.ceil(ms)).unref();
   }
 
   [Symbol.dispose](): void {

@@ -1,4 +1,4 @@
-import { type Client, ClientError, type ProjectCheck, type ProjectRefusal } from "@flotilla/client";
+import type { Client, ProjectRefusal } from "@flotilla/client";
 import { formatLocation, type KeyPath, type Project } from "@flotilla/compose";
 import { type Conversion, formatKeyPath } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
@@ -19,7 +19,7 @@ export async function checkConfinement(
     { name: unit, content, ...(unit.includes("@") && { instances: instances.length }) },
     ...(timer ? [{ name: timer.unit, content: timer.content }] : []),
   ]);
-  const { limited, refusals } = await api.projects.check(project.name, { units }).catch(ifOlder);
+  const { limited, refusals } = await api.projects.check(project.name, { units });
   if (!limited) return false;
   const problems = new Map<string, string>();
   const add = (path: KeyPath, reason: string, hint: string): void => {
@@ -39,12 +39,6 @@ export async function checkConfinement(
   if (problems.size === 0) return true;
   const details = [...problems].flatMap(([text, hint]) => [text, `  hint: ${hint}`]);
   throw new CliError(`cannot run project ${project.name} with this credential`, { details });
-}
-
-/** A cluster without the route has no limited callers. */
-function ifOlder(error: unknown): ProjectCheck {
-  if (ClientError.is(error) && error.code === "not-found") return { limited: false, refusals: [] };
-  throw error;
 }
 
 function pathOf(

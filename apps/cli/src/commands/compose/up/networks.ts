@@ -16,9 +16,7 @@ export async function warnOfUnknownNetworks(
     .flatMap((key) => (project.networks[key]?.external ? project.networks[key].name : []))
     .filter((name) => !PREDEFINED.includes(name));
   if (external.length === 0) return;
-  const [{ networks }, created] = await Promise.all([api.network(), createdNetworks(api)]);
-  // An earlier release does not list its networks.
-  if (networks === undefined) return;
+  const [{ networks = [] }, created] = await Promise.all([api.network(), createdNetworks(api)]);
   for (const name of new Set(external)) {
     if (created.includes(name) || networks.some((one) => one.name === name)) continue;
     warn(

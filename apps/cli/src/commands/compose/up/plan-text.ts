@@ -103,14 +103,13 @@ export function containersText({ containers }: Pick<DeploymentPlan, "containers"
   return lines.length === 0 ? "" : `Containers:\n${lines.join("")}`;
 }
 
-/** A rollback has no `converted` service, and the plan of an earlier release does not name its jobs. */
+/** Returns a service's row. A rollback has no `converted` service. */
 function serviceRow(
   plan: ServicePlan,
   converted: ConvertedService | undefined,
   mayChange: boolean,
 ): string[] {
-  const { service, action, changed, instances, add, start, remove, timer } = plan;
-  const { isJob = converted?.mode === "job" } = plan;
+  const { service, action, changed, instances, add, start, remove, timer, isJob } = plan;
   const count = instances.length;
   const replicas = `${count} ${count === 1 ? "replica" : "replicas"}`;
   if (action === "remove") return [action, service, ""];

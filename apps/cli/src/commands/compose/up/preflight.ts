@@ -2,7 +2,6 @@ import type { MachineInfo, ServicePlan, UnitInfo } from "@flotilla/client";
 import { formatLocation, type Project } from "@flotilla/compose";
 import type { ConvertedService, External } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
-import { standbyVolumes } from "./standby.js";
 
 /** The facts about the cluster that decide whether a project can run. */
 export interface ClusterFacts {
@@ -53,15 +52,6 @@ export function checkCluster(
       const hint = "use x-flotilla.ingress or a port range instead of a fixed host port";
       problems.set(`${where}: ${message}, but the cluster has ${able("containers")}`, hint);
     }
-  }
-  // An older manager would only warn about the key, and deploy the volume without a standby.
-  const older = machines.filter(({ capabilities }) => !capabilities?.includes("standby"));
-  const changing = services.filter(({ service }) =>
-    plans.some((plan) => plan.service === service && plan.action !== "none"),
-  );
-  for (const volume of older.length > 0 ? standbyVolumes(changing) : []) {
-    const cause = `the flotillad of ${older.map(({ name }) => name).join(", ")} is too old`;
-    problems.set(`volume ${volume} cannot have a standby: ${cause}`, "update all machines first");
   }
   if (problems.size === 0) return;
   const details = [...problems].flatMap(([message, hint]) => [message, `  hint: ${hint}`]);

@@ -23,6 +23,6 @@ export async function reportFailure(
     const signal = AbortSignal.timeout(REPORT_MS);
     await invocation.context.api.deployments.prepare(project, id, { failed: true }, { signal });
   } catch {
-    // The project is new or has another deployment, or the manager is of an earlier release.
+    // The project is new or has another deployment.
   }
 }

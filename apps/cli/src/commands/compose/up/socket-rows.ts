@@ -1,4 +1,4 @@
-import { ClientError, type DockerSocketUser } from "@flotilla/client";
+import type { DockerSocketUser } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import type { ServiceFile } from "../data/host-path-rows.js";
 
@@ -39,16 +39,7 @@ export async function socketRows(
   const mounting = services.filter(({ content }) => content.includes("/run/docker.sock"));
   if (mounting.length === 0) return [];
   const units = mounting.map(({ unit: name, content }) => ({ name, content }));
-  try {
-    const users = await api.dockerSocket.plan({ units, isCopy });
-    for (const line of users.flatMap(blindWarnings)) warn(line);
-    return users.map((one) => ["socket", one.service ?? one.unit, accessText(one)]);
-  } catch (error) {
-    if (!ClientError.is(error) || error.code !== "not-found") throw error;
-    const names = mounting.map(({ service }) => service).join(", ");
-    warn(
-      `warning: this cluster is too old to serve Docker's API, so ${names} will get the machine's own Docker, whatever x-flotilla.docker-api says`,
-    );
-    return [];
-  }
+  const users = await api.dockerSocket.plan({ units, isCopy });
+  for (const line of users.flatMap(blindWarnings)) warn(line);
+  return users.map((user) => ["socket", user.service ?? user.unit, accessText(user)]);
 }

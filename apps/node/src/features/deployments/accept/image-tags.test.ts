@@ -7,8 +7,8 @@ import { withImages } from "../../../../test/support/image-world.js";
 import { resolveUnit } from "../../../state/unit-resolver.js";
 import { pinnedImages } from "../../images/pins.js";
 import { ProjectImages } from "../../images/project-images.js";
+import { whileReserved } from "../../images/routes/reservation.js";
 import { COPIES_CAPABILITY } from "../copies/rules.js";
-import { QUEUE_CAPABILITY } from "../queue/queue.js";
 import { reservationsOf } from "./staged-images.js";
 
 const TAG = "localhost/base:latest";
@@ -111,12 +111,12 @@ describe("a project's image", () => {
 });
 
 describe("an image that an up has built", () => {
-  async function built(capabilities = [QUEUE_CAPABILITY]) {
+  async function built() {
     const world = await deployed();
     const { value } = world.view.machines.get("m1");
     await world.put("machine", "m1", {
       ...value,
-      capabilities: [...value.capabilities, "deployments", ...capabilities],
+      capabilities: [...value.capabilities, "deployments"],
     });
     await world.deployer.prepare("shop", "building", {}, ADMIN);
     const reservations = reservationsOf(world.deployments, world.view);
@@ -183,8 +183,16 @@ describe("an image that an up has built", () => {
     expect([world.running(), world.nextDigest(TAG)]).toEqual([SECOND, THIRD]);
   });
 
-  it("is staged only if all managers know of that", async () => {
-    expect((await built()).reservations.canStage()).toBe(true);
-    expect((await built([])).reservations.canStage()).toBe(false);
+  it("is not built while a machine is older than 0.5.0", async () => {
+    const { view, put, reservations } = await built();
+    const query = new URLSearchParams({ project: "shop", deployment: "building" });
+    const call = { query, caller: ADMIN, signal: new AbortController().signal };
+    async function buildWith(capabilities) {
+      for (const [id, { value }] of [...view.machines])
+        await put("machine", id, { ...value, capabilities });
+      return whileReserved(call, { view, reservations: [reservations] }, async () => "built");
+    }
+    await expect(buildWith(["deployments"])).rejects.toThrow("a release before 0.5.0");
+    expect(await buildWith(["deployments", "data-map"])).toBe("built");
   });
 });

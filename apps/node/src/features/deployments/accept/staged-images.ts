@@ -9,19 +9,12 @@ import type { Reservations, TagDigests } from "../../images/index.js";
 import { tagsIn } from "../plan/pinned-tags.js";
 import type { Program, Step } from "../plan/program.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
-import { QUEUE_CAPABILITY } from "../queue/queue.js";
-import { DEPLOYMENTS_CAPABILITY, type DeploymentRecord } from "../records.js";
+import type { DeploymentRecord } from "../records.js";
 
 /** Lets builds and pulls work for the deployments of a log. */
 export function reservationsOf(deployments: DeploymentLog, view: ClusterView): Reservations {
   return {
     refuseEnded: (project, id) => deployments.refuseEnded(project, id),
-    // A manager of an earlier release would ignore the staged images, and deploy the old ones.
-    canStage: () =>
-      [...view.machines.values()].every(
-        ({ value: { capabilities = [] } }) =>
-          !capabilities.includes(DEPLOYMENTS_CAPABILITY) || capabilities.includes(QUEUE_CAPABILITY),
-      ),
     async stage(project, id, images) {
       const { revision } = view;
       const added = Object.entries(images).map(([tag, digest]) => [tag, { digest, revision }]);

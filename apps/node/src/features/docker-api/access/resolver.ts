@@ -3,9 +3,10 @@ import { messageOf } from "@flotilla/internal";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import type { MachineRecord } from "../../../state/records.js";
+import { requireUpdated, requireUpdatedMachines } from "../../../state/require-updated.js";
 import type { UnitResolver } from "../../../state/unit-resolver.js";
 import type { FeatureContext } from "../../feature.js";
-import { CAPABILITY, settingOf } from "../records.js";
+import { settingOf } from "../records.js";
 import {
   type ContainerFile,
   EVERYWHERE,
@@ -61,28 +62,24 @@ export async function choosePin(
   const { model, isScoped, isStored } = candidate;
   const mount = socketMountOf(candidate);
   if (mount === undefined || (mount.requested === "host" && !isScoped)) return undefined;
-  const older = olderManager(options);
   if (isScoped || mount.requested !== undefined) {
-    if (older === undefined) return EVERYWHERE;
-    // That manager would drop the pin when it makes an instance.
-    const message = `${model.name.name}: manager ${older} cannot give it Flotilla's Docker socket`;
-    throw new NodeError("bad-unit", message, { hint: "update all managers first" });
+    requireUpdatedManagers(options.view, `give Flotilla's Docker socket to ${model.name.name}`);
+    return EVERYWHERE;
   }
   if (settingOf(options.view) === "flotilla") return EVERYWHERE;
   if (given !== undefined) return given;
   const deployed = deployedVersion(model, options);
   if (deployed !== undefined) return pinOf(deployed);
-  return isStored || older !== undefined ? undefined : askMachines(model, options);
+  if (isStored) return undefined;
+  requireUpdated(options.view, `choose a Docker socket for ${model.name.name}`);
+  return askMachines(model, options);
 }
 
-/** Returns the name of a manager that is up and does not serve Docker's API. */
-export function olderManager({ view }: Pick<ChoiceOptions, "view">): string | undefined {
-  return [...view.machines.values()].find(({ value }) => !value.worker && !serves(value))?.value
-    .name;
-}
-
-function serves({ capabilities }: MachineRecord): boolean {
-  return capabilities?.includes(CAPABILITY) ?? false;
+/** Refuses while a manager is older than 0.5.0, because it would drop the pin when it makes an instance. */
+export function requireUpdatedManagers(view: ChoiceOptions["view"], operation: string): void {
+  const machines = [...view.machines.values()].map(({ value }) => value);
+  const managers = machines.filter((machine) => !machine.worker);
+  requireUpdatedMachines(managers, operation);
 }
 
 /** Returns a stored file of the same service that has left the choice to the cluster. */
@@ -109,8 +106,6 @@ async function askMachines(model: UnitModel, options: ChoiceOptions): Promise<st
     .map(({ value }) => value)
     .filter(({ id }) => id.startsWith(machineId ?? ""))
     .filter(({ name }) => named.length === 0 || named.includes(name));
-  // An older machine cannot tell, and a pin would keep the service away from it.
-  if (!machines.every(serves)) return undefined;
   const answers = await Promise.all(machines.map((machine) => runsDockerOn(machine, options)));
   const withDocker = machines.filter((_, index) => answers[index]).map(({ id }) => id);
   if (withDocker.length === 0) return EVERYWHERE;

@@ -1,27 +1,26 @@
 import { expect, it } from "vitest";
 import type { Records } from "../../../state/records.js";
-import { BUILD_OPTIONS, CONTEXT_CACHE, chooseBuilder } from "./choose-builder.js";
+import { chooseBuilder } from "./choose-builder.js";
 
 const machine = (id: string, ...capabilities: string[]) =>
-  ({ id, capabilities: ["images", "containers", ...capabilities] }) as Records["machine"];
+  ({ id, name: id, capabilities: ["images", "containers", ...capabilities] }) as Records["machine"];
 const old = machine("a", "network");
-const offline = machine("b", BUILD_OPTIONS);
-const current = machine("c", BUILD_OPTIONS, "network");
+const offline = machine("b", "data-map");
+const current = machine("c", "data-map", "network");
 
-it("never gives a private build or named contexts to a machine that would ignore them", () => {
-  const machines = [old, offline, current];
-  expect(chooseBuilder(machines, "b", {})).toBe("b");
-  expect(chooseBuilder(machines, "other", {})).toBe("a");
-  expect(chooseBuilder(machines, "other", { contexts: { lib: "upload" } })).toBe("b");
+it("gives a private build only to a machine with a container network", () => {
+  const machines = [offline, current];
+  expect(chooseBuilder(machines, "c", {})).toBe("c");
+  expect(chooseBuilder(machines, "other", {})).toBe("b");
   expect(chooseBuilder(machines, "b", { network: "private" })).toBe("c");
-  expect(() => chooseBuilder([old, offline], "b", { network: "private" })).toThrow(
+  expect(() => chooseBuilder([offline], "b", { network: "private" })).toThrow(
     "no machine offers one",
   );
 });
 
-it("never sends the changes of a context to a builder of an earlier release", () => {
-  const request = { contextCache: { base: "1", keep: "2" } };
-  expect(() => chooseBuilder([machine("a")], "x", request)).toThrow("keeps no build contexts");
-  expect(chooseBuilder([machine("a")], "x", { contextCache: { keep: "2" } })).toBe("a");
-  expect(chooseBuilder([machine("a", CONTEXT_CACHE)], "x", request)).toBe("a");
+it("refuses a build that would go to a machine before 0.5.0", () => {
+  expect(chooseBuilder([old, offline], "b", {})).toBe("b");
+  expect(() => chooseBuilder([old, offline], "b", { network: "private" })).toThrow(
+    "cannot build the image: a still runs a release before 0.5.0",
+  );
 });

@@ -1,14 +1,14 @@
 import type { PostBuild } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
-import { JobError } from "../../../job-error.js";
 import { CONFINEMENT } from "../../../state/confined.js";
 import type { Records } from "../../../state/records.js";
+import { requireUpdatedMachines } from "../../../state/require-updated.js";
 import { canRun } from "../replicas.js";
 
-/** The machine knows named contexts and private networks. Older ones would ignore both. */
+/** The machine knows named contexts and private networks. */
 export const BUILD_OPTIONS = "build-options";
 
-/** The machine keeps build contexts. An older one would take the changes for a whole context. */
+/** The machine keeps build contexts. */
 export const CONTEXT_CACHE = "context-cache";
 
 /** A builder with this capability reports when it needs more of a context than the Dockerfile names. */
@@ -18,18 +18,12 @@ export const PARTIAL_CONTEXTS_CAPABILITY = "partial-contexts";
 export function chooseBuilder(
   machines: readonly Records["machine"][],
   self: string,
-  {
-    platform,
-    network,
-    contexts = {},
-    contextCache,
-    confined,
-  }: PostBuild & { readonly confined?: object },
+  { platform, network, confined }: PostBuild & { readonly confined?: object },
 ): string {
   const isPrivate = network === "private";
-  const needed = isPrivate || Object.keys(contexts).length > 0 ? [BUILD_OPTIONS] : [];
-  if (isPrivate) needed.push("network");
+  const needed = isPrivate ? ["network"] : [];
   if (confined) needed.push(CONFINEMENT);
+
   const fitting = machines.filter(({ capabilities = [] }) =>
     needed.every((name) => capabilities.includes(name)),
   );
@@ -39,21 +33,9 @@ export function chooseBuilder(
   const withSpace = capable.filter(({ disk }) => disk !== "full");
   const able = (withSpace.length > 0 ? withSpace : capable).map(({ id }) => id);
   const chosen = able.includes(self) ? self : able.sort()[0];
-  const builder = machines.find(({ id }) => id === chosen && id !== self);
-  if (
-    contextCache?.base !== undefined &&
-    builder &&
-    !builder.capabilities?.includes(CONTEXT_CACHE)
-  ) {
-    throw new JobError("context-not-cached", "the builder keeps no build contexts");
-  }
-  if (
-    contextCache?.isPartial &&
-    builder &&
-    !builder.capabilities?.includes(PARTIAL_CONTEXTS_CAPABILITY)
-  ) {
-    throw new JobError("context-incomplete", "the builder needs the whole build context");
-  }
+  const remoteBuilder = machines.find(({ id }) => id === chosen && id !== self);
+  if (remoteBuilder) requireUpdatedMachines([remoteBuilder], "build the image");
+
   if (chosen === undefined && confined) {
     throw new NodeError("failed", "no machine can confine a build", {
       hint: "it needs a current flotillad, container networking and user namespaces (Linux 5.19)",

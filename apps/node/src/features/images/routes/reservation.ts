@@ -1,14 +1,13 @@
 import { anySignal } from "@flotilla/internal";
 import type { Call } from "../../../api/router.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
+import { requireUpdated } from "../../../state/require-updated.js";
 import type { TagDigests } from "../project-tags.js";
 
 /** The deployments that builds and pulls work for. */
 export interface Reservations {
   /** Throws NodeError if a project's deployment has ended. */
   refuseEnded(project: string, deployment: string): void;
-  /** Tells whether deployments can keep their images until they use them. */
-  canStage(): boolean;
   /** Hands images to a deployment. Throws NodeError if it has ended. */
   stage(project: string, deployment: string, images: TagDigests): Promise<void>;
 }
@@ -32,6 +31,9 @@ export async function whileReserved<T>(
   const project = caller.project ?? query.get("project");
   const deployment = query.get("deployment");
   if (project === null || deployment === null) return work({ signal });
+  // An outdated leader could ignore the staged images, and deploy the old ones.
+  requireUpdated(options.view, `build or pull an image for project ${project}`);
+
   const ended = new AbortController();
   const check = (): void => {
     try {
@@ -44,7 +46,7 @@ export async function whileReserved<T>(
   try {
     check();
     ended.signal.throwIfAborted();
-    const keeper = options.reservations.find((one) => one.canStage());
+    const [keeper] = options.reservations;
     return await work({
       signal: anySignal([signal, ended.signal]),
       stage: keeper && ((images) => keeper.stage(project, deployment, images)),

@@ -1,9 +1,9 @@
+import { findUnfinishedUpdate } from "@flotilla/internal";
 import { overlaps } from "@flotilla/network";
 import type { NetworkPool } from "@flotilla/units";
 import type { Records } from "../../../state/records.js";
 import type { NetworkView } from "../attachments.js";
 import { networkSettings } from "../settings.js";
-import { ADDRESSES_CAPABILITY } from "./pins.js";
 
 /** The reason for a refusal, and the fix. */
 export type Problem = readonly [reason: string, hint: string];
@@ -50,10 +50,7 @@ export function findClash(
 
 /** Returns the problem if a manager could not read or serve such units as the leader. */
 export function findOlderManager({ machines, records }: NetworkView): Problem | undefined {
-  const older = [...machines].find(
-    ([id, { value }]) =>
-      records.member.get(id)?.value.role === "manager" &&
-      !value.capabilities?.includes(ADDRESSES_CAPABILITY),
-  );
-  return older && [`the manager ${older[1].value.name} runs an older release`, "update it first"];
+  const managers = [...machines].filter(([id]) => records.member.get(id)?.value.role === "manager");
+  const update = findUnfinishedUpdate(managers.map(([, entry]) => entry.value));
+  return update && [update.reason, update.hint];
 }

@@ -11,7 +11,10 @@ const file = (network: string) => `[Container]\nImage=localhost/a\nNetwork=${net
 const table = (values: object) =>
   new Map(Object.entries(values).map(([key, value]) => [key, { value }]));
 
-function cluster({ capabilities = ["network-addresses"], networks = [] as string[] } = {}) {
+function cluster({
+  capabilities = ["network-addresses", "data-map"],
+  networks = [] as string[],
+} = {}) {
   const peer = { endpoint: "192.0.2.10", addresses: ["192.0.2.10"], routes: ["192.0.2.0/24"] };
   const view = {
     units: new Map(),
@@ -77,7 +80,7 @@ it("refuses a second instance with an address, but not the next file of the firs
 
 it("refuses a subnet while a manager runs an older release", async () => {
   const launching = cluster({ capabilities: [] }).launch("a.service", `home:${HOME}`);
-  await expect(launching).rejects.toThrow("the manager n1 runs an older release");
+  await expect(launching).rejects.toThrow("n1 still runs a release before 0.5.0");
 });
 
 it("gives a limited caller a macvlan network only with a grant, whatever its pins say", async () => {

@@ -2,12 +2,13 @@ import type { PostMove } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { hostDataOf } from "../../../state/local-data.js";
+import { requireUpdated } from "../../../state/require-updated.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import { workersAmong } from "../../../state/stop-order.js";
 import { isSticky, modelOf } from "../../../state/ties.js";
 import { allModels } from "../catalog.js";
 import { conflict } from "../context.js";
-import { canPrecopy, convertedBy } from "../conversion.js";
+import { convertedBy } from "../conversion.js";
 import { keptCopies, newCopyId, type VolumeCopy } from "../copies.js";
 import { connectedGroup, type DataGroup, usersByVolume, type VolumeMove } from "../placement.js";
 import { needsConversion } from "../policy.js";
@@ -79,7 +80,8 @@ export function planMove(
   const converted = convertedBy(move);
   const isConversion =
     converted.length > 0 && volumes.every((one) => !one.fetch || converted.includes(one));
-  const warming = volumes.some(({ snapshot }) => snapshot) || (isConversion && canPrecopy(view));
+  if (isConversion) requireUpdated(view, "convert a volume for snapshots");
+  const warming = volumes.some(({ snapshot }) => snapshot) || isConversion;
   const stopsFirst = workersAmong(all)
     .map(({ name }) => name.name)
     .filter((unit) => move.units.includes(unit));
