@@ -29,6 +29,6 @@ export function findUnfinishedUpdate(machines: readonly Machine[]): UnfinishedUp
   const verb = names.length === 1 ? "runs" : "run";
   return {
     reason: `${names.join(", ")} still ${verb} a release before 0.5.0`,
-    hint: "first update every machine with flotilla update apply VERSION",
+    hint: "first update every machine with flotilla update apply",
   };
 }

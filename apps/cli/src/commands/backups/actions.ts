@@ -3,9 +3,9 @@ import { pipeline } from "node:stream/promises";
 import type { BackupFile, BackupInfo, PostBackupRestore } from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
+import { onInterrupt } from "../../on-interrupt.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { longTime } from "../../output/times.js";
-import { onInterrupt } from "../compose/deployment/follow.js";
 import { printable } from "../images/printable.js";
 import { TransferProgress } from "../images/progress.js";
 import {

@@ -12,22 +12,12 @@ const SERVER2 = { id: "m2", name: "server2", since: NOW };
 const WARNING =
   "warning: cannot reach server2, so db-1 may still run there until that machine returns";
 
-const runsOn = (machine) => ({
-  name: UNIT,
-  machine,
-  hash: "1",
-  launched: true,
-  active: "active",
-  sub: "running",
-  mainPid: 7,
-});
-const left = (cause, at = NOW) => [{ machine: "m2", cause, at }];
-
 /** A project with one container, whose deployments succeed. server2 is down, at the latest after a change. */
-function project({ unit = {}, state = undefined, departures = [], diesLater = false }) {
+function project({ machines = ["m2"], isReported = false, diesLater = false }) {
   const requests: string[] = [];
   const planOf = ({ action }) => ({
-    services: [],
+    services: [{ service: "db" }],
+    reaches: [{ name: "db-1", unit: UNIT, machines, isReported }],
     warnings: [],
     volumes: [],
     containers: [{ name: "db-1", unit: UNIT, service: "db", action }],
@@ -41,25 +31,10 @@ function project({ unit = {}, state = undefined, departures = [], diesLater = fa
     services: [{ service: "db", action: action === "down" ? "remove" : action, state: "done" }],
   });
   const { context, printed } = contextOf({
-    units: async () => [
-      {
-        name: UNIT,
-        description: "",
-        hash: "1",
-        desired: "launched",
-        current: "launched",
-        global: false,
-        target: "m2",
-        compose: { project: "shop", service: "db" },
-        ...unit,
-      },
-    ],
-    states: async () => (state && requests.length === 0 ? [state] : []),
-    findUnit: async () => undefined,
+    units: async () => [],
+    states: async () => [],
     downMachines: async () => (diesLater && requests.length === 0 ? [] : [SERVER2]),
-    explain: async () => ({ departures }),
     deployments: {
-      list: async () => [],
       plan: async (_, request) => planOf(request),
       async submit(_project, _id, { request }) {
         requests.push(request.action);
@@ -76,27 +51,17 @@ function project({ unit = {}, state = undefined, departures = [], diesLater = fa
   return { invocation: { context, command, environment: {} }, printed, requests };
 }
 
-const FAILED_OVER = {
-  unit: { target: "m1" },
-  state: runsOn("m1"),
-  departures: left("machine-down"),
-};
+const FAILED_OVER = { machines: ["m1", "m2"], isReported: true };
 
 const UNCONFIRMED = Object.entries({
   "is assigned to a machine that is down": {},
-  "was told to stop before": { unit: { desired: "loaded" } },
-  "has lost its machine": { unit: { target: undefined }, departures: left("machine-down") },
   "has failed over": FAILED_OVER,
-  "loses its machine during the command": { state: runsOn("m2"), diesLater: true },
-  "is global": { unit: { global: true, target: undefined }, state: runsOn("m1") },
+  "loses its machine during the command": { isReported: true, diesLater: true },
 });
 
 const CONFIRMED = Object.entries({
-  "runs on another machine": { unit: { target: "m1" }, state: runsOn("m1") },
-  "never had a machine": { unit: { target: undefined } },
-  "has completed": { unit: { finished: true } },
-  "left during a shutdown": { ...FAILED_OVER, departures: left("machine-shutdown") },
-  "left during an earlier outage": { ...FAILED_OVER, departures: left("machine-down", NOW / 2) },
+  "runs on another machine": { machines: ["m1"], isReported: true },
+  "runs nowhere": { machines: [] },
 });
 
 it.for(UNCONFIRMED)("stores the stop of a container that %s, and fails", async ([, situation]) => {

@@ -1,3 +1,4 @@
+// Finds and reports the containers that a command has missed, because their machines are down.
 import type { Client, DownMachine, ReachedContainer } from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
@@ -99,5 +100,5 @@ function unreachableError(
 }
 
 function namesIn(unconfirmed: readonly Unconfirmed[], part: keyof Unconfirmed): string {
-  return [...new Set(unconfirmed.map((one) => one[part].name))].join(", ");
+  return [...new Set(unconfirmed.map((entry) => entry[part].name))].join(", ");
 }

@@ -143,6 +143,8 @@ describe("rollback", () => {
 
 it("ends the build of a deployment that is cancelled", async () => {
   const world = await startWorld();
+  const machine = world.view.machines.get("m1").value;
+  await world.put("machine", "m1", { ...machine, capabilities: ["data-map"] });
   await world.deployer.prepare("shop", "building", {}, ADMIN);
   const reservations = [reservationsOf(world.deployments, world.view)];
   const query = new URLSearchParams({ project: "shop", deployment: "building" });

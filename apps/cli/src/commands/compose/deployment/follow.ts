@@ -1,92 +1,62 @@
-import type { DeploymentFailure, DeploymentInfo, DeploymentPlan } from "@flotilla/client";
-import { isOneOf } from "@flotilla/internal";
+import type { DeploymentInfo } from "@flotilla/client";
 import type { Context } from "../../../context.js";
-import { CliError, errorText } from "../../../errors.js";
+import { onInterrupt } from "../../../on-interrupt.js";
 import { printable } from "../../../output/printable.js";
 import { type FindUnconfirmed, stopLine } from "../unreachable.js";
 import { lastLines } from "../up/last-lines.js";
-import { ProgressLines } from "./progress-lines.js";
-import { versionLines } from "./version-lines.js";
+import { explainFailure } from "./explain-failure.js";
+import { type ProgressLine, ProgressLines, type ProgressOptions } from "./progress-lines.js";
 
-/** A deployment to follow. Without its plan, every container's status is printed. */
-export interface Followed {
-  readonly deployment: DeploymentInfo;
-  readonly plan?: DeploymentPlan;
-  /** The deployment leaves containers stopped. */
-  readonly onlyCreates?: boolean;
+/** A deployment to follow. */
+export interface Followed extends ProgressOptions {
   /** Finds the containers whose stop no machine has confirmed. */
   readonly findUnconfirmed?: FindUnconfirmed;
 }
 
-/** The exit code of timeout(1). */
-const TIMED_OUT = 124;
-
-/** Until it is disposed, SIGINT and SIGTERM first run `action`, and then end the process as usual. */
-export function onInterrupt(action: () => unknown): Disposable {
-  const signals = ["SIGINT", "SIGTERM"] as const;
-  const dispose = (): void => {
-    for (const signal of signals) process.off(signal, handle);
-  };
-  async function handle(signal: NodeJS.Signals): Promise<void> {
-    dispose();
-    await action();
-    process.kill(process.pid, signal);
-  }
-  for (const signal of signals) process.on(signal, handle);
-  return { [Symbol.dispose]: dispose };
-}
-
 /** Prints a deployment's progress until it has ended. Rejects with its first failure. */
 export async function follow(context: Context, followed: Followed): Promise<DeploymentInfo> {
-  const { api, output, warn } = context;
-  const { project, id } = followed.deployment;
+  const { api, warn } = context;
+  const { project, id, action } = followed.deployment;
   using _interruption = onInterrupt(() => {
     warn("Interrupted. The cluster continues the deployment.");
     warn(`  hint: flotilla compose -p ${project} follow shows its progress`);
     warn(`  hint: flotilla compose -p ${project} cancel stops it`);
   });
-  const print = (warning: string): void => {
-    for (const line of warning.split(/\n(?= {2}hint: )/)) warn(printable(line));
-  };
-  // The user may still cancel. An `up` has shown the warnings of its plan already.
-  const early = followed.deployment.action === "up" ? [] : (followed.plan?.warnings ?? []);
-  early.forEach(print);
+
+  // Print the plan's warnings while the user can still cancel. An `up` has shown them with its plan.
+  const earlyWarnings = action === "up" ? [] : (followed.plan?.warnings ?? []);
+  for (const warning of earlyWarnings) printWarning(context, warning);
+
   const progress = new ProgressLines(followed);
-  let last = followed.deployment;
-  for await (last of api.deployments.follow(project, id)) {
-    for (const { text: planned, journalOf, stopped } of progress.next(last)) {
-      const text = stopped ? await stopLine(stopped, followed.findUnconfirmed) : planned;
-      const more = journalOf ? await lastLines(api, journalOf, { replaced: false }) : [];
-      await output.say(
-        [printable(text), ...more.map((one) => `  ${one}`)].map((one) => `  ${one}\n`).join(""),
-      );
+  let latest = followed.deployment;
+  for await (const state of api.deployments.follow(project, id)) {
+    latest = state;
+    for (const line of progress.next(state)) {
+      await printProgress(context, line, followed.findUnconfirmed);
     }
   }
-  last.warnings.filter((warning) => !early.includes(warning)).forEach(print);
-  if (last.phase === "done") return last;
-  const skipped = last.services.filter((one) => one.state === "skipped" && one.action !== "none");
-  if (skipped.length > 0 && last.data !== "failed") {
-    const verbs = isOneOf(last.action, ["up", "rollback"]) ? "started or updated" : "finished";
-    warn(printable(`not ${verbs}: ${skipped.map(({ service }) => service).join(", ")}`));
+
+  for (const warning of latest.warnings) {
+    if (!earlyWarnings.includes(warning)) printWarning(context, warning);
   }
-  if (last.data !== "failed") for (const line of versionLines(last)) warn(line);
-  if (last.data === "done" && last.checkpointOf) {
-    const command = `flotilla compose -p ${project} rollback --data ${last.checkpointOf}`;
-    warn(`To return to the services and the data from before this ${last.action}: ${command}`);
-  }
-  const failures = last.services.flatMap(({ failure }) => failure ?? []);
-  const [first = last.failure, ...others] = failures;
-  for (const failure of others) warn(errorText(await errorOf(context, failure)));
-  if (first !== undefined) throw await errorOf(context, first);
-  throw new CliError(`the ${last.action} of project ${project} was cancelled`, {
-    code: "cancelled",
-    hint: `flotilla compose -p ${project} ps shows the result`,
-  });
+  if (latest.phase !== "done") throw await explainFailure(context, latest);
+  return latest;
 }
 
-async function errorOf({ api }: Context, failure: DeploymentFailure): Promise<CliError> {
-  const { code, message, hint, details = [], unit, machine, replaced = false } = failure;
-  const lines = unit === undefined ? [] : await lastLines(api, unit, { replaced, machine });
-  const exitCode = code === "timeout" ? TIMED_OUT : 1;
-  return new CliError(message, { code, hint, details: [...details, ...lines], exitCode });
+/** Prints a warning with its hint on a line of its own. Any other line break is escaped. */
+function printWarning(context: Context, warning: string): void {
+  const lines = warning.split(/\n(?= {2}hint: )/);
+  for (const line of lines) context.warn(printable(line));
+}
+
+/** Prints a line of progress, followed by the journal lines that explain it. */
+async function printProgress(
+  { api, output }: Context,
+  line: ProgressLine,
+  findUnconfirmed: FindUnconfirmed | undefined,
+): Promise<void> {
+  const text = line.stopped ? await stopLine(line.stopped, findUnconfirmed) : line.text;
+  const journal = line.journalOf ? await lastLines(api, line.journalOf, { replaced: false }) : [];
+  const journalText = journal.map((entry) => `    ${entry}\n`).join("");
+  await output.say(`  ${printable(text)}\n${journalText}`);
 }

@@ -1,6 +1,10 @@
-import type { ContainerProgress, DeploymentInfo, ServiceProgress } from "@flotilla/client";
+import type {
+  ContainerProgress,
+  DeploymentInfo,
+  DeploymentPlan,
+  ServiceProgress,
+} from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import type { Followed } from "./follow.js";
 
 /** One line of progress. */
 export interface ProgressLine {
@@ -11,133 +15,28 @@ export interface ProgressLine {
   readonly stopped?: { readonly name: string; readonly unit: string };
 }
 
+/** The deployment whose progress is printed. */
+export interface ProgressOptions {
+  readonly deployment: DeploymentInfo;
+  /** Absent if another command has submitted the deployment. Every container's status is then printed. */
+  readonly plan?: DeploymentPlan;
+  /** The deployment leaves containers stopped. */
+  readonly onlyCreates?: boolean;
+}
+
+/** The last state in which a container was seen. */
+interface SeenContainer {
+  readonly statusKey: string;
+  /** The hash of its unit file. */
+  readonly hash: string | undefined;
+  /** Its restart count when it was first seen with that file. */
+  readonly initialRestarts: number;
+}
+
 /** Many programs exit until their database is up, so a few restarts are not worth a warning. */
 const RESTARTS_MAX = 4;
 
-/** Turns the successive states of a deployment into lines, each of which is returned once. */
-export class ProgressLines {
-  readonly #followed: Followed;
-  /** Status lines would only repeat the results of `start`, `stop`, `restart`, `down` and `create`. */
-  readonly #showsStatus: boolean;
-  readonly #said = new Set<string>();
-  /** The last status of each container, and its restarts when it was first seen with that file. */
-  readonly #seen = new Map<
-    string,
-    { status: string; hash?: string | undefined; restarts: number }
-  >();
-  #before: readonly ContainerProgress[] = [];
-
-  constructor(followed: Followed) {
-    const { deployment, plan, onlyCreates } = followed;
-    this.#followed = followed;
-    this.#showsStatus = !plan || (isOneOf(deployment.action, ["up", "rollback"]) && !onlyCreates);
-    if (plan === undefined) return;
-    // The first state is known from the plan, except for its warnings.
-    const containers = deployment.containers.map((one) => ({ ...one, warnings: [] }));
-    this.#containerLines({ ...deployment, containers });
-  }
-
-  next(info: DeploymentInfo): ProgressLine[] {
-    if (info.waitingFor !== undefined) return this.#once(`waiting for ${info.waitingFor}`);
-    // The containers that are paused for their data would seem to fail.
-    if (info.data === "applying" || info.data === "failed") return this.#dataLines(info);
-    return [
-      ...this.#dataLines(info),
-      ...this.#containerLines(info),
-      ...info.services.flatMap((one) => this.#serviceLines(one)),
-    ];
-  }
-
-  #dataLines({ action, data, checkpointOf }: DeploymentInfo): ProgressLine[] {
-    if (data === undefined || data === "failed") return [];
-    const [subject, during, after] =
-      action === "rollback"
-        ? ["data", "restoring", "restored"]
-        : checkpointOf
-          ? [`checkpoint of revision ${checkpointOf}`, "taking", "taken"]
-          : ["data", "copying", "copied"];
-    return this.#once(`${subject}: ${data === "done" ? after : during}`);
-  }
-
-  #containerLines({ containers, services }: DeploymentInfo): ProgressLine[] {
-    const serviceOf = ({ service }: ContainerProgress): ServiceProgress | undefined =>
-      services.find((one) => one.service === service);
-    const gone = this.#before.filter(
-      (one) =>
-        !containers.some(({ unit }) => unit === one.unit) && serviceOf(one)?.action !== "remove",
-    );
-    this.#before = containers;
-    const restarted = containers.flatMap(({ name, restarted, machineName }) =>
-      restarted ? this.#once(`${name}: restarted on ${machineName}`) : [],
-    );
-    const warnings = containers.flatMap(({ name, warnings = [] }) =>
-      warnings.flatMap((warning) => this.#once(`${name}: warning: ${warning}`)),
-    );
-    if (!this.#showsStatus) return [...restarted, ...warnings];
-    return [
-      ...containers.flatMap((one) => this.#statusLines(one, serviceOf(one))),
-      ...restarted,
-      ...warnings,
-      ...gone.flatMap(({ name }) => this.#once(`${name}: removed`)),
-    ];
-  }
-
-  #statusLines(container: ContainerProgress, service: ServiceProgress | undefined): ProgressLine[] {
-    const { name, unit, status, machine, machineName, hash, detail } = container;
-    const key = `${unit} ${unit.includes("@") ? "" : machine}`;
-    // A pull gets one line for each quarter, not for each percent.
-    const step = detail?.replace(
-      /\d+(?=%$)/,
-      (percent) => `${Math.min(3, Math.floor(Number(percent) / 25))}`,
-    );
-    const now = `${status} ${status === "completed" ? "" : `${machine} ${hash}`} ${step}`;
-    const known = this.#seen.get(key);
-    if (status === "pending" || known?.status === now) return [];
-    const restarts =
-      known !== undefined && known.hash === hash ? known.restarts : container.restarts;
-    this.#seen.set(key, { status: now, hash, restarts });
-    if (status === "stopped" && known === undefined) return [];
-    const where = machineName ? ` on ${machineName}` : "";
-    const lines = [{ text: `${name}: ${status}${where}${detail ? `: ${detail}` : ""}` }];
-    const limit = `the time limit is ${Math.round((service?.deadlineMs ?? 0) / 1_000)} s`;
-    if (status === "restarting" && container.restarts - restarts >= RESTARTS_MAX) {
-      const notes = this.#once(`${name}: keeps exiting; ${limit}`);
-      return [...lines, ...notes.map((note) => ({ ...note, journalOf: unit }))];
-    }
-    if (status !== "unhealthy" || !service?.patient) return lines;
-    return [
-      ...lines,
-      ...this.#once(
-        `${name}: still waiting, because it may be migrating data in a volume; ${limit}`,
-      ),
-    ];
-  }
-
-  #serviceLines({ service, action, state }: ServiceProgress): ProgressLine[] {
-    if (state === "reverting" || state === "reverted")
-      return this.#once(`${service}: rolling back`);
-    if (state !== "done") return [];
-    if (action === "remove") return this.#once(`${service}: removed`);
-    const { plan, onlyCreates } = this.#followed;
-    const timer = plan?.services.find((one) => one.service === service)?.timer;
-    const schedule = action === "stop" ? "schedule stopped" : "scheduled";
-    const results = (this.#showsStatus ? [] : (plan?.containers ?? []))
-      .filter((one) => one.service === service && one.action !== "restart")
-      .flatMap((one) =>
-        this.#once(`${one.name}: ${RESULTS[one.action]}`).map((line) =>
-          one.action === "stop" ? { ...line, stopped: one } : line,
-        ),
-      );
-    return [...(timer && !onlyCreates ? this.#once(`${service}: ${schedule}`) : []), ...results];
-  }
-
-  #once(text: string): ProgressLine[] {
-    if (this.#said.has(text)) return [];
-    this.#said.add(text);
-    return [{ text }];
-  }
-}
-
+/** The word that reports each planned action as done. */
 const RESULTS = {
   create: "created",
   replace: "created",
@@ -146,3 +45,154 @@ const RESULTS = {
   stop: "stopped",
   remove: "removed",
 } as const;
+
+/** Turns the successive states of a deployment into lines of progress. */
+export class ProgressLines {
+  readonly #options: ProgressOptions;
+  /** Each change of a container's status gets a line. Otherwise only its result does, as for `stop`. */
+  readonly #showsStatus: boolean;
+  readonly #returnedTexts = new Set<string>();
+  readonly #seen = new Map<string, SeenContainer>();
+  #previousContainers: readonly ContainerProgress[] = [];
+
+  constructor(options: ProgressOptions) {
+    const { deployment, plan, onlyCreates } = options;
+    const startsVersion = isOneOf(deployment.action, ["up", "rollback"]) && !onlyCreates;
+    this.#options = options;
+    this.#showsStatus = plan === undefined || startsVersion;
+    if (plan === undefined) return;
+
+    // Mark the initial state as seen, except for its warnings: the user knows it from the plan.
+    const containers = deployment.containers.map((container) => ({ ...container, warnings: [] }));
+    this.#containerLines({ ...deployment, containers });
+  }
+
+  /** Returns the lines for what has changed since the previous state. */
+  next(info: DeploymentInfo): ProgressLine[] {
+    if (info.waitingFor !== undefined) return this.#once(`waiting for ${info.waitingFor}`);
+    // Containers are left out while they are paused for their data, because they would seem to fail.
+    if (info.data === "applying" || info.data === "failed") return this.#dataLines(info);
+    return [
+      ...this.#dataLines(info),
+      ...this.#containerLines(info),
+      ...info.services.flatMap((service) => this.#serviceLines(service)),
+    ];
+  }
+
+  /** Reports the restore, checkpoint or copy with which a deployment begins. */
+  #dataLines({ action, data, checkpointOf }: DeploymentInfo): ProgressLine[] {
+    if (data === undefined || data === "failed") return [];
+    const isDone = data === "done";
+    if (action === "rollback") return this.#once(`data: ${isDone ? "restored" : "restoring"}`);
+    if (!checkpointOf) return this.#once(`data: ${isDone ? "copied" : "copying"}`);
+    return this.#once(`checkpoint of revision ${checkpointOf}: ${isDone ? "taken" : "taking"}`);
+  }
+
+  /** Reports the statuses, restarts, warnings and removals of containers. */
+  #containerLines({ containers, services }: DeploymentInfo): ProgressLine[] {
+    const restarts = containers
+      .filter((container) => container.restarted)
+      .flatMap(({ name, machineName }) => this.#once(`${name}: restarted on ${machineName}`));
+    const warnings = containers.flatMap(({ name, warnings = [] }) =>
+      warnings.flatMap((warning) => this.#once(`${name}: warning: ${warning}`)),
+    );
+    if (!this.#showsStatus) return [...restarts, ...warnings];
+
+    const serviceOf = (container: ContainerProgress): ServiceProgress | undefined =>
+      services.find(({ service }) => service === container.service);
+    const statuses = containers.flatMap((container) =>
+      this.#statusLines(container, serviceOf(container)),
+    );
+
+    // A service that is removed whole gets one line of its own instead.
+    const units = new Set(containers.map((container) => container.unit));
+    const removals = this.#previousContainers
+      .filter((container) => !units.has(container.unit))
+      .filter((container) => serviceOf(container)?.action !== "remove")
+      .flatMap((container) => this.#once(`${container.name}: removed`));
+    this.#previousContainers = containers;
+
+    return [...statuses, ...restarts, ...warnings, ...removals];
+  }
+
+  /** Reports a container's status if it has changed. */
+  #statusLines(container: ContainerProgress, service: ServiceProgress | undefined): ProgressLine[] {
+    const { name, unit, status, machine, machineName, hash, detail, restarts } = container;
+    const isReplica = unit.includes("@");
+    const id = isReplica ? unit : `${unit} ${machine}`;
+    const previous = this.#seen.get(id);
+    const statusKey = statusKeyOf(container);
+    if (status === "pending" || previous?.statusKey === statusKey) return [];
+
+    const hasSameFile = previous !== undefined && previous.hash === hash;
+    const initialRestarts = hasSameFile ? previous.initialRestarts : restarts;
+    this.#seen.set(id, { statusKey, hash, initialRestarts });
+    if (status === "stopped" && previous === undefined) return [];
+
+    const where = machineName ? ` on ${machineName}` : "";
+    const why = detail ? `: ${detail}` : "";
+    const notes = this.#waitingNotes(container, service, restarts - initialRestarts);
+    return [{ text: `${name}: ${status}${where}${why}` }, ...notes];
+  }
+
+  /** Says how long the deployment waits for a container that seems to have failed. */
+  #waitingNotes(
+    { name, unit, status }: ContainerProgress,
+    service: ServiceProgress | undefined,
+    restarts: number,
+  ): ProgressLine[] {
+    const seconds = Math.round((service?.deadlineMs ?? 0) / 1_000);
+    const limit = `the time limit is ${seconds} s`;
+    if (status === "restarting" && restarts >= RESTARTS_MAX) {
+      return this.#once(`${name}: keeps exiting; ${limit}`, { journalOf: unit });
+    }
+    if (status === "unhealthy" && service?.patient) {
+      const reason = "it may be migrating data in a volume";
+      return this.#once(`${name}: still waiting, because ${reason}; ${limit}`);
+    }
+    return [];
+  }
+
+  /** Reports a service that is rolled back or done. */
+  #serviceLines({ service, action, state }: ServiceProgress): ProgressLine[] {
+    if (isOneOf(state, ["reverting", "reverted"])) return this.#once(`${service}: rolling back`);
+    if (state !== "done") return [];
+    if (action === "remove") return this.#once(`${service}: removed`);
+
+    const results = this.#showsStatus ? [] : this.#resultLines(service);
+    const { plan, onlyCreates } = this.#options;
+    const timer = plan?.services.find((planned) => planned.service === service)?.timer;
+    if (!timer || onlyCreates) return results;
+
+    const schedule = action === "stop" ? "schedule stopped" : "scheduled";
+    return [...this.#once(`${service}: ${schedule}`), ...results];
+  }
+
+  /** Reports the planned actions of a service's containers as done. Restarts have their lines already. */
+  #resultLines(service: string): ProgressLine[] {
+    const planned = this.#options.plan?.containers ?? [];
+    return planned
+      .filter((container) => container.service === service && container.action !== "restart")
+      .flatMap((container) => {
+        const text = `${container.name}: ${RESULTS[container.action]}`;
+        return this.#once(text, container.action === "stop" ? { stopped: container } : {});
+      });
+  }
+
+  /** Returns a line the first time that it gets this text, and nothing afterwards. */
+  #once(text: string, details: Omit<ProgressLine, "text"> = {}): ProgressLine[] {
+    if (this.#returnedTexts.has(text)) return [];
+    this.#returnedTexts.add(text);
+    return [{ text, ...details }];
+  }
+}
+
+/** Returns a text that changes whenever a container deserves another status line. */
+function statusKeyOf({ status, machine, hash, detail }: ContainerProgress): string {
+  // A pull gets one line for each quarter, not for each percent.
+  const step = detail?.replace(/\d+(?=%$)/, (percent) => {
+    const quarter = Math.floor(Number(percent) / 25);
+    return String(Math.min(quarter, 3));
+  });
+  return status === "completed" ? `${status} ${step}` : `${status} ${machine} ${hash} ${step}`;
+}

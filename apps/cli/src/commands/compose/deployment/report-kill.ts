@@ -12,11 +12,15 @@ export async function reportKill(
   findUnconfirmed: FindUnconfirmed,
 ): Promise<void> {
   if (!killed.some(({ isSignalled }) => isSignalled)) context.warn("no container to kill");
+
   const stopped = new Set(killed.flatMap(({ unit, isStopped }) => (isStopped ? unit : [])));
   if (stopped.size > 0) await untilStopped(context.api, stopped);
+
+  // The containers of a global service have one name, and share a line.
   const lines = new Set<string>();
-  for (const one of killed) {
-    lines.add(one.isStopped ? await stopLine(one, findUnconfirmed) : `${one.name}: sent ${signal}`);
+  for (const container of killed) {
+    if (container.isStopped) lines.add(await stopLine(container, findUnconfirmed));
+    else lines.add(`${container.name}: sent ${signal}`);
   }
   for (const line of lines) await context.output.say(`  ${printable(line)}\n`);
 }

@@ -1,6 +1,6 @@
 import { type Client, isActiveDeployment, type PostPreparation } from "@flotilla/client";
 import { CliError } from "../../../errors.js";
-import { onInterrupt } from "./follow.js";
+import { onInterrupt } from "../../../on-interrupt.js";
 
 /** The cluster ends a reservation after 30 s without renewal. */
 const RENEWAL_MS = 5_000;

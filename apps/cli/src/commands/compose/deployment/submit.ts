@@ -8,7 +8,7 @@ import {
 import type { Context } from "../../../context.js";
 import { withRetries } from "../up/cluster-poller.js";
 import { follow } from "./follow.js";
-import { Place } from "./turn.js";
+import { QueueTicket } from "./queue-ticket.js";
 
 /** Tells whether a request was refused because another deployment of the project came first. */
 export function isOvertaken(error: unknown): boolean {
@@ -25,7 +25,10 @@ export function submit(
   return withRetries(() => api.deployments.submit(project, id, body), ["uncertain"]);
 }
 
-/** Submits a request as soon as the project has no other deployment. */
+/**
+ * Submits a request as soon as the project has no other deployment. With `expected`, the digest of a
+ * plan, the cluster refuses the request if its plan has changed.
+ */
 export async function submitInTurn(
   context: Context,
   project: string,
@@ -33,19 +36,19 @@ export async function submitInTurn(
   expected?: string,
 ): Promise<SubmittedDeployment> {
   const { api } = context;
-  await using place = new Place(context, project);
+  await using ticket = new QueueTicket(context, project);
   for (;;) {
     try {
-      const submitted = await submit(api, project, place.id, {
+      const submitted = await submit(api, project, ticket.id, {
         request,
         ...(expected && { expected }),
       });
-      place.used();
+      ticket.markUsed();
       return submitted;
     } catch (error) {
       if (!isOvertaken(error)) throw error;
     }
-    await place.wait();
+    await ticket.wait();
   }
 }
 

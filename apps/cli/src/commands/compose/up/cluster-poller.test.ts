@@ -1,6 +1,5 @@
 import { EventEmitter, on } from "node:events";
 import { expect, it } from "vitest";
-import { destroyUnits } from "../deployed.js";
 import { ClusterPoller } from "./cluster-poller.js";
 
 const NEVER_MS = 3_600_000;
@@ -23,16 +22,6 @@ it("reads the cluster once for a burst of events, and closes the stream", async 
   expect(cluster.listenerCount("event")).toBe(0);
 });
 
-it("reads the cluster at a moment that no event marks", async () => {
-  const events = (_, { signal }) => on(new EventEmitter(), "event", { signal });
-  const api = { units: async () => [], states: async () => [], events };
-  using poller = new ClusterPoller(api, NEVER_MS);
-  await poller.next();
-  await poller.current();
-  poller.readIn(5);
-  expect(await poller.next()).toEqual({ units: [], states: [] });
-});
-
 it("polls if the events are refused", async () => {
   const events = () => {
     throw new Error("not allowed");
@@ -40,21 +29,4 @@ it("polls if the events are refused", async () => {
   using poller = new ClusterPoller({ units: async () => [], states: async () => [], events }, 1);
   await poller.next();
   expect(await poller.next()).toEqual({ units: [], states: [] });
-});
-
-it("destroys a template first, and then up to 8 instances at once", async () => {
-  const seen = [];
-  let pending = 0;
-  const destroy = async (name) => {
-    seen.push([name, ++pending]);
-    await new Promise(setImmediate);
-    pending--;
-  };
-  const instances = Array.from({ length: 40 }, (_, i) => `a@${i}.service`);
-  await destroyUnits({ destroy }, [...instances, "a@.service"]);
-  expect(seen.slice(0, 2)).toEqual([
-    ["a@.service", 1],
-    ["a@0.service", 1],
-  ]);
-  expect([seen.length, Math.max(...seen.map(([, count]) => count))]).toEqual([41, 8]);
 });

@@ -1,31 +1,21 @@
-import {
-  ClientError,
-  type ContainerProgress,
-  isActiveDeployment,
-  type SubmittedDeployment,
-  type UpRequest,
-} from "@flotilla/client";
-import { CliError } from "../../../errors.js";
-import { printable } from "../../../output/printable.js";
+import { isActiveDeployment, type SubmittedDeployment } from "@flotilla/client";
+import type { Context } from "../../../context.js";
 import { requireUpdated } from "../../../require-updated.js";
 import { pauseWarning, withEstimate } from "../checkpoints.js";
 import { saveLocalPaths } from "../data/local-paths.js";
 import { follow } from "../deployment/follow.js";
-import { reserve } from "../deployment/reservation.js";
-import { isOvertaken, submit } from "../deployment/submit.js";
-import { Place } from "../deployment/turn.js";
+import { QueueTicket } from "../deployment/queue-ticket.js";
+import { isOvertaken } from "../deployment/submit.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
 import { readSnapshot } from "./cluster-poller.js";
-import { checkConfinement } from "./confinement.js";
-import { asDeployed } from "./copy.js";
-import { fetchImages } from "./images.js";
 import { checkOptions, foregroundOption, type UpOptions } from "./options.js";
-import { type ProjectPlan, revisedText } from "./plan-text.js";
+import { type PlannedUp, planUp, projectPlan } from "./plan.js";
+import { revisedText } from "./plan-text.js";
 import { deploymentsOf } from "./pods.js";
-import { type ReadProject, readProject, type Selection } from "./read-project.js";
+import { readProject, type Selection } from "./read-project.js";
 import { reportFailure } from "./report-failure.js";
-import { upRequest } from "./request.js";
-import { checkProtectionKept, projectPlan, review } from "./review.js";
+import { review } from "./review.js";
+import { needsPreparation, submitUp } from "./submit.js";
 import { printSummary, readEndpoints } from "./summary.js";
 
 /** `flotilla compose up`. Nothing changes before the plan is printed. */
@@ -35,156 +25,129 @@ export async function up(
   options: UpOptions,
 ): Promise<void> {
   const beganMs = performance.now();
-  const selection = await select(invocation, names, options);
-  await requireUpdated(invocation.context.api, `deploy project ${selection.project.name}`);
-  async function deployInTurn(all: UpOptions): Promise<void> {
-    const project = selection.project.name;
-    await using place = new Place(invocation.context, project, beganMs);
-    try {
-      await deploy(invocation, selection, all, place);
-    } catch (error) {
-      if (!place.isUsed) await reportFailure(invocation, options, error, { project, id: place.id });
-      throw error;
-    }
+  const selection = await loadSelection(invocation, names, options);
+  if (foregroundOption(options) === undefined) {
+    return deployInTurn(invocation, selection, options, beganMs);
   }
-  if (foregroundOption(options) === undefined) return deployInTurn(options);
+
+  // In the foreground, the deployment only starts the services. A container's exit is the result.
   const { untilExit } = await import("./until-exit.js");
-  const started = { ...options, awaited: new Set<string>() };
-  return untilExit(invocation, selection, options, (watched) =>
-    deployInTurn({ ...started, watched }),
-  );
+  return untilExit(invocation, selection, options, (watched) => {
+    const startOnly = { ...options, awaited: new Set<string>(), watched };
+    return deployInTurn(invocation, selection, startOnly, beganMs);
+  });
 }
 
-async function select(
+/** Checks the options and loads the Compose files. */
+async function loadSelection(
   invocation: Invocation,
   names: readonly string[],
   options: UpOptions,
 ): Promise<Selection> {
   try {
     checkOptions(options);
-    return { ...(await loadWithSelection(invocation, names)), names };
+    const loaded = await loadWithSelection(invocation, names);
+    return { ...loaded, names };
   } catch (error) {
     await reportFailure(invocation, options, error);
     throw error;
   }
 }
 
-/** The conversion depends on the deployed state, so it is repeated after every other deployment. */
-async function deploy(
+/**
+ * Deploys the selected services once the project has no other deployment. The conversion depends on
+ * what is deployed, so each wait is followed by a whole new attempt.
+ */
+async function deployInTurn(
   invocation: Invocation,
   selection: Selection,
   options: UpOptions,
-  place: Place,
+  beganMs: number,
 ): Promise<void> {
   const { context } = invocation;
-  const afterOthers = async (): Promise<void> => {
-    await place.wait();
-    return deploy(invocation, selection, options, place);
-  };
-  const { api, output } = context;
-  let read = await readProject(invocation, selection, options);
-  const { project, data, deployments } = read;
-  if (deployments.some(isActiveDeployment) && !options.dryRun) return afterOthers();
-  const request = upRequest(read, options);
-  const planning = api.deployments.plan(project.name, request).catch(asScaleError(options));
-  const endpoints = readEndpoints(api, read.services);
-  const confine = ({ services }: ReadProject): Promise<boolean> =>
-    checkConfinement(api, project, data.conversion, deploymentsOf(services));
-  const confining = confine(read);
-  for (const early of [planning, endpoints, confining]) early.catch(() => undefined);
-  // Its refusals name the lines of the Compose file, so they come before any error of the plan.
-  // A copy is judged by the files that the plan gives it.
-  const copy = (await (options.from ? planning : planning.catch(() => undefined)))?.copy;
-  if (copy) read = { ...read, services: asDeployed(read.services, copy) };
-  const isLimited = await (copy ? confine(read) : confining);
-  const { services } = read;
-  const changes = await planning;
-  if (options.keepsProtection) checkProtectionKept(changes);
-  for (const warning of changes.warnings) context.warn(printable(warning));
-  let plan = projectPlan(read, changes, options);
-  await review(context, read, plan, options);
-  if (options.dryRun) return;
-  const isSettled = changes.settled && !needsPreparation(plan);
-  let containers: readonly ContainerProgress[] = [];
-  if (isSettled) await saveLocalPaths(api, project.name, read.localPaths);
-  else {
-    const submitted = await prepareAndSubmit(
-      invocation,
-      read,
-      { plan, request, place },
-      options,
-    ).catch((error: unknown) => (isOvertaken(error) ? undefined : Promise.reject(error)));
-    if (submitted === undefined) return afterOthers();
-    const revised = withEstimate(projectPlan(read, submitted.plan, options), plan);
-    await output.say(revisedText(plan, revised, deploymentsOf(services)));
-    const pause = pauseWarning(revised);
-    if (pause && pause !== pauseWarning(plan)) context.warn(pause);
-    plan = { ...revised, images: plan.images, uploads: plan.uploads };
-    ({ containers } = await follow(context, {
-      ...submitted,
-      onlyCreates: options.start === false,
-    }));
+  const project = selection.project.name;
+  await using ticket = new QueueTicket(context, project, beganMs);
+  try {
+    await requireUpdated(context.api, `deploy project ${project}`);
+    for (;;) {
+      const outcome = await attemptDeployment(invocation, selection, options, ticket);
+      if (outcome === "done") return;
+      await ticket.wait();
+    }
+  } catch (error) {
+    if (!ticket.isUsed) await reportFailure(invocation, options, error, { project, id: ticket.id });
+    throw error;
   }
-  if (options.start === false) return output.show(plan, () => "");
-  const hasHostPaths = data.conversion.hostPaths.length > 0;
-  if (hasHostPaths && !isSettled) data.warnOfSplitPaths(services, await readSnapshot(api));
-  await printSummary(context, plan, services, {
-    isLimited,
-    containers,
-    ...(isSettled && { endpoints }),
-  });
 }
 
-/** Sends everything that only the client has. Meanwhile no other deployment can retag or delete it. */
-async function prepareAndSubmit(
+/** Converts, plans, submits and follows a deployment. Returns `busy` if another one comes first. */
+async function attemptDeployment(
   invocation: Invocation,
-  { project: { name }, services, data, stored, localPaths, deployments }: ReadProject,
-  {
-    plan,
-    request,
-    place,
-  }: { readonly plan: ProjectPlan; readonly request: UpRequest; readonly place: Place },
+  selection: Selection,
   options: UpOptions,
-): Promise<SubmittedDeployment> {
-  const { api } = invocation.context;
-  const { id } = place;
-  const after = deployments.at(-1)?.id ?? "";
-  if (!needsPreparation(plan)) {
-    await saveLocalPaths(api, name, localPaths);
-    const submitted = await submit(api, name, id, { request, after });
-    place.used();
-    return submitted;
+  ticket: QueueTicket,
+): Promise<"done" | "busy"> {
+  const { context } = invocation;
+  const read = await readProject(invocation, selection, options);
+  if (read.deployments.some(isActiveDeployment) && !options.dryRun) return "busy";
+
+  // Read the summary's endpoints during the planning. They are used only if nothing changes.
+  const endpoints = readEndpoints(context.api, read.services);
+  endpoints.catch(() => undefined);
+
+  const planned = await planUp(context, read, options);
+  const { plan, isLimited } = planned;
+  await review(context, planned.read, plan, options);
+  if (options.dryRun) return "done";
+
+  const isUpToDate = planned.isSettled && !needsPreparation(plan);
+  if (isUpToDate) {
+    await saveLocalPaths(context.api, plan.project, read.localPaths);
+    if (options.start === false) await context.output.show(plan, () => "");
+    else
+      await printSummary(context, plan, planned.read.services, {
+        isLimited,
+        containers: [],
+        endpoints,
+      });
+    return "done";
   }
-  const { copy } = request;
-  await using reservation = await reserve(api, name, id, { after, ...(copy && { copy }) });
-  place.used();
-  if (plan.images.length > 0) {
-    const own = { project: name, reservation: { deployment: id, signal: reservation.signal } };
-    await fetchImages(invocation, plan.images, services, { ...options, ...own });
-    await data.warnOfAnonymousVolumes(services, () => true);
+
+  let submitted: SubmittedDeployment;
+  try {
+    submitted = await submitUp(invocation, planned, ticket, options);
+  } catch (error) {
+    if (isOvertaken(error)) return "busy";
+    throw error;
   }
-  reservation.signal.throwIfAborted();
-  await stored.store(services.flatMap(({ files }) => files));
-  await saveLocalPaths(api, name, localPaths);
-  // The cluster places a new volume where all of its users can run, so it must know them first.
-  const hold = plan.binds.some(({ isNew }) => isNew);
-  const submitted = await submit(api, name, id, { request, hold });
-  if (hold) {
-    await data.createVolumes(plan.binds, submitted.plan);
-    await api.deployments.start(name, id);
-  }
-  reservation.handOver();
-  return submitted;
+  await followToSummary(context, planned, submitted, options);
+  return "done";
 }
 
-function needsPreparation({ images, uploads, binds }: ProjectPlan): boolean {
-  return images.length + uploads.length > 0 || binds.some(({ isNew }) => isNew);
-}
+/** Prints how the submitted plan differs from the printed one, then the progress, and then the summary. */
+async function followToSummary(
+  context: Context,
+  planned: PlannedUp,
+  submitted: SubmittedDeployment,
+  options: UpOptions,
+): Promise<void> {
+  const { api, output } = context;
+  const { read, plan: printed, isLimited } = planned;
+  const { services, data } = read;
 
-/** The cluster refuses a count outside the bounds of an autoscaler. */
-function asScaleError({ scale }: UpOptions): (error: unknown) => never {
-  return (error) => {
-    if (!scale || !ClientError.is(error) || error.code !== "bad-request") throw error;
-    throw new CliError(`--scale: ${error.message}`, { hint: error.hint, exitCode: 2 });
-  };
+  // An image that was built or pulled meanwhile can change the plan.
+  const revised = withEstimate(projectPlan(read, submitted.plan, options), printed);
+  await output.say(revisedText(printed, revised, deploymentsOf(services)));
+  const pause = pauseWarning(revised);
+  if (pause && pause !== pauseWarning(printed)) context.warn(pause);
+
+  const onlyCreates = options.start === false;
+  const { containers } = await follow(context, { ...submitted, onlyCreates });
+
+  // The result lists the images and uploads that this command has sent.
+  const result = { ...revised, images: printed.images, uploads: printed.uploads };
+  if (onlyCreates) return output.show(result, () => "");
+  if (data.conversion.hostPaths.length > 0)
+    data.warnOfSplitPaths(services, await readSnapshot(api));
+  await printSummary(context, result, services, { isLimited, containers });
 }

@@ -1,0 +1,35 @@
+import { expect, it } from "vitest";
+import { contextOf } from "../test/context.js";
+import { down } from "./commands/compose/down.js";
+import { kill } from "./commands/compose/kill.js";
+import { restart } from "./commands/compose/restart.js";
+import { rm } from "./commands/compose/rm.js";
+import { rollback } from "./commands/compose/rollback.js";
+import { start } from "./commands/compose/start.js";
+import { stop } from "./commands/compose/stop.js";
+import { requireUpdated } from "./require-updated.js";
+
+const UPDATED = { name: "new", version: "0.1.0", capabilities: ["data-map"] };
+const OUTDATED = [
+  { name: "n2", version: "9.0.0", capabilities: ["deployments", "data-layer"] },
+  { name: "n1" },
+];
+
+it.for(Object.entries({ start, stop, restart, kill, rm, down, rollback }))(
+  "refuses compose %s, and names the machines before 0.5.0",
+  async ([, verb]) => {
+    const { context } = contextOf({ machines: async () => [UPDATED, ...OUTDATED] });
+    const command = { optsWithGlobals: () => ({ projectName: "shop" }) };
+    const running = verb({ context, command, environment: {} }, [], { signal: "KILL" });
+    await expect(running).rejects.toMatchObject({
+      code: "update-conflict",
+      message: expect.stringContaining("project shop: n1, n2 still run a release before 0.5.0"),
+      hint: expect.stringMatching(/flotilla update apply$/),
+    });
+  },
+);
+
+it("is not held up by a machine that is down", async () => {
+  const api = { machines: async () => [UPDATED], downMachines: async () => OUTDATED };
+  await expect(requireUpdated(api, "deploy")).resolves.toBeUndefined();
+});
