@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import type { ProjectPaths } from "./api/paths.js";
 import type {
   BackupQuery,
   LocalPaths,
@@ -8,6 +9,7 @@ import type {
   OwnPaths,
   PathIdentity,
   PostMove,
+  PostRelocation,
   PostUploadWrites,
   PromoteQuery,
   Promotion,
@@ -50,6 +52,17 @@ export class VolumeClient {
   /** Makes a machine's own file or directory the volume. Rejects if the volume has other data. */
   link(name: string, body: MachinePath, options?: CallOptions): Promise<MoveResult> {
     return this.#move(pathOf("POST /flotilla/v1/volumes/:name/link", { name }), body, options);
+  }
+
+  /** Moves a volume's data to or from a path of its machine. */
+  relocate(name: string, body: PostRelocation, options?: CallOptions): Promise<MoveResult> {
+    return this.#move(pathOf("POST /flotilla/v1/volumes/:name/relocate", { name }), body, options);
+  }
+
+  /** Returns the treatments of a project's local paths, and the edits of those in place. */
+  projectPaths(name: string, options: CallOptions = {}): Promise<ProjectPaths> {
+    const input = { ...options, parameters: { name } };
+    return call(this.#connection, "GET /flotilla/v1/projects/:name/paths", input);
   }
 
   /** Identifies a file or directory of a machine. */

@@ -24,3 +24,5 @@ export function unlinkIfPresent(path: string | Buffer): void {
     if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
   }
 }
+
+export { archivePartLabel, isUploadOf, labelIn, labelOf, uploadedFileLabel } from "./label.js";

@@ -243,6 +243,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "POST /projects/:name/revisions": project(),
   "GET /projects/:name/revisions": project(),
   "GET /projects/:name/revisions/:revision/files": project({ fails: "not-found" }),
+  "GET /projects/:name/paths": project(),
   "GET /projects/:name/changes": project(),
   "DELETE /projects/:name/checkpoints/:revision": project({ fails: "project-conflict" }),
   "POST /projects/:name/rollback": project({ body: { revision: 999 }, fails: "project-conflict" }),
@@ -267,6 +268,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
 
   ...refused(`GET /metrics, GET /members, GET /alerts, GET /pools, GET /updates, GET /trust,
     POST /units/:name/move, POST /units/:name/commit, POST /path-identity, POST /volumes/:name/link,
+    POST /volumes/:name/relocate,
     POST /volumes/:name/move, POST /volumes/:name/promote, POST /volumes/:name/snapshots,
     GET /volume-snapshots, POST /volume-snapshots/:id/restore, DELETE /volume-snapshots/:id,
     GET /backups, POST /backups, POST /backups/verify, POST /backups/restore,

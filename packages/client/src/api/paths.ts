@@ -1,5 +1,3 @@
-import type { LocalMount } from "./volumes.js";
-
 /**
  * How containers get a local path of a Compose file. An `upload` is sent by each `up`, `pin` is a copy in a
  * volume, `in-place` is the path itself on the machine that has it, and `host` is that path of any machine.
@@ -21,6 +19,16 @@ export interface PathMount extends TreatedPath {
   /** The absolute path in the container. */
   readonly target: string;
   readonly readOnly: boolean;
+}
+
+/** A path that its machine mounts in place of an upload. */
+export interface LocalMount {
+  readonly service: string;
+  readonly source: string;
+  readonly target: string;
+  readonly readOnly: boolean;
+  /** The first config file of the path's last upload. */
+  readonly storedAs: string;
 }
 
 /** A path that 0.5.0 has uploaded, and that one machine mounts in place of the upload. */

@@ -1,3 +1,5 @@
+import type { LocalMount, ProjectPaths } from "./paths.js";
+
 /** One copy of a volume on a machine. */
 export interface VolumeInfo {
   readonly name: string;
@@ -138,7 +140,21 @@ export interface MachinePath {
   readonly path: string;
 }
 
-/** A project's files on a machine where `up` has run. All paths are absolute. */
+/** A request to move a volume's data within its machine. */
+export type PostRelocation =
+  /** Copies a path in place to the daemon's directory. The path stays, and is no longer used. */
+  | { readonly to: "volume" }
+  | {
+      readonly to: "path";
+      /** An absolute path, which is used in place afterwards. */
+      readonly path: string;
+      /** The volume stands for a single file. */
+      readonly isFile: boolean;
+      /** The data that units get if the path exists. The other is kept, and the result names it. */
+      readonly prefer: "volume" | "path";
+    };
+
+/** A project's files on a machine where the `up` of 0.5.0 has run. All paths are absolute. */
 export interface LocalPaths {
   readonly composeFiles: readonly string[];
   /** The project directory. */
@@ -150,16 +166,6 @@ export interface LocalPaths {
 export interface LocalPathsInfo extends LocalPaths {
   /** The generated secrets and config files of its declared services, as `KIND:NAME`. */
   readonly storedFiles: readonly string[];
-}
-
-/** A path that its machine mounts in place of an upload. */
-export interface LocalMount {
-  readonly service: string;
-  readonly source: string;
-  readonly target: string;
-  readonly readOnly: boolean;
-  /** The first config file of the path's last upload. A unit with another version mounts that version. */
-  readonly storedAs: string;
 }
 
 /** The writable uploads to search on one machine. */
@@ -239,6 +245,8 @@ export interface MoveResult {
   readonly volumes: string[];
   /** Those of the volumes whose data came from another copy. Earlier releases leave it out. */
   readonly copied?: string[];
+  /** The data that a relocation has set aside: a path of the machine, or an orphaned copy as `NAME@ID`. */
+  readonly kept?: string;
 }
 
 /** The last line of a move or a restore. Empty lines before it keep the connection alive. */
@@ -265,6 +273,15 @@ export interface VolumeRoutes {
     gives: MoveEvent;
     stream: "application/x-ndjson";
   };
+  /** Moves a volume's data to or from a path of its machine. Its units are stopped meanwhile. */
+  "POST /flotilla/v1/volumes/:name/relocate": {
+    role: "deploy";
+    takes: PostRelocation;
+    gives: MoveEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Returns the treatments of a project's local paths, and the edits of those in place. */
+  "GET /flotilla/v1/projects/:name/paths": { role: "deploy"; gives: ProjectPaths };
   /** Identifies a path of a machine that has the capability `volume-links`. It changes nothing. */
   "POST /flotilla/v1/path-identity": { role: "deploy"; takes: MachinePath; gives: PathIdentity };
   /** Lists containers' writes to uploads on a machine that has the capability `local-paths`. It changes nothing. */

@@ -8,6 +8,7 @@ const ADVICE: readonly FindingCode[] = [
   "backup-stops-services",
   "stateful-unit-can-move",
   "replicas-on-one-machine",
+  "path-ties-service",
   "context-outdated",
   "ingress-no-acme",
   "network-unencrypted",

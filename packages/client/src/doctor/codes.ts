@@ -37,6 +37,8 @@ export const FINDING_CODES = {
     "data-split": "A unit needs data that lies on different machines.",
     "data-shared": "Two projects keep their data in one directory.",
     "copy-shares-data": "A copy of a project mounts data that others write to.",
+    "path-ties-service": "A path that is used in place keeps a service on one machine.",
+    "writes-in-hidden-copy": "A container has written to a copy of a path that is used in place.",
     "volume-missing": "A volume's directory is gone.",
     "volume-orphaned": "No unit uses a volume.",
     "volume-move-failed": "A move was abandoned within the last hour.",

@@ -1,40 +1,45 @@
 import { stat } from "node:fs/promises";
-import type { LocalMount } from "@flotilla/client";
-import type { PreparationHook, PreparationRequest } from "@flotilla/supervisor";
-import { isConfined } from "../../state/confined.js";
+import { messageOf } from "@flotilla/internal";
+import type { PreparationHook, PreparationRequest, Prepared } from "@flotilla/supervisor";
 import { parseUnit } from "../../state/unit-models.js";
 import type { FeatureContext } from "../feature.js";
-import { referencesOf } from "../secrets/index.js";
+import type { EditTracker } from "./edits.js";
+import { type MountInPlace, mountsInPlace } from "./in-place.js";
 
-type Sources = Pick<FeatureContext, "view" | "machineId">;
+/** Mounts a container's overrides, and has the tracker follow all of its paths in place. */
+export function localPathsHook(
+  { view, machineId, log }: Pick<FeatureContext, "view" | "machineId" | "log">,
+  tracker: EditTracker,
+): PreparationHook {
+  async function provide(request: PreparationRequest, step: "record" | "adopt"): Promise<Prepared> {
+    const { name: unit, content, filesOnly } = request;
+    const parsed = parseUnit(unit, content);
+    const mounts = mountsInPlace(view, machineId, parsed, content);
 
-/** Mounts a local path in place of its upload, if that upload is the last one that `up` made of it. */
-export function localPathsHook(sources: Sources): PreparationHook {
+    if (parsed.compose && mounts.length > 0 && !parsed.isOneOff && !filesOnly) {
+      // A full disk must not keep the container from starting.
+      await tracker[step]({ ...parsed.compose, unit }, mounts).catch((error: unknown) => {
+        log.warn({ unit, reason: messageOf(error) }, "cannot save the versions of mounted paths");
+      });
+    }
+    return mountOverrides(mounts.filter(({ volume }) => volume === undefined));
+  }
+
   return {
     name: "local paths",
-    applies: (model) => model.container !== undefined && referencesOf(model).length > 0,
-    async prepare(request) {
-      const replacements = [];
-      for (const { source, target, readOnly } of mountsOf(request, sources)) {
-        // If the project's folder is gone, the upload still serves.
-        const exists = await stat(source).then(Boolean, () => false);
-        if (exists) replacements.push({ source, destination: target, readOnly });
-      }
-      return { replacements };
-    },
+    applies: (model) => model.container !== undefined,
+    prepare: (request) => provide(request, "record"),
+    adopt: (request) => provide(request, "adopt"),
+    release: (unit) => tracker.forget(unit),
   };
 }
 
-function mountsOf(
-  { name, model, content }: PreparationRequest,
-  { view, machineId }: Sources,
-): readonly LocalMount[] {
-  const { compose } = parseUnit(name, content);
-  // A limited caller's unit gets no path of the machine.
-  if (compose === undefined || isConfined(content)) return [];
-  const record = view.records.localPaths.get(`${compose.project}/${machineId}`)?.value;
-  const stored = new Set(referencesOf(model).map((reference) => reference.name));
-  return (record?.mounts ?? []).filter(
-    ({ service, storedAs }) => service === compose.service && stored.has(storedAs),
-  );
+/** Replaces uploads with their paths. If a path is missing, its upload serves: a backup of 0.5.0 has no more. */
+async function mountOverrides(overrides: readonly MountInPlace[]): Promise<Prepared> {
+  const replacements = [];
+  for (const { path, target, readOnly } of overrides) {
+    const exists = await stat(path).then(Boolean, () => false);
+    if (exists) replacements.push({ source: path, destination: target, readOnly });
+  }
+  return { replacements };
 }

@@ -1,6 +1,6 @@
-// `up` uploads a project's configuration, so that it can tell a change, roll one back, and run a service
-// anywhere. On the machine that has the files, a container gets the path itself instead, as under Docker.
-// Unit files name only the upload, so every earlier version of a unit runs its own stored copy.
+// A path in place is a linked volume, which the feature `volumes` mounts. This feature reports a project's
+// treatments and edits to `up`, and keeps the overrides of 0.5.0 working.
+import { join } from "node:path";
 import { deleteOp } from "../../state/registry.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import {
@@ -9,32 +9,40 @@ import {
   type Projects,
   projectsFeature,
 } from "../projects/index.js";
-import { type Secrets, secretsFeature } from "../secrets/index.js";
-import { volumesFeature } from "../volumes/index.js";
+import { TREATMENTS_CAPABILITY, volumesFeature } from "../volumes/index.js";
+import { EditTracker } from "./edits.js";
+import { hiddenWriteFindings, tieFindings } from "./findings.js";
 import { localPathsHook } from "./hook.js";
+import { overrideRoutes } from "./override-routes.js";
 import { LOCAL_PATH_KINDS, LOCAL_PATHS_CAPABILITY } from "./records.js";
-import { localPathRoutes } from "./routes.js";
+import { projectPathRoutes } from "./routes.js";
 import { uploadWriteRoutes } from "./upload-writes.js";
 
 export { mountsInEffect } from "./in-effect.js";
+export { overridesOf } from "./overrides.js";
 
 interface Needs extends Readonly<Record<string, Feature>> {
   readonly projects: Projects;
-  readonly secrets: Secrets;
 }
 
-/** Local paths that a machine mounts in place of their uploads. */
+/** The local paths of Compose projects. */
 export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
   name: "local-paths",
   kinds: LOCAL_PATH_KINDS,
-  needs: { projects: projectsFeature, secrets: secretsFeature, volumes: volumesFeature },
+  needs: { projects: projectsFeature, volumes: volumesFeature },
   async open(context, { projects }) {
+    const tracker = new EditTracker(join(context.directory.path, "mounted-paths"));
     return {
       contributions: [PROJECT_LEFTOVERS.contribute(leftoversOf(context))],
-      capabilities: [LOCAL_PATHS_CAPABILITY],
-      hooks: [localPathsHook(context)],
+      capabilities: [LOCAL_PATHS_CAPABILITY, TREATMENTS_CAPABILITY],
+      hooks: [localPathsHook(context, tracker)],
+      checks: {
+        cluster: () => tieFindings(context),
+        machine: (signal) => hiddenWriteFindings(context, signal),
+      },
       start({ router }) {
-        localPathRoutes(router, { ...context, ownership: projects.ownership });
+        projectPathRoutes(router, context, projects.ownership, tracker);
+        overrideRoutes(router, { ...context, ownership: projects.ownership });
         uploadWriteRoutes(router, context);
       },
     };

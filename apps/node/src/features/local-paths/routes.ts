@@ -1,56 +1,59 @@
-import type { LocalPaths } from "@flotilla/client";
-import * as v from "valibot";
-import { checked } from "../../api/checked.js";
+import { json } from "node:stream/consumers";
+import type { PathEdit } from "@flotilla/client";
 import { sendJson } from "../../api/http-errors.js";
-import { type Call, type Router, readJson } from "../../api/router.js";
-import { NodeError } from "../../errors.js";
-import { encodeRecord } from "../../state/records.js";
+import type { Router } from "../../api/router.js";
+import { limited } from "../../limited.js";
 import type { FeatureContext } from "../feature.js";
-import { declarationOf, nameOf, type Projects } from "../projects/index.js";
+import { declarationOf, nameOf, type Projects, treatedMounts } from "../projects/index.js";
+import type { EditTracker } from "./edits.js";
+import { containersInPlace } from "./in-place.js";
+import { recordedOverrides } from "./overrides.js";
 
-const NONE: LocalPaths = { composeFiles: [], directory: "/", mounts: [] };
+const EDITS_ROUTE = "GET /flotilla/v1/local/path-edits";
+const EDITS_MS = 5_000;
 
-const PathSchema = v.pipe(v.string(), v.regex(/^\/[^\0]{0,4000}$/, "expected an absolute path"));
-
-const LocalPathsSchema = v.strictObject({
-  composeFiles: v.array(PathSchema),
-  directory: PathSchema,
-  mounts: v.array(
-    v.strictObject({
-      service: v.string(),
-      source: PathSchema,
-      target: PathSchema,
-      readOnly: v.boolean(),
-      storedAs: v.string(),
-    }),
-  ),
-});
-
-/** Adds the routes that read and write a project's local paths on one machine. */
-export function localPathRoutes(
+/** Adds the route that describes a project's local paths, and the one with which it asks other machines. */
+export function projectPathRoutes(
   router: Router,
-  context: FeatureContext & Pick<Projects, "ownership">,
+  { view, models, peers, machineId }: FeatureContext,
+  ownership: Projects["ownership"],
+  tracker: EditTracker,
 ): void {
-  const { view, store, keys } = context;
-  async function keyOf(call: Call): Promise<string> {
-    const machine = call.parameters["machine"] ?? "";
-    await view.refresh();
-    if (view.machines.has(machine)) return `${nameOf(call)}/${machine}`;
-    throw new NodeError("not-found", `no machine that is up has the ID ${machine}`);
+  async function editsOn(
+    machine: string,
+    project: string,
+    signal: AbortSignal,
+  ): Promise<PathEdit[]> {
+    if (machine === machineId) return tracker.list(project);
+    try {
+      const route = `${EDITS_ROUTE}/${project}` as const;
+      const response = await peers.open(machine, { route, signal: limited(signal, EDITS_MS) });
+      return (await json(response)) as PathEdit[];
+    } catch {
+      // A machine that is down, or runs 0.5.0, must not block the project's other services.
+      return [];
+    }
   }
-  router
-    .on("GET /flotilla/v1/local-paths/:name/:machine", async (call) => {
-      const key = await keyOf(call);
-      const paths = view.records.localPaths.get(key)?.value ?? NONE;
-      const { services } = declarationOf(nameOf(call), context).applied;
-      const storedFiles = services.flatMap((service) => service.storedFiles);
-      sendJson(call.response, 200, { ...paths, storedFiles });
-    })
-    .on("PUT /flotilla/v1/local-paths/:name/:machine", async (call) => {
-      const paths = checked(LocalPathsSchema, await readJson(call.request));
-      const key = keys.of("localPaths", await keyOf(call));
-      const { revision } = await store.put(key, encodeRecord("localPaths", paths));
-      await view.reaches(revision);
-      sendJson(call.response, 200, paths);
+
+  router.on("GET /flotilla/v1/projects/:name/paths", async (call) => {
+    const project = nameOf(call);
+    await view.refresh();
+
+    const machines = [...view.machines.keys()].filter((machine) =>
+      containersInPlace(view, models, machine).some((container) => container.project === project),
+    );
+    const edits = await Promise.all(machines.map((id) => editsOn(id, project, call.signal)));
+
+    const declaration = declarationOf(project, { view, models, ownership });
+    sendJson(call.response, 200, {
+      mounts: treatedMounts(declaration),
+      storedFiles: declaration.applied.services.flatMap((service) => service.storedFiles),
+      overrides: recordedOverrides(view, project),
+      edits: edits.flat(),
     });
+  });
+
+  router.on(`${EDITS_ROUTE}/:name`, async (call) => {
+    sendJson(call.response, 200, await tracker.list(nameOf(call)));
+  });
 }

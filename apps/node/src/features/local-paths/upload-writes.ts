@@ -59,3 +59,16 @@ async function findWrites(
   }
   return found;
 }
+
+/** Lists the copies in an upload's directory that a container has written to, also those that were set aside. */
+export async function writtenCopiesIn(directory: string, signal: AbortSignal): Promise<string[]> {
+  const entries = await entriesOf(directory);
+  const setAside = entries.filter((name) => name.startsWith("previous."));
+  const copies = setAside.map((name) => join(directory, name));
+  if (!entries.includes("content") || !entries.includes("version")) return copies;
+
+  const content = join(directory, "content");
+  const findWritten = ["find", content, "-cnewer", join(directory, "version"), "-print", "-quit"];
+  const isWritten = (await runProgram(findWritten, signal)) !== "";
+  return isWritten ? [content, ...copies] : copies;
+}

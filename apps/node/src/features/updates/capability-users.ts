@@ -32,6 +32,7 @@ const WITHOUT_USERS = [
   "manager",
   "no-container-init",
   "partial-contexts",
+  "path-treatments",
   "selection",
   "updates",
   // An earlier release reads the settings in the project's record, and mounts the uploads.

@@ -19,7 +19,9 @@ export const PRECOPY_CAPABILITY = "live-conversion";
 
 /** Returns the volumes of a move that stay on their machine, and are copied to btrfs. */
 export function convertedBy({ to, volumes }: VolumeMove): VolumeMove["volumes"] {
-  return volumes.filter(({ fetch, previous }) => fetch && previous?.machine === to);
+  return volumes.filter(
+    ({ fetch, previous, relocation }) => fetch && !relocation && previous?.machine === to,
+  );
 }
 
 /** Tells whether a move is a conversion whose units still run. The feature `standby` warms other moves. */

@@ -112,7 +112,8 @@ export class Fetcher {
       try {
         await this.#source.released(...args);
         const archive = await this.#source.archive(...args);
-        await this.#local.receive(volume, archive, signal, () => this.#source.digest(...args));
+        const digest = (): Promise<string> => this.#source.digest(...args);
+        await this.#local.receive(volume, archive, signal, digest, volume.relocation?.destination);
       } catch (error) {
         const isPermanent = NodeError.is(error) && error.code !== "machine-unreachable";
         const pauseMs = RETRY_MS[attempt];

@@ -22,6 +22,7 @@ import { VOLUME_KINDS } from "./records.js";
 import { dataHint, recoveryHint } from "./recovery-hint.js";
 import { volumeResolver } from "./resolver.js";
 import { LINK_CAPABILITY, linkRoutes } from "./routes/link-routes.js";
+import { relocateRoutes } from "./routes/relocate-routes.js";
 import { volumePeerRoutes } from "./routes/peer-routes.js";
 import { type VolumeAnnotation, volumeRoutes } from "./routes/volume-routes.js";
 import type { VolumeSizes } from "./sizes.js";
@@ -62,6 +63,7 @@ export {
 export { homeFromContainers, homeToContainers } from "./pod-homes.js";
 export { policiesOf } from "./policy.js";
 export { copyOf } from "./routes/peer-routes.js";
+export { TREATMENTS_CAPABILITY } from "./routes/relocate-routes.js";
 export {
   clearMoves,
   removeVolume,
@@ -170,6 +172,7 @@ async function openVolumes(
       volumePeerRoutes(router, context);
       volumeRoutes(router, context, contributed.to(VOLUME_ANNOTATIONS));
       linkRoutes(router, context);
+      relocateRoutes(router, context);
       machine.start(running, context);
 
       engine?.addController("moves", new MoveController(context));

@@ -7,6 +7,7 @@ import { digestOf, pack, unpack } from "./archive.js";
 import { missingHint } from "./catalog.js";
 import { conflict, type VolumeContext } from "./context.js";
 import { allCopies, type CopyName, copyKey } from "./copies.js";
+import { type Destination, placeAtPath } from "./place-at-path.js";
 import type { SnapshotPool } from "./snapshots/pool.js";
 import { freeBytes } from "./snapshots/pool-file.js";
 import { RESERVE_BYTES } from "./snapshots/pool-size.js";
@@ -159,14 +160,18 @@ export class LocalVolumes implements AsyncDisposable {
     return await digestOf(tree.directory, signal, tree.dereference);
   }
 
-  /** Creates a copy from a tar archive. With `expected`, it is kept only if it has that digest. */
-  receive(
+  /**
+   * Creates a copy from a tar archive. With `expected`, it is kept only if it has that digest. With
+   * `destination`, the files go to that path, and the copy is a link to it.
+   */
+  async receive(
     copy: CopyName,
     archive: AsyncIterable<Uint8Array>,
     signal: AbortSignal,
     expected?: () => Promise<string>,
+    destination?: Destination,
   ): Promise<void> {
-    return this.disk.create(copy, async (directory) => {
+    const fill = async (directory: string): Promise<void> => {
       await unpack(whileRoomLasts(archive, directory, this.disk.pool), directory, signal);
       if (expected === undefined) return;
       const [own, original] = await Promise.all([digestOf(directory, signal), expected()]);
@@ -175,7 +180,10 @@ export class LocalVolumes implements AsyncDisposable {
         "the copy differs from the original",
         "nothing else may write to the volume, and both file systems must support its attributes",
       );
-    });
+    };
+    if (destination === undefined) return this.disk.create(copy, fill);
+    await placeAtPath(destination, copy.id, fill, signal);
+    await this.disk.link(copy, destination.path);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

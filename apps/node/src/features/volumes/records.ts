@@ -74,6 +74,10 @@ const volumeMove = fields({
       fetch: v.boolean(),
       /** It makes the copy from a standby snapshot, and not from an archive. */
       snapshot: v.exactOptional(v.boolean()),
+      /** The copy stays on its machine. It goes to a path of that, or from one to the daemon's directory. */
+      relocation: v.exactOptional(
+        fields({ destination: v.exactOptional(fields({ path: v.string(), isFile: v.boolean() })) }),
+      ),
       /** Present for an anonymous volume. */
       owner: v.exactOptional(fields({ unit: v.string(), destination: v.string() })),
     }),

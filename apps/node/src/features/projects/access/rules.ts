@@ -62,6 +62,11 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "POST /flotilla/v1/projects/:name/deployments": OWN_PROJECT,
   "GET /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
   "GET /flotilla/v1/projects/:name/revisions/:revision/files": OWN_PROJECT,
+  // No override applies to a limited caller's units.
+  "GET /flotilla/v1/projects/:name/paths": {
+    ...OWN_PROJECT,
+    show: (paths) => ({ ...paths, overrides: [] }),
+  },
   "GET /flotilla/v1/projects/:name/changes": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/revisions": OWN_PROJECT,
   "POST /flotilla/v1/projects/:name/rollback": OWN_PROJECT,
@@ -171,6 +176,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "POST /flotilla/v1/volumes/:name/restore": { check: check.claimed("volume"), show: show.move },
   // These reach a machine's own paths, or the data of several projects at once.
   "POST /flotilla/v1/volumes/:name/link": "refused",
+  "POST /flotilla/v1/volumes/:name/relocate": "refused",
   "POST /flotilla/v1/path-identity": "refused",
   "POST /flotilla/v1/upload-writes": "refused",
   "GET /flotilla/v1/local-paths/:name/:machine": "refused",

@@ -21,21 +21,25 @@ import { copyOf, type PeerContext } from "./peer-routes.js";
 import { type ChangeContext, replaceable, runMove, targetMachine } from "./volume-changes.js";
 import { volumeName } from "./volume-routes.js";
 
-type LinkContext = ChangeContext & PeerContext;
+/** The parts that requests about linked volumes depend on. */
+export type LinkContext = ChangeContext & PeerContext;
 
 /** The capability of machines whose own paths can be volumes. */
 export const LINK_CAPABILITY = "volume-links";
 
 const BASE = "/flotilla/v1/local";
 
-const MachinePathSchema = v.strictObject({
-  machine: v.string(),
-  path: v.pipe(v.string(), v.regex(/^\/[^\0]{1,4000}$/, "expected an absolute path other than /")),
-});
+/** A path that can be a volume. */
+export const PathSchema: v.GenericSchema<string> = v.pipe(
+  v.string(),
+  v.regex(/^\/[^\0]{1,4000}$/, "expected an absolute path other than /"),
+);
+
+const MachinePathSchema = v.strictObject({ machine: v.string(), path: PathSchema });
 
 /** Adds the routes that make a machine's own file or directory a volume. */
 export function linkRoutes(router: Router, context: LinkContext): void {
-  const { view, machineId, peers } = context;
+  const { view, machineId } = context;
   const bodyOf = async ({ request }: Pick<Call, "request">): Promise<MachinePath> =>
     checked(MachinePathSchema, await readJson(request));
   router
@@ -46,13 +50,7 @@ export function linkRoutes(router: Router, context: LinkContext): void {
     })
     .on("POST /flotilla/v1/path-identity", async (call) => {
       const body = await bodyOf(call);
-      const machine = linkingMachine(context, body.machine);
-      const request = { route: `POST ${BASE}/path-identity`, body, signal: call.signal } as const;
-      const result =
-        machine === machineId
-          ? await identify(body.path)
-          : ((await json(await peers.open(machine, request))) as PathIdentity);
-      sendJson(call.response, 200, result);
+      sendJson(call.response, 200, await identifyOn(context, body, call.signal));
     })
     .on(`POST ${BASE}/path-identity`, async (call) => {
       sendJson(call.response, 200, await identify((await bodyOf(call)).path));
@@ -70,13 +68,7 @@ async function linkVolume(
   signal: AbortSignal,
 ): Promise<MoveResult> {
   const machine = linkingMachine(context, given);
-  const inCopy = listVolumes(context)
-    .flatMap((one) => (one.name === name ? one.units : []))
-    .find((unit) => isInCopy(context.view.units.get(unit)?.value.content ?? ""));
-  if (inCopy !== undefined) {
-    const message = `cannot link volume ${name}: ${inCopy} is a copy, and must not write to ${path}`;
-    throw conflict(message, "deploy the copy with a newer flotilla, which copies the path instead");
-  }
+  refuseLinkInCopy(context, name, path);
   // Replacing a link loses nothing, whereas other copies have the only data.
   const current = () => {
     const found = replaceable(context, name, { machine: undefined, replace: true });
@@ -102,7 +94,8 @@ async function linkVolume(
   return runMove(context, plan, signal);
 }
 
-async function linkCopy(
+/** Has a machine create a copy that is a link to one of its paths. */
+export async function linkCopy(
   { machineId, local, peers }: LinkContext,
   machine: string,
   copy: CopyName,
@@ -115,6 +108,29 @@ async function linkCopy(
   }
   const route = `POST ${BASE}/volumes/${copy.name}/${copy.id}/link` as const;
   await readOutcome(await peers.open(machine, { route, body: { machine, path }, signal }));
+}
+
+/** Throws NodeError if a copy of a project mounts the volume, because the path may be that of its source. */
+export function refuseLinkInCopy(context: LinkContext, name: string, path: string): void {
+  const inCopy = listVolumes(context)
+    .flatMap((one) => (one.name === name ? one.units : []))
+    .find((unit) => isInCopy(context.view.units.get(unit)?.value.content ?? ""));
+  if (inCopy !== undefined) {
+    const message = `cannot link volume ${name}: ${inCopy} is a copy, and must not write to ${path}`;
+    throw conflict(message, "deploy the copy with a newer flotilla, which copies the path instead");
+  }
+}
+
+/** Identifies a path of any machine. */
+export async function identifyOn(
+  context: LinkContext,
+  body: MachinePath,
+  signal: AbortSignal,
+): Promise<PathIdentity> {
+  const machine = linkingMachine(context, body.machine);
+  if (machine === context.machineId) return identify(body.path);
+  const request = { route: `POST ${BASE}/path-identity`, body, signal } as const;
+  return (await json(await context.peers.open(machine, request))) as PathIdentity;
 }
 
 function linkingMachine(context: LinkContext, given: string): string {
