@@ -50,6 +50,7 @@ export {
 export type { FailedRun, JobInputs, StoppedRun, SucceededRun, UnitRun } from "./api/runs.js";
 export type * from "./api/scaling.js";
 export * from "./api/secrets.js";
+export * from "./api/sources.js";
 export * from "./api/stores.js";
 export type { NewToken, PostToken, Role, TokenInfo } from "./api/tokens.js";
 export type * from "./api/trust.js";
@@ -72,6 +73,7 @@ export type * from "./api/updates.js";
 export type * from "./api/volumes.js";
 export * from "./backups.js";
 export { type CallOptions, Client, createClient } from "./client.js";
+export { composeCommand } from "./compose-command.js";
 export {
   Connection,
   type ConnectionOptions,

@@ -10,6 +10,7 @@ import type {
   ProjectRollback,
   RevisionFile,
 } from "./api/projects.js";
+import type { ProjectSource, SourceQuery } from "./api/sources.js";
 import { type CallOptions, call } from "./call.js";
 import type { Connection } from "./connection.js";
 
@@ -114,6 +115,12 @@ export class ProjectClient {
       "GET /flotilla/v1/projects/:name/revisions/:revision/files",
       input,
     );
+  }
+
+  /** Returns the files that a project was deployed from. Only an admin may read them. */
+  source(name: string, query: SourceQuery = {}, options: CallOptions = {}): Promise<ProjectSource> {
+    const input = { ...options, parameters: { name }, query };
+    return call(this.connection, "GET /flotilla/v1/projects/:name/source", input);
   }
 
   /** Restores all services of a revision. The rollouts continue after the response. */

@@ -29,7 +29,10 @@ import { Session } from "./session.js";
 export async function loadProject(given: LoadOptions): Promise<Project> {
   const options = withLists(given);
   const session = new Session();
-  const { files, directory, variables } = await discover(options, session);
+  const { files, directory, envFiles, variables, defaultProfiles } = await discover(
+    options,
+    session,
+  );
   const scope: Scope = { session, directory, lookup: (name) => variables.get(name) };
   const documents = await readDocuments(files, options, session);
   const name = projectName(options.name, documents, scope);
@@ -47,7 +50,7 @@ export async function loadProject(given: LoadOptions): Promise<Project> {
   const services = entriesAt(root, "services");
   const profiles = options.profiles?.length
     ? options.profiles
-    : (variables.get("COMPOSE_PROFILES") ?? "").split(",").map((profile) => profile.trim());
+    : splitProfiles(variables.get("COMPOSE_PROFILES"));
   const selected = selectServices(services, profiles, options.services ?? []);
   await applyEnvFiles(
     [...selected].map((key) => services.get(key)!),
@@ -72,6 +75,12 @@ export async function loadProject(given: LoadOptions): Promise<Project> {
     disabledServices: [...services.keys()].filter((key) => !selected.has(key)).sort(),
     profiles: [...new Set([...services.values()].flatMap(profilesOf))].sort(),
     warnings: session.warnings,
+    inputs: () => ({
+      contents: session.contents,
+      envFiles,
+      profiles: profiles.filter(Boolean),
+      defaultProfiles: splitProfiles(defaultProfiles).filter(Boolean),
+    }),
     locate: (path) => locate(root, path),
     isRelativePath: (path) =>
       (get(root, ...path, "source") as Scalar | undefined)?.wasRelative === true,
@@ -80,6 +89,10 @@ export async function loadProject(given: LoadOptions): Promise<Project> {
   });
   checkServices(project);
   return project;
+}
+
+function splitProfiles(list = ""): string[] {
+  return list.split(",").map((profile) => profile.trim());
 }
 
 async function readDocuments(

@@ -3,8 +3,10 @@ import { ComposeError, type SourceLocation } from "./errors.js";
 import { LIMITS } from "./limits.js";
 import type { Warning } from "./model/project.js";
 
-/** The state of one `loadProject` call: its warnings, and how much of each limit it has used. */
+/** The state of one `loadProject` call: its files and warnings, and its use of each limit. */
 export class Session {
+  /** The bytes of each file that was read, by path. Standard input is `-`. */
+  readonly contents: Map<string, Uint8Array> = new Map();
   readonly #warnings = new Map<string, Warning>();
   readonly #used = { files: 0, values: 0, characters: 0 };
 
@@ -52,7 +54,9 @@ export class Session {
       const message = `${role} ${file} is larger than ${LIMITS.fileBytes / 2 ** 20} MiB`;
       throw new ComposeError("too-large", message, { location, hint: "split the file" });
     }
-    const text = decode(Buffer.concat(chunks)).replaceAll(/\r\n?/g, "\n");
+    const bytes = Buffer.concat(chunks);
+    this.contents.set(options.content === undefined ? file : "-", bytes);
+    const text = decode(bytes).replaceAll(/\r\n?/g, "\n");
     this.spend("characters", text.length, location);
     return text;
   }

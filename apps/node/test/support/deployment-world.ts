@@ -15,7 +15,9 @@ import { Confinement } from "../../src/features/projects/confinement/index.js";
 import { Ownership } from "../../src/features/projects/ownership.js";
 import { ProjectWriter } from "../../src/features/projects/project-writer.js";
 import { RevisionLog } from "../../src/features/projects/revisions/revision-log.js";
+import { SourceStore } from "../../src/features/projects/sources/source-store.js";
 import { RestartController } from "../../src/features/restarts/controller/restart-controller.js";
+import { newClusterKey, seal, unseal } from "../../src/features/secrets/cluster-key.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
 import { launchOf } from "../../src/state/launch.js";
 import { holdsNothing, runOf } from "../../src/state/run.js";
@@ -93,6 +95,12 @@ export async function startWorld() {
     log: pino({ level: "silent" }),
     now: () => clock.ms,
   };
+  const clusterKey = newClusterKey();
+  parts.sealer = {
+    seal: async (storeKey, value) => seal(clusterKey, storeKey, value),
+    unseal: async (storeKey, sealed) => unseal(clusterKey, storeKey, sealed),
+  };
+  parts.sources = new SourceStore(state, parts.sealer, parts.revisions);
   const deployer = new Deployer(parts);
   const more = { controllers: () => [] };
   /** Such as `start db@1 v1`, `up db@1 v1` and `stop db@1`, in order. */

@@ -1,5 +1,6 @@
 import type { CheckpointInfo } from "./checkpoints.js";
 import type { CopyInfo } from "./copies.js";
+import type { ProjectSource, SourceInfo, SourceQuery } from "./sources.js";
 
 /** The kinds of resources that a project can own. */
 export const PROJECT_RESOURCE_KINDS = [
@@ -57,6 +58,8 @@ export interface ProjectInfo {
   readonly limits: ProjectLimits;
   /** Present if it is a copy of another project. */
   readonly copy?: CopyInfo;
+  /** Absent if the client that deployed it sent no source. */
+  readonly source?: SourceInfo;
 }
 
 /** A project and the resources that it owns. */
@@ -278,6 +281,12 @@ export interface ProjectRoutes {
   "GET /flotilla/v1/projects/:name/revisions/:revision/files": {
     role: "deploy";
     gives: RevisionFile[];
+  };
+  /** Returns the files that a project was deployed from, with those of its secrets; 404 if it has none. */
+  "GET /flotilla/v1/projects/:name/source": {
+    role: "admin";
+    query: SourceQuery;
+    gives: ProjectSource;
   };
   /** Compares two kept revisions, without the values of secrets. */
   "GET /flotilla/v1/projects/:name/changes": {

@@ -21,7 +21,11 @@ export interface Inputs {
   /** Absolute paths, or `-`. */
   readonly files: readonly string[];
   readonly directory: string;
+  /** The files that were read instead of `.env`. */
+  readonly envFiles: readonly string[];
   readonly variables: Map<string, string>;
+  /** `COMPOSE_PROFILES` as the env files set it, even if the caller's environment overrides it. */
+  readonly defaultProfiles: string | undefined;
 }
 
 /** Finds the Compose files, the project directory and the variables for interpolation. */
@@ -41,9 +45,11 @@ export async function discover(options: LoadOptions, session: Session): Promise<
   );
   const usesDefault =
     envFiles.length === 0 && !/^(1|t|true)$/i.test(variables.get("COMPOSE_DISABLE_ENV_FILE") ?? "");
+  let defaultProfiles: string | undefined;
   const add = async (files: readonly string[]): Promise<void> => {
     const values = await readVariables(files, (name) => variables.get(name), session);
     for (const [name, { text }] of values) if (!variables.has(name)) variables.set(name, text);
+    defaultProfiles ??= values.get("COMPOSE_PROFILES")?.text;
   };
 
   let files = absolute(options.files);
@@ -68,7 +74,7 @@ export async function discover(options: LoadOptions, session: Session): Promise<
   }
   const directory = directoryOf(files);
   if (usesDefault && directory !== start) await add(defaultEnvFiles(directory));
-  return { files, directory, variables };
+  return { files, directory, envFiles, variables, defaultProfiles };
 }
 
 /** Returns the directory's `.env`, if it has one. A directory of that name is a Python environment. */

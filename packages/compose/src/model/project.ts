@@ -37,6 +37,8 @@ export interface Project extends Extensions {
   /** The sorted names of all profiles that any service declares. */
   readonly profiles: readonly string[];
   readonly warnings: readonly Warning[];
+  /** Returns the files and profiles that the project was loaded from. */
+  readonly inputs?: () => ProjectInputs;
   /** Returns where a key was written. For a default or absent key, returns its nearest parent. */
   readonly locate: (path: KeyPath) => SourceLocation;
   /** Returns true if the path leads to a bind mount whose source was relative or started with `~`. */
@@ -45,6 +47,21 @@ export interface Project extends Extensions {
   readonly isFromOutside?: (path: KeyPath) => boolean;
   /** Returns the source of the bind mount at the path, such as `~/data`, if it started with `~`. */
   readonly homePath?: (path: KeyPath) => string | undefined;
+}
+
+/** The files and profiles that a project was loaded from. Paths are absolute. */
+export interface ProjectInputs {
+  /**
+   * The exact bytes of each Compose file, included or extended file, env file and label file that was
+   * read, by path. Standard input is `-`.
+   */
+  readonly contents: ReadonlyMap<string, Uint8Array>;
+  /** The files that were read instead of `.env`. */
+  readonly envFiles: readonly string[];
+  /** The active profiles, without those that only the `services` option has activated. */
+  readonly profiles: readonly string[];
+  /** The profiles that `COMPOSE_PROFILES` in the env files names, even if others were active. */
+  readonly defaultProfiles: readonly string[];
 }
 
 /** A top-level network. */

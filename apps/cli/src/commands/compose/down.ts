@@ -8,6 +8,7 @@ import { type Invocation, projectNameOf } from "./invocation.js";
 import { ifAbsent } from "./ownership.js";
 import { loadComposeProject } from "./project.js";
 import { scopeOf } from "./selection.js";
+import { warnOfOtherDirectory } from "./source/other-directory.js";
 import { stopTimeoutOf } from "./timeout-option.js";
 import { track, warnOfUnconfirmed } from "./unreachable.js";
 
@@ -41,6 +42,7 @@ export async function down(
   // Only the file says which volumes are those of the active profiles.
   const file = deletesData ? await loadComposeProject(command, environment) : undefined;
   const project = file?.name ?? (await projectNameOf(invocation));
+  if (file) await warnOfOtherDirectory(invocation, file);
   const hasKeys = Object.values(file?.services ?? {}).some(usesStore);
   const request: DownRequest = {
     action: "down",

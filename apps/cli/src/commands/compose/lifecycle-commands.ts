@@ -62,6 +62,10 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
   withFormat(compose.command("history"))
     .description("list the project's revisions with their authors, times and images")
     .action(action(async () => (await import("./history.js")).history));
+  withFormat(compose.command("checkout <folder>"))
+    .description("write the project's Compose, env, secret and config files to a folder")
+    .option("--revision <number>", "revision whose files to write (default: the present state)")
+    .action(action(async () => (await import("./source/checkout.js")).checkout));
   withFormat(compose.command("rollback [revision]"))
     .description(
       "restore all services of a revision (default: the previous one), and with --data its volumes",

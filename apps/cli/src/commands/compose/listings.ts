@@ -2,6 +2,7 @@ import { createRequire } from "node:module";
 import { type ProcessInfo, splitPins } from "@flotilla/client";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../number-option.js";
+import { printable } from "../../output/printable.js";
 import { table } from "../../output/table.js";
 import { ago, bytes, longTime } from "../../output/times.js";
 import { shortDigest } from "../images/printable.js";
@@ -18,6 +19,7 @@ import {
 import { replicaOf, selectDeployed } from "./deployed.js";
 import { portsText, readPorts } from "./endpoints.js";
 import { type Invocation, isAsDocker } from "./invocation.js";
+import { ifAbsent } from "./ownership.js";
 import { readSnapshot } from "./up/cluster-poller.js";
 
 interface ListOptions {
@@ -31,7 +33,7 @@ const DOCKER_COMPOSE = "2.40.0";
 const lines = (values: readonly string[]): string =>
   [...new Set(values)].map((value) => `${value}\n`).join("");
 
-/** `flotilla compose ls`. The cluster does not know where a project's files are. */
+/** `flotilla compose ls`. The files are on the computer that has deployed the project. */
 export async function ls(
   { context: { api, output } }: Invocation,
   _: readonly string[],
@@ -41,7 +43,11 @@ export async function ls(
   if (!filter.startsWith("name=")) {
     throw new CliError(`cannot filter by "${filter}"`, { hint: "use name=TEXT", exitCode: 2 });
   }
-  const snapshot = await readSnapshot(api);
+  const [snapshot, known = []] = await Promise.all([
+    readSnapshot(api),
+    api.projects.list().catch(ifAbsent),
+  ]);
+  const filesByProject = new Map(known.map(({ name, source }) => [name, source?.composeFiles]));
   const names = new Set(snapshot.units.flatMap(({ compose }) => compose?.project ?? []));
   const projects = [...names].sort().flatMap((name) => {
     const containers = containersOf(selectDeployed(snapshot.units, name, []), snapshot);
@@ -52,11 +58,12 @@ export async function ls(
     });
     const status = counts.flatMap(([state, count]) => (count > 0 ? `${state}(${count})` : []));
     if (status.length === 0 || !name.includes(filter.slice("name=".length))) return [];
-    return { Name: name, Status: status.join(", "), ConfigFiles: "" };
+    const files = filesByProject.get(name) ?? [];
+    return { Name: name, Status: status.join(", "), ConfigFiles: files.join(",") };
   });
   if (options.quiet) return output.write(lines(projects.map(({ Name }) => Name)));
   if (options.format === "json") return output.write(`${JSON.stringify(projects)}\n`);
-  const rows = projects.map(({ Name, Status }) => [Name, Status, "-"]);
+  const rows = projects.map((row) => [row.Name, row.Status, printable(row.ConfigFiles) || "-"]);
   await output.write(table([["NAME", "STATUS", "CONFIG FILES"], ...rows]));
 }
 

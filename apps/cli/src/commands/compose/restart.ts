@@ -1,6 +1,6 @@
 import { fetchPlan } from "./deployment/plan.js";
-import { warnOfEdits } from "./deployment/planned-edits.js";
 import { deploy } from "./deployment/submit.js";
+import { warnOfUnappliedEdits } from "./edits/warnings.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { readRestartSelection } from "./selection.js";
 import { stopTimeoutOf } from "./timeout-option.js";
@@ -27,7 +27,8 @@ export async function restart(
 
   const plan = await fetchPlan(context, project, request);
   if (plan.services.length === 0) return context.warn("no container to restart");
-  await warnOfEdits(invocation, project, plan);
+  const services = plan.services.map(({ service }) => service);
+  await warnOfUnappliedEdits(invocation, "restart", project, services);
 
   const submitted = await deploy(context, project, request);
   const findMissed = track(context.api, withoutReport(submitted.plan.reaches));

@@ -16,8 +16,8 @@ import { follow } from "./deployment/follow.js";
 import { printWarnings } from "./deployment/plan.js";
 import { submitInTurn } from "./deployment/submit.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
-import type { ComposeOptions } from "./project.js";
 import { accessRows } from "./restored-access.js";
+import { givenProfiles } from "./selection.js";
 import { changesText, containersText } from "./up/plan-text.js";
 
 /** Options of `flotilla compose rollback`. */
@@ -46,11 +46,12 @@ export async function rollback(
   const body = given === undefined ? {} : { revision: numberOption("REVISION", given) };
   const project = await projectNameOf(invocation);
   await requireUpdated(api, `roll back project ${project}`);
+  const profiles = givenProfiles(invocation);
   const request = {
     action: "rollback",
     ...body,
     ...(revertProtection && { revertProtection }),
-    ...activeProfiles(invocation),
+    ...(profiles && { profiles }),
   } as const;
   if (dryRun) {
     const plan = await api.deployments.plan(project, { ...request, ...(data && { data }) });
@@ -81,14 +82,6 @@ export async function rollback(
   );
   const advice = `To restore it too: flotilla compose -p ${project} rollback --data ${restores}\n`;
   await output.show(result, () => text + (isKept ? advice : ""));
-}
-
-/** Returns the profiles that `--profile` or `COMPOSE_PROFILES` names. */
-function activeProfiles({ command, environment }: Invocation): Pick<RollbackRequest, "profiles"> {
-  const { profile = [] } = command.optsWithGlobals<ComposeOptions>();
-  const profiles =
-    profile.length > 0 ? profile : environment["COMPOSE_PROFILES"]?.match(/[^,\s]+/g);
-  return profiles ? { profiles } : {};
 }
 
 /** The cluster refuses the rollback if its plan is no longer the one that was confirmed. */

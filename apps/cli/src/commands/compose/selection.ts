@@ -5,13 +5,15 @@ import { messageOf } from "@flotilla/internal";
 import { printable } from "../../output/printable.js";
 import type { Invocation } from "./invocation.js";
 import { type ComposeOptions, loadComposeProject } from "./project.js";
+import { keepsSources } from "./source/recorded.js";
 
 /** Returns the fields of a request for the named services, or for the active ones if none is named. */
 export async function readSelection(
   invocation: Invocation,
   names: readonly string[],
 ): Promise<ServiceSelection> {
-  const scope = scopeOf(await selectingFile(invocation, names));
+  const file = await selectingFile(invocation, names);
+  const scope = file ? scopeOf(file) : await scopeWithoutFile(invocation);
   return { ...(names.length > 0 && { services: names }), scope };
 }
 
@@ -49,7 +51,21 @@ export function scopeOf(file: Project | undefined): CommandScope {
   return file ? { active: Object.keys(file.services), inactive: file.disabledServices } : {};
 }
 
-/** Loads the Compose file, unless `-p` without `-f` has selected the whole project. */
+/** Returns the profiles that `--profile` or the shell's `COMPOSE_PROFILES` name, if either is set. */
+export function givenProfiles({ command, environment }: Invocation): string[] | undefined {
+  const { profile = [] } = command.optsWithGlobals<ComposeOptions>();
+  if (profile.length > 0) return profile;
+  return environment["COMPOSE_PROFILES"]?.split(/[,\s]+/).filter(Boolean);
+}
+
+/** Returns the command's own profiles. The cluster takes the other facts from the project's source. */
+async function scopeWithoutFile(invocation: Invocation): Promise<CommandScope> {
+  const profiles = givenProfiles(invocation);
+  if (profiles === undefined) return {};
+  return keepsSources(await invocation.context.api.machines()) ? { profiles } : {};
+}
+
+/** Loads the Compose file, unless `-p` without `-f` has named a deployed project. */
 async function selectingFile(
   invocation: Invocation,
   names: readonly string[],
@@ -60,7 +76,9 @@ async function selectingFile(
   // The project's name is known by now, so it was either given, or the file has loaded.
   return loadComposeProject(command, environment, { quiet: true }).catch((error: unknown) => {
     if (file.length === 0 || names.length > 0) return undefined;
-    context.warn(printable(`warning: all services are selected: ${messageOf(error)}`));
+    context.warn(
+      printable(`warning: the services are selected as they were deployed: ${messageOf(error)}`),
+    );
     return undefined;
   });
 }

@@ -1,6 +1,6 @@
 import { fetchPlan } from "./deployment/plan.js";
-import { warnOfEdits } from "./deployment/planned-edits.js";
 import { deploy } from "./deployment/submit.js";
+import { warnOfUnappliedEdits } from "./edits/warnings.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { readSelection } from "./selection.js";
 
@@ -11,6 +11,7 @@ export async function start(invocation: Invocation, names: readonly string[]): P
   const request = { action: "start", ...selection } as const;
 
   const plan = await fetchPlan(invocation.context, project, request);
-  await warnOfEdits(invocation, project, plan);
+  const services = plan.services.map(({ service }) => service);
+  await warnOfUnappliedEdits(invocation, "start", project, services);
   await deploy(invocation.context, project, request);
 }

@@ -19,7 +19,7 @@ import {
   withoutReport,
 } from "../compose/unreachable.js";
 import { removeAnonymousVolumes } from "../images/one-off.js";
-import { warnOfStaleCopies } from "./local-edits.js";
+import { warnOfLocalEdits } from "./local-edits.js";
 import { type DockerContainer, findContainer, getContainer, listContainers } from "./names.js";
 import { forEach, muted, type Verb } from "./shared.js";
 import { restartUnits, startUnits } from "./start-units.js";
@@ -67,7 +67,7 @@ export const start: Verb = (invocation, names) => {
     context,
     names,
     async (containers) => {
-      await warnOfStaleCopies(invocation, containers);
+      await warnOfLocalEdits(invocation, "start", containers);
       await launch(context, containers, { action: "start" });
     },
     (one) => (hasProcess(one) ? undefined : refuseCopies(context, one)),
@@ -96,7 +96,7 @@ export const restart: Verb<{ timeout?: string }> = (invocation, names, { timeout
     context,
     names,
     async (containers) => {
-      await warnOfStaleCopies(invocation, containers);
+      await warnOfLocalEdits(invocation, "restart", containers);
       await launch(context, containers, { action: "restart", ...stopTimeoutOf(timeout) });
     },
     (one) => refuseCopies(context, one),

@@ -1,18 +1,20 @@
 import type { Invocation } from "../compose/invocation.js";
-import { warnOfLocalEdits } from "../compose/local-edits.js";
-import { readSnapshot } from "../compose/up/cluster-poller.js";
 import type { DockerContainer } from "./names.js";
 
-/** Warns if containers of Compose projects start with stored copies of files that were edited since. */
-export async function warnOfStaleCopies(
+/** Warns of the local edits that the containers of Compose projects do not get from `action`. */
+export async function warnOfLocalEdits(
   invocation: Invocation,
+  action: "start" | "restart",
   containers: readonly DockerContainer[],
 ): Promise<void> {
   const members = containers.flatMap(({ unit }) => unit.compose ?? []);
   if (members.length === 0) return;
-  const snapshot = await readSnapshot(invocation.context.api);
-  for (const project of new Set(members.map((one) => one.project))) {
-    const services = members.filter((one) => one.project === project);
-    await warnOfLocalEdits(invocation, { project, snapshot, services });
+
+  // The other commands for containers need not load the converter.
+  const { warnOfUnappliedEdits } = await import("../compose/edits/warnings.js");
+  for (const project of new Set(members.map((member) => member.project))) {
+    const ownMembers = members.filter((member) => member.project === project);
+    const services = ownMembers.map((member) => member.service);
+    await warnOfUnappliedEdits(invocation, action, project, services);
   }
 }

@@ -31,7 +31,7 @@ export function projectActions(
     role: "deploy",
     explanation,
     isDisruptive: action !== "start",
-    prepare: deployment(project, { action, ...(service && { services: [service] }) }),
+    prepare: deployment(project, { action, scope: {}, ...(service && { services: [service] }) }),
   });
   const start = action("Start", "start", "Services start in dependency order. Schedules resume.");
   const restart = action("Restart", "restart", "Replicas restart one after the other.");

@@ -49,6 +49,7 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "POST /flotilla/v1/deployments/:name/kill": "kill",
   "POST /flotilla/v1/projects/:name/deployments": "up",
   "POST /flotilla/v1/projects/:name/rollback": "rollback",
+  "GET /flotilla/v1/projects/:name/source": "checkout",
   [JOIN_ROUTE]: "join",
 } satisfies Partial<Record<Route | typeof JOIN_ROUTE, string>>;
 

@@ -290,7 +290,19 @@ describe("automatic updates", () => {
     world.registry.digest = SECOND;
     await world.nextHour();
     expect(world.findings()[0].hint).toMatch(
-      / up --pull always --checkpoint --no-deps web worker$/,
+      /^in the project's directory, run .* up --pull always --checkpoint --no-deps web worker$/,
+    );
+  });
+
+  it("suggest a command that loads the project's own files in any directory", async () => {
+    const paths = { directory: "/srv/my shop", composeFiles: ["/srv/my shop/prod.yaml"] };
+    const source = { ...paths, envFiles: [], profiles: [], defaultProfiles: [], files: [] };
+    const declared = [{ service: "web", profiles: [] }];
+    const world = await startWatching([app("web", "notify hourly")], { source, declared });
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect(world.findings()[0].hint).toBe(
+      "cd '/srv/my shop' && flotilla compose -p shop -f prod.yaml up --pull always --checkpoint --no-deps web",
     );
   });
 

@@ -1,4 +1,10 @@
-import { type DeploymentInfo, isActiveDeployment, type KnownFinding } from "@flotilla/client";
+import {
+  composeCommand,
+  type DeploymentInfo,
+  isActiveDeployment,
+  type KnownFinding,
+  type SourceInfo,
+} from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { updateStopOf } from "../deployments/index.js";
 import { revisionBefore, type Verdict } from "./decisions.js";
@@ -64,11 +70,16 @@ export function availableNotice(
   project: string,
   { reference, pinned, users }: Watch,
   digest: string,
+  source: SourceInfo | undefined,
 ): Notice {
   const services = users.map(({ service }) => service).join(" ");
   const what = `${reference} has a new image, ${short(digest)}; the project runs ${short(pinned)}`;
   // Without --no-deps, it would pull and update their databases too.
-  const hint = `flotilla compose -p ${project} up --pull always --checkpoint --no-deps ${services}`;
+  const up = `up --pull always --checkpoint --no-deps ${services}`;
+  const hasFiles = source !== undefined && !source.composeFiles.includes("-");
+  const hint = hasFiles
+    ? `${composeCommand(project, source)} ${up}`
+    : `in the project's directory, run flotilla compose -p ${project} ${up}`;
   return { code: "image-update-available", digest, pinned, what, hint };
 }
 

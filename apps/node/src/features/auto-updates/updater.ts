@@ -115,8 +115,10 @@ export class Updater {
     const lasting = isFailure && (isTried || notice.digest === pinned) ? { notice } : {};
     if (isTried || content === (contents[pinned] ?? pinned))
       return save({ ...checked, ...lasting });
-    if (watch.notify)
-      return save({ ...checked, notice: availableNotice(this.#project, watch, digest) });
+    if (watch.notify) {
+      const { source } = declarationOf(this.#project, this.#options).applied;
+      return save({ ...checked, notice: availableNotice(this.#project, watch, digest, source) });
+    }
     if (watch.watchers.length === 0) return save({ ...checked, ...lasting });
     const obstacle = obstacleOf(watch, view);
     if (obstacle === undefined)

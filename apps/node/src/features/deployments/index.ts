@@ -1,4 +1,4 @@
-import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
+import { type DeploymentInfo, isActiveDeployment, SOURCES_CAPABILITY } from "@flotilla/client";
 import type { UnitResolver } from "../../state/unit-resolver.js";
 import { containerStoreFeature } from "../container-store/index.js";
 import type { Contributed } from "../contributions.js";
@@ -108,13 +108,14 @@ async function openDeployments(
   needs: Needs,
   contributed: Contributed,
 ): Promise<Deployments> {
-  const { ownership, confinement, writer, revisions } = needs.projects;
+  const { ownership, confinement, writer, revisions, sources } = needs.projects;
   const parts = {
     ...context,
     ownership,
     confinement,
     writer,
     revisions,
+    sources,
     leftovers: contributed.to(PROJECT_LEFTOVERS),
     log: context.log.child({ part: "deployments" }),
     coordinator: needs.data.coordinator,
@@ -146,6 +147,7 @@ async function openDeployments(
           QUEUE_CAPABILITY,
           COPIES_CAPABILITY,
           SELECTION_CAPABILITY,
+          SOURCES_CAPABILITY,
           DECLARATIONS_CAPABILITY,
         ],
     resolver: Object.assign(copyResolver(parts), { fence: containerNameFence(parts) }),

@@ -1,6 +1,7 @@
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { scalingFeature } from "../scaling/index.js";
+import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import { projectGate } from "./access/index.js";
 import { Confinement, checkRoute, confinementHook } from "./confinement/index.js";
@@ -18,6 +19,8 @@ import {
 } from "./revisions/revision-log.js";
 import { Revocations } from "./revocations.js";
 import { projectRoutes } from "./routes.js";
+import { sourceRoute } from "./sources/route.js";
+import { SourceStore } from "./sources/source-store.js";
 
 export { checkDefinitions } from "./conflicts.js";
 export * from "./declaration/index.js";
@@ -35,7 +38,10 @@ export {
 export { lastFilesKey, retainedBy, type StoredRevision } from "./revisions/revision-log.js";
 export { hasFailed, hasWorked } from "./revisions/worked.js";
 export { nameOf } from "./routes.js";
-export type { Ownership };
+export { type SourceRecord, sourceInfoOf } from "./sources/records.js";
+export { ProjectSourceSchema } from "./sources/schema.js";
+export { withSourceScope } from "./sources/scope.js";
+export type { Ownership, SourceStore };
 
 /** The records of other features that the removal of a project deletes. */
 export const PROJECT_LEFTOVERS: ExtensionPoint<ProjectLeftovers> = new ExtensionPoint();
@@ -52,19 +58,24 @@ export interface Projects extends Feature {
   readonly confinement: Confinement;
   readonly writer: ProjectWriter;
   readonly revisions: RevisionLog;
+  readonly sources: SourceStore;
+}
+
+interface Needs extends Readonly<Record<string, Feature>> {
+  readonly secrets: Secrets;
 }
 
 /** Projects: their resources, grants and revisions. */
-export const projectsFeature: FeatureDefinition<Projects> = {
+export const projectsFeature: FeatureDefinition<Projects, Needs> = {
   name: "projects",
   kinds: PROJECT_KINDS,
-  needs: { scaling: scalingFeature, volumes: volumesFeature },
+  needs: { scaling: scalingFeature, secrets: secretsFeature, volumes: volumesFeature },
   open: openProjects,
 };
 
 async function openProjects(
   context: FeatureContext,
-  _needs: unknown,
+  { secrets }: Needs,
   contributed: Contributed,
 ): Promise<Projects> {
   const ownership = new Ownership(context);
@@ -78,6 +89,7 @@ async function openProjects(
     restoreChecks: contributed.to(RESTORE_CHECKS),
     workingServices: contributed.to(WORKING_SERVICES),
   });
+  const sources = new SourceStore(context, secrets.sealer, revisions);
   const revocations = new Revocations({ ...context, ownership, confinement, writer });
   const leftovers = contributed.to(PROJECT_LEFTOVERS);
   return {
@@ -87,6 +99,7 @@ async function openProjects(
     confinement,
     writer,
     revisions,
+    sources,
     hooks: [confinementHook],
     resolver: confinement.resolver,
     start({ router, engine }) {
@@ -94,6 +107,7 @@ async function openProjects(
       const parts = { ...context, ownership, writer, revisions };
       router.limit(projectGate({ ...parts, confinement }));
       projectRoutes(router, { ...parts, revocations, leftovers });
+      sourceRoute(router, context.view, revisions, sources);
       resourceRoutes(router, parts);
       engine?.addController(
         "projects",

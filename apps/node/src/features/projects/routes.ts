@@ -11,12 +11,14 @@ import { sendJson } from "../../api/http-errors.js";
 import { flagOption, numberOption } from "../../api/query.js";
 import { type Call, type Router, readJson } from "../../api/router.js";
 import { NodeError } from "../../errors.js";
+import { storedDeclaration } from "./declaration/read.js";
 import { GRANT_KINDS } from "./grants.js";
 import { unknownProject } from "./project-writer.js";
 import { isProjectName } from "./records.js";
 import { type RemovalOptions, removeProject } from "./removal.js";
 import { compareRevisions, groupsOfRevision } from "./revisions/changes.js";
 import type { Revocations } from "./revocations.js";
+import { sourceInfoOf } from "./sources/records.js";
 
 type RoutesOptions = RemovalOptions & { readonly revocations: Revocations };
 
@@ -144,15 +146,26 @@ function servicesByProject({ view, models }: RoutesOptions): Map<string, Set<str
 function info(
   name: string,
   services: ReadonlyMap<string, ReadonlySet<string>>,
-  { ownership }: RoutesOptions,
+  options: RoutesOptions,
 ): ProjectInfo {
+  const { ownership } = options;
   const record = ownership.project(name);
   if (record === undefined) throw unknownProject(name);
   const { createdAt, revision, grants, limits } = record;
   const own = [...(services.get(name) ?? [])].sort();
   const { from, allowEgress = false, expiresAt } = ownership.copy(name) ?? {};
   const copy = from && { copy: { from, allowEgress, ...(expiresAt && { expiresAt }) } };
-  return { name, createdAt, services: own, ...(revision && { revision }), grants, limits, ...copy };
+  const source = storedDeclaration(name, options)?.applied.source;
+  return {
+    name,
+    createdAt,
+    services: own,
+    ...(revision && { revision }),
+    grants,
+    limits,
+    ...copy,
+    ...(source && { source: sourceInfoOf(source) }),
+  };
 }
 
 function detail(name: string, options: RoutesOptions, revokedImages?: string[]): ProjectDetail {

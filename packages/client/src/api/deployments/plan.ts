@@ -108,6 +108,8 @@ export interface DeploymentPlan {
   readonly reaches?: readonly ReachedContainer[];
   /** The ID of the machine on which to create each new volume of a service that is deployed. */
   readonly homes?: Readonly<Record<string, string>>;
+  /** The paths in the `source` of an `up` that differ from the stored files. Absent if there are none. */
+  readonly editedFiles?: readonly string[];
   /** There is nothing to change and nothing to wait for. */
   readonly settled: boolean;
   readonly warnings: readonly string[];

@@ -5,6 +5,7 @@ import type { CheckpointPolicy } from "../checkpoints.js";
 import type { CopyRequest } from "../copies.js";
 import type { PathMount } from "../paths.js";
 import type { ProjectResources } from "../projects.js";
+import type { ProjectSource } from "../sources.js";
 
 /** The rolling update of one service. Times are milliseconds. */
 export interface ServiceUpdate {
@@ -101,6 +102,11 @@ export interface UpRequest {
   readonly checkpointPolicy?: CheckpointPolicy;
   /** Makes the project a copy. A project that is one stays one without it. */
   readonly copy?: CopyRequest;
+  /**
+   * The files that the services were converted from, to keep with the revision. It requires `declared`.
+   * The managers need the capability `sources`.
+   */
+  readonly source?: ProjectSource;
 }
 
 /** An `up` of an earlier revision. It cancels a running `up` or `rollback` instead of waiting. */
@@ -116,16 +122,21 @@ export interface RollbackRequest {
   /** Also restores the revision's protection of routes. By default each path keeps its present one. */
   readonly revertProtection?: boolean;
   /**
-   * The active profiles. A service of another is restored only if it is in use. The managers need the
-   * capability `declarations`.
+   * The active profiles. A service of another is restored only if it is in use. Default: the
+   * `defaultProfiles` of the project's source. The managers need the capability `declarations`.
    */
   readonly profiles?: readonly string[];
 }
 
 /** The facts of the caller's Compose file. It is empty if there is none. */
 export interface CommandScope {
-  /** Its active services. Default: all deployed ones. */
+  /** Its active services. Default: those of the project's source, or all if it has none. */
   readonly active?: readonly string[];
+  /**
+   * Without `active`: the profiles to activate in the project's source. Default: its `defaultProfiles`.
+   * The managers need the capability `sources`.
+   */
+  readonly profiles?: readonly string[];
   /** Its services whose profiles are not active. */
   readonly inactive?: readonly string[];
   /** By service, those after which `restart` restarts it. Default: as deployed. */
@@ -134,7 +145,7 @@ export interface CommandScope {
 
 /** The services that a command applies to. */
 export interface ServiceSelection {
-  /** The named services. Default: the active ones of `scope`, or all. */
+  /** The named services. Default: the active ones, as in {@link CommandScope.active}. */
   readonly services?: readonly string[];
   /**
    * Makes the cluster select as Docker Compose does, and refuse unknown names. The managers need the

@@ -6,7 +6,10 @@ import { saveLocalPaths } from "../data/local-paths.js";
 import { follow } from "../deployment/follow.js";
 import { QueueTicket } from "../deployment/queue-ticket.js";
 import { isOvertaken } from "../deployment/submit.js";
+import { warnOfOmittedEdits } from "../edits/warnings.js";
 import { type Invocation, loadWithSelection } from "../invocation.js";
+import { warnOfOtherDirectory } from "../source/other-directory.js";
+import { warnOfOmittedFiles } from "../source/read-source.js";
 import { readSnapshot } from "./cluster-poller.js";
 import { checkOptions, foregroundOption, type UpOptions } from "./options.js";
 import { type PlannedUp, planUp, projectPlan } from "./plan.js";
@@ -69,6 +72,7 @@ async function deployInTurn(
   await using ticket = new QueueTicket(context, project, beganMs);
   try {
     await requireUpdated(context.api, `deploy project ${project}`);
+    await warnOfOtherDirectory(invocation, selection.project);
     for (;;) {
       const outcome = await attemptDeployment(invocation, selection, options, ticket);
       if (outcome === "done") return;
@@ -98,6 +102,8 @@ async function attemptDeployment(
   const planned = await planUp(context, read, options);
   const { plan, isLimited } = planned;
   await review(context, planned.read, plan, options);
+  warnOfOmittedFiles(context, read.source);
+  await warnOfOmittedEdits(invocation, read, options);
   if (options.dryRun) return "done";
 
   const isUpToDate = planned.isSettled && !needsPreparation(plan);

@@ -1,4 +1,4 @@
-import type { DeploymentInfo, ImageInfo, MachineInfo } from "@flotilla/client";
+import type { DeploymentInfo, ImageInfo, MachineInfo, ProjectSource } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
@@ -11,6 +11,7 @@ import { refuseAbandonedWrites } from "../data/upload-writes.js";
 import { type DeployedService, deployedServices, isInOthersPod } from "../deployed.js";
 import type { Invocation } from "../invocation.js";
 import { loadComposeProject } from "../project.js";
+import { readSource } from "../source/read-source.js";
 import { StoredFiles } from "../stored-files.js";
 import type { Snapshot } from "./cluster-poller.js";
 import { copyRequest, imagesOf } from "./copy.js";
@@ -28,6 +29,7 @@ export interface Selection {
 /** A project, converted for the cluster as it is now. */
 export interface ReadProject {
   readonly project: Project;
+  readonly source: ProjectSource;
   readonly data: ProjectData;
   readonly services: readonly ConvertedService[];
   readonly binds: readonly PlannedBind[];
@@ -97,6 +99,7 @@ export async function readProject(
   );
   return {
     project,
+    source: await readSource(project, data.wholeProject),
     data,
     services,
     binds,

@@ -1,5 +1,6 @@
 import type { UpRequest, WantedService } from "@flotilla/client";
 import { resourcesOf } from "../ownership.js";
+import { keepsSources } from "../source/recorded.js";
 import { copyRequest } from "./copy.js";
 import { checkOptions, type UpOptions } from "./options.js";
 import { type Deployment, deploymentsOf } from "./pods.js";
@@ -16,6 +17,7 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
     inactive,
     ...(read.isPartial && { partial: true }),
     declared: declaredServices(read),
+    ...(keepsSources(read.machines) && { source: read.source }),
     until: start === false ? "created" : awaited ? "started" : "ready",
     awaited: [...(awaited ?? [])],
     checkpointPolicy: read.data.conversion.checkpoints,

@@ -13,6 +13,7 @@ import { RouteGuard } from "../protection/route-guard.js";
 import type { Reservation, StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord } from "../records.js";
 import { admit } from "./admission.js";
+import { withDefaultSelection } from "./default-selection.js";
 import { handlerOf } from "./handlers/index.js";
 import type { DeployerOptions, Parts } from "./parts.js";
 import { stagedDigests } from "./staged-images.js";
@@ -212,11 +213,12 @@ export class Deployer {
 
   async #plan(
     project: string,
-    given: Request,
+    request: Request,
     caller: Caller,
     staged: TagDigests = {},
   ): Promise<Planned> {
     await this.#parts.view.refresh();
+    const given = withDefaultSelection(project, request, this.#parts);
     const planned = await handlerOf(given).plan({ project, given, caller, staged }, this.#parts);
     return reviewData(planned, this.#parts);
   }

@@ -11,7 +11,7 @@ import type { AdmissionOptions } from "./admission.js";
 export interface DeployerOptions
   extends AdmissionOptions,
     Pick<FeatureContext, "store" | "keys" | "models">,
-    Pick<Projects, "writer" | "revisions">,
+    Pick<Projects, "writer" | "revisions" | "sources">,
     Pick<Images, "digestOf"> {
   readonly deployments: DeploymentLog;
   readonly reader: ProjectReader;

@@ -41,12 +41,13 @@ export function statementOfRevision(
   declaration: Declaration,
   source: Source,
 ): Statement {
-  if (spec === undefined) return { ...nothingStated(declaration), leaving: removed };
+  if (spec === undefined) return { ...nothingStated(declaration), leaving: removed, source: null };
   return {
     settings: settingsOf(spec).services,
     profiles: withProfiles(spec.services),
     checkpoints: policyAfter(project, spec.checkpoints, groups, declaration, source),
     leaving: removed,
+    source: spec.source ?? null,
   };
 }
 

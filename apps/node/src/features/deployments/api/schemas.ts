@@ -11,7 +11,7 @@ import type {
 import { PROJECT_RESOURCE_KINDS } from "@flotilla/client";
 import { isValidUnitName, parseCalendar, parseSignal } from "@flotilla/units";
 import * as v from "valibot";
-import { PathMountSchema } from "../../projects/index.js";
+import { PathMountSchema, ProjectSourceSchema } from "../../projects/index.js";
 
 const SERVICES_MAX = 500;
 const NAMES_MAX = 5_000;
@@ -42,6 +42,7 @@ const selection = {
   scope: optional(
     v.strictObject({
       active: optional(names),
+      profiles: optional(names),
       inactive: optional(names),
       restartsAfter: optional(v.pipe(v.record(v.string(), names), v.maxEntries(NAMES_MAX))),
     }),
@@ -132,6 +133,7 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     defines: resources,
     external: resources,
     copy,
+    source: optional(ProjectSourceSchema),
     checkpoint: flag,
     checkpointPolicy: optional(
       v.strictObject({

@@ -37,7 +37,7 @@ import { versionsAfter } from "./versions.js";
 /** The parts of the daemon that {@link DeploymentController} uses. */
 export interface DeploymentControllerOptions
   extends Pick<FeatureContext, "store" | "keys" | "view" | "models" | "planner" | "log">,
-    Pick<Projects, "confinement" | "revisions" | "ownership"> {
+    Pick<Projects, "confinement" | "revisions" | "sources" | "ownership"> {
   readonly deployments: DeploymentLog;
   readonly reader: ProjectReader;
   readonly effects: Effects;
@@ -323,6 +323,10 @@ export class DeploymentController implements Controller {
           if (!NodeError.is(error) || error.code !== "bad-request") throw error;
           warnings.push(`warning: cannot record the revision: ${error.message}`);
         });
+    }
+    if (record.action === "up" || record.action === "rollback") {
+      if (record.revision === undefined) await revisions.restate(project);
+      await this.#options.sources.prune(project, stored.modRevision);
     }
     const ready = readyContainers(program, tasks);
     await revisions.confirm(project, workingGroups(project, this.#options, Date.now(), ready));

@@ -4,14 +4,14 @@ import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
 import { desireOp, isThere } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
-import type { Projects } from "../../projects/index.js";
+import { declarationOf, type Projects, withSourceScope } from "../../projects/index.js";
 import { planKill } from "../plan/plan-kill.js";
 import type { ProjectReader } from "../plan/project-reader.js";
 
 /** The parts of the daemon that {@link killContainers} uses. */
 export interface KillOptions
-  extends Pick<FeatureContext, "keys" | "view" | "peers">,
-    Pick<Projects, "writer"> {
+  extends Pick<FeatureContext, "keys" | "view" | "models" | "peers">,
+    Pick<Projects, "writer" | "ownership"> {
   readonly reader: ProjectReader;
 }
 
@@ -25,8 +25,9 @@ export async function killContainers(
   const { view, keys, peers, reader, writer } = options;
   await view.refresh();
   const units = reader.units(project, { isLimited: caller.project !== undefined });
+  const { source } = declarationOf(project, options).applied;
   const killed = planKill(
-    request,
+    withSourceScope(request, source),
     units,
     (template) => view.rollouts.get(template)?.value.phase === "running",
   );

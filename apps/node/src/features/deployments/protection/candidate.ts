@@ -1,3 +1,4 @@
+import type { SourceFile } from "@flotilla/client";
 import type { Caller } from "../../../api/auth/caller.js";
 import type { Statement } from "../../projects/index.js";
 import type { CopyChange } from "../copies/plan-copy.js";
@@ -18,6 +19,8 @@ export interface Candidate {
   readonly held?: HeldRules;
   /** The facts that an `up` or a rollback declares besides its files. */
   readonly statement?: Statement;
+  /** The files of the statement's source, if they are not stored yet. */
+  readonly sourceFiles?: readonly SourceFile[] | undefined;
 }
 
 /** A plan that belongs to no deployment yet. */

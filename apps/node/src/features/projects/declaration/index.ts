@@ -13,6 +13,7 @@ export { changesDeclaration, declarationAfter, policyAfter, type Statement } fro
 export {
   declarationOf,
   declarationsVersion,
+  deployedSpec,
   loadDeclaration,
   type Reading,
   storedDeclaration,

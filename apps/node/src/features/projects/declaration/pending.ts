@@ -60,6 +60,7 @@ export function changesDeclaration(
   const after = concluded({ ...declaration, pending }, true, deployed).applied;
   return (
     !isSamePolicy(before.checkpoints, after.checkpoints) ||
+    !isDeepStrictEqual(before.source, after.source) ||
     !isDeepStrictEqual(before.services, after.services)
   );
 }

@@ -13,6 +13,7 @@ import type {
 import type { IngressRule, StartCondition } from "@flotilla/units";
 import * as v from "valibot";
 import { fields } from "../../../state/kinds/kind.js";
+import { type SourceRecord, SourceRecordSchema } from "../sources/records.js";
 
 /** A manager with this capability keeps declarations, and accepts `declared` in an `up`. */
 export const DECLARATIONS_CAPABILITY = "declarations";
@@ -33,6 +34,8 @@ export interface ProjectSpec {
   /** Sorted by name. A service need not have a unit. */
   readonly services: readonly ServiceSpec[];
   readonly checkpoints: CheckpointPolicy;
+  /** Absent if the client that deployed the services sent none. */
+  readonly source?: SourceRecord;
 }
 
 /** One service of a Compose file. */
@@ -146,6 +149,8 @@ export interface Pending {
   readonly paths?: readonly PathMount[];
   /** The services that leave the declaration if they have no unit once it has succeeded. */
   readonly leaving: readonly string[];
+  /** The project's next source, or `null` for none. Absent if the present one stays. */
+  readonly source?: SourceRecord | null;
 }
 
 /** A declaration as it is stored. */
@@ -224,6 +229,7 @@ const service = fields({
 export const ProjectSpecSchema: v.GenericSchema<ProjectSpec> = fields({
   services: v.array(service),
   checkpoints: PolicySchema,
+  source: optional(SourceRecordSchema),
 });
 
 const path = v.pipe(v.string(), v.maxLength(4_096));
@@ -276,6 +282,7 @@ export const DeclarationSchema: v.GenericSchema<DeclarationRecord> = fields({
       checkpoints: PolicySchema,
       paths: optional(v.array(PathMountSchema)),
       leaving: names,
+      source: optional(v.nullable(SourceRecordSchema)),
     }),
   ),
   data: v.array(entry),

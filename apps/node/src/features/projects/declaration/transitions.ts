@@ -10,6 +10,7 @@ import {
   deployedUnit,
   type FormerRoute,
   type Pending,
+  type ProjectSpec,
   type ServiceSpec,
 } from "./records.js";
 import { withoutUploadTreatments, withTreatments } from "./treatments.js";
@@ -28,6 +29,7 @@ const FORMER_MAX = 500;
 /**
  * Applies the files that are deployed. A service with a new file gets the facts that the pending
  * deployment has stated for it, and otherwise keeps its own. A service without a file stays as it is.
+ * The pending source applies once any service has a new file, even if the deployment fails later.
  */
 export function withDeployed(known: Declaration, files: readonly ImportedService[]): Declaration {
   const { applied, pending } = known;
@@ -49,7 +51,8 @@ export function withDeployed(known: Declaration, files: readonly ImportedService
     services.set(spec.service, pending && isNew ? withStated(kept, pending) : kept);
   }
   const data = files.flatMap((one) => one.data);
-  const current = withoutUploadTreatments(known, changed);
+  const spec = pending && changed.size > 0 ? withSource(applied, pending) : applied;
+  const current = withoutUploadTreatments({ ...known, applied: spec }, changed);
   return withServices(withData(current, data), [...services.values()]);
 }
 
@@ -97,9 +100,15 @@ export function concluded(
   const services = known.applied.services
     .filter(({ service }) => deployed.has(service) || !leaving.has(service))
     .map((one) => withStated(one, pending));
-  const applied = { ...known.applied, checkpoints: pending.checkpoints };
+  const applied = { ...withSource(known.applied, pending), checkpoints: pending.checkpoints };
   const declaration = withServices({ ...known, applied }, services);
   return withTreatments(declaration, pending.paths ?? []);
+}
+
+function withSource(applied: ProjectSpec, { source }: Pending): ProjectSpec {
+  if (source === undefined) return applied;
+  const { source: _replaced, ...spec } = applied;
+  return source === null ? spec : { ...spec, source };
 }
 
 function withStated(service: ServiceSpec, pending: Pending): ServiceSpec {

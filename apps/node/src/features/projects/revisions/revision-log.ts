@@ -13,6 +13,7 @@ import { type ProjectSpec, ProjectSpecSchema } from "../declaration/records.js";
 import { type ProjectChange, type ProjectWriter, unknownProject } from "../project-writer.js";
 import type { ProjectRecord } from "../records.js";
 import { resourcesOf } from "../resources.js";
+import { sourcesPrefix } from "../sources/records.js";
 import { runnableGroups, withConfirmations } from "./confirmation.js";
 import {
   changedServices,
@@ -163,6 +164,14 @@ export class RevisionLog {
     throw new NodeError("bad-request", `the unit files of project ${project} exceed 1 MiB in all`);
   }
 
+  /** Gives the newest revision the present settings and source, if it has the deployed units. */
+  async restate(project: string): Promise<void> {
+    const stored = await this.stored(project);
+    const record = this.#options.ownership.project(project);
+    const next = record && this.#next(project, record, stored, originOf(record));
+    if (next === undefined) await this.#saveRestated(project, stored);
+  }
+
   /** Records a state that an interrupted `up`, an older client or another command has left. */
   catchUp(project: string, outcome?: Origin["outcome"]): Promise<void> {
     return this.#options.writer.update(project, (known) =>
@@ -263,11 +272,11 @@ export class RevisionLog {
     };
   }
 
-  /** Returns the operations that delete all revisions of a project. */
+  /** Returns the operations that delete all revisions of a project, and their sources. */
   deletions(project: string): RequestOp[] {
-    const { key, rangeEnd = key } = noneUnder(this.#key(project));
     return [
-      { type: "delete", request: { key, rangeEnd } },
+      deletePrefix(this.#key(project)),
+      deletePrefix(sourcesPrefix(this.#options.keys, project)),
       deleteOp(this.#options.keys.of("retained", project)),
       deleteOp(lastFilesKey(this.#options.keys, project)),
     ];
@@ -277,12 +286,16 @@ export class RevisionLog {
     const stored = await this.confirm(project);
     const next = this.#next(project, known, stored, origin);
     if (next === undefined) {
-      const last = this.#restated(project, stored).at(-1);
-      if (last !== stored.at(-1) && last !== undefined) await this.#rewrite(project, last);
+      await this.#saveRestated(project, stored);
       const { deployment, ...rest } = known;
       return { record: deployment === undefined ? known : rest };
     }
     return this.#append(project, known, stored, next);
+  }
+
+  async #saveRestated(project: string, stored: readonly StoredRevision[]): Promise<void> {
+    const last = this.#restated(project, stored).at(-1);
+    if (last !== stored.at(-1) && last !== undefined) await this.#rewrite(project, last);
   }
 
   /** Settings can change while the units stay the same. They then belong to the newest revision. */
@@ -332,6 +345,11 @@ function originOf(
   const { author, at, restores } = deployment;
   const common = { author, at, ...(outcome && { outcome }) };
   return restores ? { cause: "rollback", ...common, restores } : { cause: "up", ...common };
+}
+
+function deletePrefix(prefix: string): RequestOp {
+  const { key, rangeEnd = key } = noneUnder(prefix);
+  return { type: "delete", request: { key, rangeEnd } };
 }
 
 function deleteRange(from: string, to: string): RequestOp {

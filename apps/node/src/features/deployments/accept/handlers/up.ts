@@ -8,6 +8,7 @@ import { newVolumeHomes } from "../../plan/volume-homes.js";
 import { markRevisionSuccessful } from "../../rollback/late-success.js";
 import type { Parts } from "../parts.js";
 import { readState } from "../read-state.js";
+import { planSource, storeSource } from "../source.js";
 import { statementOfUp } from "../statement.js";
 import {
   beginRevision,
@@ -33,8 +34,8 @@ export const upHandler: Handler<UnattendedUp> = {
       ...command.given,
       ...(request.action === "up" && { services: request.services }),
     };
-    const statement = statementOfUp(project, deployed, reading.declaration, parts);
-    const given = { ...command.given, checkpointPolicy: statement.checkpoints };
+    const stated = statementOfUp(project, deployed, reading.declaration, parts);
+    const given = { ...command.given, checkpointPolicy: stated.checkpoints };
     const staged = { ...command.staged, ...given.keptImages, ...given.images };
     const state = await readState({ ...command, staged }, parts, copy.record);
     const warnings = sharedNameWarnings(command, request, parts);
@@ -45,21 +46,39 @@ export const upHandler: Handler<UnattendedUp> = {
       copy,
       options,
     );
+
+    const { source, newFiles, editedFiles } = await planSource(
+      project,
+      given,
+      planned.plan,
+      reading,
+      parts.sources,
+    );
+    const statement = source === undefined ? stated : { ...stated, source };
     const isRestated = changesDeclaration(statement, reading);
-    const program = withClientFacts(planned, { warnings, isRestated }, command, parts);
-    return parts.guard.review({ request, state, caller, copy, program, statement });
+    const program = withClientFacts(planned, { warnings, isRestated, editedFiles }, command, parts);
+    return parts.guard.review({
+      request,
+      state,
+      caller,
+      copy,
+      program,
+      statement,
+      sourceFiles: newFiles,
+    });
   },
 
   async accept(reserved, parts) {
     const admitted = chooseTags(await check(reserved, parts), parts);
     await takeResources(admitted, parts);
     await storeProgram(admitted, parts);
+    const sourceWarnings = await storeSource(admitted, parts.sources);
     if (makesRevision(admitted.program)) await markRevisionSuccessful(admitted.state, parts);
     const revision = await beginRevision(admitted, parts);
     await declare(admitted, parts);
     await storeTags(admitted, parts);
     await submitNewServices(admitted, parts);
-    return { ...admitted, revision };
+    return { ...admitted, revision, warnings: [...admitted.warnings, ...sourceWarnings] };
   },
 };
 
@@ -74,10 +93,17 @@ function sharedNameWarnings(
   return checkDefinitions(parts, project, defines).map((one) => `warning: ${one}`);
 }
 
+interface ClientFacts {
+  readonly warnings: readonly string[];
+  /** The request changes the declaration, even if it changes no unit. */
+  readonly isRestated: boolean;
+  readonly editedFiles: readonly string[];
+}
+
 /** Tells the client whether it must submit the plan, and where to upload the data of new volumes. */
 function withClientFacts(
   program: Program,
-  { warnings, isRestated }: { readonly warnings: readonly string[]; readonly isRestated: boolean },
+  { warnings, isRestated, editedFiles }: ClientFacts,
   { project, given }: Command<UnattendedUp>,
   parts: Parts,
 ): Program {
@@ -90,6 +116,7 @@ function withClientFacts(
       settled: false,
     }),
     ...(Object.keys(homes).length > 0 && { homes }),
+    ...(editedFiles.length > 0 && { editedFiles }),
   };
   return { ...program, plan };
 }
