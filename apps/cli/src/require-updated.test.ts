@@ -11,7 +11,7 @@ import { requireUpdated } from "./require-updated.js";
 
 const UPDATED = { name: "new", version: "0.1.0", capabilities: ["data-map"] };
 const OUTDATED = [
-  { name: "n2", version: "9.0.0", capabilities: ["deployments", "data-layer"] },
+  { name: "n2", version: "9.0.0", capabilities: ["deployments", "data-layer", "updates"] },
   { name: "n1" },
 ];
 
@@ -24,7 +24,7 @@ it.for(Object.entries({ start, stop, restart, kill, rm, down, rollback }))(
     await expect(running).rejects.toMatchObject({
       code: "update-conflict",
       message: expect.stringContaining("project shop: n1, n2 still run a release before 0.5.0"),
-      hint: expect.stringMatching(/flotilla update apply$/),
+      hint: expect.stringMatching(/release on n1 and restart.*flotilla update apply$/),
     });
   },
 );

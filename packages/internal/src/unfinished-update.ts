@@ -4,6 +4,9 @@
  */
 const SINCE_0_5_0 = "data-map";
 
+/** `flotilla update` skips the machines without this capability. */
+const UPDATES = "updates";
+
 /** The part of a machine's record that shows its release. */
 interface Machine {
   readonly name: string;
@@ -25,10 +28,16 @@ export function findUnfinishedUpdate(machines: readonly Machine[]): UnfinishedUp
   const outdated = machines.filter((machine) => !machine.capabilities?.includes(SINCE_0_5_0));
   if (outdated.length === 0) return undefined;
 
-  const names = outdated.map((machine) => machine.name).sort();
-  const verb = names.length === 1 ? "runs" : "run";
-  return {
-    reason: `${names.join(", ")} still ${verb} a release before 0.5.0`,
-    hint: "first update every machine with flotilla update apply",
-  };
+  const verb = outdated.length === 1 ? "runs" : "run";
+  const reason = `${namesOf(outdated)} still ${verb} a release before 0.5.0`;
+  const skipped = outdated.filter((machine) => !machine.capabilities?.includes(UPDATES));
+  if (skipped.length === 0) return { reason, hint: "first run flotilla update apply" };
+
+  const byHand = `install the new release on ${namesOf(skipped)} and restart its daemon`;
+  return { reason, hint: `first ${byHand}; for any other machine, run flotilla update apply` };
+}
+
+function namesOf(machines: readonly Machine[]): string {
+  const names = machines.map((machine) => machine.name);
+  return names.sort().join(", ");
 }

@@ -56,7 +56,7 @@ describe.runIf(canBackUp).each(WITH_BACKUPS)(
       const args = [...enter, process.execPath, "-e", RECEIVER, cluster.client.ip];
       receiver = new RealProcess({ command, args, log: join(cluster.root, "receiver.log") });
       await original.exec("mount", "-t", "tmpfs", "tmpfs", "/mnt");
-      await cluster.buildBusybox();
+      await cluster.buildBusybox(bin);
       const service = { image: BUSYBOX, init: true, command: "sleep 100000" };
       const project = shellProject(
         cluster,
@@ -83,7 +83,7 @@ describe.runIf(canBackUp).each(WITH_BACKUPS)(
           "each.service": touching("acted-global-timer") + GLOBAL,
         },
       );
-      await project.ok(`flotilla compose up -d
+      await project.ok(`"${process.execPath}" "${bin}/flotilla" compose up -d
       flotilla compose exec -T web sh -c 'echo saved | tee /plain/file /pooled/file /path/file'
       flotilla submit once.service; flotilla load each.service; flotilla start once.timer each.timer
       flotilla ingress address add --no-block --command 'touch /run/acted-address' www.shop.test

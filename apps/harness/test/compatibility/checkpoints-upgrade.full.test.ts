@@ -34,7 +34,7 @@ it.runIf(hasRelease && canRunNetworkCluster)(
     symlinkSync(release, bin);
     const cluster = await startNetworkCluster({ machines: 1, bin, flags: ["--machine-ttl=15"] });
     onTestFinished(() => cluster[Symbol.asyncDispose]());
-    await cluster.buildBusybox();
+    await cluster.buildBusybox(release);
     const released = `"${process.execPath}" "${release}/flotilla" compose`;
     const [whole, broken] = ["whole", "broken"].map((name) =>
       shellProject(cluster, name, MODEL, FILES),

@@ -201,7 +201,9 @@ describe.runIf(hasRelease && canRunNetworkCluster && canRunIngress)(
     it("is left alone by a new CLI before the machines are upgraded", async () => {
       rmSync(bin);
       symlinkSync(join(REPOSITORY, "bin"), bin);
-      await flotilla("machine", ["compose", "up"]);
+      await expect(flotilla("machine", ["compose", "up"])).rejects.toThrow(
+        "n1, n2 still run a release before 0.5.0",
+      );
       await expectUndisturbed();
     });
 
@@ -209,7 +211,11 @@ describe.runIf(hasRelease && canRunNetworkCluster && canRunIngress)(
       for (const machine of cluster.machines) {
         await machine.restartDaemon("SIGUSR2");
         await expectUndisturbed();
-        if (machine === cluster.machines[0]) await expectNoVariablesOnOldWorker();
+        if (machine !== cluster.machines[0]) continue;
+        await expectNoVariablesOnOldWorker();
+        await expect(flotilla("machine", ["compose", "up"])).rejects.toThrow(
+          "legacy: n2 still runs a release before 0.5.0",
+        );
       }
     });
 

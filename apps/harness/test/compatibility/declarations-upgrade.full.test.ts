@@ -30,7 +30,7 @@ it.runIf(hasRelease && canRunNetworkCluster).each(["05786415", "bf76287f"])(
     await machine.restartDaemon();
     await cluster.api.updates.trust(site.key.publicKey.pem);
     const installed = committed(machine);
-    await cluster.buildBusybox();
+    await cluster.buildBusybox(`${release}/bin`);
     const [live, idle] = ["live", "idle"].map((name) => shellProject(cluster, name, model(1)));
     const released = `"${process.execPath}" "${release}/bin/flotilla" compose`;
     const version = () => live.ok("flotilla compose exec -T web sh -c 'echo -n $V'");
@@ -86,7 +86,7 @@ it.runIf(hasRelease && canRunNetworkCluster).each(["05786415", "bf76287f"])(
     expect(await live.ok(`${released} history`)).toContain("rollback");
     await idle.ok(`${released} rollback 1 && ${released} exec -T web true && ${released} down`);
     live.write(model(3, { "x-flotilla": { checkpoints: 4 } }));
-    await live.ok("flotilla compose --profile mail up");
+    await live.ok(`${released} --profile mail up`);
     await updateTo("9.0.0");
     await declares("live", {
       services: [{ profiles: ["mail"] }, { service: "web" }],

@@ -23,7 +23,7 @@ const model = (version) => {
 };
 
 it.runIf(hasRelease && canRunNetworkCluster)(
-  "deploys through a manager of b23d775c, and keeps the history and containers when it is upgraded",
+  "changes no project of a manager of b23d775c, and keeps its history and containers through the update",
   { timeout: 900_000 },
   async () => {
     const release = join(await releasedBuild("b23d775c"), "bin");
@@ -33,7 +33,7 @@ it.runIf(hasRelease && canRunNetworkCluster)(
     symlinkSync(release, bin);
     const cluster = await startNetworkCluster({ machines: 1, bin, flags: ["--machine-ttl=15"] });
     onTestFinished(() => cluster[Symbol.asyncDispose]());
-    await cluster.buildBusybox();
+    await cluster.buildBusybox(release);
     const app = shellProject(cluster, "old", model(1));
     const version = () => app.ok("flotilla compose exec -T web sh -c 'echo -n $V'");
     const history = async () => JSON.parse(await app.ok("flotilla compose history -o json"));
@@ -41,7 +41,22 @@ it.runIf(hasRelease && canRunNetworkCluster)(
 
     await app.ok(`"${process.execPath}" "${release}/flotilla" compose up`);
     app.write(model(2));
-    await app.ok("for verb in up stop start restart; do flotilla compose $verb; done");
+    const first = await pids();
+    for (const verb of [
+      "up",
+      "stop",
+      "start",
+      "restart",
+      "kill",
+      "rm -f",
+      "run --no-deps web",
+      "down",
+    ]) {
+      const { code, stderr } = await app.run(`flotilla compose ${verb}`);
+      expect([code > 0, stderr], verb).toEqual([true, expect.stringContaining("update apply")]);
+    }
+    expect(await pids()).toEqual(first);
+    await app.ok(`"${process.execPath}" "${release}/flotilla" compose up`);
     expect(await version()).toBe("2");
     await expect(cluster.api.deployments.list("old")).rejects.toMatchObject({ status: 404 });
     const idle = shellProject(cluster, "idle", model(1));

@@ -35,7 +35,7 @@ it.runIf(hasRelease && canBackUp)(
     await sh(
       "mount -t tmpfs tmpfs /mnt; mkdir -p /mnt/all/shop; echo one | tee /mnt/all/a /mnt/all/shop/a",
     );
-    await cluster.buildBusybox();
+    await cluster.buildBusybox(release);
     const services = { app: idle("./data:/data", "/mnt/all/shop:/uploads"), log: idle(LOGS) };
     const shop = shellProject(cluster, "shop", { services }, FILES);
     const files = shellProject(cluster, "files", { services: { web: idle("/mnt/all:/srv") } });

@@ -45,7 +45,7 @@ it.runIf(hasRelease && canBackUp)(
       flags: ["--ingress=false"],
     });
     onTestFinished(() => cluster[Symbol.asyncDispose]());
-    await cluster.buildBusybox();
+    await cluster.buildBusybox(release);
     const { api } = cluster;
     const app = shellProject(cluster, "old", model(1));
     const old = `"${process.execPath}" "${release}/flotilla"`;
@@ -101,8 +101,16 @@ it.runIf(hasRelease && canBackUp)(
     expect(await saved).toMatchObject({ code: 0 });
 
     // The worker still has the earlier release.
-    await cluster.ok("backup", "restore", "--project", "old", "--backup", backup);
-    expect(await read()).toBe("backed-up\nbacked-up\n");
+    const early = await cluster.flotilla(
+      "backup",
+      "restore",
+      "--project",
+      "old",
+      "--backup",
+      backup,
+    );
+    expect(early.stderr).toContain("n2 still runs a release before 0.5.0");
+    expect(await read()).toBe("current\ncurrent\n");
     await update(1);
     await app.ok("flotilla compose rollback --data --yes 1");
     expect(await read()).toBe("checkpointed\ncheckpointed\n");

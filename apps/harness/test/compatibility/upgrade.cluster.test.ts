@@ -46,8 +46,9 @@ it.runIf(canRun)(
 
     // The released daemon has no scale route.
     await first.api.put("old@.service", { content: SLEEP, desired: "inactive" });
-    expect(await flotilla("scale", "old@", "1")).toContain("Unit old@1.service launched");
-    expect(await flotilla("scale", "old@", "0")).toBe("Destroyed old@1.service\n");
+    await expect(flotilla("scale", "old@", "1")).rejects.toThrow(
+      "still run a release before 0.5.0",
+    );
 
     await first.api.put("everywhere.service", {
       content: `${SLEEP}[X-Fleet]\nGlobal=yes\n`,

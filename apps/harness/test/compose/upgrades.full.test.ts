@@ -372,15 +372,18 @@ describe.runIf(canRunNetworkCluster && canRunImages && canRunIngress && hasServe
     });
 
     it.runIf(hasRelease)("isolates a copy on a worker of an older release", async () => {
+      // Nothing can be deployed while that worker is up, so it gets the containers when it joins.
+      const web = script("exec sleep 1000", { deploy: { mode: "global" } });
+      const app = shellProject(cluster, "mailer", { services: { web } });
+      await app.ok("flotilla compose up; flotilla compose -p mailer-try up --from mailer");
       const old = await cluster.addMachine("old", [], join(await releasedBuild("b23d775c"), "bin"));
       await old.join((await cluster.api.membership.createJoinToken({ role: "worker" })).token);
-      const web = script("exec sleep 1000", { "x-flotilla": { machine: "old" } });
-      const app = shellProject(cluster, "mailer", { services: { web } });
-      await waitFor("the worker", async () => (await cluster.api.machines()).length === 3);
-      await app.ok("flotilla compose up; flotilla compose -p mailer-try up --from mailer");
+      const probe = `exec -T --machine old web sh -c 'timeout 5 wget -qO- ${HOOK} || echo no'`;
       const reach = (project: string) =>
-        app.ok(
-          `flotilla compose -p ${project} exec -T web sh -c 'timeout 5 wget -qO- ${HOOK} || echo no'`,
+        waitFor(
+          `${project} on the worker`,
+          () => app.ok(`flotilla compose -p ${project} ${probe}`),
+          SLOWLY,
         );
       expect([await reach("mailer"), await reach("mailer-try")]).toEqual(["outside", "no\n"]);
     });

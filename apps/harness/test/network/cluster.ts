@@ -222,9 +222,13 @@ export class NetworkCluster implements AsyncDisposable {
     return runOn(this.client, ...command);
   }
 
-  /** Builds {@link BUSYBOX} in the cluster. */
-  async buildBusybox(): Promise<void> {
-    await this.ok("image", "build", "-t", BUSYBOX, busyboxContext(this.root));
+  /** Builds {@link BUSYBOX} in the cluster. A cluster of an earlier release needs that release's `bin`. */
+  async buildBusybox(bin = dirname(FLOTILLA)): Promise<void> {
+    const [{ host, env }] = this.machines;
+    const [command, ...cli] = [...host.enter, process.execPath, join(bin, "flotilla")];
+    const build = ["image", "build", "-t", BUSYBOX, busyboxContext(this.root)];
+    const { code, stderr } = await run(command, [...cli, ...build], { env, timeoutMs: 300_000 });
+    if (code !== 0) throw new Error(`cannot build ${BUSYBOX}: ${stderr}`);
   }
 
   /** Waits until a unit is active on a machine that is powered on, and returns that machine. */

@@ -24,9 +24,9 @@ it.runIf(hasRelease && canRunStandby)(
     const [old] = cluster.machines;
     const file = join(cluster.root, "compose.yaml");
     writeFileSync(file, COMPOSE);
-    await cluster.buildBusybox();
+    await cluster.buildBusybox(bin);
     const up = async (machine) => (await machine.flotilla("compose", "-f", file, "up")).stderr;
-    expect(await up(old)).toContain("volume app_data cannot have a standby: the flotillad of n1");
+    expect(await up(old)).toContain("cannot deploy project app: n1 still runs a release before");
 
     const newer = await cluster.addMachine("n2", flags);
     await newer.join((await old.api.membership.createJoinToken({ role: "manager" })).token);
@@ -35,7 +35,7 @@ it.runIf(hasRelease && canRunStandby)(
     await expect(newer.api.put("db.container", { content, desired: "launched" })).rejects.toThrow(
       refusal,
     );
-    expect(await up(old)).toContain("volume app_data cannot have a standby: the flotillad of n1");
+    expect(await up(old)).toContain("cannot deploy project app: n1 still runs a release before");
     expect((await old.api.units()).filter(({ name }) => name.includes("db"))).toEqual([]);
   },
 );

@@ -39,7 +39,7 @@ describe.skipIf(!canRunStandby || !canBackUp || !hasRelease)(
       symlinkSync(join(await releasedBuild("b23d775c"), "bin"), bin);
       cluster = await startNetworkCluster({ machines: 2, workers: 1, bin, flags: FLAGS });
       [n1, n2] = cluster.machines;
-      await cluster.buildBusybox();
+      await cluster.buildBusybox(bin);
       await cluster.api.volumes.create("data", { machine: "n2" });
       await cluster.api.put("db.container", { content: IDLE_UNIT, desired: "launched" });
       await shippedTo(cluster, n1, n1);
