@@ -57,11 +57,37 @@ const VersionSchema = fields({
   containers: v.number(),
 }) as v.GenericSchema<ServiceVersion>;
 
+const IntentSchema = fields({
+  /** The greatest change that it asks for. Starting or recreating a container is `none`. */
+  change: v.picklist(["none", "replicas", "versions"]),
+  /** The services that it brings to the version in the user's files. */
+  services: v.array(v.string()),
+  /** These include every service that has no profile. */
+  isWholeProject: v.boolean(),
+  /** The services and pods that get a new version which it does not wait for. */
+  unawaited: v.array(v.string()),
+});
+
+/**
+ * Why a service has an open failure:
+ * - `failed`: an `up` was cancelled, or could not make the change that it asked for.
+ * - `auto-update`: the same, for an automatic update.
+ * - `broken`: an `up` that asked for no change has failed on the version that was deployed already.
+ * - `unawaited`: an `up` did not wait for the new version, which may have failed afterwards.
+ */
+const FailureKindSchema = v.picklist(["failed", "auto-update", "broken", "unawaited"]);
+
 const DeploymentSchema = fields({
   action: v.string() as v.GenericSchema<DeploymentRequest["action"]>,
   author: v.string(),
   at: v.number(),
   phase: v.picklist(["preparing", "running", "done", "failed", "cancelled"]),
+  /** It is an automatic update, or the rollback of one. */
+  isUnattended: v.exactOptional(v.boolean()),
+  /** The request of an `up`. Absent until it is submitted, and in the records of earlier releases. */
+  intent: v.exactOptional(IntentSchema),
+  /** The failures that were open when it began, by service. See queue/open-failures.ts. */
+  failuresBefore: v.exactOptional(v.record(v.string(), FailureKindSchema)),
   /** The progress of each task of its program. Absent until it is submitted. */
   tasks: v.exactOptional(v.array(TaskSchema)),
   failure: v.exactOptional(FailureSchema),
@@ -83,6 +109,10 @@ const DeploymentSchema = fields({
   ),
 });
 
+/** A summary of what an `up` asks for. */
+export type Intent = v.InferOutput<typeof IntentSchema>;
+/** The reason for a service's open failure. */
+export type FailureKind = v.InferOutput<typeof FailureKindSchema>;
 /** The progress of one task. */
 export type TaskRecord = v.InferOutput<typeof TaskSchema>;
 /** The progress of one deployment. Its program is under the private prefix. */

@@ -35,6 +35,7 @@ export {
   type UnitGroup,
   versionOf,
 } from "./revisions/deployed-state.js";
+export { type AmendedRevision, lastGoodState } from "./revisions/last-good.js";
 export { lastFilesKey, retainedBy, type StoredRevision } from "./revisions/revision-log.js";
 export { hasFailed, hasWorked } from "./revisions/worked.js";
 export { nameOf } from "./routes.js";

@@ -79,7 +79,7 @@ export class Deployer {
     const change =
       isNewCopy &&
       (await planCopy(project, { action: "up", services: [], copy }, caller, this.#parts));
-    const stored = await this.#reserve(project, id, "up", caller, reservation);
+    const stored = await this.#reserve(project, id, { action: "up" }, caller, reservation);
     if (change) await saveCopy(project, change, this.#parts);
     return stored;
   }
@@ -111,7 +111,7 @@ export class Deployer {
         this.#parts.guard.checkReservation(planned);
       }
     }
-    const stored = await this.#reserve(project, id, request.action, caller, { after, cancels });
+    const stored = await this.#reserve(project, id, request, caller, { after, cancels });
     refuseEnded(stored);
     try {
       if (cancels !== undefined) await this.#parts.revisions.catchUp(project, "cancelled");
@@ -201,13 +201,20 @@ export class Deployer {
   async #reserve(
     project: string,
     id: string,
-    action: DeploymentRecord["action"],
+    { action, isUnattended }: Pick<DeploymentRecord, "action" | "isUnattended">,
     { name: author }: Caller,
     reservation: Reservation,
   ): Promise<StoredDeployment> {
     const { writer, deployments } = this.#parts;
     await writer.create([project]);
-    const record = { action, author, at: Date.now(), phase: "preparing" as const, warnings: [] };
+    const record = {
+      action,
+      author,
+      at: Date.now(),
+      phase: "preparing" as const,
+      warnings: [],
+      ...(isUnattended && { isUnattended }),
+    };
     return deployments.reserve(project, id, record, reservation);
   }
 

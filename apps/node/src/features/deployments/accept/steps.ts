@@ -16,6 +16,7 @@ import { admit } from "./admission.js";
 import { claimsOfProgram, existingResources } from "./claims.js";
 import type { Accepted, Admitted, Reserved } from "./handlers/handler.js";
 import { tagsToSet, withTagsInCommit } from "./image-tags.js";
+import { intentOf } from "./intent.js";
 import type { Parts } from "./parts.js";
 import { stagedDigests } from "./staged-images.js";
 
@@ -162,6 +163,7 @@ export function handOver(
     tasks,
     warnings: [...warnings],
     claims: claimsOfProgram(request.action, program, state, existing),
+    ...(request.action === "up" && { intent: intentOf(request, program, state) }),
     ...(restores && { restores }),
     ...(checkpoint?.revision && { checkpointOf: checkpoint.revision }),
     ...(revision && { revision }),

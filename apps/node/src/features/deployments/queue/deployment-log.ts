@@ -14,6 +14,7 @@ import {
 import type { FeatureContext } from "../../feature.js";
 import type { Program } from "../plan/program.js";
 import type { DeploymentRecord } from "../records.js";
+import { type OpenFailures, openFailures } from "./open-failures.js";
 import { DeploymentQueue } from "./queue.js";
 
 /** A deployment as the view has it. */
@@ -86,22 +87,22 @@ export class DeploymentLog {
     });
   }
 
-  /** Returns the latest `up` if it has not succeeded, and no rollback has since. */
-  failedUp(project: string): StoredDeployment | undefined {
-    const last = this.list(project).findLast(
-      ({ record: { action, phase } }) =>
-        action === "up" || (action === "rollback" && phase === "done"),
-    );
-    return last?.record.phase === "done" ? undefined : last;
+  /** Returns the failures that the user has not dealt with. An active `up` counts as cancelled. */
+  openFailures(project: string): OpenFailures {
+    return openFailures(this.list(project).map(({ record }) => record));
   }
 
   /**
-   * Tells whether an `up` must be submitted even if it changes nothing. One that is ahead of it could
-   * still change the project, or it is to confirm the state that an earlier one has left.
+   * Tells whether an `up` must be submitted even if it changes nothing: either one that is ahead of it
+   * could still change the project, or its success may close a failure.
    */
   needsSubmission(project: string, isAwaited: boolean): boolean {
-    const failed = isAwaited ? this.failedUp(project)?.record : undefined;
-    return this.queue.list(project).length > 0 || (!!failed && !isActiveDeployment(failed));
+    if (this.queue.list(project).length > 0) return true;
+
+    const records = this.list(project).map(({ record }) => record);
+    const ended = records.filter((record) => !isActiveDeployment(record));
+    const kinds = [...openFailures(ended).values()];
+    return isAwaited && kinds.some((kind) => kind !== "unawaited");
   }
 
   /** Throws NodeError if a deployment has ended, so that work for it must change nothing. */
@@ -132,11 +133,12 @@ export class DeploymentLog {
       // A rollback that cancels a deployment takes its place.
       const [next = id] = isActive ? [] : this.queue.list(project);
       if (next !== id) throw inProgress(project, undefined);
+      const failuresBefore = Object.fromEntries(this.openFailures(project));
       const range = noneUnder(keys.of("deployment", `${project}/`));
       const { revision } = await store.txn({
         compare: [{ ...range, target: "mod", result: "less", revision: view.revision + 1 }],
         success: [
-          this.putOp(keys.of("deployment", `${project}/${id}`), record),
+          this.putOp(keys.of("deployment", `${project}/${id}`), { ...record, failuresBefore }),
           ...(isActive ? [this.putOp(last.key, { ...last.record, phase: "cancelled" })] : []),
           ...this.queue.deletions(project, id),
           ...all.slice(0, 1 - KEPT).flatMap((old) => this.deletions(old)),

@@ -1,22 +1,27 @@
-import { isOneOf } from "@flotilla/internal";
+import { isActiveDeployment } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
-import type { FeatureContext } from "../../feature.js";
 import type { Projects } from "../../projects/index.js";
 import {
+  type AmendedRevision,
   changedServices,
   deployedGroups,
   hasWorked,
+  importServices,
+  lastGoodState,
   type StoredRevision,
   type UnitGroup,
 } from "../../projects/index.js";
-import { FORCED } from "../plan/compare-service.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
+import type { OpenFailures } from "../queue/open-failures.js";
+import type { FailureKind } from "../records.js";
+import { type WorkingGroupsOptions, workingGroups } from "./working-groups.js";
 
-interface Source
-  extends Pick<FeatureContext, "view" | "models">,
-    Pick<Projects, "ownership" | "revisions"> {
+interface Source extends WorkingGroupsOptions, Pick<Projects, "revisions"> {
   readonly deployments: DeploymentLog;
 }
+
+/** Lists the services that the rollback to a revision would not change. */
+type LeftAlone = (revision: StoredRevision) => readonly string[];
 
 /** Returns the revision with this number. Throws NodeError if it is not kept. */
 export async function findRevision(
@@ -30,33 +35,89 @@ export async function findRevision(
 }
 
 /**
- * Returns the newest revision that has worked, and differs from the last declaration that was asked for.
- * Throws NodeError if there is none. `leftAlone` lists the services that its rollback would not change.
+ * Returns the state that a rollback without a number restores. Throws NodeError if there is none.
+ *
+ * After a failed `up`, that is the last good state, even if the project still has it. Otherwise it
+ * is the newest revision that has worked and differs from the deployed one.
  */
-export async function previousRevision(
+export async function defaultRevision(
   project: string,
-  leftAlone: (revision: StoredRevision) => readonly string[],
+  leftAlone: LeftAlone,
   source: Source,
-): Promise<StoredRevision> {
+): Promise<AmendedRevision> {
   const known = await source.revisions.known(project);
   const deployed = deployedGroups(project, source);
-  const states = [deployed, withRemoved(deployed, known)];
-  const differs = (revision: StoredRevision): boolean => {
-    const alone = leftAlone(revision);
-    return states.every((groups) =>
-      changedServices(groups, revision.groups).some((service) => !alone.includes(service)),
-    );
-  };
-  const failed = await failedChange(project, source);
-  // The request of a failed `up` differs from all revisions before it, even if it has changed nothing.
-  const chosen = known.findLast(
-    (one) => hasWorked(one.revision, known) && (failed ? one.revision < failed : differs(one)),
-  );
+  const differing = differingRevisions(known, deployed, leftAlone);
+  const previous = differing.findLast(({ revision }) => hasWorked(revision, known));
+
+  // If the deployed version itself is broken, the user wants the one before it.
+  const failures = actualFailures(source.deployments.openFailures(project), known);
+  const repaired = previous ? servicesRepairedBy(previous, project, source) : [];
+  const isDeployedVersionBad =
+    failures.every(([, kind]) => kind === "broken") &&
+    failures.some(([service]) => repaired.includes(service));
+
+  const chosen =
+    failures.length === 0 || isDeployedVersionBad
+      ? previous
+      : lastGoodState(project, finishedRevisions(project, known, source.deployments));
   if (chosen !== undefined) return chosen;
-  if (!known.some(differs)) throw noRevision(project, "no earlier revision");
+
+  if (differing.length === 0) throw noRevision(project, "no earlier revision");
   const message = `project ${project} has no earlier revision that is known to have worked`;
   throw new NodeError("project-conflict", message, {
     hint: "flotilla compose history lists the revisions, and rollback REVISION restores any of them",
+  });
+}
+
+/** Lists the open failures, without those of unawaited versions that have come up. */
+function actualFailures(
+  failures: OpenFailures,
+  known: readonly StoredRevision[],
+): [string, FailureKind][] {
+  const requested = known.filter(({ cause }) => cause !== "found");
+  return [...failures].filter(([service, kind]) => {
+    if (kind !== "unawaited") return true;
+    const lastChange = requested.findLast(({ changed }) => changed.includes(service));
+    return lastChange?.unconfirmed?.includes(service) === true;
+  });
+}
+
+/** Returns the services that do not work now, and that restoring a revision would change. */
+function servicesRepairedBy(revision: StoredRevision, project: string, source: Source): string[] {
+  const deployed = deployedGroups(project, source);
+  const changed = changedServices(deployed, revision.groups);
+  const working = workingGroups(project, source, Date.now()).map(({ service }) => service);
+  const repaired = deployed.filter(
+    ({ service }) => changed.includes(service) && !working.includes(service),
+  );
+  // The group of a pod has several services.
+  return importServices(project, repaired).map(({ spec }) => spec.service);
+}
+
+/** Leaves out the revision of a running deployment, which the rollback is about to cancel. */
+function finishedRevisions(
+  project: string,
+  known: readonly StoredRevision[],
+  deployments: DeploymentLog,
+): StoredRevision[] {
+  const active = deployments.list(project).find(({ record }) => isActiveDeployment(record));
+  const firstUnfinished = active?.record.revision ?? Number.POSITIVE_INFINITY;
+  return known.filter(({ revision }) => revision < firstUnfinished);
+}
+
+/** Returns the revisions whose rollback would do more than bring removed containers back. */
+function differingRevisions(
+  known: readonly StoredRevision[],
+  deployed: readonly UnitGroup[],
+  leftAlone: LeftAlone,
+): StoredRevision[] {
+  const requested = withRemoved(deployed, known);
+  return known.filter((revision) => {
+    const ignored = leftAlone(revision);
+    const differsFrom = (groups: readonly UnitGroup[]): boolean =>
+      changedServices(groups, revision.groups).some((service) => !ignored.includes(service));
+    return differsFrom(deployed) && differsFrom(requested);
   });
 }
 
@@ -66,20 +127,10 @@ function withRemoved(
   known: readonly StoredRevision[],
 ): readonly UnitGroup[] {
   const { groups = [] } = known.findLast(({ cause }) => cause !== "found") ?? {};
-  const removed = groups.filter(({ service }) => !deployed.some((one) => one.service === service));
-  return deployed.length === 0 ? [] : [...deployed, ...removed];
-}
-
-/** If the last `up` asked for a change and has not succeeded, returns the number of its revision. */
-async function failedChange(project: string, { deployments }: Source): Promise<number | undefined> {
-  const failed = deployments.failedUp(project);
-  if (failed === undefined) return undefined;
-  // One that has failed in its client has no program.
-  const { services } = (await deployments.program(failed))?.plan ?? {};
-  const isRepetition = services?.every(
-    ({ action, changed }) => isOneOf(action, ["none", "start", "restart"]) || changed[0] === FORCED,
+  const removed = groups.filter(
+    ({ service }) => !deployed.some((group) => group.service === service),
   );
-  return isRepetition ? undefined : (failed.record.revision ?? Number.POSITIVE_INFINITY);
+  return deployed.length === 0 ? [] : [...deployed, ...removed];
 }
 
 function noRevision(project: string, problem: string): NodeError {

@@ -2,6 +2,7 @@ import { type Pins, splitPins, withPins } from "@flotilla/client";
 import type { FeatureContext } from "../../feature.js";
 import type { TagDigests } from "../../images/index.js";
 import {
+  type AmendedRevision,
   changedServices,
   declarationOf,
   deployedGroups,
@@ -47,7 +48,7 @@ type Project = Pick<ProjectState, "project" | "units">;
 /** Reads a revision as the `up` of its declaration. Throws NodeError if it cannot be restored. */
 export function rollbackTarget(
   state: Project,
-  revision: StoredRevision,
+  revision: AmendedRevision,
   scope: RollbackScope,
   options: RollbackOptions,
 ): Target & { readonly images: TagDigests } {
@@ -55,38 +56,61 @@ export function rollbackTarget(
   const { groups, revision: restores } = revision;
   const deployed = deployedGroups(project, options);
   const spec = specOf(project, revision, options);
-  const inactive = leftAlone(state, revision, scope, options);
-  const unselected = scope.data
-    ? []
-    : [...inactive, ...finishedServices(spec.services, groups, deployed, units)];
-  const differing = changedServices(deployed, groups);
-  const skipped = withoutPodMates(unselected, spec).map(({ service }) => service);
-  const changed = differing.filter((service) => !skipped.includes(service));
   const images = tagsIn(groups.map(({ content }) => content));
-  const warnings = (scope.isUnattended ? [] : differing)
-    .filter((service) => skipped.includes(service))
-    .map((service) => `warning: ${service} is not restored, because its profile is not active`);
-  const hasDown = spec.services.some(
-    (one) => !unselected.includes(one.service) && isStopped(one, units),
-  );
-  if (changed.length === 0 && !hasDown && !scope.data)
+
+  // An unselected service is not started. It is skipped too, unless its pod has a selected one.
+  const inactive = leftAlone(state, revision, scope, options);
+  const finished = finishedServices(spec.services, groups, deployed, units);
+  const unselected = scope.data ? [] : [...inactive, ...finished];
+  const skipped = exceptInSharedPods(unselected, spec).map(({ service }) => service);
+
+  const differing = changedServices(deployed, groups);
+  const changed = differing.filter((service) => !skipped.includes(service));
+  const notRestored = differing.filter((service) => skipped.includes(service));
+  const warnings = scope.isUnattended ? [] : deviationWarnings(revision, notRestored);
+
+  const selected = spec.services.filter(({ service }) => !unselected.includes(service));
+  const hasStopped = selected.some((service) => isStopped(service, units));
+  if (changed.length === 0 && !hasStopped && !scope.data) {
     return { services: [], restores, images, warnings };
+  }
+
   const touched = groups.filter(({ service }) => scope.data || changed.includes(service));
   refuseMissing(project, revision, touched, scope.data === true, options);
+
   const settings = settingsOf(spec).services;
-  const idle = withoutPodMates(inactive, spec).map(deployedUnit);
-  const services = groups
-    .filter(({ name }) => !isTimer(name))
-    .map((group): RestoredService => {
-      const own = withPresentCount(group, deployed, options);
-      const wanted = declaredService(own, groups, settings, options.view);
-      const desired = scope.data && { desired: storedStates(own, groups, idle.includes(own.name)) };
-      return { ...wanted, content: repinned(group.content, options), isRestored: true, ...desired };
-    });
+  const idleUnits = exceptInSharedPods(inactive, spec).map(deployedUnit);
+  const restore = (stored: UnitGroup): RestoredService => {
+    const group = withPresentCount(stored, deployed, options);
+    const isIdle = idleUnits.includes(group.name);
+    return {
+      ...declaredService(group, groups, settings, options.view),
+      content: repinned(group.content, options),
+      isRestored: true,
+      ...(scope.data && { desired: storedStates(group, groups, isIdle) }),
+    };
+  };
+  const services = groups.filter(({ name }) => !isTimer(name)).map(restore);
+
+  // The planner removes only those of these that are not among `services`.
   const remove = deployed
     .map(({ service }) => service)
     .filter((service) => !skipped.includes(service));
   return { services, remove, unselected, restores, images, warnings };
+}
+
+/** Warns of each service that will not be as the restored revision has it. */
+function deviationWarnings({ amendments }: AmendedRevision, inactive: readonly string[]): string[] {
+  const warnings = inactive.map(
+    (service) => `warning: ${service} is not restored, because its profile is not active`,
+  );
+  for (const [service, revision] of amendments ?? []) {
+    if (inactive.includes(service)) continue;
+    warnings.push(
+      `warning: ${service} goes back no further than revision ${revision}, in which it worked`,
+    );
+  }
+  return warnings;
 }
 
 /** Returns the services of a revision that its rollback neither changes nor starts. */
@@ -103,7 +127,7 @@ export function leftAlone(
   return inactiveServices(services, { units, profiles, attempted }, unchanged);
 }
 
-/** An earlier release has stored neither profiles nor settings. Its services get their present ones. */
+/** Returns a revision's declaration. Profiles and settings that it lacks are the present ones. */
 function specOf(
   project: string,
   { spec, groups }: StoredRevision,
@@ -119,8 +143,8 @@ function specOf(
   return { ...(spec ?? applied), services };
 }
 
-/** Returns those of the named services whose pod, if they have one, has no others. */
-function withoutPodMates(
+/** Returns the named services, except those that share a pod with one that is not named. */
+function exceptInSharedPods(
   names: readonly string[],
   { services }: ProjectSpec,
 ): ProjectSpec["services"] {
@@ -136,7 +160,7 @@ function isStopped({ service, kind }: ServiceSpec, units: Project["units"]): boo
     : own.some((one) => one.role === "container" && isDown(one));
 }
 
-/** The count that an autoscaler once chose is not restored, even if its policy is gone. */
+/** Gives a group its present replicas if it is autoscaled now, or was in the revision. */
 function withPresentCount(
   group: UnitGroup,
   deployed: readonly UnitGroup[],
@@ -160,7 +184,10 @@ function storedStates(
   );
 }
 
-/** Compose gives each value of its secrets a new name. An external secret keeps its current value. */
+/**
+ * Pins each secret and config file of a unit file to its current version. That changes only external
+ * ones, because Compose gives each value of its own a new name.
+ */
 function repinned(content: string, { view }: RollbackOptions): string {
   const pins: Pins = Object.fromEntries(
     Object.entries(splitPins(content).pins).map(([reference, version]) => [

@@ -23,6 +23,7 @@ import {
   type UnitGroup,
   UnitGroupSchema,
 } from "./deployed-state.js";
+import { lastGoodState } from "./last-good.js";
 
 /** A revision with everything that a rollback needs. */
 export interface StoredRevision extends ProjectRevision {
@@ -232,8 +233,11 @@ export class RevisionLog {
     if (Buffer.byteLength(value) > BYTES_MAX) return { record: rest, also: [] };
     const first = added.revision - REVISIONS_MAX + 1;
     const checkpoints = this.#checkpointsOf(project);
+    // No number of failed deployments may push out the state that a rollback returns to.
+    const lastGood = lastGoodState(project, [...stored, added]);
+    const needed = [lastGood?.revision, ...(lastGood?.amendments?.values() ?? [])];
     const kept = [...stored, added].filter(
-      ({ revision }) => revision >= first || checkpoints.has(revision),
+      ({ revision }) => revision >= first || checkpoints.has(revision) || needed.includes(revision),
     );
     // Each range ends before a revision that is kept, and so also takes the damaged ones.
     const ends = [...kept.map(({ revision }) => revision).filter((one) => one < first), first];

@@ -1,9 +1,12 @@
-import { loadDeclaration, type Statement } from "../../../projects/index.js";
+import { loadDeclaration, type StoredRevision } from "../../../projects/index.js";
 import { chooseCheckpoint, withData } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
-import { type PlanRequest, planDeployment } from "../../plan/index.js";
+import { planDeployment } from "../../plan/index.js";
+import type { Target } from "../../plan/plan-up.js";
 import type { UnattendedRollback } from "../../plan/request.js";
-import { findRevision, previousRevision } from "../../rollback/choose-revision.js";
+import type { DeploymentLog } from "../../queue/deployment-log.js";
+import { servicesOfTasks } from "../../queue/open-failures.js";
+import { defaultRevision, findRevision } from "../../rollback/choose-revision.js";
 import { leftAlone, rollbackTarget } from "../../rollback/rollback-target.js";
 import type { Parts } from "../parts.js";
 import { readState } from "../read-state.js";
@@ -24,7 +27,8 @@ import type { Command, Handler } from "./handler.js";
 export const rollbackHandler: Handler<UnattendedRollback> = {
   async plan(command, parts) {
     const { project, given, caller } = command;
-    const copy = await planCopy(project, await readTarget(command, parts), caller, parts);
+    const { revision, target } = await readTarget(command, parts);
+    const copy = await planCopy(project, { ...target, action: "rollback" }, caller, parts);
     const { request } = copy;
     const state = await readState(command, parts, copy.record);
     const steps = await withData(planDeployment(request, state), { given, request }, state, {
@@ -32,15 +36,11 @@ export const rollbackHandler: Handler<UnattendedRollback> = {
       seesAll: caller.project === undefined,
     });
     const program = withCopy(steps, copy, parts);
-    const statement = await readStatement(project, request, parts);
-    return parts.guard.review({
-      request,
-      state,
-      caller,
-      copy,
-      program,
-      ...(statement && { statement }),
-    });
+
+    const { declaration } = await loadDeclaration(project, parts);
+    const { remove = [] } = request.action === "rollback" ? request : {};
+    const statement = statementOfRevision(project, revision, remove, declaration, parts);
+    return parts.guard.review({ request, state, caller, copy, program, statement });
   },
 
   async accept(reserved, parts) {
@@ -56,35 +56,43 @@ export const rollbackHandler: Handler<UnattendedRollback> = {
   },
 };
 
-/** Reads the revision to restore, and gives it the project's present protections. */
+/** Chooses the revision to restore, and reads it as the `up` that would deploy it. */
 async function readTarget(
   { project, given, caller }: Command<UnattendedRollback>,
   parts: Parts,
-): Promise<PlanRequest> {
-  const state = { project, units: parts.reader.units(project, { isLimited: !!caller.project }) };
-  const { tasks = [] } = parts.deployments.failedUp(project)?.record ?? {};
-  // The task that updates a pod has the name of its owner, which need not have been selected.
-  const attempted = tasks.flatMap(({ service, unit }) => (unit === undefined ? service : []));
-  const scope = { ...given, attempted };
-  const number = given.data
-    ? (await chooseCheckpoint(project, given.revision, parts)).revision
-    : given.revision;
-  const revision = await (number === undefined
-    ? previousRevision(project, (one) => leftAlone(state, one, scope, parts), parts)
-    : findRevision(project, number, parts));
+): Promise<{ readonly revision: StoredRevision; readonly target: Target }> {
+  const units = parts.reader.units(project, { isLimited: caller.project !== undefined });
+  const state = { project, units };
+  const scope = { ...given, attempted: attemptedServices(project, given, parts.deployments) };
+
+  const { revision: number } = given.data
+    ? await chooseCheckpoint(project, given.revision, parts)
+    : given;
+  const leftAloneBy = (candidate: StoredRevision): string[] =>
+    leftAlone(state, candidate, scope, parts);
+  const revision =
+    number === undefined
+      ? await defaultRevision(project, leftAloneBy, parts)
+      : await findRevision(project, number, parts);
+
   const target = rollbackTarget(state, revision, scope, parts);
-  const protectedTarget = given.revertProtection ? target : await parts.guard.keep(project, target);
-  return { ...protectedTarget, action: "rollback" };
+  if (given.revertProtection) return { revision, target };
+  // By default, each route keeps its present protection.
+  return { revision, target: await parts.guard.keep(project, target) };
 }
 
-/** Reads what the revision that a request restores has declared. */
-async function readStatement(
+/** Returns the services of the failed `up`s that a rollback follows. */
+function attemptedServices(
   project: string,
-  request: PlanRequest,
-  parts: Parts,
-): Promise<Statement | undefined> {
-  const { restores, remove = [] } = request.action === "rollback" ? request : {};
-  const restored = (await parts.revisions.known(project)).find((one) => one.revision === restores);
-  const { declaration } = await loadDeclaration(project, parts);
-  return restored && statementOfRevision(project, restored, remove, declaration, parts);
+  { isUnattended }: UnattendedRollback,
+  deployments: DeploymentLog,
+): string[] {
+  const failures = [...deployments.openFailures(project)];
+  const failed = failures.filter(([, kind]) => kind !== "unawaited").map(([service]) => service);
+  if (failed.length === 0) return [];
+
+  const lastUp = deployments.list(project).findLast(({ record }) => record.action === "up")?.record;
+  const ofLastUp = lastUp?.phase === "done" ? [] : servicesOfTasks(lastUp?.tasks ?? []);
+  // An automatic update undoes only itself.
+  return isUnattended ? ofLastUp : [...ofLastUp, ...failed];
 }

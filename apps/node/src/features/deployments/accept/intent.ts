@@ -1,0 +1,45 @@
+import type { ServicePlan } from "@flotilla/client";
+import { FORCED } from "../plan/compare-service.js";
+import type { Target } from "../plan/plan-up.js";
+import type { Program } from "../plan/program.js";
+import type { ProjectState } from "../plan/project-state.js";
+import { isChange, servicesOfTasks } from "../queue/open-failures.js";
+import type { Intent } from "../records.js";
+
+/** Summarises what an `up` asks for. That decides which failures its outcome opens or closes. */
+export function intentOf(request: Target, program: Program, state: ProjectState): Intent {
+  const changes = program.plan.services.filter(
+    (plan) => isChange(plan) && plan.changed[0] !== FORCED,
+  );
+  const newVersions = changes.filter(isNewVersion).map(({ service }) => service);
+  const isAwaited = (request.until ?? "ready") === "ready";
+
+  // With --no-recreate, an `up` succeeds without trying the version in the files.
+  const keepsVersions = request.services.some(({ recreate }) => recreate === "never");
+  const services = keepsVersions ? newVersions : servicesOfTasks(program.tasks);
+  const hasDefaults = defaultServices(request, state).every((name) => services.includes(name));
+
+  return {
+    change: greatestChange(changes),
+    services,
+    isWholeProject: hasDefaults && !keepsVersions,
+    unawaited: isAwaited ? [] : newVersions,
+  };
+}
+
+function isNewVersion({ action }: ServicePlan): boolean {
+  return action !== "scale" && action !== "remove";
+}
+
+function greatestChange(changes: readonly ServicePlan[]): Intent["change"] {
+  if (changes.length === 0) return "none";
+  return changes.some(isNewVersion) ? "versions" : "replicas";
+}
+
+/** Returns the services without a profile or, if the client does not list them, the launched ones. */
+function defaultServices({ declared }: Target, { units }: ProjectState): string[] {
+  const defaults =
+    declared?.filter(({ profiles }) => profiles?.length === 0) ??
+    units.filter((unit) => unit.role === "container" && unit.desired === "launched");
+  return defaults.map(({ service }) => service);
+}
