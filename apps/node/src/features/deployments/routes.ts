@@ -17,7 +17,7 @@ import { nameOf } from "../projects/index.js";
 import { waitUntil } from "../volumes/index.js";
 import { Deployer, type Submitted } from "./accept/deployer.js";
 import type { DeployerOptions } from "./accept/parts.js";
-import { pinService } from "./accept/pin-service.js";
+import { chooseStickyHome } from "./accept/sticky-home.js";
 import { describeDeployment } from "./api/progress.js";
 import {
   AllowedMachinesSchema,
@@ -76,7 +76,7 @@ export function deploymentRoutes(router: Router, options: DeployerOptions & Kill
     })
     .on("POST /flotilla/v1/deployments/:name/pin", async (call) => {
       const request = checked(PinSchema, await readJson(call.request));
-      sendJson(call.response, 200, await pinService(nameOf(call), request, options));
+      sendJson(call.response, 200, await chooseStickyHome(nameOf(call), request, options));
     })
     .on("POST /flotilla/v1/deployments/:name/kill", async (call) => {
       const request = checked(KillSchema, await readJson(call.request));

@@ -1,5 +1,4 @@
-import { isActiveDeployment, splitPins } from "@flotilla/client";
-import { isOneOf } from "@flotilla/internal";
+import { isActiveDeployment } from "@flotilla/client";
 import {
   blockersOf,
   type ClaimSource,
@@ -9,22 +8,15 @@ import {
   resourcesOf,
 } from "../../../state/claims.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { OPERATIONS, type Operation } from "../../../state/overlap.js";
-import { withContainers } from "../../../state/pods.js";
-import { volumesOf } from "../../../state/ties.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { OPERATIONS } from "../../../state/overlap.js";
 import { holderOfDeployment } from "../../data/index.js";
-import { templateOf } from "../plan/names.js";
-import type { Program } from "../plan/program.js";
-import type { ProjectState } from "../plan/project-state.js";
 import type { DeploymentRecord } from "../records.js";
 import { stagedDigests } from "./staged-images.js";
 
-type Claims = NonNullable<DeploymentRecord["claims"]>;
-
 /**
- * A deployment keeps what its program needs from its submission on. It excludes other operations only once
- * its tasks may run, because its client first uploads and links volumes, which are moves.
+ * Reports what active deployments are using. A deployment protects what its program needs from its
+ * submission on. It excludes other operations only once its tasks may run, because its client first
+ * uploads and links volumes, which are such operations.
  */
 export const deploymentClaims: ClaimSource = {
   operations: (view) =>
@@ -32,103 +24,26 @@ export const deploymentClaims: ClaimSource = {
       value.phase === "running" && isGranted(value) ? operationsOf(name, value) : [],
     ),
   references: (view) =>
-    [...view.records.deployment].flatMap(([name, { value }]): ReferenceClaim[] => {
-      if (!isActiveDeployment(value)) return [];
-      const needs = ((value.claims?.needs ?? []) as Resource[]).filter(
-        (one) => !one.startsWith("checkpoint:") || !hasData(value),
-      );
-      const staged = resourcesOf("image", Object.values(stagedDigests(value)));
-      const resources = [...new Set([...needs, ...staged])];
-      if (resources.length === 0) return [];
-      return [{ type: "pending", ...describe(name, value), resources }];
-    }),
+    [...view.records.deployment].flatMap(([name, { value }]) =>
+      isActiveDeployment(value) ? referencesOf(name, value) : [],
+    ),
 };
 
-/** Lists the images, secrets, config files and checkpoints that exist now. */
-export function existingResources({ records }: ClusterView): Set<string> {
-  const ready = [...records.checkpoint].flatMap(([id, { value }]) =>
-    value.state === "ready" ? id : [],
-  );
-  return new Set([
-    ...resourcesOf("image", records.image.keys()),
-    ...resourcesOf("secret", records.secret.keys()),
-    ...resourcesOf("config", records.config.keys()),
-    ...resourcesOf("checkpoint", ready),
-  ]);
+/** Returns the claim that keeps a deployment's images, secrets and checkpoints from being deleted. */
+function referencesOf(name: string, record: DeploymentRecord): ReferenceClaim[] {
+  const needs = (record.claims?.needs ?? []) as Resource[];
+  const stillNeeded = hasReadData(record)
+    ? needs.filter((resource) => !resource.startsWith("checkpoint:"))
+    : needs;
+  const staged = resourcesOf("image", Object.values(stagedDigests(record)));
+  const resources = [...new Set([...stillNeeded, ...staged])];
+  if (resources.length === 0) return [];
+  return [{ type: "pending", ...describe(name, record), resources }];
 }
 
 /**
- * Returns the claims for the record of a deployment. The program's files must have their pins.
- * `existing` has the resources from before and after they were pinned. Others cannot be deleted, such as
- * an image that machines will pull by its digest.
+ * Tells whether a deployment's tasks may run. An earlier release starts tasks without any claims.
  */
-export function claimsOfProgram(
-  action: DeploymentRecord["action"],
-  { files, tasks }: Program,
-  { project, units }: ProjectState,
-  existing: ReadonlySet<string>,
-): Claims {
-  const steps = tasks.flatMap((task) => task.steps);
-  const jobs = steps.flatMap((step) => (step.type === "data" ? step.job : []));
-  const removed = steps.flatMap((step) => (step.type === "clean-up" ? step.volumes : []));
-  const incoming = Object.entries(files).flatMap(
-    ([name, text]) => parseUnit(name, text).model ?? [],
-  );
-  const models = [
-    ...units.flatMap(({ model }) => model ?? []),
-    ...incoming.flatMap(withContainers),
-  ];
-  const [own, others] = [
-    jobs.filter((job) => job.project === project),
-    jobs.filter((job) => job.project !== project && job.parts.length > 0),
-  ];
-  const volumesIn = (some: typeof jobs): string[] =>
-    some.flatMap(({ parts }) => parts.flatMap(({ name, id }) => (id === undefined ? [] : name)));
-  const filled = jobs.flatMap(({ targets = [] }) =>
-    targets.flatMap((one) => (one.inPlace ? [] : one.name)),
-  );
-  const operations: Claims["operations"] = [];
-  if (!isOneOf(action, ["stop", "down", "rm"]) || removed.length > 0) {
-    operations.push({
-      type: (own.some(({ targets }) => targets)
-        ? "data-rollback"
-        : "deployment") satisfies Operation,
-      resources: [
-        `project:${project}`,
-        ...resourcesOf(
-          "unit",
-          models.map(({ name }) => templateOf(name.name)),
-        ),
-        ...resourcesOf("volume", [
-          ...models.flatMap(volumesOf),
-          ...volumesIn(own),
-          ...filled,
-          ...removed,
-        ]),
-      ],
-    });
-  }
-  for (const job of others) {
-    operations.push({
-      type: "project-copy" satisfies Operation,
-      resources: [`project:${job.project}`, ...resourcesOf("volume", volumesIn([job]))],
-    });
-  }
-  const needs = [
-    ...Object.values(files).flatMap(pinnedResources),
-    ...jobs.flatMap(({ retains = [] }) => retains),
-    ...resourcesOf(
-      "checkpoint",
-      jobs.flatMap(({ from }) => from ?? []),
-    ),
-  ];
-  return {
-    operations,
-    needs: [...new Set(needs)].filter((one) => existing.has(withoutVersion(one))),
-  };
-}
-
-/** Tells whether a deployment's tasks may run. Those that a leader of an earlier release began may. */
 export function isGranted({ claims, tasks = [] }: DeploymentRecord): boolean {
   return claims === undefined || !!claims.granted || tasks.some(({ state }) => state !== "waiting");
 }
@@ -157,16 +72,7 @@ export function waitingFor(
   return jobs.length > 0 ? `${jobs.join(", ")} to finish` : blockerOf(view, name, record)?.what;
 }
 
-/** Returns a resource that was deleted while the deployment was submitted, before it had its claim. */
-export function missingNeed(view: ClusterView, { claims }: DeploymentRecord): string | undefined {
-  const existing = existingResources(view);
-  return claims?.needs.map(withoutVersion).find((one) => !existing.has(one));
-}
-
-function withoutVersion(resource: string): string {
-  return resource.split("/")[0] ?? resource;
-}
-
+/** Returns the operations that the deployment `PROJECT/ID` performs, or waits to perform. */
 function operationsOf(name: string, record: DeploymentRecord): OperationClaim[] {
   const [project] = name.split("/");
   // An earlier release has left only the tasks to go by.
@@ -176,7 +82,7 @@ function operationsOf(name: string, record: DeploymentRecord): OperationClaim[] 
     resources: [`project:${project}`, ...resourcesOf("unit", units)],
   };
   return (record.claims?.operations ?? [assumed])
-    .filter(({ type }) => type !== "project-copy" || !hasData(record))
+    .filter(({ type }) => type !== "project-copy" || !hasReadData(record))
     .map(({ type, resources }) => ({
       type: "operation",
       // A later release may have further operations.
@@ -188,7 +94,7 @@ function operationsOf(name: string, record: DeploymentRecord): OperationClaim[] 
 }
 
 /** Tells whether a deployment has finished reading checkpoints and other projects. */
-function hasData({ tasks = [] }: DeploymentRecord): boolean {
+function hasReadData({ tasks = [] }: DeploymentRecord): boolean {
   return !tasks.some(
     ({ role, state }) => role === "data" && (state === "waiting" || state === "applying"),
   );
@@ -204,11 +110,4 @@ function describe(
     what: `the ${action} of project ${project}`,
     hint: `${compose} follow waits for it, and ${compose} cancel stops it`,
   };
-}
-
-function pinnedResources(content: string): string[] {
-  return Object.entries(splitPins(content).pins).flatMap(([key, value]) => {
-    if (key.startsWith("image:")) return `image:${value}`;
-    return key.startsWith("secret:") || key.startsWith("config:") ? [key, `${key}/${value}`] : [];
-  });
 }

@@ -18,13 +18,15 @@ export function containerNameFence(source: Source): NonNullable<UnitResolver["fe
   return (files, { project }) => {
     const wanted = files.flatMap((file) => (view.units.has(file.name) ? [] : givenName(file)));
     if (wanted.length === 0) return undefined;
+
     const rival = reader
       .names()
       .filter((name) => project === undefined || ownership.ownerOf("unit", name) === project)
       .flatMap((name) => reader.info(name) ?? [])
       .flatMap((unit) => dockerContainers(unit, reader.states(unit.name)))
-      .find((one) => wanted.includes(one.name) && !isExpired(one));
+      .find((container) => wanted.includes(container.name) && !isExpired(container));
     if (rival === undefined) return claimFence(source, "routes");
+
     const message = `the container name "/${rival.name}" is already in use by container "${rival.id}"`;
     throw new NodeError("unit-differs", message, {
       hint: "remove that container, or choose another name",
@@ -32,7 +34,10 @@ export function containerNameFence(source: Source): NonNullable<UnitResolver["fe
   };
 }
 
-/** Without `--name`, a container has the name of its unit, which the store keeps unique. */
+/**
+ * Returns the name that `docker run --name` has given, if any. Without one, a container has the
+ * name of its unit, which the store keeps unique.
+ */
 function givenName({ name, content }: NamedFile): string | [] {
   const { oneOff } = parseUnit(name, content);
   return oneOff?.command === "docker" && `${oneOff.name}.service` !== name ? oneOff.name : [];

@@ -1,3 +1,7 @@
+/**
+ * Each project has its own digest for an image tag, so that another project's build or pull does
+ * not change what it runs. These functions decide which digests a deployment reads and sets.
+ */
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { checkpointsOf } from "../../data/index.js";
@@ -18,10 +22,15 @@ export async function tagScope(
   { view, revisions }: Source,
 ): Promise<TagScope> {
   if (copy === undefined) return { project };
+
   const { from, checkpointOf } = copy;
-  const checkpoint = checkpointsOf(view, from).findLast((one) => one.revision === checkpointOf);
+  const checkpoint = checkpointsOf(view, from).findLast(
+    ({ revision }) => revision === checkpointOf,
+  );
   if (checkpoint === undefined) return { project, inherited: (tag) => ownValue(view, from, tag) };
-  const stored = (await revisions.stored(from)).find((one) => one.revision === checkpointOf);
+
+  // A copy of a checkpoint inherits the digests that the checkpoint's revision has pinned.
+  const stored = (await revisions.stored(from)).find(({ revision }) => revision === checkpointOf);
   const digests = tagsIn((stored?.groups ?? []).map(({ content }) => content));
   const revision = view.records.checkpoint.get(checkpoint.id)?.createRevision ?? 0;
   const inherited: TagScope["inherited"] = (tag) => {
@@ -50,6 +59,7 @@ export function tagsToSet(
 ): TagDigests {
   if (request.action === "rollback") return request.images ?? {};
   if (request.action !== "up") return {};
+
   const isNew = ([tag]: readonly [string, string]): boolean => {
     if (Object.hasOwn(staged, tag)) return false;
     const own = view.records.projectTag.get(`${project}/${tag}`)?.value;

@@ -11,7 +11,7 @@ import type { Program, Step } from "../plan/program.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
 import type { DeploymentRecord } from "../records.js";
 
-/** Lets builds and pulls work for the deployments of a log. */
+/** Returns the interface through which builds and pulls stage their images in a deployment. */
 export function reservationsOf(deployments: DeploymentLog, view: ClusterView): Reservations {
   return {
     refuseEnded: (project, id) => deployments.refuseEnded(project, id),
@@ -40,7 +40,12 @@ export function usesStaged(
   { staged }: DeploymentRecord,
 ): boolean {
   if (staged === undefined) return false;
-  const file = step?.type === "rollout" ? step.unit : step?.type === "put" ? step.file : undefined;
-  const pinned = tagsIn([files[file ?? ""] ?? ""]);
+  const content = files[writtenFile(step) ?? ""] ?? "";
+  const pinned = tagsIn([content]);
   return Object.entries(staged).some(([tag, { digest }]) => pinned[tag] === digest);
+}
+
+function writtenFile(step: Step | undefined): string | undefined {
+  if (step?.type === "rollout") return step.unit;
+  return step?.type === "put" ? step.file : undefined;
 }

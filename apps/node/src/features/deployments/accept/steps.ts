@@ -13,11 +13,11 @@ import type { StoredDeployment } from "../queue/deployment-log.js";
 import { withoutPending } from "../queue/pending.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
 import { admit } from "./admission.js";
-import { claimsOfProgram, existingResources } from "./claims.js";
 import type { Accepted, Admitted, Reserved } from "./handlers/handler.js";
 import { tagsToSet, withTagsInCommit } from "./image-tags.js";
 import { intentOf } from "./intent.js";
 import type { Parts } from "./parts.js";
+import { claimsOfProgram, existingResources } from "./program-claims.js";
 import { stagedDigests } from "./staged-images.js";
 
 /** An admitted deployment, with the digests that become the project's own before it starts. */

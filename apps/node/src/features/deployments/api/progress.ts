@@ -8,10 +8,10 @@ import { isOneOf } from "@flotilla/internal";
 import type { FeatureContext } from "../../feature.js";
 import { waitingFor } from "../accept/claims.js";
 import { templateOf } from "../plan/names.js";
-import type { ProjectReader } from "../plan/project-reader.js";
+import type { ProjectReader, ProjectUnit } from "../plan/project-reader.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
-import type { TaskRecord } from "../records.js";
+import type { DeploymentRecord, TaskRecord } from "../records.js";
 
 type Source = Pick<FeatureContext, "view">;
 
@@ -29,10 +29,9 @@ export function describeDeployment(
   });
   const { checkpointOf, versions } = record;
   const awaited = waitingFor(source.view, `${project}/${id}`, record);
-  const states = tasks.flatMap(({ role, state }) => (role === "data" ? state : []));
-  const pending = isActiveDeployment(record) && !states.includes("failed") ? "applying" : "failed";
-  const data = states.every((state) => state === "done") ? "done" : pending;
+  const data = dataProgress(record);
   const containers = source.reader ? containersOf(stored, names, source.reader, source) : [];
+
   return {
     id,
     project,
@@ -47,19 +46,29 @@ export function describeDeployment(
     ...(versions && { versions }),
     ...(restores && { restores }),
     ...(revision && { revision }),
-    ...(states.length > 0 && { data }),
+    ...(data && { data }),
     ...(checkpointOf && { checkpointOf }),
     ...(awaited && { waitingFor: awaited }),
   };
 }
 
+/** Returns the progress of a deployment's checkpoint or restore, if it has one. */
+function dataProgress(record: DeploymentRecord): DeploymentInfo["data"] {
+  const tasks = (record.tasks ?? []).filter(({ role }) => role === "data");
+  if (tasks.length === 0) return undefined;
+  if (tasks.every(({ state }) => state === "done")) return "done";
+  const hasFailed = tasks.some(({ state }) => state === "failed");
+  return isActiveDeployment(record) && !hasFailed ? "applying" : "failed";
+}
+
+/** Sums up the tasks of one service. */
 function describeService(
   tasks: TaskRecord[],
   isActive: boolean,
   { view }: Source,
 ): ServiceProgress {
   const { service, action, deadlineMs, patient } = tasks.at(-1) as TaskRecord;
-  const wasHealthy = tasks.some((one) => one.wasHealthy);
+  const wasHealthy = tasks.some((task) => task.wasHealthy);
   const common = {
     service,
     action,
@@ -67,6 +76,7 @@ function describeService(
     ...(patient && { patient }),
     ...(wasHealthy && { wasHealthy }),
   };
+
   const failed = tasks.find(({ failure }) => failure);
   if (failed?.failure) return { ...common, state: failed.state, failure: failed.failure };
   if (tasks.every(({ state }) => state === "done")) return { ...common, state: "done" };
@@ -74,6 +84,7 @@ function describeService(
     return { ...common, state: "skipped" };
   }
   if (tasks.every(({ state }) => state === "waiting")) return { ...common, state: "waiting" };
+
   const isReverting = tasks.some(({ unit = "", state }) => {
     const { phase, failure } = view.rollouts.get(unit)?.value ?? {};
     return state === "applying" && phase === "reverting" && failure !== undefined;
@@ -81,47 +92,66 @@ function describeService(
   return { ...common, state: isReverting ? "reverting" : "applying" };
 }
 
+/** Describes the containers of these services, in the services' order. */
 function containersOf(
-  { project, createRevision, record }: StoredDeployment,
+  stored: StoredDeployment,
   services: ReadonlySet<string>,
   reader: ProjectReader,
-  { view }: Source,
+  source: Source,
 ): ContainerProgress[] {
   const order = [...services];
   const units = reader
-    .units(project)
+    .units(stored.project)
     .filter(({ model }) => model?.container !== undefined)
     .filter(({ role, service, shown }) => services.has(role === "one-off" ? shown : service))
     .sort((a, b) => order.indexOf(a.service) - order.indexOf(b.service));
-  return units.flatMap(({ name: unit, shown: name, service, pod, unplaced, containers }) => {
-    const parts = [unit, pod ?? unit].flatMap((one) => {
-      const restart = view.records.restart.get(templateOf(one));
-      const isOwn = restart !== undefined && restart.modRevision > createRevision;
-      return isOwn ? restart.value.parts.filter((part) => part.unit === one && part.restarted) : [];
-    });
-    // A task that has taken no step has begun no rollout of its own.
-    const task = record.tasks?.find((one) => one.service === service);
-    const isHeld =
-      isActiveDeployment(record) &&
-      isOneOf(task?.action, ["update", "replace"]) &&
-      task?.state === "applying" &&
-      task.step === 0 &&
-      isMoving(view.rollouts.get(templateOf(pod ?? unit))?.value);
-    const held = isHeld ? "waiting for an earlier update to end" : undefined;
-    return containers.map(({ status, machine, state }) => {
-      const detail = status === "unplaced" ? unplaced : (state?.progress ?? held);
-      const machineName = view.machines.get(machine ?? "")?.value.name ?? machine;
-      return {
-        name,
-        service,
-        unit,
-        status,
-        restarts: state?.restarts ?? 0,
-        ...(state && machine && machineName && { hash: state.hash, machine, machineName }),
-        ...(detail && { detail }),
-        ...(state?.warnings && { warnings: state.warnings }),
-        ...(parts.some((part) => (part.machine ?? machine) === machine) && { restarted: true }),
-      };
-    });
+  return units.flatMap((unit) => describeContainers(unit, stored, source));
+}
+
+/** Tells whether the update of a unit cannot begin because an earlier rollout is in progress. */
+function awaitsEarlierUpdate(
+  { name, pod, service }: ProjectUnit,
+  record: DeploymentRecord,
+  { view }: Source,
+): boolean {
+  const task = record.tasks?.find((candidate) => candidate.service === service);
+  if (!isActiveDeployment(record) || !isOneOf(task?.action, ["update", "replace"])) return false;
+  // A task that has taken no step has begun no rollout of its own.
+  const isAtFirstStep = task?.state === "applying" && task.step === 0;
+  return isAtFirstStep && isMoving(view.rollouts.get(templateOf(pod ?? name))?.value);
+}
+
+/** Describes a unit's container or, for a global unit, that of each machine. */
+function describeContainers(
+  projectUnit: ProjectUnit,
+  { createRevision, record }: StoredDeployment,
+  { view }: Source,
+): ContainerProgress[] {
+  const { name: unit, shown: name, service, pod, unplaced, containers } = projectUnit;
+  const waiting = awaitsEarlierUpdate(projectUnit, record, { view })
+    ? "waiting for an earlier update to end"
+    : undefined;
+
+  // Find the restarts of the unit or its pod since the deployment began.
+  const parts = [unit, pod ?? unit].flatMap((target) => {
+    const restart = view.records.restart.get(templateOf(target));
+    if (restart === undefined || restart.modRevision <= createRevision) return [];
+    return restart.value.parts.filter((part) => part.unit === target && part.restarted);
+  });
+
+  return containers.map(({ status, machine, state }) => {
+    const detail = status === "unplaced" ? unplaced : (state?.progress ?? waiting);
+    const machineName = view.machines.get(machine ?? "")?.value.name ?? machine;
+    return {
+      name,
+      service,
+      unit,
+      status,
+      restarts: state?.restarts ?? 0,
+      ...(state && machine && machineName && { hash: state.hash, machine, machineName }),
+      ...(detail && { detail }),
+      ...(state?.warnings && { warnings: state.warnings }),
+      ...(parts.some((part) => (part.machine ?? machine) === machine) && { restarted: true }),
+    };
   });
 }

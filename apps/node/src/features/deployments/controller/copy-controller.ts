@@ -28,7 +28,7 @@ export interface CopyControllerOptions
 const EXPIRY: Caller = { kind: "local", role: "admin", name: "the expiry of the copy" };
 /** The pause after a removal that has failed. */
 const RETRY_MS = 600_000;
-/** The wall clock may be set meanwhile. */
+/** The longest wait for an expiry, because the wall clock may be set meanwhile. */
 const WAIT_MAX_MS = 60_000;
 
 /** Notes when copies have their data, and empties those that have expired. */
@@ -48,16 +48,22 @@ export class CopyController implements Controller {
     return waitMs && Math.min(waitMs, WAIT_MAX_MS);
   }
 
+  /**
+   * Moves a copy from `filling` to `ready` or from `removing` to `removed`, or submits its `down
+   * -v` if it has expired. Returns the time until it must be looked at again.
+   */
   async #advance(project: string, leadership: number): Promise<number | undefined> {
     const options = this.#options;
     const { ownership, deployments, deployer, now } = options;
     const copy = ownership.project(project)?.copy;
     const last = deployments.list(project).at(-1);
     if (copy === undefined || last === undefined) return undefined;
+
     const { id, action, author, at, phase, data } = describeDeployment(last, options);
     if (copy.state === "filling" && action === "up" && (data === "done" || phase === "done")) {
       return this.#write(project, { ...copy, state: "ready" }, leadership);
     }
+
     if (isActiveDeployment({ phase })) return undefined;
     if (copy.state === "removed") return undefined;
     if (copy.state === "removing" && isEmpty(project, options)) {
@@ -66,9 +72,12 @@ export class CopyController implements Controller {
       const also = [forgetProjectTags(options.keys, project)];
       return this.#write(project, { ...rest, state: "removed" }, leadership, also);
     }
+
     if (copy.expiresAt === undefined) return undefined;
-    const leftMs = Math.max(copy.expiresAt, author === EXPIRY.name ? at + RETRY_MS : 0) - now();
+    const retryAt = author === EXPIRY.name ? at + RETRY_MS : 0;
+    const leftMs = Math.max(copy.expiresAt, retryAt) - now();
     if (leftMs > 0) return leftMs;
+
     const volumes = [...ownedVolumes(project, options).keys()];
     // `after` refuses it if another deployment has renewed the copy meanwhile.
     const body = { request: { action: "down", volumes, keys: true }, after: id } as const;
@@ -76,6 +85,7 @@ export class CopyController implements Controller {
     return undefined;
   }
 
+  /** Stores a copy's record. Returns 0, so that the next pass follows at once. */
   async #write(
     project: string,
     copy: CopyRecord,

@@ -24,7 +24,7 @@ export interface DeclarationControllerOptions
   readonly now: () => number;
 }
 
-/** Each pass reads every project, so it does not follow every change. Readers do not depend on it. */
+/** The least time between two passes, each of which reads every project. */
 const PASS_MS = 2_000;
 
 /** Stores the outcome of the deployment that is ending. Resolves to false if that must be repeated. */
@@ -61,6 +61,7 @@ export class DeclarationController implements Controller {
     if (version === this.#last.version) return undefined;
     const waitMs = this.#last.atMs + PASS_MS - now();
     if (waitMs > 0) return waitMs;
+
     const projects = new Set([...view.records.project.keys(), ...view.records.declaration.keys()]);
     const retryMs = await this.#attempts.each([...projects], (name) =>
       this.#store(name, leadership),
@@ -69,22 +70,24 @@ export class DeclarationController implements Controller {
     return retryMs;
   }
 
-  /** A write that another one overtakes is repeated by the next pass, which that change causes. */
+  /**
+   * Brings an idle project's stored declaration up to date, or deletes it if the project is gone.
+   * If another write overtakes this one, that change causes another pass.
+   */
   async #store(project: string, leadership: number): Promise<undefined> {
     const options = this.#options;
     const { view, keys, deployments } = options;
     if (deployments.list(project).some(({ record }) => isActiveDeployment(record))) return;
+
     const stored = view.records.declaration.get(project);
     const isRemoved =
       !view.records.project.has(project) && !view.unreadable.has(`projects/${project}`);
     const key = keys.of("declaration", project);
+    const conclude = (reading: Reading): Declaration =>
+      withoutPending(project, reading, deployments);
     const write = isRemoved
       ? { compare: [unchanged(key, stored?.modRevision ?? 0)], success: [deleteOp(key)] }
-      : await declarationWrite(
-          project,
-          (one) => withoutPending(project, one, deployments),
-          options,
-        );
+      : await declarationWrite(project, conclude, options);
     if (write.success.length > 0) await commit(options, leadership, write);
   }
 }

@@ -12,6 +12,7 @@ import type { Outcome, StepRun } from "./step-run.js";
 export function recordInputs({ units, inputs }: AwaitStep, run: StepRun): Outcome {
   const { view, keys } = run;
   if (inputs === undefined) return { type: "next" };
+
   const volumes = Object.fromEntries(inputs.volumes.map((name) => [name, dataIdOf(view, name)]));
   const due = units.flatMap((job) => {
     const result = runOf(view, job);
@@ -19,6 +20,7 @@ export function recordInputs({ units, inputs }: AwaitStep, run: StepRun): Outcom
     return { job, added: { ...inputs, ...result.inputs, volumes } };
   });
   if (due.length === 0) return { type: "next" };
+
   return {
     type: "next",
     compare: due.map(({ job }) =>

@@ -1,8 +1,15 @@
+/**
+ * A rollout cannot revert a service that joins or leaves a pod, because its old unit is destroyed.
+ * The program has an extra task for that, which watches the change and runs a `Revert` if it fails.
+ */
 import type { Program, Revert, Task } from "../plan/program.js";
 import type { TaskRecord } from "../records.js";
 import { rolledBack } from "./run-step.js";
 
-/** Returns a task's revert if that is due. The answer is final once the task's gates are open. */
+/**
+ * Returns a task's revert if the tasks that it waits for have begun, and not all have succeeded.
+ * The answer is final once they have ended.
+ */
 export function dueRevert({ after, revert }: Task, all: readonly TaskRecord[]): Revert | undefined {
   if (revert === undefined) return undefined;
   const watched = after.flatMap(({ task }) => all[task] ?? []);
@@ -17,20 +24,23 @@ export function withReverts(project: string, program: Program, all: TaskRecord[]
     const revert = dueRevert(task, all);
     const result = all[index];
     if (revert === undefined || result === undefined || result.state === "skipped") continue;
+
     const outcome = result.failure
       ? `it cannot be rolled back: ${result.failure.message}`
       : rolledBack(revert.hasData);
     for (const gate of task.after) {
-      const own = all[gate.task];
+      const watched = all[gate.task];
       // The message of a reverted update says so already.
-      if (own?.failure === undefined || (own.state === "reverted" && !result.failure)) continue;
+      if (watched?.failure === undefined || (watched.state === "reverted" && !result.failure))
+        continue;
+
       const failure = {
-        ...own.failure,
-        message: `${own.failure.message}; ${outcome}`,
-        hint: `flotilla compose -p ${project} logs ${own.service} shows more`,
+        ...watched.failure,
+        message: `${watched.failure.message}; ${outcome}`,
+        hint: `flotilla compose -p ${project} logs ${watched.service} shows more`,
       };
       tasks = tasks.with(gate.task, {
-        ...own,
+        ...watched,
         state: result.failure ? "failed" : "reverted",
         failure,
       });

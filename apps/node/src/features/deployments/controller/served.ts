@@ -11,14 +11,18 @@ export function servingServices(units: readonly ProjectUnit[], { files }: Progra
     const file = files[templateOf(name)];
     return file !== undefined && containers.some(({ state }) => state?.hash === unitHash(file));
   };
-  const serving = units.filter((unit) => {
-    const { role, model, pod, containers, hash } = unit;
-    if (!isOneOf(role, ["container", "extra"]) || !model?.container || isJob({ model }))
-      return false;
+
+  const isServing = (unit: ProjectUnit): boolean => {
+    const { role, model, containers, hash } = unit;
+    if (!isOneOf(role, ["container", "extra"])) return false;
+    if (!model?.container || isJob({ model })) return false;
+
     const up = containers.filter(({ status }) => status === "healthy" || status === "running");
-    if (pod === undefined) return hasNewFile({ ...unit, containers: up });
-    const whole = units.find(({ name }) => name === pod);
-    return whole !== undefined && hasNewFile(whole) && up.some(({ state }) => state?.hash === hash);
-  });
-  return new Set(serving.map(({ service }) => service));
+    if (unit.pod === undefined) return hasNewFile({ ...unit, containers: up });
+
+    // The program has only the pod's file, from which the container's is derived.
+    const pod = units.find(({ name }) => name === unit.pod);
+    return pod !== undefined && hasNewFile(pod) && up.some(({ state }) => state?.hash === hash);
+  };
+  return new Set(units.filter(isServing).map(({ service }) => service));
 }

@@ -15,22 +15,23 @@ export function withoutEgress(
   { services, remove = [] }: Target,
   source: CopySource,
 ): Target["services"] {
-  const open = deployedGroups(project, source).filter(hasEgress);
+  const withEgress = deployedGroups(project, source).filter(hasEgress);
   const isReplaced = ({ name, service }: UnitGroup): boolean =>
     remove.includes(service) ||
     services.some(({ unit, recreate }) => unit === name && recreate !== "never");
-  const left = open.filter((group) => !isReplaced(group)).map(({ service }) => service);
+  const left = withEgress.filter((group) => !isReplaced(group)).map(({ service }) => service);
   if (left.length > 0) {
     const message = `cannot block the egress of project ${project}: ${left.join(", ")} would keep it`;
     throw new NodeError("project-conflict", message, {
       hint: `let this up recreate them too, or first run flotilla compose -p ${project} down ${left.join(" ")}`,
     });
   }
+
   // An update that fails must not return to such a file.
-  return services.map((one) =>
-    open.some(({ name }) => name === one.unit)
-      ? { ...one, update: { ...(one.update ?? DEFAULT_UPDATE), revert: false } }
-      : one,
+  return services.map((wanted) =>
+    withEgress.some(({ name }) => name === wanted.unit)
+      ? { ...wanted, update: { ...(wanted.update ?? DEFAULT_UPDATE), revert: false } }
+      : wanted,
   );
 }
 

@@ -1,5 +1,6 @@
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { COPY_PIN } from "../../../state/copy-pin.js";
+import { withContainers } from "../../../state/pods.js";
 import { projectOfFile } from "../../../state/project-of-file.js";
 import type { UnitResolver } from "../../../state/unit-resolver.js";
 import { DataMap, grantCommand, mountedBy, writersBesideCopy } from "../../data/index.js";
@@ -31,10 +32,10 @@ export function addressesOf(
   units: readonly UnitModel[],
   known?: CopyRules["withheld"],
 ): CopyRecord["withheld"] {
-  const all = units.flatMap((one) => [one, ...(one.pod?.containers ?? []).map((c) => c.model)]);
+  const all = units.flatMap(withContainers);
   const hosts = all.flatMap(({ flotilla }) => flotilla.ingress ?? []).map(({ host }) => host);
   const ports = units
-    .flatMap((one) => attachmentOf(one)?.publishedPorts ?? [])
+    .flatMap((unit) => attachmentOf(unit)?.publishedPorts ?? [])
     .flatMap(({ host, protocol }) => (host ? `${host.first}-${host.last}/${protocol}` : []));
   return {
     hosts: [...new Set([...(known?.hosts ?? []), ...hosts])],
@@ -48,8 +49,9 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
   const { from, allowEgress, hosts } = copy;
   const deployed = [...view.units].flatMap(([name, { value }]) => {
     const { model, compose } = name.startsWith(`${from}-`) ? models.get(name, value) : {};
-    return (compose?.project === from && model) || [];
+    return model && compose?.project === from ? model : [];
   });
+
   const isOwn = (kind: "volume" | "network", name: string): boolean =>
     inNamespace(project, kind, name) && (ownership.ownerOf(kind, name) ?? project) === project;
   const ownVolume = (name: string): string => nameInCopy({ project, from }, "volume", name);
@@ -59,6 +61,7 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
   // Such a volume is a directory of a machine, which may be the source's.
   const linked = listVolumes(source).flatMap(({ name, path }) => (path === undefined ? [] : name));
   const writerOf = writersBesideCopy(source, project);
+
   return {
     project,
     from,
@@ -66,8 +69,11 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
     hosts,
     origin: copy.origin ?? from,
     withheld: addressesOf(deployed, copy.withheld),
+
     volumeFor(name) {
       if (isOwn("volume", name)) return linked.includes(name) ? undefined : name;
+
+      // A volume of the source, or one that does not exist yet, gets a name in the copy.
       const isNew = !ownership.exists("volume", name);
       // The file may derive the name from COMPOSE_PROJECT_NAME.
       const candidates = isNew ? [name, name.replaceAll(project, from)] : [name];
@@ -75,6 +81,7 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
       const own = ownVolume(copied ?? name);
       return (copied !== undefined || isNew) && isOwn("volume", own) ? own : undefined;
     },
+
     whyNotShared(name) {
       const writer = writerOf(name);
       // A copy that has the mount already gets a finding instead.
@@ -85,6 +92,7 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
         hint: `remove the mount in an override file for the copy, or accept that with ${create}${grantCommand(project, name)}`,
       };
     },
+
     networkFor(name) {
       const isGranted = ownership.project(project)?.grants.networks.includes(name);
       if (isGranted || isOwn("network", name)) return name;
@@ -98,12 +106,16 @@ export function rulesOf(project: string, copy: CopyRecord, source: CopySource): 
 export function copyResolver(source: CopySource): UnitResolver {
   const projectOf = (name: string, content: string, limitedTo?: string): string =>
     limitedTo ?? projectOfFile(name, content) ?? source.ownership.ownerOf("unit", name) ?? "";
+
+  // Marks a container's file with the copy's source. `alongside` means that a deployment submits
+  // it, whose project may not be stored as a copy yet.
   const resolve: UnitResolver = async ({ name, content, project, model, alongside, copyOf }) => {
     const from = alongside
       ? copyOf
       : source.ownership.copy(projectOf(name, content, project))?.from;
     return from && attachmentOf(model) ? { [COPY_PIN]: from } : {};
   };
+
   const rewrite: UnitResolver["rewrite"] = (name, content, submitter) => {
     const project = projectOf(name, content, submitter.project);
     const copy = source.ownership.copy(project);

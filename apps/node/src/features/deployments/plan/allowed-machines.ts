@@ -19,8 +19,11 @@ export function allowedMachines(
   const machines = [...view.machines.values()]
     .filter(({ value }) => value.capabilities?.includes("containers"))
     .map(({ value }) => machineOf(value));
+
   const allowedFor = (unit: string, content: string): string[] => {
     readFile(unit, content, { project });
+
+    // Ask a scheduler that knows only the first replica.
     const name = unit.replace("@.", "@1.");
     const job = jobFrom(name, "launched", parseUnit(name, content));
     return Scheduler.of({ machines, units: job ? [job] : [] })

@@ -6,7 +6,10 @@ import { templateOf } from "./names.js";
 import type { ProjectState } from "./project-state.js";
 import { isJob, type Wanted } from "./wanted.js";
 
-/** Gives each job its volumes, and has those run again that have completed on other data. */
+/**
+ * Notes for each job the volumes that it can change, and sets `rerun` if it has completed on other
+ * data than they have now. A migration then runs again on a new or restored database.
+ */
 export function withJobData(
   all: readonly Wanted[],
   { until }: Pick<UpRequest, "until">,
@@ -25,12 +28,15 @@ export function withJobData(
 
 /** Returns the volumes that a job can change once `all` are deployed. */
 function volumesOfJob(job: UnitModel, all: readonly Wanted[], { units }: ProjectState): string[] {
-  const named = (unit: string): UnitModel[] => {
-    const member = all.flatMap(({ members }) => members).find((one) => one.unit === unit);
+  const modelsOf = (unit: string): UnitModel[] => {
+    const member = all
+      .flatMap(({ members }) => members)
+      .find((candidate) => candidate.unit === unit);
     const model = (member ?? units.find(({ name }) => templateOf(name) === unit))?.model;
     return model ? [model] : [];
   };
-  const names = reachOf(job, named)
+
+  const names = reachOf(job, modelsOf)
     .flatMap(({ container }) => container?.volumes ?? [])
     .flatMap(({ name, readOnly }) => (readOnly ? [] : (name ?? [])));
   return [...new Set(names)];
@@ -44,11 +50,13 @@ function hasOtherData(
 ): boolean {
   return state.units.some(({ name, model, run }) => {
     if (!instances.includes(name) || !model || !run || !isCompletedJob(run)) return false;
+
     const { isRestored = false, volumes: recorded } = run.inputs ?? {};
     if (isRestored) return true;
-    if (recorded) return volumes.some((one) => recorded[one] !== state.dataIdOf(one));
+    if (recorded) return volumes.some((volume) => recorded[volume] !== state.dataIdOf(volume));
+
     // Without a record, it is taken to have run on the volumes that are deployed.
     const deployed = volumesOfJob(model, [], state);
-    return volumes.some((one) => !deployed.includes(one));
+    return volumes.some((volume) => !deployed.includes(volume));
   });
 }

@@ -24,3 +24,8 @@ export function instanceLike(template: string, other: string): string {
 export function isTimer(unit: string): boolean {
   return unit.endsWith(".timer");
 }
+
+/** Returns the names of units. */
+export function namesOf(units: readonly { readonly name: string }[]): string[] {
+  return units.map(({ name }) => name);
+}

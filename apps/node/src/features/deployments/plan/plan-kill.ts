@@ -6,33 +6,35 @@ import { isContainer, isSelected } from "./selection.js";
 import { isJob } from "./wanted.js";
 
 /**
- * Plans `kill`. As in Docker, SIGKILL also stops a container that is between two restarts, and a schedule. A job that
- * `isUpdating` is not stopped, so that its update fails.
+ * Returns the containers that `kill` signals or marks as stopped. As in Docker, SIGKILL also stops
+ * a container that is between two restarts, and a schedule.
  */
 export function planKill(
   request: KillRequest,
   units: readonly ProjectUnit[],
   isUpdating: (template: string) => boolean,
 ): KilledContainer[] {
-  const { signal } = request;
+  const stops = request.signal === "SIGKILL";
   const selected = units.filter(({ service }) => isSelected(request, service));
-  const timers = selected
-    .filter(
-      ({ role, desired }) => signal === "SIGKILL" && role === "timer" && desired === "launched",
-    )
-    .map(({ name: unit, shown: name }) => ({ name, unit, isSignalled: false, isStopped: true }));
-  const killed = selected
-    .filter(isContainer)
-    .flatMap(({ name: unit, shown: name, model, pod, containers }) =>
-      containers.flatMap((container) => {
-        const { machine, state } = container;
-        const isSignalled = (state?.mainPid ?? 0) > 0;
-        const isUpdated = model && isJob({ model }) && isUpdating(templateOf(pod ?? unit));
-        const isLive = isStoppable(container) && !(isUpdated && isSignalled);
-        const isStopped = signal === "SIGKILL" && isLive;
-        if (!isSignalled && !isStopped) return [];
-        return { name, unit, ...(machine && { machine }), isSignalled, isStopped };
-      }),
-    );
-  return [...timers, ...killed];
+  const killed: KilledContainer[] = [];
+
+  for (const { name, shown, role, desired } of selected) {
+    if (stops && role === "timer" && desired === "launched") {
+      killed.push({ name: shown, unit: name, isSignalled: false, isStopped: true });
+    }
+  }
+
+  for (const { name, shown, model, pod, containers } of selected.filter(isContainer)) {
+    const isJobInUpdate = model && isJob({ model }) && isUpdating(templateOf(pod ?? name));
+    for (const container of containers) {
+      const { machine, state } = container;
+      const isSignalled = (state?.mainPid ?? 0) > 0;
+      // A job that is being updated must count as failed, not as stopped, so that its update fails.
+      const mustFail = isJobInUpdate && isSignalled;
+      const isStopped = stops && isStoppable(container) && !mustFail;
+      if (!isSignalled && !isStopped) continue;
+      killed.push({ name: shown, unit: name, ...(machine && { machine }), isSignalled, isStopped });
+    }
+  }
+  return killed;
 }

@@ -15,26 +15,40 @@ import { reachOf, refuseUnknown } from "./selection.js";
 export function planDown(request: DownRequest, state: ProjectState): Program {
   const { services, keys = false } = request;
   refuseUnknown(request, state);
+  const selected = state.units.filter(({ service }) => services?.includes(service) ?? true);
+  refusePartOfPod(selected, state);
+
   const builder = new ProgramBuilder(request);
-  const chosen = state.units.filter(({ service }) => services?.includes(service) ?? true);
-  for (const { service, pod } of chosen) {
+  addRemovals(builder, withPodContainers(selected, state), state);
+
+  // `down -v` also deletes the anonymous volumes of one-off containers.
+  const oneOffs = selected.filter(({ role }) => role === "one-off");
+  const named = (request.volumes ?? []).filter((name) => state.volumes.has(name));
+  const anonymous = request.volumes ? anonymousVolumesOf(oneOffs, state) : [];
+  const volumes = [...new Set([...named, ...anonymous])];
+
+  const settled = builder.tasks.length === 0 && volumes.length === 0 && !keys;
+  builder.cleanUp(volumes, keys);
+  return builder.build({ volumes, settled, ...reachOf(request, selected) });
+}
+
+/** Throws NodeError if a container is selected without its pod. */
+function refusePartOfPod(selected: readonly ProjectUnit[], state: ProjectState): void {
+  for (const { service, pod } of selected) {
     const owner = state.units.find(({ name }) => name === pod);
-    if (owner === undefined || chosen.includes(owner)) continue;
+    if (owner === undefined || selected.includes(owner)) continue;
     const message = `cannot remove ${service} alone: it runs in the pod of ${owner.service}`;
     throw new NodeError("project-conflict", message, {
       hint: `remove ${owner.service} too, or delete ${service} from the Compose file and run up`,
     });
   }
-  const oneOffs = chosen.filter(({ role }) => role === "one-off").map(({ name }) => name);
-  addRemovals(builder, withPodContainers(chosen, state), state);
-  const named = (request.volumes ?? []).filter((name) => state.volumes.has(name));
-  const ofOneOffs = [...state.volumes].flatMap(([name, units]) =>
-    request.volumes && units.some((unit) => oneOffs.includes(unit)) ? name : [],
-  );
-  const volumes = [...new Set([...named, ...ofOneOffs])];
-  const settled = builder.tasks.length + volumes.length === 0 && !keys;
-  builder.cleanUp(volumes, keys);
-  return builder.build({ volumes, settled, ...reachOf(request, chosen) });
+}
+
+/** Returns the anonymous volumes that belong to these units. */
+export function anonymousVolumesOf(units: readonly ProjectUnit[], state: ProjectState): string[] {
+  return [...state.volumes]
+    .filter(([, users]) => units.some(({ name }) => users.includes(name)))
+    .map(([volume]) => volume);
 }
 
 /** Adds the containers of the pods among these units. */
@@ -56,47 +70,65 @@ export function destroySteps(builder: ProgramBuilder, units: readonly ProjectUni
   ];
 }
 
-/** Adds the tasks that destroy units, dependants first. Services that are not `kept` get a row. */
+/**
+ * Adds the tasks that destroy units, dependants first. The plan shows their services as removed,
+ * except the `kept` ones, which still have other units.
+ */
 export function addRemovals(
   builder: ProgramBuilder,
   units: readonly ProjectUnit[],
   state: ProjectState,
   kept: readonly string[] = [],
 ): void {
-  const ownerOf = ({ pod, service }: ProjectUnit): string =>
-    units.find(({ name }) => name === pod)?.service ?? service;
-  const add = (service: string, own: readonly ProjectUnit[], after: readonly Gate[]): number => {
+  const addTask = (
+    service: string,
+    own: readonly ProjectUnit[],
+    after: readonly Gate[],
+  ): number => {
     const steps = destroySteps(builder, withPodContainers(own, state));
     return builder.add({ service, action: "remove", deadlineMs: builder.stopMs, after, steps });
   };
+
+  // One-off containers go first, each in a task of its own.
   for (const unit of units) {
     if (unit.role === "container" || unit.role === "one-off") builder.note(unit, "remove");
-    if (unit.role === "one-off") add(unit.shown, [unit], []);
+    if (unit.role === "one-off") addTask(unit.shown, [unit], []);
   }
-  const first = builder.afterAll();
+  const afterOneOffs = builder.afterAll();
+
   const rest = units.filter(({ role }) => role !== "one-off");
   const services = [...new Set(rest.map(({ service }) => service))];
-  const unitsOf = (service: string): ProjectUnit[] => rest.filter((one) => one.service === service);
-  // A service in another's pod is gone when that one is, so it counts as its dependency.
-  const needs = new Map(
-    services.map((service) => {
-      const inPod = rest.filter((one) => ownerOf(one) === service);
-      const needed = inPod
-        .flatMap(({ model }) => conditionsOf(model))
-        .flatMap(({ unit }) => unitsOf(serviceNamed(unit, state) ?? "").map(ownerOf));
-      return [service, new Set([...needed, ...inPod.map((one) => one.service)])];
-    }),
-  );
-  const dependants = (service: string): string[] =>
-    services.filter((other) => other !== service && needs.get(other)?.has(service));
-  const tasks = new Map<string, number>();
-  for (const service of inDependencyOrder(services, dependants)) {
-    const own = unitsOf(service);
-    const gates = dependants(service)
-      .flatMap((other) => tasks.get(other) ?? [])
+  const later = new Map(services.map((service) => [service, removedAfter(service, rest, state)]));
+  const removedBefore = (service: string): string[] =>
+    services.filter((other) => other !== service && later.get(other)?.has(service));
+
+  const taskIndexes = new Map<string, number>();
+  for (const service of inDependencyOrder(services, removedBefore)) {
+    const own = rest.filter((unit) => unit.service === service);
+    const gates = removedBefore(service)
+      .flatMap((other) => taskIndexes.get(other) ?? [])
       .map((task) => ({ task, required: true }));
-    tasks.set(service, add(service, own, [...first, ...gates]));
+    taskIndexes.set(service, addTask(service, own, [...afterOneOffs, ...gates]));
     if (kept.includes(service)) continue;
     builder.describe(service, "remove", { remove: own.map(({ name }) => name) });
   }
+}
+
+/**
+ * Returns the services whose removal waits for that of `service`: its dependencies, and the members
+ * of its pod, which disappear with the pod. A pod's owner stands for all of its members.
+ */
+function removedAfter(
+  service: string,
+  units: readonly ProjectUnit[],
+  state: ProjectState,
+): Set<string> {
+  const ownerOf = (unit: ProjectUnit): string =>
+    units.find(({ name }) => name === unit.pod)?.service ?? unit.service;
+  const owned = units.filter((unit) => ownerOf(unit) === service);
+  const dependencies = owned
+    .flatMap(({ model }) => conditionsOf(model))
+    .map((condition) => serviceNamed(condition.unit, state));
+  const needed = units.filter((unit) => dependencies.includes(unit.service));
+  return new Set([...needed.map(ownerOf), ...owned.map((unit) => unit.service)]);
 }

@@ -1,3 +1,4 @@
+import { namesOf } from "./names.js";
 import type { Revert, Step } from "./program.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { hasStatus, isLive, type ProjectState } from "./project-state.js";
@@ -16,36 +17,48 @@ export function planRevert(
   { replaced, successors, launched }: Reshaping,
   { units }: ProjectState,
 ): Pick<Revert, "steps" | "files"> {
-  const kept = units.filter((one) => !replaced.includes(one));
-  const keptAs = (name: string): ProjectUnit | undefined => kept.find((one) => one.name === name);
-  // A pod that a service joins is updated, so another update takes that service out again.
-  const updated = successors.filter(({ unit }) => keptAs(unit));
-  const created = successors.filter((one) => !updated.includes(one));
-  const timers = successors.flatMap(({ timer }) =>
-    timer && !keptAs(timer.unit) ? timer.unit : [],
+  const surviving = new Map(
+    units.filter((unit) => !replaced.includes(unit)).map((unit) => [unit.name, unit]),
   );
-  const added = created.flatMap((one) => [one, ...one.members]).flatMap((one) => one.instances);
+
+  // A successor that existed before is a pod that a service has joined. It is updated back.
+  const updated = successors.filter(({ unit }) => surviving.has(unit));
+
+  // The other successors are destroyed, with their new timers.
+  const created = successors.filter(({ unit }) => !surviving.has(unit));
+  const timers = successors
+    .flatMap(({ timer }) => timer?.unit ?? [])
+    .filter((name) => !surviving.has(name));
+  const added = created
+    .flatMap((wanted) => [wanted, ...wanted.members])
+    .flatMap(({ instances }) => instances);
+
+  // The replaced units are written again. A pod brings its containers back itself.
   const before = replaced.filter(({ role }) => role !== "extra");
-  const whole = before.filter(({ pod }) => pod === undefined);
-  const running = before.filter((one) => one.role === "container" && isLive(one));
-  const pods = whole.filter(({ role }) => role === "pod");
+  const rewritten = before.filter(({ pod }) => pod === undefined);
+  const running = before.filter((unit) => unit.role === "container" && isLive(unit));
+  const pods = rewritten.filter(({ role }) => role === "pod");
+
   return {
     files: Object.fromEntries([
-      ...whole.map(({ hash, content }) => [hash, content]),
-      ...updated.map(({ unit }) => [unit, keptAs(unit)?.content]),
+      ...rewritten.map(({ hash, content }) => [hash, content]),
+      ...updated.map(({ unit }) => [unit, surviving.get(unit)?.content]),
     ]),
     steps: [
       { type: "refuse-stopped", units: launched },
       ...updated.flatMap(updateBack),
       { type: "destroy", units: [...timers, ...created.map(({ unit }) => unit)], keepsHomes: true },
       { type: "await", until: "gone", units: [...new Set([...added, ...namesOf(before)])] },
-      ...whole.map((unit) => putBack(unit, before)),
+      ...rewritten.map((unit) => putBack(unit, before)),
       { type: "await", until: "ready", units: namesOf(running), pods: namesOf(pods) },
     ],
   };
 }
 
-/** The steps restart nothing if the pod's own update has been reverted, or has not begun. */
+/**
+ * Returns the steps that roll a pod's earlier file out again. They restart nothing if the pod's own
+ * update has been reverted, or has not begun.
+ */
 function updateBack({ unit, update: { atOnce, deadlineMs } }: Wanted): Step[] {
   const strategy = { atOnce, deadlineMs, healthyMs: 0, revert: false, canaries: 0 };
   return [
@@ -58,21 +71,19 @@ function updateBack({ unit, update: { atOnce, deadlineMs } }: Wanted): Step[] {
 /** Returns the step that puts a unit back on its machine. What did not run is not started. */
 function putBack(unit: ProjectUnit, all: readonly ProjectUnit[]): Step {
   const { name, hash, desired, target } = unit;
-  const inside = all.filter(({ pod }) => pod === name);
-  const exited = inside.filter((one) => !isLive(one) && hasStatus(one, "completed", "exited"));
+  const members = all.filter(({ pod }) => pod === name);
+  const exited = members.filter(
+    (member) => !isLive(member) && hasStatus(member, "completed", "exited"),
+  );
   return {
     type: "put",
     units: [name],
     file: hash,
     desired: desired === "launched" && !isLive(unit) ? "loaded" : desired,
     hasRun: true,
-    begun: namesOf(inside.filter(isLive)),
+    begun: namesOf(members.filter(isLive)),
     exited: namesOf(exited),
-    keeps: namesOf(inside.filter((one) => !isLive(one) && !exited.includes(one))),
+    keeps: namesOf(members.filter((member) => !isLive(member) && !exited.includes(member))),
     ...(target && { machines: { [name]: target } }),
   };
-}
-
-function namesOf(units: readonly ProjectUnit[]): string[] {
-  return units.map(({ name }) => name);
 }

@@ -1,7 +1,7 @@
 import type { RemoveRequest } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { templateOf } from "./names.js";
-import { addRemovals, withPodContainers } from "./plan-removal.js";
+import { addRemovals, anonymousVolumesOf, withPodContainers } from "./plan-removal.js";
 import type { Program } from "./program.js";
 import { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
@@ -14,33 +14,40 @@ export function planRm(request: RemoveRequest, state: ProjectState): Program {
   refuseUnknown(request, state);
   const containers = state.units.filter(isContainer);
   const chosen = containers.filter(
-    (one) =>
-      isSelected(request, one.service) &&
-      (request.units?.includes(one.name) ?? true) &&
-      isStopped(one, state),
+    (unit) =>
+      isSelected(request, unit.service) &&
+      (request.units?.includes(unit.name) ?? true) &&
+      isStopped(unit, state),
   );
-  const staying = containers.filter((one) => !chosen.includes(one) && one.role !== "one-off");
+
+  // A stopped container stays if one that is not removed needs it.
+  const replicas = containers.filter(({ role }) => role !== "one-off");
+  const staying = replicas.filter((unit) => !chosen.includes(unit));
   const warnings: string[] = [];
-  const free = chosen.filter((one) => {
-    const reason = whyKept(one, staying);
-    if (reason !== undefined) warnings.push(`warning: ${one.shown} is kept: ${reason}`);
-    return reason === undefined;
-  });
-  const left = containers.filter((one) => !free.includes(one) && one.role !== "one-off");
-  const kept = left.map(({ service }) => service);
-  const emptied = free.flatMap(({ role, service }) =>
-    role === "one-off" || kept.includes(service) ? [] : service,
+  const removable: ProjectUnit[] = [];
+  for (const unit of chosen) {
+    const reason = whyKept(unit, staying);
+    if (reason === undefined) removable.push(unit);
+    else warnings.push(`warning: ${unit.shown} is kept: ${reason}`);
+  }
+
+  // A container takes its pod with it, and a service's last one also its template and timer.
+  const keptServices = replicas
+    .filter((unit) => !removable.includes(unit))
+    .map(({ service }) => service);
+  const emptiedServices = replicas
+    .map(({ service }) => service)
+    .filter((service) => !keptServices.includes(service));
+  const destroyedNames = removable.map(({ name, pod }) => pod ?? name);
+  const isLeftOver = ({ role, pod, service }: ProjectUnit): boolean =>
+    isOneOf(role, ["template", "timer"]) && !pod && emptiedServices.includes(service);
+  const destroyed = state.units.filter(
+    (unit) => destroyedNames.includes(unit.name) || isLeftOver(unit),
   );
-  const whole = state.units.filter(
-    ({ name, role, service, pod }) =>
-      free.some((one) => (one.pod ?? one.name) === name) ||
-      (isOneOf(role, ["template", "timer"]) && !pod && emptied.includes(service)),
-  );
-  const removed = withPodContainers(whole, state);
-  addRemovals(builder, removed, state, kept);
-  const volumes = [...state.volumes].flatMap(([name, units]) =>
-    request.volumes && removed.some((one) => units.includes(one.name)) ? name : [],
-  );
+  const removed = withPodContainers(destroyed, state);
+  addRemovals(builder, removed, state, keptServices);
+
+  const volumes = request.volumes ? anonymousVolumesOf(removed, state) : [];
   if (removed.length > 0) builder.cleanUp(volumes);
   return builder.build({ volumes, warnings, ...reachOf(request, removed) });
 }
@@ -48,15 +55,18 @@ export function planRm(request: RemoveRequest, state: ProjectState): Program {
 function isStopped(unit: ProjectUnit, { units }: ProjectState): boolean {
   // A scheduled job is between two runs, not stopped.
   const isScheduled = units.some(
-    (one) => one.service === unit.service && one.role === "timer" && one.desired === "launched",
+    (other) =>
+      other.service === unit.service && other.role === "timer" && other.desired === "launched",
   );
   if (isScheduled && unit.role !== "one-off") return false;
   return unit.containers.every(isAtRest);
 }
 
+/** Returns the reason why a stopped container cannot be removed, if there is one. */
 function whyKept(unit: ProjectUnit, staying: readonly ProjectUnit[]): string | undefined {
-  const mate = staying.find(({ pod }) => pod !== undefined && pod === unit.pod);
-  if (mate !== undefined) return `it is removed only with ${mate.shown}`;
+  const podMember = staying.find(({ pod }) => pod !== undefined && pod === unit.pod);
+  if (podMember !== undefined) return `it is removed only with ${podMember.shown}`;
+
   const dependant = staying.find(({ model }) =>
     conditionsOf(model).some((condition) => condition.unit === templateOf(unit.name)),
   );

@@ -37,20 +37,12 @@ export class ProgramBuilder {
 
   /** Notes the effect on a container, in place of an earlier one. */
   note(
-    {
-      name: unit,
-      shown: name,
-      service,
-      role,
-    }: Pick<ProjectUnit, "name" | "shown" | "service" | "role">,
+    unit: Pick<ProjectUnit, "name" | "shown" | "service" | "role">,
     action: PlannedContainer["action"],
   ): void {
-    this.#containers.set(unit, {
-      name,
-      service: role === "one-off" ? name : service,
-      unit,
-      action,
-    });
+    // A one-off container reports its progress under its own name.
+    const service = unit.role === "one-off" ? unit.shown : unit.service;
+    this.#containers.set(unit.name, { name: unit.shown, service, unit: unit.name, action });
   }
 
   /** Returns gates that wait for all tasks so far. */

@@ -12,7 +12,7 @@ import { containerFile } from "../../pods/index.js";
 import { homeFromContainers } from "../../volumes/index.js";
 import type { Program, WriteStep } from "./program.js";
 
-type PutStep = Extract<WriteStep, { type: "put" }>;
+type PutStep = Omit<Extract<WriteStep, { type: "put" }>, "type" | "units">;
 
 interface PutContext extends Pick<FeatureContext, "keys" | "view"> {
   readonly files: Program["files"];
@@ -21,36 +21,69 @@ interface PutContext extends Pick<FeatureContext, "keys" | "view"> {
 }
 
 /** Returns the writes that give a unit a file and a desired state. */
-export function putOps(
-  unit: string,
-  step: Omit<PutStep, "type" | "units">,
-  { keys, view, files, id }: PutContext,
-): RequestOp[] {
-  const { desired: state, file, again, completedAt, hasRun, updateStop } = step;
+export function putOps(unit: string, step: PutStep, context: PutContext): RequestOp[] {
+  const { keys, view, files } = context;
+  const { file, completedAt } = step;
   refuseUnreadable(unreadableOfUnit(view, unit));
   const known = view.units.get(unit)?.value;
   const content = file === undefined ? known?.content : files[file];
   // A one-off with `--rm` is destroyed when it exits, and an autoscaler removes replicas.
   if (content === undefined) return [];
+
   const ops: RequestOp[] = [];
   if (content !== known?.content) {
     checkPodChange(unit, content, view);
     const record = { ...known, content, hash: unitHash(content) };
     ops.push(putOp(keys.unit(unit), encodeRecord("unit", record)));
   }
-  if (known === undefined) ops.push(...placeOps(unit, content, step, { keys, view }));
-  const wanted = view.desired.get(unit)?.value;
-  if (completedAt !== undefined) {
-    const launch = `${unitHash(content)}/${id}`;
-    const { model } = parseUnit(unit, content);
-    const isJob = model !== undefined && isBatch(model);
-    const machine = view.schedule.get(unit)?.value.machine ?? "";
-    const inputs = step.completedFor && { inputs: { files: step.completedFor } };
-    const finished = encodeRecord("finished", { launch, machine, at: completedAt, ...inputs });
-    const record = { ...wanted, state, run: id, ...(!isJob && { exited: launch }) };
-    ops.push(putOp(keys.desired(unit), encodeRecord("desired", record)));
-    return isJob ? [...ops, putOp(keys.finished(unit), finished)] : ops;
+  if (known === undefined) ops.push(...placeOps(unit, content, step, context));
+
+  if (completedAt !== undefined)
+    return [...ops, ...completedOps(unit, content, step, completedAt, context)];
+  return [
+    ...ops,
+    desiredOp(unit, content, step, context),
+    ...keptOps(unit, content, step.keeps ?? [], context),
+    ...containerRunOps(unit, content, step, context),
+  ];
+}
+
+/** Returns the writes that give a unit a run which has completed already, and so never starts. */
+function completedOps(
+  unit: string,
+  content: string,
+  { desired: state, completedFor }: PutStep,
+  at: number,
+  { keys, view, id }: PutContext,
+): RequestOp[] {
+  const launch = `${unitHash(content)}/${id}`;
+  const desired = { ...view.desired.get(unit)?.value, state, run: id };
+  const { model } = parseUnit(unit, content);
+  if (model === undefined || !isBatch(model)) {
+    return [putOp(keys.desired(unit), encodeRecord("desired", { ...desired, exited: launch }))];
   }
+
+  const machine = view.schedule.get(unit)?.value.machine ?? "";
+  const finished = {
+    launch,
+    machine,
+    at,
+    ...(completedFor && { inputs: { files: completedFor } }),
+  };
+  return [
+    putOp(keys.desired(unit), encodeRecord("desired", desired)),
+    putOp(keys.finished(unit), encodeRecord("finished", finished)),
+  ];
+}
+
+/** Returns the write of a unit's desired state, with a new run if the step starts it. */
+function desiredOp(
+  unit: string,
+  content: string,
+  { desired: state, again, hasRun, updateStop }: PutStep,
+  { keys, view, id }: PutContext,
+): RequestOp {
+  const wanted = view.desired.get(unit)?.value;
   const isNewRun =
     state === "launched" &&
     (again || wanted?.state !== "launched" || startsAgain(runOf(view, unit)));
@@ -63,12 +96,10 @@ export function putOps(
     ...(isNewRun && hasRun && { lastRun: { launch: `${unitHash(content)}/${id}` } }),
     ...(updateStop && { updateStop: { ...updateStop, run: wanted?.run ?? "" } }),
   };
-  ops.push(putOp(keys.desired(unit), encodeRecord("desired", record)));
-  const kept = keptOps(unit, content, step.keeps ?? [], { keys, view });
-  return [...ops, ...kept, ...containerRunOps(unit, content, step, { keys, view, id })];
+  return putOp(keys.desired(unit), encodeRecord("desired", record));
 }
 
-/** A service keeps its machine when it joins or leaves a pod. */
+/** Returns the writes that keep a service on its machine when it joins or leaves a pod. */
 function placeOps(
   unit: string,
   content: string,
@@ -82,7 +113,10 @@ function placeOps(
   return [...ops, putOp(source.keys.schedule(unit), record)];
 }
 
-/** A container whose record is written together with its pod's has followed that request. */
+/**
+ * Returns the writes that keep containers in their present desired state while their pod starts. A
+ * container follows its pod unless its own record is written in the same transaction.
+ */
 function keptOps(
   pod: string,
   content: string,
@@ -108,6 +142,7 @@ function containerRunOps(
   const names = [...begun, ...exited];
   const model = names.length === 0 ? undefined : parseUnit(pod, content).model;
   if (model?.pod === undefined) return [];
+
   return model.pod.containers.flatMap((container) => {
     const { name } = container.model.name;
     if (!names.includes(name)) return [];

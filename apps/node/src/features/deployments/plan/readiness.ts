@@ -10,9 +10,12 @@ export type Verdict =
 
 /** A container without a health check must stay up this long. */
 export const STABLE_MS = 1_000;
-/** A machine may be about to register, or another unit about to leave. */
+/** How long a container may lack a machine. One may be about to register, or to get room. */
 export const UNPLACED_MS = 10_000;
-/** Many programs exit until their database is up. */
+/**
+ * The restarts after which a container counts as crashing. Many programs exit until their database
+ * is up.
+ */
 const RESTARTS_MAX = 4;
 
 /** Tells whether a container is between two of many restarts. */
@@ -34,18 +37,24 @@ export class Readiness {
   readonly #options: ReadinessOptions;
   #seen = "";
   #sinceMs = 0;
-  #restarts: number | undefined;
+  #restartsAtFirst: number | undefined;
 
   constructor(options: ReadinessOptions) {
     this.#options = options;
   }
 
-  /** `nowMs` is the time of a monotonic clock. */
+  /** Records an observation, and returns the verdict. `nowMs` is the time of a monotonic clock. */
   judge({ status, state }: Container, nowMs: number): Verdict {
     const { isKnown, isJob, isPatient } = this.#options;
+
+    // Measure how long the container has had this status and this process.
     const seen = `${status} ${state?.mainPid}`;
-    if (seen !== this.#seen) [this.#seen, this.#sinceMs] = [seen, nowMs];
+    if (seen !== this.#seen) {
+      this.#seen = seen;
+      this.#sinceMs = nowMs;
+    }
     const lastedMs = nowMs - this.#sinceMs;
+
     if (status === "completed") return { type: "ready" };
     if (status === "failed") return { type: "failed", reason: "failed" };
     if (status === "unhealthy" && !isPatient) return { type: "failed", reason: "is unhealthy" };
@@ -53,10 +62,14 @@ export class Readiness {
     if (status === "unplaced" && lastedMs > UNPLACED_MS) {
       return { type: "failed", reason: "has no machine" };
     }
+
+    // Only the restarts since the first observation count.
     if (state !== undefined && status !== "pending") {
-      this.#restarts ??= state.restarts;
-      if (status === "restarting" && state.restarts > this.#restarts) return { type: "looping" };
+      this.#restartsAtFirst ??= state.restarts;
+      if (status === "restarting" && state.restarts > this.#restartsAtFirst)
+        return { type: "looping" };
     }
+
     if (isJob) return { type: "waiting" };
     if (status === "healthy") return { type: "ready" };
     if (status !== "running" && status !== "exited") return { type: "waiting" };

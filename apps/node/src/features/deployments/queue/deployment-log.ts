@@ -41,7 +41,10 @@ interface SameTransaction {
   readonly alongside?: () => Promise<GuardedWrite>;
 }
 
-/** A follower must still find its deployment after the next ones have begun. */
+/**
+ * The deployments that are kept for each project. A follower must still find its own after the next
+ * ones have begun.
+ */
 const KEPT = 5;
 const ATTEMPTS = 20;
 /** A program is stored in parts, because etcd's default --max-request-bytes is 1.5 MiB. */
@@ -124,15 +127,19 @@ export class DeploymentLog {
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       const own = this.find(project, id);
       if (own !== undefined) return own;
+
       const all = this.list(project);
       const last = all.at(-1);
       const isActive = last !== undefined && isActiveDeployment(last.record);
-      if ((isActive && last.id !== cancels) || (after ?? last?.id ?? "") !== (last?.id ?? "")) {
-        throw inProgress(project, last);
-      }
-      // A rollback that cancels a deployment takes its place.
+      const isBlocked = isActive && last.id !== cancels;
+      const isOvertaken = after !== undefined && after !== (last?.id ?? "");
+      if (isBlocked || isOvertaken) throw inProgress(project, last);
+      // Only the first in the queue may begin, or a rollback that cancels the active deployment.
       const [next = id] = isActive ? [] : this.queue.list(project);
       if (next !== id) throw inProgress(project, undefined);
+
+      // The write fails if any deployment of the project is newer than the view. Either way, the
+      // next attempt sees the result.
       const failuresBefore = Object.fromEntries(this.openFailures(project));
       const range = noneUnder(keys.of("deployment", `${project}/`));
       const { revision } = await store.txn({
@@ -161,6 +168,7 @@ export class DeploymentLog {
       const known = this.get(project, id);
       const record = change(known.record);
       if (record === undefined) return known;
+
       const { compare = [], success = [] } = (await alongside?.()) ?? {};
       const fence = fencing?.();
       const { succeeded, revision } = await store.txn({

@@ -15,14 +15,16 @@ export function deploymentLeftovers(
         const hint = `flotilla compose -p ${project} cancel`;
         throw cannotRemove(project, "a deployment is in progress", hint);
       }
+
       const prefix = `${storesPrefix(keys)}${project}/`;
       if ((await store.range(prefix, { prefix: true, limit: 1 })).kvs.length === 0) return;
       const hint = `flotilla kv del --prefix ${prefix} deletes them`;
       throw cannotRemove(project, "its containers have left keys in the store", hint);
     },
     async remove(project) {
-      const success = deployments.list(project).flatMap((one) => deployments.deletions(one));
-      await view.reaches((await store.txn({ compare: [], success })).revision);
+      const success = deployments.list(project).flatMap((stored) => deployments.deletions(stored));
+      const { revision } = await store.txn({ compare: [], success });
+      await view.reaches(revision);
     },
   };
 }

@@ -1,7 +1,10 @@
 import { concluded, type Declaration, type Reading } from "../../projects/index.js";
 import type { DeploymentLog } from "./deployment-log.js";
 
-/** Returns a declaration without its pending deployment, which must have ended. */
+/**
+ * Returns a project's declaration once its pending deployment, which must have ended, is concluded.
+ * A deployment whose record is gone counts as failed.
+ */
 export function withoutPending(
   project: string,
   { declaration, deployed }: Reading,

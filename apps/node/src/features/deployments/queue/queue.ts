@@ -58,10 +58,12 @@ export class DeploymentQueue {
       const message = `cannot wait for project ${project}: ${WAITING_MAX} commands wait already`;
       throw new NodeError("project-conflict", message, { hint: "try again later" });
     }
+
     const renewedAt = this.#now();
     const record = encodeRecord("queued", { beganAt: renewedAt - ageMs, ...known, renewedAt });
     const success = [...this.#expired(name), putOp(keys.of("queued", name), record)];
-    await view.reaches((await store.txn({ compare: [], success })).revision);
+    const { revision } = await store.txn({ compare: [], success });
+    await view.reaches(revision);
   }
 
   /** Gives a place up. */
@@ -77,6 +79,7 @@ export class DeploymentQueue {
     return [...this.#expired(name), deleteOp(this.#options.keys.of("queued", name))];
   }
 
+  /** Returns the deletions of up to ten expired places, of any project. */
   #expired(except: string): RequestOp[] {
     const { keys, view } = this.#options;
     return [...view.records.queued]
@@ -85,7 +88,10 @@ export class DeploymentQueue {
       .map(([name]) => deleteOp(keys.of("queued", name)));
   }
 
-  /** A time in the future comes from a clock that was set back, and must not block the project. */
+  /**
+   * Tells whether a place was not renewed in time. A time far in the future counts too: it comes
+   * from a clock that was set back, and must not block the project.
+   */
   #hasExpired({ renewedAt }: { readonly renewedAt: number }): boolean {
     return Math.abs(this.#now() - renewedAt) > EXPIRY_MS;
   }

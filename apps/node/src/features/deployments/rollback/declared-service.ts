@@ -19,7 +19,7 @@ export function declaredService(
   view: ClusterView,
 ): WantedService & { readonly update: ServiceUpdate } {
   const { name, service, content, units } = group;
-  const timer = groups.find((one) => one.service === service && isTimer(one.name));
+  const timer = groups.find((other) => other.service === service && isTimer(other.name));
   const { update = guessedUpdate(group, view), ...rest } = settings[name] ?? {};
   return {
     ...rest,
@@ -31,22 +31,27 @@ export function declaredService(
   };
 }
 
-/** An earlier release has stored no settings. The service keeps the pace of its last rollout. */
+/**
+ * Estimates the update settings of a service for which an earlier release has stored none. The pace
+ * is that of its last rollout, and the time limit covers its health checks.
+ */
 function guessedUpdate({ name, content }: UnitGroup, view: ClusterView): ServiceUpdate {
   const { atOnce = 1, surge = false } = view.rollouts.get(name)?.value.strategy ?? {};
+
   const { model } = parseUnit(name, content);
   const models = (model ? withContainers(model) : []).filter(({ container }) => container);
   const checks = models.map(({ container }) => container?.health);
   const checksMs = checks.map(
-    (one) => (one?.startPeriodMs ?? 0) + (one?.intervalMs ?? 0) * (one?.retries ?? 3),
+    (check) => (check?.startPeriodMs ?? 0) + (check?.intervalMs ?? 0) * (check?.retries ?? 3),
   );
   const isJob = models.every(({ service }) => service?.type === "oneshot");
+
   return {
     atOnce,
     surge,
     healthyMs: isJob ? JOB_DEADLINE_MS : DEFAULT_UPDATE.healthyMs,
     deadlineMs: isJob ? JOB_DEADLINE_MS : Math.max(DEFAULT_UPDATE.deadlineMs, ...checksMs),
     revert: true,
-    strict: checks.some((one) => one?.startPeriodMs !== undefined),
+    strict: checks.some((check) => check?.startPeriodMs !== undefined),
   };
 }

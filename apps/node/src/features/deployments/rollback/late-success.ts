@@ -1,6 +1,15 @@
+/**
+ * A deployment that has failed, timed out or was cancelled may reach its goal later. These
+ * functions then mark its revision as successful, so that a rollback can return to it.
+ */
 import type { FeatureContext } from "../../feature.js";
 import type { Projects } from "../../projects/index.js";
-import { changedServices, deployedGroups, versionOf } from "../../projects/index.js";
+import {
+  changedServices,
+  deployedGroups,
+  type UnitGroup,
+  versionOf,
+} from "../../projects/index.js";
 import type { Program } from "../plan/program.js";
 import { hasStatus, type ProjectState } from "../plan/project-state.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
@@ -11,7 +20,10 @@ interface Source
   readonly deployments: DeploymentLog;
 }
 
-/** An `up` that has succeeded removes the mark of the failed or cancelled revision that it completes. */
+/**
+ * Runs after a successful `up`. Marks the newest revision as successful if it is still deployed,
+ * and that `up` has found all of its changed services ready.
+ */
 export async function confirmRevision(
   project: string,
   { tasks }: Program,
@@ -19,6 +31,7 @@ export async function confirmRevision(
 ): Promise<void> {
   const last = (await options.revisions.stored(project)).at(-1);
   if (last?.outcome === undefined) return;
+
   const isReady = (service: string): boolean =>
     tasks.some(
       (task) =>
@@ -33,8 +46,8 @@ export async function confirmRevision(
 }
 
 /**
- * A deployment that timed out or was cancelled may have reached its goal later. Its revision then loses
- * the mark, so that a rollback from the next one returns to it.
+ * Runs before an `up` replaces the newest revision. Marks that revision as successful if all the
+ * files of its deployment are in place by now, and its changed services are up.
  */
 export async function markRevisionSuccessful(
   { project, units }: ProjectState,
@@ -42,23 +55,29 @@ export async function markRevisionSuccessful(
 ): Promise<void> {
   const { revisions, deployments } = options;
   const last = (await revisions.confirm(project)).at(-1);
-  const origin = deployments.list(project).find(({ record }) => record.revision === last?.revision);
-  const program = last?.outcome && origin && (await deployments.program(origin));
-  if (!last || !program) return;
+  if (last?.outcome === undefined) return;
+  const origin = deployments.list(project).find(({ record }) => record.revision === last.revision);
+  const program = origin && (await deployments.program(origin));
+  if (program === undefined) return;
   // The containers that are up may still be those that its rollout is about to replace.
   if (last.unconfirmed?.some((service) => last.changed.includes(service))) return;
+
   const deployed = deployedGroups(project, options);
-  const hasFiles = Object.entries(program.files).every(([name, content]) =>
-    [deployed, last.groups].every((groups) =>
-      groups.some((one) => one.name === name && versionOf(one.content) === versionOf(content)),
-    ),
-  );
+  const hasFiles = hasAllFiles(deployed, program) && hasAllFiles(last.groups, program);
+
   const isScheduled = (service: string): boolean =>
-    units.some((one) => one.service === service && one.role === "timer");
+    units.some((unit) => unit.service === service && unit.role === "timer");
   // The other services say nothing about this revision.
   const isUp = units
     .filter(({ service }) => last.changed.includes(service))
     .filter(({ role, service }) => role === "container" && !isScheduled(service))
     .every((unit) => hasStatus(unit, "healthy", "running", "completed", "exited"));
   if (hasFiles && isUp) await revisions.markSuccessful(project, last);
+}
+
+function hasAllFiles(groups: readonly UnitGroup[], { files }: Program): boolean {
+  const versions = new Map(groups.map(({ name, content }) => [name, versionOf(content)]));
+  return Object.entries(files).every(
+    ([name, content]) => versions.get(name) === versionOf(content),
+  );
 }

@@ -21,8 +21,10 @@ export function refuseMissing(
   withData: boolean,
   source: Source,
 ): void {
-  const volumes = withData ? external(project, revision, source) : revision.volumes;
-  const problems = new Set(groups.flatMap((one) => missingParts(project, one, volumes, source)));
+  const volumes = withData ? externalVolumes(project, revision, source) : revision.volumes;
+  const problems = new Set(
+    groups.flatMap((group) => missingParts(project, group, volumes, source)),
+  );
   if (problems.size === 0) return;
   const message = `cannot restore revision ${revision.revision} of project ${project}`;
   throw new NodeError("project-conflict", message, {
@@ -32,7 +34,11 @@ export function refuseMissing(
 }
 
 /** Returns the volumes of a revision that a rollback with data does not create again. */
-function external(project: string, { volumes }: StoredRevision, { ownership }: Source): string[] {
+function externalVolumes(
+  project: string,
+  { volumes }: StoredRevision,
+  { ownership }: Source,
+): string[] {
   const { external = [] } = ownership.project(project) ?? {};
   return volumes.filter(
     (name) =>
@@ -41,20 +47,38 @@ function external(project: string, { volumes }: StoredRevision, { ownership }: S
   );
 }
 
+/** Describes each image, secret, config file and volume that a group needs and that is gone. */
 function missingParts(
   project: string,
-  { name, service, content }: UnitGroup,
+  group: UnitGroup,
   volumes: readonly string[],
-  { view, ownership }: Source,
+  source: Source,
 ): string[] {
-  const pinned = Object.entries(splitPins(content).pins).flatMap(([key, version]) => {
+  const missing = [
+    ...missingPinned(group, source),
+    ...missingVolumes(project, group, volumes, source),
+  ];
+  return missing.map((part) => `${group.service}: the ${part} no longer exists`);
+}
+
+function missingPinned({ content }: UnitGroup, { view }: Source): string[] {
+  return Object.entries(splitPins(content).pins).flatMap(([key, version]) => {
     const [kind, reference] = key.split(/:(.*)/);
-    if (kind === "image")
+    if (kind === "image") {
       return view.records.image.has(version) ? [] : `image ${reference}@${version}`;
+    }
     const isStored = kind === "secret" || kind === "config";
     return isStored && !currentVersion(view, key) ? `${kind} ${reference}` : [];
   });
-  const { model } = parseUnit(name, content);
+}
+
+/** Names those of `volumes` that a group mounts and that are gone. It would start on empty ones. */
+function missingVolumes(
+  project: string,
+  group: UnitGroup,
+  volumes: readonly string[],
+  { view, ownership }: Source,
+): string[] {
   // Another project may have taken a name that was derived from this one's.
   const isThere = (volume: string): boolean =>
     view.records.volume.has(volume) &&
@@ -62,9 +86,10 @@ function missingParts(
       ownership.ownerOf("volume", volume) === undefined ||
       ownership.mayUse(project, "volume", volume) ||
       ownership.project(project)?.external?.includes(`volume/${volume}`) === true);
-  // A unit would recreate a missing volume, and start without its data.
-  const lost = (model ? resourcesOf(model) : [])
-    .filter((one) => one.kind === "volume" && volumes.includes(one.name))
-    .flatMap((one) => (isThere(one.name) ? [] : `volume ${one.name}`));
-  return [...pinned, ...lost].map((what) => `${service}: the ${what} no longer exists`);
+
+  const { model } = parseUnit(group.name, group.content);
+  const resources = model ? resourcesOf(model) : [];
+  return resources
+    .filter(({ kind, name }) => kind === "volume" && volumes.includes(name) && !isThere(name))
+    .map(({ name }) => `volume ${name}`);
 }

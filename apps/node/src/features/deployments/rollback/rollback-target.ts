@@ -134,11 +134,11 @@ function specOf(
   options: RollbackOptions,
 ): ProjectSpec {
   const { applied } = declarationOf(project, options);
-  const present = new Map(applied.services.map((one) => [one.service, one]));
-  const stored = spec?.services ?? importServices(project, groups).map((one) => one.spec);
-  const services = stored.map((one) => {
-    const { profiles, settings } = present.get(one.service) ?? {};
-    return { ...(profiles && { profiles }), ...(!spec && settings && { settings }), ...one };
+  const present = new Map(applied.services.map((declared) => [declared.service, declared]));
+  const stored = spec?.services ?? importServices(project, groups).map((imported) => imported.spec);
+  const services = stored.map((declared) => {
+    const { profiles, settings } = present.get(declared.service) ?? {};
+    return { ...(profiles && { profiles }), ...(!spec && settings && { settings }), ...declared };
   });
   return { ...(spec ?? applied), services };
 }
@@ -149,15 +149,15 @@ function exceptInSharedPods(
   { services }: ProjectSpec,
 ): ProjectSpec["services"] {
   const needed = services.filter(({ service }) => !names.includes(service)).map(deployedUnit);
-  return services.filter((one) => !needed.includes(deployedUnit(one)));
+  return services.filter((declared) => !needed.includes(deployedUnit(declared)));
 }
 
 /** Tells whether an `up` would start a service or its schedule. */
 function isStopped({ service, kind }: ServiceSpec, units: Project["units"]): boolean {
-  const own = units.filter((one) => one.service === service);
+  const own = units.filter((unit) => unit.service === service);
   return kind === "scheduled"
     ? own.some(({ role, desired }) => role === "timer" && desired !== "launched")
-    : own.some((one) => one.role === "container" && isDown(one));
+    : own.some((unit) => unit.role === "container" && isDown(unit));
 }
 
 /** Gives a group its present replicas if it is autoscaled now, or was in the revision. */
@@ -177,7 +177,7 @@ function storedStates(
   groups: readonly UnitGroup[],
   isIdle: boolean,
 ): UnitGroup["units"] {
-  const timer = groups.find((one) => one.service === service && isTimer(one.name));
+  const timer = groups.find((group) => group.service === service && isTimer(group.name));
   const states = Object.entries({ ...units, ...timer?.units });
   return Object.fromEntries(
     states.map(([name, state]) => [name, isIdle && state === "launched" ? "loaded" : state]),

@@ -12,45 +12,51 @@ export interface Selector {
   readonly units: readonly ProjectUnit[];
   /** The profiles that the command activates. `*` stands for all. */
   readonly profiles: readonly string[];
-  /** The services of the `up` that has failed last, if the rollback follows one. */
+  /** The services of the failed `up`s that the rollback follows. */
   readonly attempted: readonly string[];
 }
 
 /**
- * Returns the services of inactive profiles. As in an `up`, those that others need are selected. So are
- * those that are in use, because the command that started them had their profile. A service whose profiles
- * are unknown counts as inactive if it is `unchanged`, and was stopped while others kept running.
+ * Returns the services that a rollback leaves alone: their profile is not active, they are not in
+ * use, and no selected service needs them.
  */
 export function inactiveServices(
   services: readonly ServiceSpec[],
   { units, profiles: active, attempted }: Selector,
   unchanged: readonly ServiceSpec[],
 ): string[] {
-  const isInUse = (service: string): boolean =>
-    units.some(
-      (one) =>
-        one.service === service &&
-        (one.role === "timer"
-          ? one.desired === "launched"
-          : one.role === "container" &&
-            (isLive(one) || (attempted.includes(service) && !hasExited(one)))),
-    );
   const containers = units.filter(({ role }) => role === "container");
   const isProjectUp = containers.some(isLive);
   const isActive = (spec: ServiceSpec): boolean => {
     const { service, profiles } = spec;
-    if (active.includes("*")) return true;
-    if (profiles) return profiles.length === 0 || profiles.some((one) => active.includes(one));
-    const isStopped = containers.some((one) => one.service === service && one.desired === "loaded");
+    if (active.includes("*") || profiles?.length === 0) return true;
+    if (profiles) return profiles.some((profile) => active.includes(profile));
+
+    // Its profiles are unknown. It probably has one if it was stopped while others kept running.
+    const isStopped = containers.some(
+      (unit) => unit.service === service && unit.desired === "loaded",
+    );
     return !(isStopped && isProjectUp && unchanged.includes(spec));
   };
-  const selected = new Set(services.filter((one) => isActive(one) || isInUse(one.service)));
-  // The loop also visits the services that it adds.
+
+  const inUse = units.filter((unit) => isInUse(unit, attempted)).map(({ service }) => service);
+  const selected = new Set(
+    services.filter((spec) => isActive(spec) || inUse.includes(spec.service)),
+  );
+
+  // Add the required dependencies. The loop also visits the services that it adds.
   for (const { dependsOn } of selected) {
     const needed = dependsOn.flatMap(({ service, optional }) => (optional ? [] : service));
     for (const other of services) if (needed.includes(other.service)) selected.add(other);
   }
-  return services.flatMap((one) => (selected.has(one) ? [] : one.service));
+  return services.filter((spec) => !selected.has(spec)).map(({ service }) => service);
+}
+
+/** Tells whether a unit runs or is scheduled, or a failed `up` has tried to run it. */
+function isInUse(unit: ProjectUnit, attempted: readonly string[]): boolean {
+  if (unit.role === "timer") return unit.desired === "launched";
+  if (unit.role !== "container") return false;
+  return isLive(unit) || (attempted.includes(unit.service) && !hasExited(unit));
 }
 
 /** Returns the services that are deployed in the version that `groups` have. */
@@ -61,7 +67,7 @@ export function unchangedServices(
 ): ServiceSpec[] {
   const changed = changedServices(deployed, groups);
   const same = groups.flatMap(({ name, service }) => (changed.includes(service) ? [] : name));
-  return services.filter((one) => same.includes(deployedUnit(one)));
+  return services.filter((spec) => same.includes(deployedUnit(spec)));
 }
 
 /** Returns the services whose command has finished in the version that `groups` have. It does not run again. */
@@ -75,7 +81,7 @@ export function finishedServices(
     .filter(({ kind }) => kind === "service")
     .map(({ service }) => service)
     .filter((service) => {
-      const own = units.filter((one) => one.service === service && one.role === "container");
+      const own = units.filter((unit) => unit.service === service && unit.role === "container");
       return own.length > 0 && own.every(hasExited);
     });
 }

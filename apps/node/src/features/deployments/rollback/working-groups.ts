@@ -26,23 +26,28 @@ export function workingGroups(
   const all = reader.units(project);
   const isReady = ({ name, containers }: ProjectUnit): boolean =>
     ready.includes(name) || containers.every((container) => isUp(container, nowMs));
+
   return deployedGroups(project, options).filter(({ name, content, units }) => {
     const rollout = view.rollouts.get(name)?.value;
     if (rollout !== undefined && isActive(rollout)) return false;
-    const instances = all.filter((one) => Object.hasOwn(units, one.name));
+
+    const instances = all.filter((unit) => Object.hasOwn(units, unit.name));
     const launched = all.filter(
-      (one) =>
-        one.role === "container" &&
-        one.desired === "launched" &&
-        Object.hasOwn(units, one.pod ?? one.name),
+      (unit) =>
+        unit.role === "container" &&
+        unit.desired === "launched" &&
+        Object.hasOwn(units, unit.pod ?? unit.name),
     );
     const version = versionOf(content);
-    const isCurrent = instances.every((one) => versionOf(one.content) === version);
+    const isCurrent = instances.every((unit) => versionOf(unit.content) === version);
     return isCurrent && launched.length > 0 && launched.every(isReady);
   });
 }
 
-/** A container that keeps crashing also looks running or exited for a moment. */
+/**
+ * Tells whether a container works. Without a health check its state must have lasted, because one
+ * that keeps crashing also looks running or exited for a moment.
+ */
 function isUp({ status, state }: Container, nowMs: number): boolean {
   if (status === "healthy" || status === "completed") return true;
   const isStable = nowMs - (state?.changedAt ?? 0) >= STABLE_MS;

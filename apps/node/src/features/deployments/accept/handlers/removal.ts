@@ -21,7 +21,10 @@ export const removalHandler: Handler<DownRequest | RemoveRequest> = {
     const copy = await planCopy(project, given, caller, parts);
     const state = { ...(await readState(command, parts)), volumes: ownedVolumes(project, parts) };
     const { request, notes } =
-      given.action === "down" ? scoped(given, state, caller, parts) : { request: given, notes: {} };
+      given.action === "down"
+        ? resolveDown(given, state, caller, parts)
+        : { request: given, notes: {} };
+
     const steps = withNotes(planDeployment(request, state), notes);
     const program = await withData(steps, { given: request, request }, state, parts);
     return parts.guard.review({ request, state, caller, copy, program });
@@ -31,6 +34,7 @@ export const removalHandler: Handler<DownRequest | RemoveRequest> = {
     const { state, copy } = reserved;
     const { project } = state;
     const admitted = withPlanWarnings(await check(reserved, parts));
+
     await keepStoredFiles(admitted, parts);
     if (copy) await saveCopy(project, copy, parts);
     await storeProgram(admitted, parts);
@@ -50,11 +54,14 @@ async function keepStoredFiles(
   parts: Pick<Parts, "keys" | "writer" | "view" | "models" | "ownership" | "revisions">,
 ): Promise<void> {
   const { declaration } = await loadDeclaration(project, parts);
-  const references = [...new Set(declaration.applied.services.flatMap((one) => one.storedFiles))];
+  const references = [
+    ...new Set(declaration.applied.services.flatMap((service) => service.storedFiles)),
+  ];
   const deletesData = request.action === "down" && request.volumes && !request.services;
   const hasData = listData(project, parts, declaration).some(({ source, volumes, isExternal }) =>
     source.type === "path" ? source.machines.length > 0 : volumes.length > 0 && !isExternal,
   );
+
   const key = lastFilesKey(parts.keys, project);
   const write =
     references.length > 0 && hasData && !deletesData
@@ -66,7 +73,7 @@ async function keepStoredFiles(
 type Notes = Partial<Pick<DeploymentPlan, "keptVolumes" | "images" | "warnings">>;
 
 /** Returns the request with all volumes that it deletes, and the plan's notes on volumes and images. */
-function scoped(
+function resolveDown(
   given: DownRequest,
   state: ProjectState,
   caller: Caller,

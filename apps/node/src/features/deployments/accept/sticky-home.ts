@@ -12,7 +12,7 @@ import type { Parts } from "./parts.js";
  * Chooses the machine of a sticky service's first replica, unless it has one, and deploys nothing. A one-off
  * container then writes its data where the service will find it.
  */
-export async function pinService(
+export async function chooseStickyHome(
   project: string,
   { unit, content }: PostPin,
   parts: Pick<Parts, "view" | "models" | "store" | "keys" | "ownership">,
@@ -21,6 +21,7 @@ export async function pinService(
   await view.refresh();
   const { model, service } = readFile(unit, content, { project });
   const name = unit.replace("@.", "@1.");
+
   const refusal = (cause: string): NodeError =>
     new NodeError("project-conflict", `cannot choose a machine for ${service}: ${cause}`);
   if (!isSticky(model)) throw refusal("it is not sticky");
@@ -29,9 +30,12 @@ export async function pinService(
   }
   const machine = homeOfUnit({ name, content }, parts);
   if (machine === undefined) throw refusal("no machine meets its constraints");
+
+  // Store the choice, unless the replica exists or has a machine already.
   const key = keys.of("sticky", name);
   const success = [putOp(key, encodeRecord("sticky", stickyRecord(view, machine)))];
   const compare = [unchanged(key, 0), unchanged(keys.unit(name), 0)];
-  await view.reaches((await store.txn({ compare, success })).revision);
+  const { revision } = await store.txn({ compare, success });
+  await view.reaches(revision);
   return { machine: view.records.sticky.get(name)?.value.machine ?? machine };
 }

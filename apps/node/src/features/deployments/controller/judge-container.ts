@@ -1,0 +1,133 @@
+import { isOneOf } from "@flotilla/internal";
+import { modelOf } from "../../../state/ties.js";
+import { hasOtherMachine } from "../../../state/unprepared.js";
+import { startOf } from "../plan/hooks.js";
+import type { AwaitStep } from "../plan/program.js";
+import type { Container, ProjectUnit } from "../plan/project-reader.js";
+import { Readiness, UNPLACED_MS, type Verdict } from "../plan/readiness.js";
+import { ANSWER_MS, type StepRun } from "./step-run.js";
+
+/** The lowest exit status that the supervisor uses for a command that could not be executed. */
+const NOT_EXECUTED = 200;
+
+/** The exit codes for a program that could not be executed, and a missing mount or device (systemd.exec(5)). */
+const SET_UP_FAILED = [203, 226];
+
+/** A container that has had no exit code after so many restarts cannot even be prepared. */
+const UNANSWERED_MAX = 4;
+
+const READY: Verdict = { type: "ready" };
+
+const WAITING: Verdict = { type: "waiting" };
+
+const CANNOT_RUN: Verdict = { type: "failed", reason: "cannot run its command" };
+
+/** Decides whether a container has reached a state, has failed, or must be awaited. */
+export function judgeContainer(
+  goal: keyof typeof JUDGES,
+  unit: ProjectUnit,
+  container: Container,
+  step: AwaitStep,
+  run: StepRun,
+): Verdict {
+  return hookVerdict(container, step) ?? JUDGES[goal](unit, container, step, run);
+}
+
+type Judge = (unit: ProjectUnit, container: Container, step: AwaitStep, run: StepRun) => Verdict;
+
+const JUDGES: Readonly<Record<"created" | "started" | "ready", Judge>> = {
+  created({ hash, unplaced }, { state }, _, { nowMs, memory }) {
+    if (state?.hash === hash && !state.launched) return READY;
+    const isHopeless = unplaced !== undefined && nowMs - memory.sinceMs > UNPLACED_MS;
+    return isHopeless ? { type: "failed", reason: "has no machine" } : WAITING;
+  },
+
+  /** Accepts a container whose program was executed. As in Docker, it may fail at once. */
+  started(unit, container, step, run) {
+    const { status, state } = container;
+    if (status === "completed" || status === "exited") return READY;
+    if (isOneOf(status, ["starting", "running", "healthy", "unhealthy"])) {
+      return (state?.mainPid && !state.settingUp) || state?.active === "active" ? READY : WAITING;
+    }
+    if (status !== "failed" && status !== "restarting")
+      return readinessOf(unit, container, step, run);
+
+    // The exit code tells a program that has failed from one that was never executed.
+    const answer = exitCodeOf(unit, container, run);
+    if (answer === undefined) return { type: "waiting", leftMs: ANSWER_MS };
+    const mayHaveRestarted = status === "restarting" && (state?.restarts ?? 0) < UNANSWERED_MAX;
+    if (answer.value === undefined && mayHaveRestarted) return WAITING;
+    const hasRun = answer.value !== undefined && answer.value < NOT_EXECUTED;
+    return hasRun ? READY : CANNOT_RUN;
+  },
+
+  /**
+   * Waits through restarts, because the program may need its database. Fails if it cannot be
+   * executed at all.
+   */
+  ready(unit, container, step, run) {
+    const verdict = readinessOf(unit, container, step, run);
+    if (verdict.type !== "looping") return verdict;
+    if (isUnprepared(unit, container, run)) return CANNOT_RUN;
+    const answer = exitCodeOf(unit, container, run);
+    if (answer === undefined) return { type: "waiting", leftMs: ANSWER_MS };
+    return SET_UP_FAILED.includes(answer.value ?? 0) ? CANNOT_RUN : WAITING;
+  },
+};
+
+/**
+ * Returns a verdict if the container's `post_start` is running or has failed. As in Docker, the
+ * command then fails, and the container keeps running.
+ */
+function hookVerdict(container: Container, { until, excused }: AwaitStep): Verdict | undefined {
+  const { status, state } = container;
+  const isUp = isOneOf(status, ["starting", "running", "healthy", "unhealthy"]);
+  if (until === "created" || !isUp) return undefined;
+  if (state?.sub === "start-post") return WAITING;
+  if (state?.hookFailure === undefined || excused?.includes(startOf(container))) return undefined;
+  return { type: "failed", reason: `runs, but ${state.hookFailure}` };
+}
+
+/** Tells whether a container's machine lacks something for it, such as a port, and no other can take it. */
+function isUnprepared(unit: ProjectUnit, { state }: Container, run: StepRun): boolean {
+  if (state?.unprepared !== true) return false;
+  const model = modelOf(unit.pod ?? unit.name, run.view, run.models);
+  return model === undefined || unit.global || !hasOtherMachine(model, run);
+}
+
+/** Judges a container by everything that this step has observed of it. */
+function readinessOf(
+  unit: ProjectUnit,
+  container: Container,
+  step: AwaitStep,
+  run: StepRun,
+): Verdict {
+  const { name, global, model } = unit;
+  if (global && container.status === "unplaced")
+    return { type: "failed", reason: "has no machine" };
+
+  const key = `${name} ${global ? container.machine : ""}`;
+  const readiness =
+    run.memory.judges.get(key) ??
+    new Readiness({
+      isKnown: step.known?.includes(name) === true,
+      isJob: model?.service?.type === "oneshot" && !global,
+      isPatient: run.task.patient === true,
+    });
+  run.memory.judges.set(key, readiness);
+  return readiness.judge(container, run.nowMs);
+}
+
+/**
+ * Asks a container's machine for its last exit code, once for each restart. Returns undefined until
+ * the machine has answered.
+ */
+function exitCodeOf(
+  { name }: ProjectUnit,
+  { machine = "", state }: Container,
+  { memory, effects }: StepRun,
+): { readonly value: number | undefined } | undefined {
+  return memory.answer(`${name} ${machine} ${state?.restarts}`, () =>
+    effects.exitCode(name, machine),
+  );
+}

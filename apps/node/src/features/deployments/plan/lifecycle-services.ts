@@ -1,0 +1,96 @@
+import type { LifecycleRequest } from "@flotilla/client";
+import { NodeError } from "../../../errors.js";
+import { templateOf } from "./names.js";
+import type { ProjectUnit } from "./project-reader.js";
+import { conditionsOf, type ProjectState, serviceNamed } from "./project-state.js";
+import { followersOf, isSelected, refuseUnknown } from "./selection.js";
+
+/** A deployed service, as a `start`, `stop` or `restart` sees it. */
+export interface Service {
+  readonly name: string;
+  readonly containers: readonly ProjectUnit[];
+  readonly timer: ProjectUnit | undefined;
+  /** The request names it, or some of its containers. */
+  readonly isNamed: boolean;
+  /** The services that it waits for. */
+  readonly needs: Service[];
+  /** The service without which it cannot start, if that is stopped and the request starts no dependency. */
+  readonly missingDependency: string | undefined;
+}
+
+/** Returns the selected services. `start` adds their dependencies, and `restart` those that follow them. */
+export function selectServices(request: LifecycleRequest, state: ProjectState): Set<Service> {
+  const { action, scope, services: named = [] } = request;
+  refuseUnknown(request, state);
+  const followers = action === "restart" ? followersOf(request, state) : [];
+  const chosen = new Set(
+    servicesOf(request, state).filter(
+      ({ name }) => isSelected(request, name) || followers.includes(name),
+    ),
+  );
+  if (action !== "start") return chosen;
+
+  const absent = named.find((name) => ![...chosen].some((service) => service.name === name));
+  const isEmpty = chosen.size + oneOffsOf(request, state).length === 0;
+  if (scope !== undefined && (absent !== undefined || isEmpty)) {
+    const subject = absent === undefined ? `project ${state.project}` : `service ${absent}`;
+    throw new NodeError("not-found", `${subject} has no container to start`, {
+      hint: "flotilla compose up creates and starts it",
+    });
+  }
+
+  // The loop also visits the services that it adds.
+  for (const { needs } of chosen) for (const other of needs) chosen.add(other);
+  return chosen;
+}
+
+/** Groups a project's units into services. If the request names units, only those count. */
+function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
+  const units = state.units.filter(
+    ({ name, role }) => role !== "one-off" && (request.units?.includes(name) ?? true),
+  );
+  const services = [...new Set(units.map(({ service }) => service))].map((name): Service => {
+    const own = units.filter(({ service }) => service === name);
+    return {
+      name,
+      containers: own.filter(({ role }) => role === "container"),
+      timer: own.find(({ role }) => role === "timer"),
+      isNamed: request.units !== undefined || request.services?.includes(name) === true,
+      needs: [],
+      missingDependency: request.units && stoppedDependency(own, units, state),
+    };
+  });
+
+  for (const { containers, needs } of services) {
+    const named = conditionsOf(containers[0]?.model).map(({ unit }) => serviceNamed(unit, state));
+    needs.push(...services.filter(({ name }) => named.includes(name)));
+  }
+  return services;
+}
+
+/** Returns a required dependency of a service that is neither launched nor among `started`. */
+function stoppedDependency(
+  [first]: readonly ProjectUnit[],
+  started: readonly ProjectUnit[],
+  state: ProjectState,
+): string | undefined {
+  const isUp = (template: string): boolean =>
+    state.units.some(
+      (unit) =>
+        templateOf(unit.name) === template &&
+        (unit.desired === "launched" || started.includes(unit)),
+    );
+  const unmet = conditionsOf(first?.model).find(({ unit, optional }) => !optional && !isUp(unit));
+  if (unmet === undefined) return undefined;
+  return serviceNamed(unmet.unit, state) ?? unmet.unit;
+}
+
+/** Returns the selected one-off containers. Only `stop` selects them without their names. */
+export function oneOffsOf(request: LifecycleRequest, { units }: ProjectState): ProjectUnit[] {
+  return units.filter(
+    ({ name, role, service }) =>
+      role === "one-off" &&
+      isSelected(request, service) &&
+      (request.units?.includes(name) ?? request.action === "stop"),
+  );
+}
