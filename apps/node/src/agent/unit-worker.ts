@@ -32,7 +32,7 @@ export type Launched = Omit<LoadedUnit, "hash"> & { readonly launch: string };
 
 export interface UnitWorkerOptions {
   readonly name: string;
-  readonly supervisor: Supervisor & Pick<LocalSupervisor, "pendingStart">;
+  readonly supervisor: Supervisor & Pick<LocalSupervisor, "pendingStart" | "content">;
   readonly log: Logger;
   /** Called when {@link UnitWorker.loaded} changes. */
   readonly onLoaded: (name: string) => void;
@@ -58,7 +58,7 @@ export interface UnitWorkerOptions {
  */
 export class UnitWorker {
   readonly #name: string;
-  readonly #supervisor: Supervisor;
+  readonly #supervisor: UnitWorkerOptions["supervisor"];
   readonly #log: Logger;
   readonly #onLoaded: (name: string) => void;
   readonly #onSettled: () => void;
@@ -122,7 +122,13 @@ export class UnitWorker {
    * Resolves to true when the unit was loaded.
    */
   async prepare(target: UnitTarget | undefined): Promise<boolean> {
-    if (this.#unloading || this.#loaded === target?.hash) return false;
+    if (this.#unloading) return false;
+    if (target !== undefined && this.#loaded === target.hash) {
+      // A file with the same hash changes only how the unit is managed. Loading it restarts nothing.
+      const isChanged = this.#supervisor.content(this.#name) !== target.content;
+      if (isChanged) await this.#supervisor.load(this.#name, target.content);
+      return false;
+    }
     if (this.#loaded !== undefined) {
       this.#unload();
       return false;

@@ -1,4 +1,4 @@
-import { createHash, randomUUID } from "node:crypto";
+import { randomUUID } from "node:crypto";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../errors.js";
 import { deletionsMax } from "../store/txn-limit.js";
@@ -14,6 +14,7 @@ import {
   type TokenRecord,
 } from "./records.js";
 import { runOf, startsAgain } from "./run.js";
+import { unitHash } from "./unit-hash.js";
 import { refuseUnreadable, unreadableOfMachine, unreadableOfUnit } from "./unreadable.js";
 
 /** Attempts for a unit change that may conflict with concurrent ones. */
@@ -31,10 +32,7 @@ export interface Fence {
 /** Decides from the view before each attempt of a write, and throws NodeError to refuse it. */
 export type Fencing = () => Fence | undefined;
 
-/** fleet's identity of a unit file: SHA-1 over its bytes, hex. */
-export function unitHash(content: string): string {
-  return createHash("sha1").update(content, "utf8").digest("hex");
-}
+export { unitHash };
 
 const utf8 = (text: string): Uint8Array => Buffer.from(text, "utf8");
 

@@ -44,12 +44,12 @@ export interface ParsedUnit {
 }
 
 interface CachedUnit {
-  readonly hash: string;
+  readonly content: string;
   readonly parsed: ParsedUnit;
 }
 
 /**
- * Caches parsed unit files by name and hash, so that a reconcile parses only what changed. It keeps
+ * Caches parsed unit files by name and text, so that a reconcile parses only what changed. It keeps
  * two versions per name, because machines have different files during a rollout.
  * {@link UnitModels.keepOnly} drops removed units.
  */
@@ -57,12 +57,12 @@ export class UnitModels {
   readonly #cache = new Map<string, readonly CachedUnit[]>();
 
   get(name: string, unit: { readonly hash: string; readonly content: string }): ParsedUnit {
-    const { hash, content } = unit;
+    const { content } = unit;
     const cached = this.#cache.get(name) ?? [];
-    const known = cached.find((each) => each.hash === hash);
+    const known = cached.find((version) => version.content === content);
     if (known !== undefined) return known.parsed;
     const parsed = parseUnit(name, content);
-    this.#cache.set(name, [{ hash, parsed }, ...cached.slice(0, 1)]);
+    this.#cache.set(name, [{ content, parsed }, ...cached.slice(0, 1)]);
     return parsed;
   }
 

@@ -20,6 +20,7 @@ import { RestartController } from "../../src/features/restarts/controller/restar
 import { newClusterKey, seal, unseal } from "../../src/features/secrets/cluster-key.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
 import { launchOf } from "../../src/state/launch.js";
+import { originResolver } from "../../src/state/origin-resolver.js";
 import { holdsNothing, runOf } from "../../src/state/run.js";
 import { digestOf, startImageState } from "./image-state.js";
 
@@ -89,7 +90,7 @@ export async function startWorld() {
     revisions: new RevisionLog({ ...state, ...contributed, ownership, writer }),
     deployments: new DeploymentLog(state),
     reader: new ProjectReader({ view, models, planner, ownership }),
-    resolvers: [pin, confinement.resolver],
+    resolvers: [pin, confinement.resolver, originResolver(view)],
     digestOf: (...request) => tags.digestOf(...request),
     coordinator: { check: async (_job) => {}, estimatePause: async (_job) => undefined },
     log: pino({ level: "silent" }),
@@ -110,6 +111,7 @@ export async function startWorld() {
   const remove = async (kind, name) =>
     view.reaches((await store.delete(keys.of(kind, name))).revision);
   const effects = {
+    areRoutesLoading: () => false,
     exitCode: async () => 1,
     setStopTimeout: async (unit, _, ms) => void events.push(`timeout ${short(unit)} ${ms}`),
     cleanUp: async (_, step) => void cleanups.push(step),

@@ -24,7 +24,10 @@ export async function startImageState(...machines: string[]) {
   }
   for (const id of machines) {
     const identity = { id, name: id, directoryId: id, bootId: id, ip: "", api: "", version: "" };
-    const abilities = { architecture: "amd64", capabilities: ["images", "containers"] };
+    const abilities = {
+      architecture: "amd64",
+      capabilities: ["images", "containers", "in-place-changes"],
+    };
     await put("machine", id, { ...identity, ...abilities, metadata: {}, schedulable: true });
   }
   const machineId = machines[0] ?? "";

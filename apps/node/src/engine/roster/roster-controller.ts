@@ -3,6 +3,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { encodeRecord, type Records } from "../../state/records.js";
 import { deleteOp, putOp, unchanged } from "../../state/registry.js";
+import { IN_PLACE_CAPABILITY } from "../../state/unit-hash.js";
 import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
 
@@ -22,10 +23,16 @@ export function rosterChanges(
   const changes: Change[] = [];
   for (const [id, { value }] of machines) {
     const { name, ip } = value;
-    const { downSince, ...known } = records.roster.get(id)?.value ?? { name: "", ip: "" };
-    const isCurrent = known.name === name && known.ip === ip && downSince === undefined;
+    const inPlace = value.capabilities?.includes(IN_PLACE_CAPABILITY) ?? false;
+    const {
+      downSince,
+      inPlace: wasInPlace = false,
+      ...known
+    } = records.roster.get(id)?.value ?? { name: "", ip: "" };
+    const isCurrent =
+      known.name === name && known.ip === ip && wasInPlace === inPlace && downSince === undefined;
     if (isCurrent || unreadable.has(`roster/${id}`)) continue;
-    changes.push([id, { ...known, name, ip }]);
+    changes.push([id, { ...known, name, ip, ...(inPlace && { inPlace }) }]);
   }
   const down: [id: string, since: number][] = [];
   for (const [id, { value }] of records.roster) {

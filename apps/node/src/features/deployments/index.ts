@@ -1,4 +1,5 @@
 import { type DeploymentInfo, isActiveDeployment, SOURCES_CAPABILITY } from "@flotilla/client";
+import { hasInheritedHash, IN_PLACE_CAPABILITY } from "../../state/unit-hash.js";
 import type { UnitResolver } from "../../state/unit-resolver.js";
 import { containerStoreFeature } from "../container-store/index.js";
 import type { Contributed } from "../contributions.js";
@@ -33,6 +34,7 @@ import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects, lastFilesLeftovers } from "./controller/effects.js";
 import { copyGrants } from "./copies/plan-copy.js";
 import { COPIES_CAPABILITY, copyResolver } from "./copies/rules.js";
+import { templateOf } from "./plan/names.js";
 import { ProjectReader } from "./plan/project-reader.js";
 import { SELECTION_CAPABILITY } from "./plan/selection.js";
 import { reservedRoutes } from "./protection/reserve-routes.js";
@@ -85,6 +87,10 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
     volumes: volumesFeature,
   },
   capabilityUsers: {
+    [IN_PLACE_CAPABILITY]: ({ units }) =>
+      [...units]
+        .filter(([name, { value }]) => templateOf(name) === name && hasInheritedHash(value.content))
+        .map(([name]) => `${name}, until flotilla compose up --force-recreate recreates it`),
     [DEPLOYMENTS_CAPABILITY]: ({ records }) =>
       [...records.deployment].flatMap(([key, { value }]) =>
         isActiveDeployment(value) ? `a deployment of project ${key.split("/")[0]}` : [],
@@ -141,8 +147,9 @@ async function openDeployments(
       PROJECT_LEFTOVERS.contribute(deploymentLeftovers(context, parts.deployments)),
     ],
     capabilities: context.member.isWorker
-      ? []
+      ? [IN_PLACE_CAPABILITY]
       : [
+          IN_PLACE_CAPABILITY,
           DEPLOYMENTS_CAPABILITY,
           QUEUE_CAPABILITY,
           COPIES_CAPABILITY,

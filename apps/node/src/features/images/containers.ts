@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { readdir } from "node:fs/promises";
 import type { ContainerChange, PostCommit, RunProgress } from "@flotilla/client";
@@ -12,6 +11,7 @@ import type {
 } from "@flotilla/supervisor";
 import { JobError, toJobError } from "../../job-error.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { unitSha256 } from "../../state/unit-hash.js";
 import { layerTopic } from "./followers.js";
 import type { ImageService } from "./image-service.js";
 import type { ImageSummary, JobOptions, LayerOwner } from "./jobs.js";
@@ -139,7 +139,7 @@ export class Containers {
   #ownerOf({ name, model, content }: PreparationRequest): LayerOwner | undefined {
     const { view, inEngine } = this.#options;
     if (inEngine || !(isCompose(content) || isOneOff(model))) return undefined;
-    const file = createHash("sha256").update(content).digest("hex");
+    const file = unitSha256(content);
     return { file, created: view.units.get(name)?.createRevision };
   }
 

@@ -50,6 +50,13 @@ export function ingressInfo(view: ClusterView, routes: ClusterRoutes, now: numbe
   };
 }
 
+/** Tells whether a working proxy has yet to load the current routes, or the leader to check their users. */
+export function areRoutesLoading(view: ClusterView, routes: ClusterRoutes): boolean {
+  const info = ingressInfo(view, routes, Date.now());
+  const lacksUsers = info.routes.some(({ users, closed }) => users?.checked === false && !closed);
+  return lacksUsers || info.proxies.some(({ loading }) => loading);
+}
+
 function isChecked(view: ClusterView, rule: IngressRule, secret: string): boolean {
   const login = view.records.ingressLogin.get(routeId(routeName(rule)))?.value;
   return login !== undefined && login.id === currentValueId(view, secret);

@@ -31,8 +31,15 @@ export interface ServicePlan {
   readonly add: readonly string[];
   readonly start: readonly string[];
   readonly remove: readonly string[];
-  /** Instances that get another file. */
+  /** Instances that are recreated with another file. */
   readonly replace: readonly string[];
+  /**
+   * Only its routes, volume policies or automatic updates change, so no container is recreated. The action
+   * is `update`, or `restart` if a dependency restarts it.
+   */
+  readonly inPlace?: boolean;
+  /** The reason why its containers are recreated although only such settings change. */
+  readonly recreateReason?: string;
   /** The timer that is set, started or stopped. */
   readonly timer?: string;
   /** It runs to completion. Only an `up` and a rollback say so, and earlier releases do not. */

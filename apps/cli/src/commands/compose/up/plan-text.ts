@@ -123,6 +123,8 @@ function serviceRow(
   const started = isJob ? "the job runs again" : `${start.length} not running`;
   const notes = [
     ...(changed.length > 0 ? [changeText(changed)] : []),
+    ...(plan.inPlace && action === "update" ? ["in place, without a restart"] : []),
+    ...(plan.recreateReason ? [`recreated, because ${plan.recreateReason}`] : []),
     ...(add.length + surplus > 0 ? [`from ${count - add.length + surplus} to ${replicas}`] : []),
     ...(remove.some(isTimer) ? ["no longer scheduled"] : []),
     ...(action === "restart" ? ["after a dependency"] : []),

@@ -7,6 +7,7 @@ import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js
 import type { FeatureContext } from "../../feature.js";
 import type { Projects } from "../../projects/index.js";
 import { withRecreateMark } from "../plan/compare-service.js";
+import { withInPlaceFiles } from "../plan/in-place.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectState } from "../plan/project-state.js";
 import type { Candidate } from "../protection/candidate.js";
@@ -60,7 +61,11 @@ export async function admit(
     }),
   );
   return {
-    program: { ...program, files: Object.fromEntries(files), runs },
+    program: {
+      ...program,
+      files: withInPlaceFiles(Object.fromEntries(files), program, state),
+      runs,
+    },
     warnings: [...warnings],
   };
 }

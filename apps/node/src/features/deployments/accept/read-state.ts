@@ -1,5 +1,6 @@
 import { type CopyRecord, declarationOf, settingsOf } from "../../projects/index.js";
 import { dataIdOf } from "../../volumes/index.js";
+import { readInPlaceFacts } from "../plan/in-place.js";
 import type { ProjectState } from "../plan/project-state.js";
 import type { Request } from "../plan/request.js";
 import type { Command } from "./handlers/handler.js";
@@ -8,14 +9,17 @@ import type { Parts } from "./parts.js";
 
 /** Reads what the planner needs to know about a project, except its volumes. */
 export async function readState(
-  { project, caller, staged }: Command<Request>,
+  { project, caller, staged, given }: Command<Request>,
   parts: Pick<Parts, "view" | "models" | "reader" | "digestOf" | "ownership" | "revisions">,
   copy?: CopyRecord,
 ): Promise<ProjectState> {
   const { view, reader, digestOf } = parts;
   const scope = await tagScope(project, copy, parts);
+  // A rollback with data stops every container anyway.
+  const restoresData = given.action === "rollback" && given.data === true;
   return {
     project,
+    ...(!restoresData && { inPlace: readInPlaceFacts(view, caller.project !== undefined) }),
     units: reader.units(project, { isLimited: caller.project !== undefined }),
     volumes: new Map(),
     digestOf: (reference) => chosenDigest(staged, reference) ?? digestOf(reference, caller, scope),

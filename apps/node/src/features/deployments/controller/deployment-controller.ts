@@ -20,7 +20,7 @@ import { missingNeed } from "../accept/program-claims.js";
 import { usesStaged } from "../accept/staged-images.js";
 import { isWrite, type Program, type Task } from "../plan/program.js";
 import type { ProjectReader } from "../plan/project-reader.js";
-import { changesFile } from "../plan/service-steps.js";
+import { deploysNewVersion } from "../plan/service-change.js";
 import { isJob } from "../plan/wanted.js";
 import type { DeploymentLog, StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
@@ -254,7 +254,7 @@ export class DeploymentController implements Controller {
   ): TaskRecord[] {
     const { tasks = [] } = record;
     const isOpen = (task: TaskRecord): boolean =>
-      changesFile(task) && !task.wasHealthy && !isOneOf(task.state, ["waiting", "skipped"]);
+      deploysNewVersion(task) && !task.wasHealthy && !isOneOf(task.state, ["waiting", "skipped"]);
     progress.inherited ??= tasks.flatMap(({ state }, index) => (state === "applying" ? index : []));
     if (!tasks.some(isOpen)) return tasks;
     const units = this.#options.reader.units(project);

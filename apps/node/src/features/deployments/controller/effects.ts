@@ -4,6 +4,7 @@ import { NodeError } from "../../../errors.js";
 import { removeStoreKeys } from "../../container-store/index.js";
 import { type Coordinator, holderOfDeployment } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
+import { areRoutesLoading, ClusterRoutes } from "../../ingress/index.js";
 import {
   fingerprintKeyOf,
   importVolume,
@@ -28,7 +29,9 @@ export interface EffectsOptions extends FeatureContext {
 export function clusterEffects(options: EffectsOptions): Effects {
   const { peers, store, view } = options;
   const path = (unit: string) => `/flotilla/v1/local/units/${encodeURIComponent(unit)}` as const;
+  const routes = new ClusterRoutes(view, options.models);
   return {
+    areRoutesLoading: () => areRoutesLoading(view, routes),
     prepareData: (...request) => options.coordinator.prepare(...request),
     async exitCode(unit, machine) {
       const response = await peers.open(machine, { route: `GET ${path(unit)}/status` }).catch(skip);

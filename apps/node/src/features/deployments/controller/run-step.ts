@@ -6,6 +6,7 @@ import { isWrite, type Step } from "../plan/program.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import { awaitContainers, inTime } from "./await-containers.js";
 import { dataStep } from "./data-step.js";
+import { awaitReconfigured } from "./reconfigure.js";
 import { ANSWER_MS, type Outcome, type StepRun } from "./step-run.js";
 import { awaitEarlierUpdate, writeStep } from "./write-steps.js";
 
@@ -52,6 +53,8 @@ function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: Ste
       return refuseStopped(step.units, run);
     case "await-rollout":
       return awaitRollout(step, run);
+    case "await-reconfigured":
+      return awaitReconfigured(step.unit, run);
     case "await-restart":
       return awaitRestart(step.unit, run);
     case "clean-up":

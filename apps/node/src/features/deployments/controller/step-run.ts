@@ -27,6 +27,8 @@ export type Outcome =
 
 /** The effects of steps that take time. Each may be repeated. */
 export interface Effects {
+  /** Tells whether a proxy has yet to load the current routes. */
+  areRoutesLoading(): boolean;
   /** Asks a machine for the last exit code of a unit. */
   exitCode(unit: string, machine: string): Promise<number | undefined>;
   setStopTimeout(unit: string, machine: string, timeoutMs: number): Promise<void>;

@@ -5,13 +5,15 @@ import { parseUnit } from "../../../state/unit-models.js";
 import { templateOf } from "../plan/names.js";
 import type { Program } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
-import { changesFile } from "../plan/service-steps.js";
+import { deploysNewVersion } from "../plan/service-change.js";
 
 /** Says which version each service has once a program has ended. Equal containers share an entry. */
 export function versionsAfter(program: Program, units: readonly ProjectUnit[]): ServiceVersion[] {
   const { services, containers } = program.plan;
   const replaced = containers.filter(({ action }) => action === "replace");
-  const changed = new Set([...services.filter(changesFile), ...replaced].map((one) => one.service));
+  const changed = new Set(
+    [...services.filter(deploysNewVersion), ...replaced].map((one) => one.service),
+  );
   const byName = new Map(units.map((unit) => [unit.name, unit]));
   const versions = new Map<string, ServiceVersion>();
   for (const unit of units.filter(({ role }) => role === "container")) {

@@ -18,6 +18,7 @@ import { putOps } from "../plan/put-ops.js";
 import { STABLE_MS } from "../plan/readiness.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import { inTime } from "./await-containers.js";
+import { reconfigure } from "./reconfigure.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
 type StepOf<Type> = Extract<WriteStep, { type: Type }>;
@@ -27,6 +28,8 @@ export function writeStep(step: WriteStep, run: StepRun): Outcome {
   switch (step.type) {
     case "put":
       return { type: "next", writes: step.units.map((unit) => putOps(unit, step, run)) };
+    case "reconfigure":
+      return reconfigure(step.unit, run);
     case "destroy":
       return destroy(step, run);
     case "end-rollouts":

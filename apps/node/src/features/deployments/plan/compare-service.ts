@@ -1,15 +1,18 @@
-import { type ServicePlan, splitPins } from "@flotilla/client";
-import { parseUnitFile } from "@flotilla/units";
+/** Chooses the action for one service of an `up` or a rollback. */
+import type { ServicePlan } from "@flotilla/client";
+import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { parseUnit } from "../../../state/unit-models.js";
-import { RECREATE_MARK, versionOf } from "../../projects/index.js";
+import { unitHash } from "../../../state/unit-hash.js";
+import { RECREATE_MARK } from "../../projects/index.js";
+import { changedKeys, hasNewImage, REGROUPED, submittedText } from "./changed-keys.js";
+import { describeSameContainers, whyNotInPlace } from "./in-place.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { hasStatus, isDown, type ProjectState } from "./project-state.js";
-import type { Member, Wanted } from "./wanted.js";
+import type { Wanted } from "./wanted.js";
 
 /** The facts about a service that do not follow from its units. */
 export interface Circumstances {
-  /** One of the services in its `restartsAfter` changes. */
+  /** One of the services in its `restartsAfter` is restarted or recreated. */
   readonly restart: boolean;
   /** Its containers are removed first, because it joins or leaves a pod. */
   readonly isRegrouped: boolean;
@@ -17,42 +20,49 @@ export interface Circumstances {
   readonly inactive: readonly string[];
 }
 
-/** Stands in a plan for the changed keys of a service that is recreated without any. */
+/** The existing units that a service continues to have. */
+interface Deployed {
+  /** A global service's only unit is both its template and its replica. */
+  readonly template: ProjectUnit | undefined;
+  readonly replicas: readonly ProjectUnit[];
+}
+
+/** Takes the place of the changed keys of a service that is recreated without any. */
 export const FORCED = "--force-recreate";
 
-/** Stands among the changed keys of a service if it or another one joins or leaves its pod. */
-const REGROUPED = "its pod";
-
-/** Gives a file a new hash. A container keeps its own files while its unit file is unchanged. */
+/** Gives a file a new hash, so that its containers are recreated. */
 export function withRecreateMark(content: string, id: string): string {
   return `# Recreated ${id}\n${content}`;
 }
 
-/** Compares a service with the units that it has. */
+/**
+ * Compares a wanted service with the units that it has. The action says what happens to its containers, so
+ * it can be `none` although the file changes `inPlace`.
+ */
 export function compareService(
   wanted: Wanted,
   state: ProjectState,
   circumstances: Circumstances,
 ): ServicePlan {
-  const { timer, service } = wanted;
-  const units = state.units.filter(
-    (one) => one.service === service && !one.pod && one.role !== "extra" && one.role !== "one-off",
-  );
+  const { timer } = wanted;
+  const units = state.units
+    .filter(({ service, pod }) => service === wanted.service && pod === undefined)
+    .filter(({ role }) => !isOneOf(role, ["extra", "one-off"]));
   if (timer === undefined) return compareUnits(wanted, units, state, circumstances);
-  const stored = units.find(({ name }) => name === timer.unit);
-  const others = units.filter((one) => one !== stored);
-  // Only the timer starts the job, so nothing is started, restarted or rolled out.
-  const plan = {
-    ...compareUnits(wanted, others, state, { ...circumstances, restart: false }),
-    start: [],
-  };
+
+  // Only its timer starts a scheduled job, so nothing is started, restarted or rolled out.
+  const storedTimer = units.find(({ name }) => name === timer.unit);
+  const jobUnits = units.filter((unit) => unit !== storedTimer);
+  const jobPlan = compareUnits(wanted, jobUnits, state, { ...circumstances, restart: false });
+  const plan = { ...jobPlan, start: [] };
   if (plan.action === "update") return { ...plan, action: "replace" };
-  if (plan.action !== "start" && plan.action !== "none") return plan;
-  const isSet =
-    stored !== undefined &&
-    (stored.desired === "launched" || wanted.desired !== undefined) &&
-    splitPins(stored.content).source === splitPins(timer.content).source;
-  return { ...plan, action: isSet ? "none" : "schedule" };
+  if (!isOneOf(plan.action, ["start", "none"])) return plan;
+
+  const isTimerCurrent =
+    storedTimer !== undefined &&
+    (storedTimer.desired === "launched" || wanted.desired !== undefined) &&
+    submittedText(storedTimer.content) === submittedText(timer.content);
+  return { ...plan, action: isTimerCurrent ? "none" : "schedule" };
 }
 
 function compareUnits(
@@ -61,98 +71,155 @@ function compareUnits(
   state: ProjectState,
   { restart, isRegrouped, inactive }: Circumstances,
 ): ServicePlan {
-  const { service, unit, instances, recreate, isRestored } = wanted;
-  const own = units.find(({ name }) => name === unit);
-  const kept = units.filter(({ name }) => instances.includes(name));
-  const add = instances.filter((name) => !kept.some((one) => one.name === name));
-  const remove = units.filter((one) => one !== own && !kept.includes(one)).map(({ name }) => name);
-  const hasDownContainer = ({ name }: ProjectUnit): boolean =>
-    state.units.some((one) => one.pod === name && !inactive.includes(one.service) && isDown(one));
-  const isDue = (one: ProjectUnit): boolean =>
-    isDown(one) || hasDownContainer(one) || (!!wanted.rerun && hasStatus(one, "completed"));
-  // A checkpoint knows which containers ran with its data.
-  const start = wanted.desired ? [] : kept.filter(isDue).map(({ name }) => name);
+  const { service, instances } = wanted;
+  const template = units.find(({ name }) => name === wanted.unit);
+  const replicas = units.filter(({ name }) => instances.includes(name));
+  const deployed = { template, replicas };
+
+  // Find the replicas to add, to start and to remove.
+  const existing = namesOf(replicas);
+  const add = instances.filter((name) => !existing.includes(name));
+  const start = namesOf(replicas.filter((replica) => needsStart(replica, wanted, inactive, state)));
+  const remove = namesOf(units.filter((unit) => unit !== template && !replicas.includes(unit)));
   const plan = { service, changed: [], instances, add, start, remove, replace: [] };
-  if (own === undefined && kept.length === 0) {
+
+  // Without any of the wanted units, the service is new, or had other units so far.
+  if (template === undefined && replicas.length === 0) {
     if (isRegrouped) return { ...plan, changed: [REGROUPED], action: "replace" };
     if (remove.length > 0) return { ...plan, changed: ["its mode"], action: "replace" };
     return { ...plan, action: "create" };
   }
-  const keysOf = (content: string): string[] => changedKeys(wanted, content, state);
-  const differing = keysOf((own ?? kept[0])?.content ?? "");
-  if (recreate === "never" && add.length > 0 && kept.length > 0 && differing.length > 0) {
-    const message = `cannot add replicas of ${service} without recreating the others: it has changed (${differing.join(", ")})`;
+
+  const changed = reasonsForNewFile(wanted, deployed, state);
+  const mustRestart = restart && replicas.length > start.length;
+  const keepingContainers = {
+    ...plan,
+    changed,
+    action: actionWithoutRecreation(plan, mustRestart),
+  };
+  if (changed.length === 0) return keepingContainers;
+
+  // A new file recreates the containers, unless it only changes how they are managed.
+  const recreating = { ...plan, changed, ...planRecreation(wanted, deployed, state) };
+  if (template === undefined || state.inPlace === undefined) return recreating;
+  if (!hasWantedContainers(wanted, template, replicas, state)) return recreating;
+
+  const recreateReason = whyNotInPlace(template, wanted, state.inPlace);
+  if (recreateReason !== undefined) return { ...recreating, recreateReason };
+  return { ...keepingContainers, inPlace: true };
+}
+
+/** Tells whether an existing replica must be started, or a container in it if it is a pod. */
+function needsStart(
+  replica: ProjectUnit,
+  wanted: Wanted,
+  inactive: readonly string[],
+  state: ProjectState,
+): boolean {
+  // The states are given, as by a checkpoint, which knows the containers that ran with its data.
+  if (wanted.desired !== undefined) return false;
+
+  const activeMembers = state.units.filter(
+    ({ pod, service }) => pod === replica.name && !inactive.includes(service),
+  );
+  const runsAgain = wanted.rerun === true && hasStatus(replica, "completed");
+  return isDown(replica) || activeMembers.some(isDown) || runsAgain;
+}
+
+/**
+ * Returns the changed keys, or another reason to write the service's file. It is empty if the file stays.
+ * Throws NodeError if `--no-recreate` would leave replicas with different files.
+ */
+function reasonsForNewFile(wanted: Wanted, deployed: Deployed, state: ProjectState): string[] {
+  const { template, replicas } = deployed;
+  const stored = (template ?? replicas[0])?.content ?? "";
+  const keys = changedKeys(wanted, stored, state);
+
+  if (wanted.recreate === "never") {
+    const addsReplicas = wanted.instances.some((name) => !namesOf(replicas).includes(name));
+    if (!addsReplicas || keys.length === 0) return [];
+    if (replicas.length === 0) return keys;
+
+    const message = `cannot add replicas of ${wanted.service} without recreating the others: it has changed (${keys.join(", ")})`;
     throw new NodeError("project-conflict", message, {
       hint: "leave out --no-recreate; deploy.update_config.order: start-first updates it without downtime",
     });
   }
-  // A service without containers has none to keep.
-  const isKept = recreate === "never" && (kept.length > 0 || add.length === 0);
-  const changed = isKept ? [] : differing;
-  const incoming = state.incomingFile(unit);
-  const isMixed =
-    kept.some(({ hash }) => hash !== own?.hash) || (incoming && keysOf(incoming).length > 0);
-  if (changed.length === 0 && isMixed && recreate !== "never") {
-    changed.push("the version that replicas run");
-  }
-  if (changed.length === 0 && recreate === "always") changed.push(FORCED);
-  if (changed.length > 0) {
-    // An update that stopped halfway has given some instances the file already.
-    const needsFile = ({ content }: ProjectUnit): boolean =>
-      recreate === "always" ||
-      (!isRestored && RECREATE_MARK.test(content)) ||
-      keysOf(content).length > 0;
-    // A replica that is briefly down still has a version that is worth returning to.
-    const works = kept.some((one) => isWorking(one, state));
-    const replace = kept.filter(needsFile).map(({ name }) => name);
-    // A rollback does not wait for an update that hangs: its rollout reverts that one.
-    const isRolled = (works && own !== undefined) || (isRestored && incoming !== undefined);
-    const action = isRolled ? "update" : "replace";
-    return { ...plan, changed, replace, action };
-  }
-  if (restart && kept.length > start.length) return { ...plan, action: "restart" };
-  if (add.length + remove.length > 0) return { ...plan, action: "scale" };
-  return { ...plan, action: start.length > 0 ? "start" : "none" };
+  if (keys.length > 0) return keys;
+
+  // The template is current, but an update may have stopped halfway, or still be running.
+  const incoming = state.incomingFile(wanted.unit);
+  const hasOtherVersion = replicas.some(({ content }) => content !== template?.content);
+  const getsOtherVersion =
+    incoming !== undefined && changedKeys(wanted, incoming, state).length > 0;
+  if (hasOtherVersion || getsOtherVersion) return ["the version that replicas run"];
+
+  return wanted.recreate === "always" ? [FORCED] : [];
 }
 
-/** A pod's own process keeps running while its containers are stopped. */
-function isWorking(unit: ProjectUnit, state: ProjectState): boolean {
-  if (!hasStatus(unit, "running", "healthy", "completed", "starting")) return false;
-  return unit.role !== "pod" || state.units.some((one) => one.pod === unit.name && !isDown(one));
+/** Tells whether all replicas already are the containers that the wanted file describes. */
+function hasWantedContainers(
+  wanted: Wanted,
+  template: ProjectUnit,
+  replicas: readonly ProjectUnit[],
+  state: ProjectState,
+): boolean {
+  const isUpdating = state.incomingFile(wanted.unit) !== undefined;
+  if (wanted.recreate === "always" || isUpdating) return false;
+
+  // A failed update can leave a global service with different files on its machines.
+  const onMachines = template.global ? template.containers : [];
+  const machineStates = onMachines.flatMap((container) => container.state ?? []);
+  const templateHash = unitHash(template.content);
+  const isUniform = [template, ...replicas, ...machineStates].every(
+    ({ hash }) => hash === templateHash,
+  );
+
+  return (
+    isUniform &&
+    !hasNewImage(wanted, template.content, state) &&
+    describeSameContainers(template, wanted)
+  );
 }
 
-function changedKeys(wanted: Wanted, stored: string, state: ProjectState): string[] {
-  const { isRestored } = wanted;
-  if (isRestored && versionOf(stored) === versionOf(wanted.content)) return [];
-  const [before, after] = [stored, wanted.content].map((content) =>
-    splitPins(content.replace(RECREATE_MARK, "")),
-  ) as [ReturnType<typeof splitPins>, ReturnType<typeof splitPins>];
-  const digests = isRestored
-    ? Object.entries(after.pins).flatMap(([key, pin]) => (key.startsWith("image:") ? pin : []))
-    : wanted.members.flatMap(({ model }) => state.digestOf(model.container?.image ?? "") ?? []);
-  const hasMoved = digests.some((digest) => !Object.values(before.pins).includes(digest));
-  const keys = new Set(hasMoved ? ["Image"] : []);
-  if (before.source === after.source && !isRestored) return [...keys];
-  if (hasOtherMembers(wanted, stored)) return [REGROUPED];
-  const [had, gets] = [valuesByKey(before.source), valuesByKey(after.source)];
-  for (const key of [...gets.keys(), ...had.keys()]) {
-    if (had.get(key) !== gets.get(key)) keys.add(key);
-  }
-  return keys.size === 0 ? ["layout"] : [...keys];
+function actionWithoutRecreation(
+  { add, remove, start }: Pick<ServicePlan, "add" | "remove" | "start">,
+  mustRestart: boolean,
+): ServicePlan["action"] {
+  if (mustRestart) return "restart";
+  if (add.length + remove.length > 0) return "scale";
+  return start.length > 0 ? "start" : "none";
 }
 
-function hasOtherMembers({ unit, model, members }: Wanted, stored: string): boolean {
-  if (model.pod === undefined) return false;
-  const before = parseUnit(unit, stored).model?.pod?.containers ?? [];
-  const isKept = ({ unit }: Member): boolean => before.some((one) => one.model.name.name === unit);
-  return before.length !== members.length || !members.every(isKept);
+/** Chooses the replicas to recreate, and between a rolling `update` and a `replace` of all at once. */
+function planRecreation(
+  wanted: Wanted,
+  { template, replicas }: Deployed,
+  state: ProjectState,
+): Pick<ServicePlan, "action" | "replace"> {
+  // An update that stopped halfway has given some replicas the file already.
+  const needsFile = ({ content }: ProjectUnit): boolean =>
+    wanted.recreate === "always" ||
+    (!wanted.isRestored && RECREATE_MARK.test(content)) ||
+    changedKeys(wanted, content, state).length > 0;
+  const replace = namesOf(replicas.filter(needsFile));
+
+  // Only a rollout can return to a version that works, or revert a hanging rollout for a rollback.
+  const hasWorkingVersion =
+    template !== undefined && replicas.some((replica) => isWorking(replica, state));
+  const revertsRollout = wanted.isRestored && state.incomingFile(wanted.unit) !== undefined;
+  return { replace, action: hasWorkingVersion || revertsRollout ? "update" : "replace" };
 }
 
-function valuesByKey(content: string): Map<string, string> {
-  const values = new Map<string, string>();
-  for (const { key: written, value } of parseUnitFile(content).assignments) {
-    const key = written === "Secret" && value.endsWith("=variables") ? "Environment" : written;
-    values.set(key, `${values.get(key) ?? ""}\n${value}`);
-  }
-  return values;
+/** Tells whether a replica runs, is starting or has completed. */
+function isWorking(replica: ProjectUnit, state: ProjectState): boolean {
+  if (!hasStatus(replica, "running", "healthy", "completed", "starting")) return false;
+  if (replica.role !== "pod") return true;
+
+  // A pod's own process keeps running while its containers are stopped.
+  return state.units.some((unit) => unit.pod === replica.name && !isDown(unit));
+}
+
+function namesOf(units: readonly ProjectUnit[]): string[] {
+  return units.map(({ name }) => name);
 }

@@ -39,6 +39,8 @@ export type WriteStep =
       /** A sticky pod does not hand its machine to its containers, which keep their earlier ones. */
       readonly keepsHomes?: boolean;
     }
+  /** Gives a unit and its instances a file with the hash that they have, so their containers stay. */
+  | { readonly type: "reconfigure"; readonly unit: string }
   /** Forgets the rollouts of these units that have not ended well. Their replicas stay as they are. */
   | { readonly type: "end-rollouts"; readonly units: readonly string[] }
   | { readonly type: "drop-checkpoints"; readonly ids: readonly string[] }
@@ -99,6 +101,7 @@ export type Step =
   | { readonly type: "refuse-stopped"; readonly units: readonly string[] }
   /** Each follows the step that began it. */
   | { readonly type: "await-restart"; readonly unit: string }
+  | { readonly type: "await-reconfigured"; readonly unit: string }
   | {
       readonly type: "await-rollout";
       readonly unit: string;
@@ -152,9 +155,15 @@ export interface Program {
 
 /** Tells whether a step changes records. */
 export function isWrite(step: Step): step is WriteStep {
-  return ["put", "destroy", "rollout", "restart", "end-rollouts", "drop-checkpoints"].includes(
-    step.type,
-  );
+  return [
+    "put",
+    "reconfigure",
+    "destroy",
+    "rollout",
+    "restart",
+    "end-rollouts",
+    "drop-checkpoints",
+  ].includes(step.type);
 }
 
 /** Returns the units that a program destroys, also in the transaction that switches its data. */

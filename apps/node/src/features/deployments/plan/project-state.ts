@@ -25,6 +25,17 @@ export interface ProjectState {
   settings(): Readonly<Record<string, ServiceSettings>>;
   /** Returns the file that a rollout in progress gives to a template or unit. */
   incomingFile(unit: string): string | undefined;
+  /** Absent if no service may change in place. */
+  readonly inPlace?: InPlaceFacts;
+}
+
+/** The facts besides its files that decide whether a service can change in place. */
+export interface InPlaceFacts {
+  /** The caller is limited to the project, so the containers that it deploys are confined. */
+  readonly isCallerLimited: boolean;
+  /** Returns the name of a machine whose release would miss such a change. */
+  outdatedMachine(): string | undefined;
+  isOnBtrfs(volume: string): boolean;
 }
 
 /** The defaults of Compose's `update_config`. */

@@ -7,157 +7,182 @@ import type { Gate, Step } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { isLive, type ProjectState } from "./project-state.js";
-import { dependenciesOf, type Wanted } from "./wanted.js";
+import { reachesData } from "./service-change.js";
+import { dependenciesOf, serviceNames, type Wanted } from "./wanted.js";
 
-/** The templates and pods whose services are wanted in another shape. They are replaced together. */
-interface Predecessor {
-  readonly units: readonly ProjectUnit[];
-  /** Several if a pod is split. No other predecessor has one of them. */
+/** Units that are destroyed together, and the services that take their place. */
+interface Replacement {
+  readonly oldUnits: readonly ProjectUnit[];
+  /** Several if a pod is split. No other replacement has one of them. */
   readonly successors: readonly Wanted[];
-  /** The task that destroys it, once that is planned. */
-  task?: number;
+  /** The index of the task that destroys the old units, once that is planned. */
+  teardownTask?: number;
 }
 
-/** The part of a service's task that makes room for its new units. */
-export interface HandOver {
+/** The part of a service's task that gets rid of its old units. */
+interface Teardown {
+  /** The steps that destroy them, unless an earlier task does. */
   readonly steps: readonly Step[];
-  /** The earlier task that has made room. */
+  /** That earlier task. */
   readonly after: readonly Gate[];
-  /** The other services that the steps stop. The task waits for their conditions too. */
-  readonly others: readonly Wanted[];
+  /** The other services that the steps stop. */
+  readonly alsoStops: readonly Wanted[];
 }
 
 /**
- * The services that join or leave a pod. Their containers keep their names, so the old units must go before
- * the new ones come. That happens as late as an update would, and the new units take over the machines.
+ * Plans for the services that join or leave a pod. Their containers keep their names, so the old units must be
+ * destroyed before the new ones are created. That happens as late as an update would, and the new units take
+ * over the machines.
  */
 export class Regrouping {
-  /** The units that are replaced. A pod that a service leaves is replaced whole. */
-  readonly units: readonly ProjectUnit[];
-  readonly #all: readonly Wanted[];
-  readonly #predecessors: readonly Predecessor[];
+  /** The units to destroy. A pod that a service leaves is destroyed whole. */
+  readonly oldUnits: readonly ProjectUnit[];
+  readonly #services: readonly Wanted[];
+  readonly #state: ProjectState;
+  readonly #replacements: readonly Replacement[];
 
-  constructor(all: readonly Wanted[], { units }: ProjectState) {
-    const wantedAs = new Map(
-      all.flatMap((one) => one.members.map(({ service }) => [service, one] as const)),
-    );
-    const templates = new Set<string>();
-    for (const { name, service, pod, role, model } of units) {
-      const wanted = wantedAs.get(service);
-      if (wanted === undefined || role === "one-off") continue;
-      const isInPod = pod !== undefined || model?.pod !== undefined;
-      const template = templateOf(pod ?? name);
-      if ((isInPod || wanted.model.pod) && template !== wanted.unit) templates.add(template);
-    }
-    this.#all = all;
-    const each = [...templates].map((template) => {
-      const own = units.filter(({ name, pod }) => templateOf(pod ?? name) === template);
-      const successors = new Set(own.flatMap(({ service }) => wantedAs.get(service) ?? []));
-      return { units: own, successors: [...successors] };
-    });
-    this.#predecessors = joinedBySuccessors(each);
-    this.units = this.#predecessors.flatMap((one) => one.units);
+  constructor(services: readonly Wanted[], state: ProjectState) {
+    this.#services = services;
+    this.#state = state;
+    this.#replacements = mergeOverlapping(findReplacements(services, state));
+    this.oldUnits = this.#replacements.flatMap(({ oldUnits }) => oldUnits);
   }
 
   /** Throws NodeError if no machine could run the new units, so that the old ones are not stopped in vain. */
-  refuseUnplaceable(state: ProjectState): void {
-    const running = this.#predecessors.filter(({ units }) => units.some(isLive));
+  refuseUnplaceable(): void {
+    const running = this.#replacements.filter(({ oldUnits }) => oldUnits.some(isLive));
     for (const wanted of running.flatMap(({ successors }) => successors)) {
-      refuseUnreachableData(wanted, state);
+      refuseUnreachableData(wanted, this.#state);
     }
   }
 
-  /** Returns the services that must come before this one, because those that it stops wait for them. */
-  needsOf(wanted: Wanted): Wanted[] {
-    const stopped = this.#of(wanted)?.successors ?? [];
-    return stopped
-      .flatMap(({ model }) => dependenciesOf(model, this.#all))
-      .filter((one) => !this.#withDependencies(one).some((each) => stopped.includes(each)));
+  /** Returns the services to deploy before this one: the dependencies of all that its teardown stops. */
+  prerequisitesOf(wanted: Wanted): Wanted[] {
+    const stopped = this.#replacementOf(wanted)?.successors ?? [];
+    const formsCycle = (dependency: Wanted): boolean =>
+      this.#withDependencies(dependency).some((needed) => stopped.includes(needed));
+
+    const dependencies = stopped.flatMap(({ model }) => dependenciesOf(model, this.#services));
+    return dependencies.filter((dependency) => !formsCycle(dependency));
   }
 
-  /** Returns the machine of each instance: that of its container with data, or else of its owner. */
+  /** Returns the machine for each new instance: that of an old container with volumes, or of the pod's owner. */
   machinesOf(wanted: Wanted): Record<string, string> {
-    const before = this.#of(wanted)?.units ?? [];
-    const rank = ({ model, service }: ProjectUnit): number =>
-      2 * Number((model?.container?.volumes.length ?? 0) > 0) + Number(service === wanted.service);
-    return Object.fromEntries(
-      wanted.instances.flatMap((instance) => {
-        const names = wanted.members.map(({ unit }) => instanceLike(unit, instance));
-        const [first] = before
-          .filter(({ name, target }) => names.includes(name) && target !== undefined)
-          .sort((a, b) => rank(b) - rank(a));
-        return first?.target && !wanted.model.fleet.global ? [[instance, first.target]] : [];
-      }),
-    );
+    if (wanted.model.fleet.global) return {};
+    const oldUnits = this.#replacementOf(wanted)?.oldUnits ?? [];
+
+    const machines: Record<string, string> = {};
+    for (const instance of wanted.instances) {
+      const names = wanted.members.map(({ unit }) => instanceLike(unit, instance));
+      const placed = oldUnits.filter(({ name, target }) => names.includes(name) && target);
+      const withVolumes = placed.filter(({ model }) => model?.container?.volumes.length);
+      const candidates = withVolumes.length > 0 ? withVolumes : placed;
+      const chosen = candidates.find(({ service }) => service === wanted.service) ?? candidates[0];
+      if (chosen?.target) machines[instance] = chosen.target;
+    }
+    return machines;
   }
 
-  /** Plans the removal of a service's old units as part of the builder's next task. */
-  handOver(wanted: Wanted, builder: ProgramBuilder): HandOver {
-    const predecessor = this.#of(wanted);
-    if (predecessor === undefined) return { steps: [], after: [], others: [] };
-    const { units, successors, task } = predecessor;
-    if (task !== undefined) return { steps: [], after: [{ task, required: true }], others: [] };
-    predecessor.task = builder.tasks.length;
-    const others = successors.filter((one) => one !== wanted);
-    return { steps: destroySteps(builder, units), after: [], others };
+  /** Plans the removal of a service's old units. The result must become part of the builder's next task. */
+  planTeardown(wanted: Wanted, builder: ProgramBuilder): Teardown {
+    const replacement = this.#replacementOf(wanted);
+    if (replacement === undefined) return { steps: [], after: [], alsoStops: [] };
+
+    const { oldUnits, successors, teardownTask } = replacement;
+    if (teardownTask !== undefined) {
+      return { steps: [], after: [{ task: teardownTask, required: true }], alsoStops: [] };
+    }
+
+    replacement.teardownTask = builder.tasks.length;
+    const alsoStops = successors.filter((successor) => successor !== wanted);
+    return { steps: destroySteps(builder, oldUnits), after: [], alsoStops };
   }
 
-  /** Adds the tasks that bring the old units back if a successor fails. It follows the services' tasks. */
-  addReverts(
-    builder: ProgramBuilder,
-    state: ProjectState,
-    hasData: (wanted: Wanted) => boolean,
-  ): void {
-    for (const { units, successors, task: handOver } of this.#predecessors) {
+  /** Adds the tasks that bring the old units back if a successor fails. Call it after adding the services. */
+  addReverts(builder: ProgramBuilder): void {
+    for (const { oldUnits, successors, teardownTask } of this.#replacements) {
       const mayRevert = successors.every(({ update }) => update.revert);
-      if (handOver === undefined || !mayRevert || !units.some(isLive)) continue;
-      const services = successors.flatMap(({ members }) => members.map(({ service }) => service));
-      const others = builder.tasks.flatMap(({ service }, index) =>
-        index > handOver && services.includes(service) ? index : [],
+      if (teardownTask === undefined || !mayRevert || !oldUnits.some(isLive)) continue;
+
+      // Find the successors' other tasks, and the containers that these wait for.
+      const names = serviceNames(successors);
+      const laterTasks = builder.tasks.flatMap(({ service }, index) =>
+        index > teardownTask && names.includes(service) ? index : [],
       );
-      const launched = others
+      const launched = laterTasks
         .flatMap((index) => builder.tasks[index]?.steps ?? [])
         .flatMap((step) => (step.type === "await" && step.until !== "gone" ? step.units : []));
-      const revert = planRevert({ replaced: units, successors, launched }, state);
+
+      const revert = planRevert({ replaced: oldUnits, successors, launched }, this.#state);
+      const hasData = successors.some((wanted) => reachesData(wanted, this.#services, this.#state));
       builder.add({
         service: "",
         action: "none",
         deadlineMs: builder.stopMs,
-        after: [handOver, ...others].map((task) => ({ task, required: false })),
+        after: [teardownTask, ...laterTasks].map((task) => ({ task, required: false })),
         steps: [],
-        revert: { ...revert, hasData: successors.some(hasData) },
+        revert: { ...revert, hasData },
       });
     }
   }
 
-  #of(wanted: Wanted): Predecessor | undefined {
-    return this.#predecessors.find(({ successors }) => successors.includes(wanted));
+  #replacementOf(wanted: Wanted): Replacement | undefined {
+    return this.#replacements.find(({ successors }) => successors.includes(wanted));
   }
 
+  /** Returns a service with its direct and indirect dependencies. */
   #withDependencies(wanted: Wanted): Wanted[] {
     const found = new Set([wanted]);
     // The loop also visits the services that it adds.
     for (const { model } of found) {
-      for (const other of dependenciesOf(model, this.#all)) found.add(other);
+      for (const dependency of dependenciesOf(model, this.#services)) found.add(dependency);
     }
     return [...found];
   }
 }
 
-function joinedBySuccessors(all: readonly Predecessor[]): Predecessor[] {
-  let joined: Predecessor[] = [];
-  for (const next of all) {
-    const linked = joined.filter(({ successors }) =>
-      successors.some((one) => next.successors.includes(one)),
-    );
-    const parts = [...linked, next];
-    const units = parts.flatMap((one) => one.units);
-    const successors = [...new Set(parts.flatMap((one) => one.successors))];
-    joined = [...joined.filter((one) => !linked.includes(one)), { units, successors }];
+/** Returns a replacement for each deployed template or pod with a service that joins or leaves a pod. */
+function findReplacements(services: readonly Wanted[], { units }: ProjectState): Replacement[] {
+  const wantedByService = new Map<string, Wanted>();
+  for (const wanted of services) {
+    for (const { service } of wanted.members) wantedByService.set(service, wanted);
   }
-  return joined;
+
+  const oldTemplates = new Set<string>();
+  for (const { name, service, pod, role, model } of units) {
+    const wanted = wantedByService.get(service);
+    if (wanted === undefined || role === "one-off") continue;
+
+    const hasPod = pod !== undefined || model?.pod !== undefined;
+    const getsPod = wanted.model.pod !== undefined;
+    const template = templateOf(pod ?? name);
+    if ((hasPod || getsPod) && template !== wanted.unit) oldTemplates.add(template);
+  }
+
+  return [...oldTemplates].map((template) => {
+    const oldUnits = units.filter(({ name, pod }) => templateOf(pod ?? name) === template);
+    const successors = oldUnits.flatMap(({ service }) => wantedByService.get(service) ?? []);
+    return { oldUnits, successors: [...new Set(successors)] };
+  });
 }
 
+/** Merges the replacements that share a successor, as when two services form one pod. */
+function mergeOverlapping(replacements: readonly Replacement[]): Replacement[] {
+  let merged: Replacement[] = [];
+  for (const next of replacements) {
+    const overlaps = ({ successors }: Replacement): boolean =>
+      successors.some((successor) => next.successors.includes(successor));
+    const separate = merged.filter((replacement) => !overlaps(replacement));
+    const parts = [...merged.filter(overlaps), next];
+
+    const oldUnits = parts.flatMap((part) => part.oldUnits);
+    const successors = [...new Set(parts.flatMap((part) => part.successors))];
+    merged = [...separate, { oldUnits, successors }];
+  }
+  return merged;
+}
+
+/** Throws NodeError unless all existing volumes of a service or pod are on one machine, which is up. */
 function refuseUnreachableData({ service, model }: Wanted, state: ProjectState): void {
   const homes = volumesOf(model).flatMap((volume) => {
     const home = state.homeOf(volume);
@@ -165,6 +190,7 @@ function refuseUnreachableData({ service, model }: Wanted, state: ProjectState):
   });
   const refusal = (reason: string, hint: string): NodeError =>
     new NodeError("project-conflict", `cannot change the pod of ${service}: ${reason}`, { hint });
+
   const down = homes.find(({ isUp }) => !isUp);
   if (down !== undefined) {
     throw refusal(
@@ -172,6 +198,7 @@ function refuseUnreachableData({ service, model }: Wanted, state: ProjectState):
       `repeat this once ${down.name} is back`,
     );
   }
+
   const [first] = homes;
   const other = homes.find(({ name }) => name !== first?.name);
   if (first === undefined || other === undefined) return;
@@ -185,23 +212,27 @@ function refuseUnreachableData({ service, model }: Wanted, state: ProjectState):
  * Tells whether `--no-recreate` must leave a service out, because its pod has other members than the deployed
  * one. Throws NodeError if other containers would then run than the request asks for.
  */
-export function keepsShape(
+export function isBlockedByNoRecreate(
   wanted: Wanted,
   inactive: readonly string[],
   state: ProjectState,
 ): boolean {
-  const unitOf = (name: string): ProjectUnit | undefined =>
-    state.units.find((one) => one.name === name);
-  const gainsMember = wanted.instances.some(
-    (pod) => unitOf(pod) && wanted.members.some(({ unit }) => !unitOf(instanceLike(unit, pod))),
-  );
-  if (!gainsMember && new Regrouping([wanted], state).units.length === 0) return false;
-  const live = state.units.filter((one) => one.role === "container" && isLive(one));
+  if (wanted.recreate !== "never") return false;
+
+  const exists = (name: string): boolean => state.units.some((unit) => unit.name === name);
+  const lacksMember = (pod: string): boolean =>
+    wanted.members.some(({ unit }) => !exists(instanceLike(unit, pod)));
+  const gainsMember = wanted.instances.filter(exists).some(lacksMember);
+  if (!gainsMember && findReplacements([wanted], state).length === 0) return false;
+
+  const live = state.units.filter((unit) => unit.role === "container" && isLive(unit));
   for (const { service, instances } of wanted.members) {
-    const running = live.filter((one) => one.service === service).map(({ name }) => name);
-    const isComplete = instances.every((name) => running.includes(name));
-    if (inactive.includes(service) || (isComplete && running.length === instances.length)) continue;
-    const message = `cannot ${isComplete ? "scale" : "start"} ${service} without recreating containers: a service joins or leaves its pod`;
+    const running = live.filter((unit) => unit.service === service).map(({ name }) => name);
+    const needsStart = instances.some((name) => !running.includes(name));
+    const isAsRequested = !needsStart && running.length === instances.length;
+    if (isAsRequested || inactive.includes(service)) continue;
+
+    const message = `cannot ${needsStart ? "start" : "scale"} ${service} without recreating containers: a service joins or leaves its pod`;
     throw new NodeError("project-conflict", message, { hint: "run up without --no-recreate" });
   }
   return true;

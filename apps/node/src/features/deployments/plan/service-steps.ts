@@ -1,114 +1,74 @@
-import type { ServicePlan } from "@flotilla/client";
+/** Turns the plan of one service into the steps that change its units. */
 import type { Desired } from "../../../state/records.js";
 import { isTimer } from "./names.js";
 import type { Step } from "./program.js";
 import { isCompleted, isDown, type ProjectState } from "./project-state.js";
+import { deploysNewVersion, type ServiceChange } from "./service-change.js";
 import { isJob, type Wanted } from "./wanted.js";
 
-/** A service's plan, with everything that its steps depend on. */
-export interface ServiceChange {
-  readonly wanted: Wanted;
-  readonly plan: ServicePlan;
-  /** The time limit for a container to become healthy, in milliseconds. */
-  readonly deadlineMs: number;
-  /** It or one of its dependencies has a writable volume, which a new container may be migrating. */
-  readonly hasData: boolean;
-  readonly patient: boolean;
-  /** The services in it that need only start. */
-  readonly unawaited: readonly string[];
-  /** Services in its pod that may stay down. */
-  readonly inactive: readonly string[];
-  /** Their containers that do not run. */
-  readonly idle: readonly string[];
-  /** The machines of its instances before it joined or left a pod. */
-  readonly machines: Readonly<Record<string, string>>;
-}
+type PutStep = Extract<Step, { type: "put" }>;
 
-/** Tells whether a plan gives the service another file. */
-export function changesFile({ action }: Pick<ServicePlan, "action">): boolean {
-  return action === "create" || action === "replace" || action === "update";
-}
+/** The machines that new instances take over when their service joins or leaves a pod, by instance. */
+type Machines = Readonly<Record<string, string>>;
 
 /** Returns the steps that end when an update is complete, or when new replicas are launched. */
-export function launchSteps(change: ServiceChange, state: ProjectState): Step[] {
-  const { plan, idle } = change;
-  // A pod that starts again runs all of its launched containers, also those that have finished.
-  const finished = state.units
-    .filter(({ name, desired }) => idle.includes(name) && desired === "launched")
-    .map(({ name }) => name);
-  const startsPod = changesFile(plan) || plan.action === "restart";
-  const stop: Step[] =
-    startsPod && finished.length > 0 ? [{ type: "put", units: finished, desired: "loaded" }] : [];
-  return [...stop, ...changeSteps(change, state).map((step) => keepingPlace(step, change))];
-}
-
-/** Lets the instances stay on their machines, and a pod's idle containers stay stopped. */
-function keepingPlace(step: Step, { idle, machines }: ServiceChange): Step {
-  if (step.type !== "put") return step;
-  return {
-    ...step,
-    ...(idle.length > 0 && step.desired === "launched" && { keeps: idle }),
-    ...(Object.keys(machines).length > 0 && { machines }),
-  };
-}
-
-function changeSteps(change: ServiceChange, state: ProjectState): Step[] {
+export function launchSteps(
+  change: ServiceChange,
+  machines: Machines,
+  state: ProjectState,
+): Step[] {
   const { wanted, plan } = change;
-  const { unit, instances, timer, onePerMachine } = wanted;
-  const { action, add, start, remove } = plan;
-  // Surplus replicas keep serving during an update, unless they take up needed machines.
-  const early = action !== "update" || onePerMachine ? remove : remove.filter(isTimer);
-  const steps = removalSteps(early, state);
-  if (action === "create" || action === "replace") {
-    steps.push({ type: "await-idle", unit }, ...putFiles(wanted, instances, true));
-  } else {
-    const running = instances.filter((name) => !add.includes(name) && !start.includes(name));
-    if (action === "update") steps.push(...updateSteps(change));
-    if (action === "restart") steps.push(...restartSteps(wanted, running));
-    // Launching a rollout's extra instance again makes it an ordinary one.
-    steps.push(...putFiles(wanted, add, false).map((step) => ({ ...step, again: true })));
-    const units = start.flatMap((name) => toStart(name, change, state));
-    // An update has run the job already.
-    const again = wanted.rerun && action !== "update" && { again: true };
-    if (units.length > 0) steps.push({ type: "put", units, desired: "launched", ...again });
-  }
-  if (timer && action !== "none") {
-    const stored = state.units.find(({ name }) => name === timer.unit);
-    const desired = wanted.desired && (stored?.desired ?? wanted.desired[timer.unit]);
-    steps.push({
-      type: "put",
-      units: [timer.unit],
-      desired: desired ?? "launched",
-      file: timer.unit,
-    });
-  }
-  const late = remove.filter((name) => !early.includes(name));
-  return [...steps, ...removalSteps(late, state)];
+
+  // Surplus replicas keep serving during a rolling update, unless they take up needed machines.
+  const keepsSurplus = plan.action === "update" && !wanted.onePerMachine;
+  const removedFirst = keepsSurplus ? plan.remove.filter(isTimer) : plan.remove;
+  const removedLast = plan.remove.filter((name) => !removedFirst.includes(name));
+
+  const steps = [
+    ...removalSteps(removedFirst, state),
+    ...inPlaceSteps(change),
+    ...replicaSteps(change, state),
+    ...timerSteps(change, state),
+    ...removalSteps(removedLast, state),
+  ];
+  const adjusted = steps.map((step) => onMachines(keepingIdle(step, change.idle), machines));
+  return [...stopIdleSteps(change, state), ...adjusted];
 }
 
-/** Returns the steps that leave new and changed containers stopped on their machines. */
-export function createSteps(change: ServiceChange, state: ProjectState): Step[] {
+/** Returns the steps of `compose create`, which leave new and changed containers stopped on their machines. */
+export function createSteps(
+  change: ServiceChange,
+  machines: Machines,
+  state: ProjectState,
+): Step[] {
   const { wanted, plan } = change;
   const { unit, instances, timer } = wanted;
-  const { action, add, remove } = plan;
-  const steps = removalSteps(remove, state);
-  const created = changesFile(plan) ? instances : add;
-  if (changesFile(plan)) steps.push({ type: "await-idle", unit });
-  if (changesFile(plan) && !instances.includes(unit)) {
-    steps.push({ type: "put", units: [unit], desired: "inactive", file: unit });
+  const steps = [...removalSteps(plan.remove, state), ...inPlaceSteps(change)];
+
+  // Store the template and the timer. A global service has no template.
+  if (deploysNewVersion(plan)) {
+    steps.push({ type: "await-idle", unit });
+    if (!instances.includes(unit)) {
+      steps.push({ type: "put", units: [unit], desired: "inactive", file: unit });
+    }
   }
-  if (timer && action !== "none") {
+  if (timer && plan.action !== "none") {
     steps.push({ type: "put", units: [timer.unit], desired: "loaded", file: timer.unit });
   }
+
+  const created = deploysNewVersion(plan) ? instances : plan.add;
   if (created.length > 0) {
-    steps.push(
-      keepingPlace({ type: "put", units: created, desired: "loaded", file: unit }, change),
-    );
+    const put: Step = { type: "put", units: created, desired: "loaded", file: unit };
+    steps.push(onMachines(put, machines));
   }
+
   // A container that is due for a restart is only stopped, so that it keeps its files.
-  const units = action === "restart" ? instances : created;
-  if (action === "restart") steps.push({ type: "put", units, desired: "loaded" });
-  return units.length === 0 ? steps : [...steps, { type: "await", until: "created", units }];
+  const isRestart = plan.action === "restart";
+  if (isRestart) steps.push({ type: "put", units: instances, desired: "loaded" });
+
+  const awaited = isRestart ? instances : created;
+  if (awaited.length > 0) steps.push({ type: "await", until: "created", units: awaited });
+  return steps;
 }
 
 /** Returns the desired state of a new instance. Only its timer starts a scheduled job. */
@@ -116,57 +76,79 @@ export function desiredOf({ timer, desired }: Wanted, instance: string): Desired
   return timer ? "inactive" : (desired?.[instance] ?? "launched");
 }
 
-function putFiles(
-  wanted: Wanted,
-  instances: readonly string[],
-  withTemplate: boolean,
-): Extract<Step, { type: "put" }>[] {
-  const { unit } = wanted;
-  return (["inactive", "loaded", "launched"] as const).flatMap((desired) => {
-    const units = instances.filter((name) => desiredOf(wanted, name) === desired);
-    if (desired === "inactive" && withTemplate && !instances.includes(unit)) units.unshift(unit);
-    return units.length === 0 ? [] : { type: "put" as const, units, desired, file: unit };
-  });
-}
-
-function removalSteps(units: readonly string[], state: ProjectState): Step[] {
-  if (units.length === 0) return [];
-  const inside = state.units.flatMap(({ name, pod = "" }) => (units.includes(pod) ? name : []));
+/** Returns the steps that give the existing units their new file, if that leaves the containers alone. */
+function inPlaceSteps({ wanted: { unit }, plan }: ServiceChange): Step[] {
+  if (!plan.inPlace) return [];
   return [
-    { type: "destroy", units },
-    { type: "await", until: "gone", units: [...units, ...inside] },
+    { type: "await-idle", unit },
+    { type: "reconfigure", unit },
+    { type: "await-reconfigured", unit },
   ];
 }
 
-function updateSteps({ wanted, deadlineMs, hasData, patient, unawaited }: ServiceChange): Step[] {
+/** Returns the steps that create, update, restart and start the wanted replicas. */
+function replicaSteps(change: ServiceChange, state: ProjectState): Step[] {
+  const { wanted, plan } = change;
+  const { unit, instances } = wanted;
+  if (plan.action === "create" || plan.action === "replace") {
+    const withTemplate = new Set([unit, ...instances]);
+    return [{ type: "await-idle", unit }, ...putFileSteps(wanted, [...withTemplate])];
+  }
+
+  const steps: Step[] = [];
+  if (plan.action === "update") steps.push(...rolloutSteps(change));
+  if (plan.action === "restart") steps.push(...restartSteps(change));
+
+  // An added replica may exist as a rollout's extra instance. Launching it again makes it an ordinary one.
+  for (const step of putFileSteps(wanted, plan.add)) steps.push({ ...step, again: true });
+
+  const units = plan.start.flatMap((instance) => unitsToStart(instance, change, state));
+  // A rollout has run the job already.
+  const again = wanted.rerun === true && plan.action !== "update";
+  if (units.length > 0)
+    steps.push({ type: "put", units, desired: "launched", ...(again && { again }) });
+  return steps;
+}
+
+/** Returns the steps that give units the service's file: one for each desired state. A template is inactive. */
+function putFileSteps(wanted: Wanted, names: readonly string[]): PutStep[] {
+  const stateOf = (name: string): Desired =>
+    wanted.instances.includes(name) ? desiredOf(wanted, name) : "inactive";
+
+  const steps: PutStep[] = [];
+  for (const desired of ["inactive", "loaded", "launched"] as const) {
+    const units = names.filter((name) => stateOf(name) === desired);
+    if (units.length > 0) steps.push({ type: "put", units, desired, file: wanted.unit });
+  }
+  return steps;
+}
+
+function rolloutSteps({ wanted, deadlineMs, hasData, patient, unawaited }: ServiceChange): Step[] {
   const { unit, update } = wanted;
   const { atOnce, healthyMs, surge } = update;
-  // With its previous file, a job that has failed would have its previous result too.
-  const revert = update.revert && !isJob(wanted);
   const strategy = {
     atOnce,
     healthyMs,
-    revert,
+    // With its previous file, a job that has failed would have its previous result too.
+    revert: update.revert && !isJob(wanted),
     canaries: 0,
     deadlineMs: deadlineMs + (isJob(wanted) ? 0 : healthyMs),
     ...(surge && { surge }),
     ...(patient && { patient }),
   };
+
   const undo = wanted.isRestored === true;
+  const onlyHasToStart = unawaited.length === wanted.members.length;
   return [
     { type: "rollout", unit, strategy, undo },
-    {
-      type: "await-rollout",
-      unit,
-      undo,
-      hasData,
-      isBrief: unawaited.length === wanted.members.length,
-    },
+    { type: "await-rollout", unit, undo, hasData, isBrief: onlyHasToStart },
   ];
 }
 
-function restartSteps(wanted: Wanted, units: readonly string[]): Step[] {
-  const { unit } = wanted;
+/** Returns the steps that restart all replicas except those that start anyway. */
+function restartSteps({ wanted, plan }: ServiceChange): Step[] {
+  const { unit, instances } = wanted;
+  const units = instances.filter((name) => !plan.add.includes(name) && !plan.start.includes(name));
   if (isJob(wanted)) return [{ type: "put", units, desired: "launched", again: true }];
   return [
     { type: "restart", unit, units, awaitLast: false },
@@ -174,18 +156,57 @@ function restartSteps(wanted: Wanted, units: readonly string[]): Step[] {
   ];
 }
 
-/** Launching a pod starts all of its containers, so one that is up gets only those that it lacks. */
-function toStart(
-  name: string,
-  { inactive, plan }: ServiceChange,
-  { units }: ProjectState,
-): string[] {
-  const own = units.find((one) => one.name === name);
-  if (own === undefined || isDown(own) || isCompleted(own)) return [name];
-  // The rollout restarts the pod with its launched containers. One that has exited by then would run twice.
-  const isReplaced = plan.action === "update" && plan.replace.includes(name);
+/** Returns the instance itself or, if it is a running pod, those of its containers that are down. */
+function unitsToStart(instance: string, change: ServiceChange, { units }: ProjectState): string[] {
+  const { inactive, plan } = change;
+  const stored = units.find(({ name }) => name === instance);
+  if (stored === undefined || isDown(stored) || isCompleted(stored)) return [instance];
+
+  // A rollout starts the pod's launched containers. One that has exited by then would run twice.
+  const isRolledOut = plan.action === "update" && plan.replace.includes(instance);
   return units
-    .filter((one) => one.pod === name && isDown(one) && !inactive.includes(one.service))
-    .filter((one) => !(isReplaced && one.desired === "launched"))
-    .map((one) => one.name);
+    .filter((unit) => unit.pod === instance && isDown(unit) && !inactive.includes(unit.service))
+    .filter(({ desired }) => !isRolledOut || desired !== "launched")
+    .map(({ name }) => name);
+}
+
+/** Returns the step that stores a changed service's timer. It starts, unless the desired states are given. */
+function timerSteps({ wanted, plan }: ServiceChange, state: ProjectState): Step[] {
+  if (wanted.timer === undefined || plan.action === "none") return [];
+
+  const { unit } = wanted.timer;
+  const stored = state.units.find(({ name }) => name === unit);
+  const keptState = wanted.desired && (stored?.desired ?? wanted.desired[unit]);
+  return [{ type: "put", units: [unit], desired: keptState ?? "launched", file: unit }];
+}
+
+function removalSteps(units: readonly string[], state: ProjectState): Step[] {
+  if (units.length === 0) return [];
+
+  const podMembers = state.units.filter(({ pod }) => pod !== undefined && units.includes(pod));
+  return [
+    { type: "destroy", units },
+    { type: "await", until: "gone", units: [...units, ...podMembers.map(({ name }) => name)] },
+  ];
+}
+
+/** Returns the step that marks a pod's finished, idle containers as stopped. Its restart would run them again. */
+function stopIdleSteps({ plan, idle }: ServiceChange, state: ProjectState): Step[] {
+  const startsPod = deploysNewVersion(plan) || plan.action === "restart";
+  const finished = state.units
+    .filter(({ name, desired }) => idle.includes(name) && desired === "launched")
+    .map(({ name }) => name);
+  if (!startsPod || finished.length === 0) return [];
+  return [{ type: "put", units: finished, desired: "loaded" }];
+}
+
+/** Makes a step that launches a pod leave its idle containers stopped. */
+function keepingIdle(step: Step, idle: readonly string[]): Step {
+  const launches = step.type === "put" && step.desired === "launched";
+  return launches && idle.length > 0 ? { ...step, keeps: idle } : step;
+}
+
+/** Makes a step that creates instances place them on these machines. */
+function onMachines(step: Step, machines: Machines): Step {
+  return step.type === "put" && Object.keys(machines).length > 0 ? { ...step, machines } : step;
 }

@@ -6,11 +6,11 @@ import { parseUnit } from "../../../state/unit-models.js";
 import { instanceLike, isTimer, replicaOf, templateOf } from "./names.js";
 import { conditionsOf, DEFAULT_UPDATE, type ProjectState } from "./project-state.js";
 
-/** A service as a revision has it. Its files have their pins. */
+/** A service of a request. Only one that a rollback reads from a revision has the additional fields. */
 export interface RestoredService extends WantedService {
   /** It keeps the digests of its pins, and undoes an update that is in progress. */
   readonly isRestored?: boolean;
-  /** The desired state of its instances and its timer, in a rollback with data. */
+  /** The desired states of its instances and its timer, if not all are to run, as in a rollback with data. */
   readonly desired?: Readonly<Record<string, Desired>>;
 }
 
@@ -23,8 +23,9 @@ export interface Member {
   readonly instances: readonly string[];
 }
 
-/** A wanted service, with the facts that its file gives. */
+/** A service or a pod that a request wants, with the facts that its file gives. */
 export interface Wanted extends RestoredService {
+  /** A pod has the name of the service that owns it. */
   readonly service: string;
   readonly model: UnitModel;
   readonly update: ServiceUpdate;
@@ -39,37 +40,63 @@ export interface Wanted extends RestoredService {
 export function readWanted(given: RestoredService, state: ProjectState): Wanted {
   const { unit, content, timer, update = DEFAULT_UPDATE } = given;
   const { model, service } = readFile(unit, content, state);
-  const isInstance = (name: string): boolean =>
-    unit.includes("@.") ? (replicaOf(name) ?? 0) > 0 && templateOf(name) === unit : name === unit;
-  const other = given.instances.find((name) => !isInstance(name));
-  if (other !== undefined || templateOf(unit) !== unit || !unit.endsWith(".service")) {
-    const problem = other ? `${other} is not an instance of` : "cannot deploy a unit such as";
-    throw new NodeError("bad-request", `services: ${problem} ${unit}`);
-  }
-  const timed = timer && readFile(timer.unit, timer.content, state).service;
-  if (timer && (timed !== service || !isTimer(timer.unit))) {
-    throw new NodeError("bad-request", `services: ${timer.unit} is not a timer of ${service}`);
-  }
+  checkUnitNames(given);
+  checkTimer(given, service, state);
+
   const bounds = state.boundsOf(unit) ?? model.flotilla.autoscale;
   const isAutoscaled = bounds !== undefined && given.instances.length > 0 && timer === undefined;
-  const instances =
-    isAutoscaled && !given.desired ? liveCount(given, service, bounds, state) : given.instances;
-  const members = (model.pod?.containers ?? [{ model, content }]).map((one): Member => {
-    const { name } = one.model.name;
+  const keepsCount = isAutoscaled && given.desired === undefined;
+  const instances = keepsCount
+    ? autoscaledInstances(given, service, bounds, state)
+    : given.instances;
+
+  const containers = model.pod?.containers ?? [{ model, content }];
+  const members = containers.map((container): Member => {
+    const { name } = container.model.name;
     return {
-      service: one.model === model ? service : readFile(name, one.content, state).service,
+      service: model.pod ? readFile(name, container.content, state).service : service,
       unit: name,
-      model: one.model,
+      model: container.model,
       instances: instances.map((instance) => instanceLike(name, instance)),
     };
   });
   return { ...given, service, model, update, instances, isAutoscaled, members };
 }
 
-/** Returns the wanted services that a file waits for. */
-export function dependenciesOf(model: UnitModel, all: readonly Wanted[]): Wanted[] {
-  const named = conditionsOf(model).map(({ unit }) => unit);
-  return all.filter(({ members }) => members.some(({ unit }) => named.includes(unit)));
+/** Throws NodeError unless the service is a template with numbered instances, or a single unit. */
+function checkUnitNames({ unit, instances }: WantedService): void {
+  const isInstance = (name: string): boolean => {
+    if (!unit.includes("@.")) return name === unit;
+    return (replicaOf(name) ?? 0) > 0 && templateOf(name) === unit;
+  };
+  const foreign = instances.find((name) => !isInstance(name));
+  if (foreign !== undefined) {
+    throw new NodeError("bad-request", `services: ${foreign} is not an instance of ${unit}`);
+  }
+
+  if (templateOf(unit) !== unit || !unit.endsWith(".service")) {
+    throw new NodeError("bad-request", `services: cannot deploy a unit such as ${unit}`);
+  }
+}
+
+/** Throws NodeError if the given timer is another kind of unit, or belongs to another service. */
+function checkTimer({ timer }: WantedService, service: string, state: ProjectState): void {
+  if (timer === undefined) return;
+
+  const owner = readFile(timer.unit, timer.content, state).service;
+  if (owner === service && isTimer(timer.unit)) return;
+  throw new NodeError("bad-request", `services: ${timer.unit} is not a timer of ${service}`);
+}
+
+/** Returns the names of these services, with all members of each pod. */
+export function serviceNames(services: readonly Wanted[]): string[] {
+  return services.flatMap(({ members }) => members.map(({ service }) => service));
+}
+
+/** Returns those of the wanted services that a file waits for. */
+export function dependenciesOf(model: UnitModel, services: readonly Wanted[]): Wanted[] {
+  const needed = conditionsOf(model).map(({ unit }) => unit);
+  return services.filter(({ members }) => members.some(({ unit }) => needed.includes(unit)));
 }
 
 /** Tells whether a service runs to completion. */
@@ -86,7 +113,7 @@ export function readFile(
   const { model, compose, diagnostics } = parseUnit(name, content);
   if (model === undefined) {
     throw new NodeError("bad-unit", `${name} is not a valid unit`, {
-      diagnostics: diagnostics.map((one) => formatDiagnostic(one)),
+      diagnostics: diagnostics.map((diagnostic) => formatDiagnostic(diagnostic)),
     });
   }
   if (compose?.project === project && name.startsWith(`${project}-`)) {
@@ -97,8 +124,8 @@ export function readFile(
   });
 }
 
-/** An autoscaled service keeps the replicas that it has, within its bounds. */
-function liveCount(
+/** Returns an autoscaled service's instances: as many as it has or `--scale` asks for, within its bounds. */
+function autoscaledInstances(
   { unit, instances, scaled }: WantedService,
   service: string,
   { min = 1, max }: { readonly min?: number; readonly max: number },
@@ -108,12 +135,16 @@ function liveCount(
     const message = `${service} is autoscaled between ${min} and ${max} replicas`;
     throw new NodeError("bad-request", message, { hint: "change the bounds first" });
   }
-  const live = units
+
+  const existing = units
     .filter(({ name, role }) => role !== "extra" && templateOf(name) === unit)
-    .flatMap(({ name }) => replicaOf(name) ?? []);
-  const wanted = scaled ? instances.length : live.length || instances.length;
-  const count = Math.min(max, Math.max(min, wanted));
-  const numbers = new Set(live.sort((a, b) => a - b).slice(0, count));
+    .flatMap(({ name }) => replicaOf(name) ?? [])
+    .sort((a, b) => a - b);
+  const requested = scaled || existing.length === 0 ? instances.length : existing.length;
+  const count = Math.min(max, Math.max(min, requested));
+
+  // Keep the existing replicas with the lowest numbers, and fill up with the lowest free numbers.
+  const numbers = new Set(existing.slice(0, count));
   for (let number = 1; numbers.size < count; number++) numbers.add(number);
   return [...numbers].sort((a, b) => a - b).map((number) => unit.replace("@.", `@${number}.`));
 }

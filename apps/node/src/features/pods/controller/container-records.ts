@@ -5,8 +5,8 @@ import type { PodContainer, UnitModel } from "@flotilla/units";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { followsPod, POD_PIN, podOf, requestOf } from "../../../state/pods.js";
 import type { Desired, Records, UnitRecord } from "../../../state/records.js";
-import { unitHash } from "../../../state/registry.js";
 import { modelOf } from "../../../state/ties.js";
+import { inheritHash, unitHash, withoutOrigin } from "../../../state/unit-hash.js";
 import type { UnitModels } from "../../../state/unit-models.js";
 import { unreadableOfUnit } from "../../../state/unreadable.js";
 import { referenceOf, referencesOf } from "../../secrets/index.js";
@@ -18,7 +18,7 @@ export interface ContainerChange {
   readonly desired: Desired | undefined;
 }
 
-/** Models are cached by their file's hash, and so these are too. */
+/** Models are cached by their file's text, and so these are too. */
 const files = new WeakMap<PodContainer, UnitRecord>();
 
 /**
@@ -39,9 +39,9 @@ export function containerChanges(
     const stored = view.units.get(name)?.value;
     const isOthers = stored !== undefined && podOf(stored.content)?.unit !== pod;
     if (isOthers || unreadableOfUnit(view, name) !== undefined) return [];
-    const next = files.get(container) ?? containerFile(container, model, own);
-    files.set(container, next);
-    const file = next.hash === stored?.hash ? undefined : next;
+    const derived = files.get(container) ?? containerFile(container, model, own);
+    files.set(container, derived);
+    const file = fileToWrite(derived, stored, own);
     const current = view.desired.get(name);
     const state = wanted?.value.state ?? "inactive";
     const isOptional = container.model.container?.pod?.startsWithPod === false;
@@ -49,6 +49,19 @@ export function containerChanges(
     const desired = followsPod(name, pod, view) ? undefined : staysDown ? "loaded" : state;
     return file === undefined && desired === undefined ? [] : { name, file, desired };
   });
+}
+
+/** Returns a container's next file, unless it has it. While its pod keeps its hash, so does the container. */
+function fileToWrite(
+  derived: UnitRecord,
+  stored: UnitRecord | undefined,
+  pod: UnitRecord,
+): UnitRecord | undefined {
+  if (derived.content === stored?.content) return undefined;
+  if (stored === undefined || podOf(stored.content)?.hash !== pod.hash) return derived;
+
+  const content = inheritHash(derived.content, stored.content);
+  return content === stored.content ? undefined : { content, hash: unitHash(content) };
 }
 
 /**
@@ -72,7 +85,7 @@ export function confirmations(
   });
 }
 
-/** Returns a container's file. It has the pod's hash, so every change of the pod replaces it. */
+/** Returns a container's file. It has the pod's hash, so it is replaced whenever the pod is. */
 export function containerFile(
   container: PodContainer,
   pod: UnitModel,
@@ -97,5 +110,5 @@ function pinsOf(model: UnitModel, all: Pins): Pins {
     }
     return !isOneOf(kind, ["secret", "config"]) || secrets.includes(key);
   };
-  return Object.fromEntries(Object.entries(all).filter(isOwn));
+  return Object.fromEntries(Object.entries(withoutOrigin(all)).filter(isOwn));
 }

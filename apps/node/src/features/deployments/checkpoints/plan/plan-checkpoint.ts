@@ -7,7 +7,7 @@ import type { DataJob, Program, Step } from "../../plan/program.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import { hasStatus, isLive, type ProjectState } from "../../plan/project-state.js";
 import { afterStopping, stoppedFirst, type UnattendedUp } from "../../plan/request.js";
-import { changesFile } from "../../plan/service-steps.js";
+import { deploysNewVersion } from "../../plan/service-change.js";
 import type { UpdateStop } from "../../plan/update-stop.js";
 import { isJob, readWanted, type Wanted } from "../../plan/wanted.js";
 import { rollbackTarget } from "../../rollback/rollback-target.js";
@@ -131,7 +131,7 @@ function changesImage(
   state: ProjectState,
 ): boolean {
   if (last === undefined) return false;
-  const changing = plan.services.filter(changesFile).map(({ service }) => service);
+  const changing = plan.services.filter(deploysNewVersion).map(({ service }) => service);
   return wanted
     .filter(({ service }) => changing.includes(service))
     .flatMap(({ members }) => members)

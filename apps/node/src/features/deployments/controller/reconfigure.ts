@@ -1,0 +1,84 @@
+/** The steps of a change in place: see plan/in-place.ts. */
+import type { Compare, RequestOp } from "@flotilla/kv";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { nested } from "../../../state/guarded-writes.js";
+import { instancesOf } from "../../../state/instances.js";
+import { encodeRecord, type UnitRecord } from "../../../state/records.js";
+import { isThere, noneUnder, putOp, unchanged } from "../../../state/registry.js";
+import { unitHash } from "../../../state/unit-hash.js";
+import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
+import { containerChanges } from "../../pods/index.js";
+import { findOutdatedMachine } from "../plan/in-place.js";
+import { isMoving } from "../plan/rollout-phase.js";
+import { inTime } from "./await-containers.js";
+import type { Outcome, StepRun } from "./step-run.js";
+
+/** How long a deployment waits for a proxy that neither loads the routes nor reports a problem. */
+const PROXIES_MS = 10_000;
+
+/**
+ * Gives a template and its instances, or a global unit, the program's file. It fails rather than replace a
+ * container, if the cluster has changed since the plan.
+ */
+export function reconfigure(unit: string, run: StepRun): Outcome {
+  const { keys, view, files } = run;
+  const content = files[unit] ?? "";
+  const file = { content, hash: unitHash(content) };
+
+  const outdated = findOutdatedMachine(view);
+  if (outdated !== undefined) return superseded(`machine ${outdated} is not updated yet`, run);
+  const rollout = view.rollouts.get(unit);
+  if (isMoving(rollout?.value)) return superseded("another update of it has begun", run);
+
+  const writes: RequestOp[][] = [];
+  for (const name of withInstances(unit, view)) {
+    refuseUnreadable(unreadableOfUnit(view, name));
+    const stored = view.units.get(name)?.value;
+    if (stored?.hash !== file.hash) return superseded(`${name} has changed meanwhile`, run);
+    if (stored.content === content) continue;
+
+    // An autoscaler may just have removed the instance.
+    const key = keys.unit(name);
+    const put = putOp(key, encodeRecord("unit", { ...stored, content }));
+    writes.push(nested([{ compare: [isThere(key)], success: [put] }]));
+  }
+  writes.push(failedRolloutOps(unit, file, run));
+
+  const sameRollout = unchanged(keys.rollout(unit), rollout?.modRevision ?? 0);
+  return { type: "next", compare: [sameRollout, noneWrittenSinceView(unit, run)], writes };
+}
+
+/** Waits until the containers of pods have their new files too, and the proxies serve the new routes. */
+export function awaitReconfigured(unit: string, run: StepRun): Outcome {
+  const { view, models, effects, memory, nowMs } = run;
+  const pending = withInstances(unit, view).flatMap((pod) => containerChanges(pod, view, models));
+  if (pending.length > 0) return inTime(run, `the containers of ${run.task.service}`, {});
+
+  const leftMs = memory.sinceMs + PROXIES_MS - nowMs;
+  return leftMs > 0 && effects.areRoutesLoading() ? { type: "wait", ms: leftMs } : { type: "next" };
+}
+
+function withInstances(unit: string, view: ClusterView): string[] {
+  return unit.includes("@.") ? [...instancesOf(unit, view), unit] : [unit];
+}
+
+/** Returns the condition that the unit and its instances were neither changed nor created since the view. */
+function noneWrittenSinceView(unit: string, { keys, view }: StepRun): Compare {
+  const prefix = unit.replace(/@\.service$/, "@");
+  const range = noneUnder(keys.unit(prefix));
+  return { ...range, target: "mod", result: "less", revision: view.revision + 1 };
+}
+
+/** Updates the copy of the file in a failed rollout's record, from which revisions read the service. */
+function failedRolloutOps(unit: string, file: UnitRecord, { keys, view }: StepRun): RequestOp[] {
+  const rollout = view.rollouts.get(unit)?.value;
+  if (rollout?.phase !== "failed" || rollout.contents[file.hash] === undefined) return [];
+
+  const contents = { ...rollout.contents, [file.hash]: file.content };
+  return [putOp(keys.rollout(unit), encodeRecord("rollout", { ...rollout, contents }))];
+}
+
+function superseded(cause: string, { task }: StepRun): Outcome {
+  const message = `cannot update ${task.service} in place: ${cause}`;
+  return { type: "fail", failure: { code: "superseded", message, hint: "run the command again" } };
+}

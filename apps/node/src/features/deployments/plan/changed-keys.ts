@@ -1,0 +1,69 @@
+import { splitPins } from "@flotilla/client";
+import { parseUnitFile } from "@flotilla/units";
+import { parseUnit } from "../../../state/unit-models.js";
+import { RECREATE_MARK, versionOf } from "../../projects/index.js";
+import type { ProjectState } from "./project-state.js";
+import type { Wanted } from "./wanted.js";
+
+/** Takes the place of a service's changed keys if it or another service joins or leaves its pod. */
+export const REGROUPED = "its pod";
+
+/** Returns a file as a client has submitted it: without its pins and the mark of `--force-recreate`. */
+export function submittedText(content: string): string {
+  return splitPins(content.replace(RECREATE_MARK, "")).source;
+}
+
+/** Returns the keys in which a stored file differs from the wanted one. It is empty if the file is current. */
+export function changedKeys(wanted: Wanted, stored: string, state: ProjectState): string[] {
+  if (wanted.isRestored && versionOf(stored) === versionOf(wanted.content)) return [];
+
+  const keys = new Set(hasNewImage(wanted, stored, state) ? ["Image"] : []);
+  const storedText = submittedText(stored);
+  const wantedText = submittedText(wanted.content);
+  if (storedText === wantedText && !wanted.isRestored) return [...keys];
+  if (hasOtherMembers(wanted, stored)) return [REGROUPED];
+
+  const before = valuesByKey(storedText);
+  const after = valuesByKey(wantedText);
+  for (const key of [...after.keys(), ...before.keys()]) {
+    if (before.get(key) !== after.get(key)) keys.add(key);
+  }
+  // If no value differs, then the order of the lines or a comment does.
+  return keys.size === 0 ? ["layout"] : [...keys];
+}
+
+/** Tells whether a service is to run an image digest that the stored file does not pin. */
+export function hasNewImage(wanted: Wanted, stored: string, state: ProjectState): boolean {
+  const pinned = Object.values(splitPins(stored).pins);
+  return wantedDigests(wanted, state).some((digest) => !pinned.includes(digest));
+}
+
+/** Returns the digests that a rollback's file pins, or else those that the image references name now. */
+function wantedDigests(wanted: Wanted, state: ProjectState): string[] {
+  if (wanted.isRestored) {
+    const pins = Object.entries(splitPins(wanted.content).pins);
+    return pins.filter(([reference]) => reference.startsWith("image:")).map(([, digest]) => digest);
+  }
+  const references = wanted.members.map(({ model }) => model.container?.image ?? "");
+  return references.flatMap((reference) => state.digestOf(reference) ?? []);
+}
+
+/** Tells whether a wanted pod has other containers than its stored file. */
+function hasOtherMembers({ unit, model, members }: Wanted, stored: string): boolean {
+  if (model.pod === undefined) return false;
+
+  const containers = parseUnit(unit, stored).model?.pod?.containers ?? [];
+  const names = containers.map((container) => container.model.name.name);
+  return names.length !== members.length || members.some((member) => !names.includes(member.unit));
+}
+
+/** Returns the joined values of each key. The secret that holds the variables counts as `Environment`. */
+function valuesByKey(content: string): Map<string, string> {
+  const values = new Map<string, string>();
+  for (const { key, value } of parseUnitFile(content).assignments) {
+    const holdsVariables = key === "Secret" && value.endsWith("=variables");
+    const shownKey = holdsVariables ? "Environment" : key;
+    values.set(shownKey, `${values.get(shownKey) ?? ""}\n${value}`);
+  }
+  return values;
+}

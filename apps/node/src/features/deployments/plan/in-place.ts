@@ -1,0 +1,124 @@
+/**
+ * Changes in place: a service gets a new file, and keeps its containers. `withoutManagedKeys` defines which
+ * lines may differ, and state/unit-hash.ts explains why machines then leave the containers alone.
+ */
+import { splitPins, withPins } from "@flotilla/client";
+import { attachmentOf, type UnitModel, withoutManagedKeys } from "@flotilla/units";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { isConfined } from "../../../state/confined.js";
+import { withContainers } from "../../../state/pods.js";
+import { downMachines } from "../../../state/roster.js";
+import { IN_PLACE_CAPABILITY, inheritHash } from "../../../state/unit-hash.js";
+import { referenceOf, referencesOf } from "../../secrets/index.js";
+import { copyKey, policiesOf } from "../../volumes/index.js";
+import { submittedText } from "./changed-keys.js";
+import type { Program } from "./program.js";
+import type { InPlaceFacts, ProjectState } from "./project-state.js";
+
+interface ServiceFile {
+  readonly content: string;
+  readonly model: UnitModel | undefined;
+}
+
+/** Tells whether two files differ at most in how their containers are managed. Pins are ignored. */
+export function describeSameContainers(stored: ServiceFile, wanted: ServiceFile): boolean {
+  const before = withoutManagedKeys(submittedText(stored.content));
+  const after = withoutManagedKeys(submittedText(wanted.content));
+  // A route attaches a container that names no network to the default one.
+  const keepsNetwork =
+    attachmentOf(stored.model)?.requiresNetwork === attachmentOf(wanted.model)?.requiresNetwork;
+  return before === after && keepsNetwork;
+}
+
+/** Returns the reason, if there is one, why containers must be recreated although only managed keys change. */
+export function whyNotInPlace(
+  stored: ServiceFile,
+  wanted: ServiceFile,
+  facts: InPlaceFacts,
+): string | undefined {
+  const hadSnapshots = volumesWithSnapshots(stored);
+  const converted = volumesWithSnapshots(wanted).find(
+    (volume) => !hadSnapshots.includes(volume) && !facts.isOnBtrfs(volume),
+  );
+  if (converted !== undefined) return `volume ${converted} moves to btrfs`;
+
+  const willBeConfined = facts.isCallerLimited || isConfined(wanted.content);
+  if (willBeConfined !== isConfined(stored.content)) {
+    return `${willBeConfined ? "an unlimited" : "a limited"} credential has deployed it`;
+  }
+
+  const outdated = facts.outdatedMachine();
+  return outdated === undefined ? undefined : `machine ${outdated} is not updated yet`;
+}
+
+function volumesWithSnapshots({ model }: ServiceFile): string[] {
+  const policies = model ? policiesOf(model) : [];
+  return policies.filter(({ snapshots }) => snapshots).map(({ volume }) => volume);
+}
+
+/** Reads the facts that {@link whyNotInPlace} needs. */
+export function readInPlaceFacts(view: ClusterView, isCallerLimited: boolean): InPlaceFacts {
+  return {
+    isCallerLimited,
+    outdatedMachine: () => findOutdatedMachine(view),
+    isOnBtrfs(name) {
+      const home = view.records.volume.get(name)?.value;
+      if (home === undefined) return false;
+
+      const copy = view.records.volumeCopy.get(copyKey({ name, id: home.id }, home.machine));
+      return copy?.value.snapshots === true;
+    },
+  };
+}
+
+/**
+ * Returns the name of a machine that would miss a change in place, and keep serving the earlier routes. One
+ * that is down counts too, because it may only be partitioned.
+ */
+export function findOutdatedMachine(view: ClusterView): string | undefined {
+  for (const { value: machine } of view.machines.values()) {
+    if (!machine.capabilities?.includes(IN_PLACE_CAPABILITY)) return machine.name;
+  }
+  return downMachines(view).find(({ id }) => !view.records.roster.get(id)?.value.inPlace)?.name;
+}
+
+/** Returns a program's freshly pinned files, after adapting those of the services that change in place. */
+export function withInPlaceFiles(
+  pinned: Program["files"],
+  { tasks }: Program,
+  { units }: ProjectState,
+): Program["files"] {
+  const files = { ...pinned };
+  for (const step of tasks.flatMap(({ steps }) => steps)) {
+    if (step.type !== "reconfigure") continue;
+
+    const stored = units.find(({ name }) => name === step.unit);
+    const content = pinned[step.unit];
+    if (stored && content) files[step.unit] = inPlaceFile(stored, content);
+  }
+  return files;
+}
+
+/**
+ * Returns the file to store for a change in place, given the wanted file with fresh pins. It has the stored
+ * file's hash. It also keeps that file's pins of images, secrets and so on, since the containers do.
+ */
+function inPlaceFile(stored: ServiceFile, pinned: string): string {
+  const containers = stored.model ? withContainers(stored.model) : [];
+  const containerSecrets = containers
+    .flatMap(referencesOf)
+    .map(({ kind, name }) => referenceOf(kind, name));
+  const isOfManagedKey = (reference: string): boolean => {
+    const [kind] = reference.split(":");
+    const isRouteSecret = kind === "secret" && !containerSecrets.includes(reference);
+    return isRouteSecret || kind === "ingress" || kind === "snapshots";
+  };
+
+  const storedPins = Object.entries(splitPins(stored.content).pins);
+  const freshPins = Object.entries(splitPins(pinned).pins);
+  const pins = Object.fromEntries([
+    ...storedPins.filter(([reference]) => !isOfManagedKey(reference)),
+    ...freshPins.filter(([reference]) => isOfManagedKey(reference)),
+  ]);
+  return inheritHash(withPins(pinned, pins), stored.content);
+}

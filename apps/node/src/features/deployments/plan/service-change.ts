@@ -1,0 +1,100 @@
+import type { ServicePlan, UpRequest } from "@flotilla/client";
+import { isOneOf } from "@flotilla/internal";
+import { withContainers } from "../../../state/pods.js";
+import { templateOf } from "./names.js";
+import { conditionsOf, isLive, type ProjectState } from "./project-state.js";
+import { dependenciesOf, type Member, type Wanted } from "./wanted.js";
+
+/** The options of an `up` or a rollback that apply to each of its services. */
+export interface UpOptions extends Pick<UpRequest, "until" | "awaited" | "deadlineMs"> {
+  /** The services that are deployed only because they share a pod with a selected one. They may stay down. */
+  readonly inactive: readonly string[];
+}
+
+/** A service's plan, with the facts that its steps depend on. */
+export interface ServiceChange {
+  readonly wanted: Wanted;
+  readonly plan: ServicePlan;
+  /** Its containers are created, but not started. */
+  readonly onlyCreates: boolean;
+  /** The time limit for a container to become healthy, in milliseconds. */
+  readonly deadlineMs: number;
+  /** It or one of its dependencies has a writable volume. */
+  readonly hasData: boolean;
+  /** A new container may be unhealthy until the deadline, because it may be migrating that data. */
+  readonly patient: boolean;
+  /** The services among its members that only have to start, and need not become ready. */
+  readonly unawaited: readonly string[];
+  /** See {@link UpOptions.inactive}. */
+  readonly inactive: readonly string[];
+  /** The containers of inactive members that do not run, and so must not start with their pod. */
+  readonly idle: readonly string[];
+}
+
+/** Adds the facts to a service's plan. `services` are all that the deployment wants. */
+export function serviceChange(
+  { wanted, plan }: Pick<ServiceChange, "wanted" | "plan">,
+  services: readonly Wanted[],
+  options: UpOptions,
+  state: ProjectState,
+): ServiceChange {
+  const { inactive } = options;
+  const hasData = reachesData(wanted, services, state);
+  const unawaited = wanted.members.filter((member) => !mustBecomeReady(member, services, options));
+  return {
+    wanted,
+    plan,
+    onlyCreates: options.until === "created",
+    deadlineMs: options.deadlineMs ?? wanted.update.deadlineMs,
+    hasData,
+    patient: hasData && deploysNewVersion(plan) && wanted.update.strict !== true,
+    unawaited: unawaited.map(({ service }) => service),
+    inactive,
+    idle: idleContainers(wanted, inactive, state),
+  };
+}
+
+/** Tells whether a plan creates the service's containers from a new file. */
+export function deploysNewVersion(plan: Pick<ServicePlan, "action" | "inPlace">): boolean {
+  return isOneOf(plan.action, ["create", "replace", "update"]) && !plan.inPlace;
+}
+
+/** Returns the action that clients see. For them, a change in place is an update that replaces nothing. */
+export function publicAction({ action, inPlace }: ServicePlan): ServicePlan["action"] {
+  return inPlace && action !== "restart" ? "update" : action;
+}
+
+/** Tells whether a service, or one that it depends on, has a writable volume. */
+export function reachesData(
+  wanted: Wanted,
+  services: readonly Wanted[],
+  { units }: ProjectState,
+): boolean {
+  const needed = conditionsOf(wanted.model).map(({ unit }) => unit);
+  const deployedDependencies = units.filter(({ name }) => needed.includes(templateOf(name)));
+  const wantedDependencies = dependenciesOf(wanted.model, services);
+
+  return [wanted, ...wantedDependencies, ...deployedDependencies]
+    .flatMap(({ model }) => (model ? withContainers(model) : []))
+    .flatMap(({ container }) => [...(container?.volumes ?? []), ...(container?.shares ?? [])])
+    .some(({ readOnly }) => !readOnly);
+}
+
+/** Tells whether the request, or another service, waits for more than a member's start. */
+function mustBecomeReady(member: Member, services: readonly Wanted[], options: UpOptions): boolean {
+  if (options.until !== "started" || options.awaited?.includes(member.service)) return true;
+
+  const conditions = services.flatMap(({ model }) => conditionsOf(model));
+  return conditions.some(({ unit, state }) => unit === member.unit && state !== "started");
+}
+
+function idleContainers(
+  wanted: Wanted,
+  inactive: readonly string[],
+  state: ProjectState,
+): string[] {
+  return wanted.members
+    .filter(({ service }) => inactive.includes(service))
+    .flatMap(({ instances }) => instances)
+    .filter((name) => !state.units.some((unit) => unit.name === name && isLive(unit)));
+}

@@ -1,0 +1,140 @@
+import { failedStarts } from "./hooks.js";
+import { instanceLike } from "./names.js";
+import type { AwaitStep, Gate, Step, Task } from "./program.js";
+import type { ProgramBuilder } from "./program-builder.js";
+import { conditionsOf, type ProjectState } from "./project-state.js";
+import { STABLE_MS } from "./readiness.js";
+import type { Regrouping } from "./regrouping.js";
+import { publicAction, type ServiceChange } from "./service-change.js";
+import { createSteps, desiredOf, launchSteps } from "./service-steps.js";
+import type { Member, Wanted } from "./wanted.js";
+
+/** The indexes of the tasks that end when a service is launched, and when it is ready. */
+interface Milestones {
+  readonly launched: number;
+  readonly ready: number;
+}
+
+/**
+ * Adds the tasks of an `up`'s services to a program, and makes them wait for each other. A service gets one
+ * task that changes its units, and one for each of its members that waits until the containers are ready.
+ */
+export class ServiceTasks {
+  readonly #builder: ProgramBuilder;
+  readonly #regrouping: Regrouping;
+  readonly #state: ProjectState;
+  /** Every service waits for the tasks that the program had at first. */
+  readonly #earlierTasks: readonly Gate[];
+  /** By the template or global unit of each member that was added. */
+  readonly #milestones = new Map<string, Milestones>();
+
+  constructor(builder: ProgramBuilder, regrouping: Regrouping, state: ProjectState) {
+    this.#builder = builder;
+    this.#regrouping = regrouping;
+    this.#state = state;
+    this.#earlierTasks = builder.afterAll();
+  }
+
+  /** Adds the tasks of a service. Its dependencies must have been added. */
+  add(change: ServiceChange): void {
+    const builder = this.#builder;
+    const { wanted } = change;
+    const { service, unit } = wanted;
+
+    // A service that joins or leaves a pod loses its old units first, and takes over their machines.
+    const teardown = this.#regrouping.planTeardown(wanted, builder);
+    const machines = this.#regrouping.machinesOf(wanted);
+    const after = [...this.#earlierTasks, ...teardown.after];
+    const steps = [...teardown.steps, ...this.#stopTimeoutSteps(change)];
+
+    if (change.onlyCreates) {
+      steps.push(...createSteps(change, machines, this.#state));
+      builder.add({ ...commonFields(change), service, deadlineMs: builder.stopMs, after, steps });
+      return;
+    }
+
+    // No service is stopped before the dependencies of its new containers are met.
+    for (const stopped of [wanted, ...teardown.alsoStops]) {
+      after.push(...this.#dependencyGates(stopped));
+    }
+    steps.push(...launchSteps(change, machines, this.#state));
+    const launched = builder.add({ ...commonFields(change), service, unit, after, steps });
+    this.#addReadinessTasks(change, launched);
+  }
+
+  /** Returns the step that applies the request's stop timeout to the containers that the change stops. */
+  #stopTimeoutSteps({ wanted, plan }: ServiceChange): Step[] {
+    const interrupted = plan.action === "restart" ? wanted.instances : plan.replace;
+    const instances = [...plan.remove, ...interrupted];
+    const units = this.#state.units.filter(({ name, pod }) => instances.includes(pod ?? name));
+    return this.#builder.stopTimeout(units);
+  }
+
+  /** Returns a gate for each dependency that is part of this deployment. */
+  #dependencyGates({ model }: Wanted): Gate[] {
+    return conditionsOf(model).flatMap(({ unit, state, optional }) => {
+      const milestones = this.#milestones.get(unit);
+      if (milestones === undefined) return [];
+
+      // A dependency that only has to start may not become healthy before its dependant runs.
+      const task = state === "started" ? milestones.launched : milestones.ready;
+      return { task, required: !optional };
+    });
+  }
+
+  #addReadinessTasks(change: ServiceChange, launched: number): void {
+    const { wanted, inactive } = change;
+    const members = wanted.members.filter(({ service }) => !inactive.includes(service));
+
+    // Each wait is given up once a required dependency, or another member of the pod, has failed.
+    const dependencyTasks = conditionsOf(wanted.model)
+      .filter(({ optional }) => !optional)
+      .flatMap(({ unit }) => this.#milestones.get(unit)?.ready ?? []);
+    const nextTask = this.#builder.tasks.length;
+    const memberTasks = members.map((_member, index) => nextTask + index);
+
+    for (const member of members) {
+      const ready = this.#builder.add({
+        ...commonFields(change),
+        service: member.service,
+        after: [{ task: launched, required: true }],
+        unless: [...dependencyTasks, ...memberTasks],
+        steps: [readinessStep(member, change, this.#state)],
+      });
+      this.#milestones.set(member.unit, { launched, ready });
+    }
+  }
+}
+
+/** Returns the fields that all tasks of a service share. */
+function commonFields(change: ServiceChange): Pick<Task, "action" | "deadlineMs" | "patient"> {
+  const { plan, deadlineMs, patient } = change;
+  return { action: publicAction(plan), deadlineMs, ...(patient && { patient }) };
+}
+
+/** Returns the step that waits for a member's containers. */
+function readinessStep(member: Member, change: ServiceChange, state: ProjectState): AwaitStep {
+  const { wanted, plan, unawaited } = change;
+  const { instances, jobVolumes, files } = wanted;
+  const containerIn = (instance: string): string => instanceLike(member.unit, instance);
+  const launched = instances.filter((instance) => desiredOf(wanted, instance) === "launched");
+
+  // A container need not prove that it stays up if it is untouched, or a rollout has monitored it.
+  const wasMonitored = plan.action === "update" && wanted.update.healthyMs >= STABLE_MS;
+  const starting = [...plan.add, ...plan.start];
+  const running = instances.filter((instance) => !starting.includes(instance));
+  const stable = plan.action === "none" || wasMonitored ? running : [];
+
+  const alreadyFailing = failedStarts(member.service, state.units);
+  const inputs = jobVolumes && { volumes: jobVolumes, ...(files && { files }) };
+  return {
+    type: "await",
+    until: unawaited.includes(member.service) ? "started" : "ready",
+    units: launched.map(containerIn),
+    known: stable.map(containerIn),
+    pods: wanted.model.pod ? instances : [],
+    mayVanish: wanted.isAutoscaled,
+    ...(alreadyFailing.length > 0 && { excused: alreadyFailing }),
+    ...(inputs && { inputs }),
+  };
+}
