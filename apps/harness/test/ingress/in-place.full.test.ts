@@ -1,7 +1,7 @@
-import { writeFileSync } from "node:fs";
+import { rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
-import { waitFor } from "../../src/index.js";
+import { REPOSITORY, waitFor } from "../../src/index.js";
 import { hasRelease, releasedBuild } from "../compatibility/release.js";
 import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { canRunStandby, SLOWLY, settled } from "../standby/support.js";
@@ -20,11 +20,18 @@ const container = (script: string) => ({
 });
 /** Its page is in its writable layer, and gains a line at each start. */
 const server = (ingress: object[]) => ({
-  ...container("mkdir -p /w; cat /proc/sys/kernel/random/uuid >>/w/index.html; exec httpd -f -h /w"),
+  ...container(
+    "mkdir -p /w; cat /proc/sys/kernel/random/uuid >>/w/index.html; exec httpd -f -h /w",
+  ),
   healthcheck: { test: "wget -qO- http://127.0.0.1/", interval: "2s", start_period: "1m" },
   "x-flotilla": { ingress },
 });
-const route = (name: string, more = {}) => ({ host: `${name}.test`, port: 80, tls: "off", ...more });
+const route = (name: string, more = {}) => ({
+  host: `${name}.test`,
+  port: 80,
+  tls: "off",
+  ...more,
+});
 
 async function startShop(options: object) {
   const cluster = untilFinished(await startNetworkCluster(options));
@@ -126,7 +133,12 @@ it.runIf(canRun)("changes routes without restarting", { timeout: 900_000 }, asyn
 
   await machine.restartDaemon();
   expect(await deploy(guarded)).toContain("is up to date");
-  expect(await during(deploy(() => []), anonymous)).not.toContain(200);
+  expect(
+    await during(
+      deploy(() => []),
+      anonymous,
+    ),
+  ).not.toContain(200);
   await deploy((name) => [route(name)]);
   expect(await processes()).toEqual(before);
 
@@ -143,7 +155,8 @@ it.runIf(canRun && hasRelease)(
   { timeout: 900_000 },
   async () => {
     const { cluster, compose, up, processes } = await startShop({ machines: 1 });
-    const bin = join(await releasedBuild("4d61a1c0"), "bin");
+    const bin = join(cluster.root, "bin");
+    symlinkSync(join(await releasedBuild("4d61a1c0"), "bin"), bin);
     const old = await cluster.addMachine("n2", [], bin);
     await old.join((await cluster.api.membership.createJoinToken({ role: "worker" })).token);
     const deploy = (more) => {
@@ -161,7 +174,9 @@ it.runIf(canRun && hasRelease)(
     expect(await status()).toBe("403");
     const before = await processes();
 
-    UPGRADE
+    rmSync(bin);
+    symlinkSync(join(REPOSITORY, "bin"), bin);
+    await old.restartDaemon();
     expect(await compose("up")).toContain("is up to date");
     expect(await deploy({})).toContain("in place");
     expect(await status()).toBe("200");

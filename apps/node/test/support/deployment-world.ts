@@ -20,7 +20,7 @@ import { RestartController } from "../../src/features/restarts/controller/restar
 import { newClusterKey, seal, unseal } from "../../src/features/secrets/cluster-key.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
 import { launchOf } from "../../src/state/launch.js";
-import { originResolver } from "../../src/state/origin-resolver.js";
+import { withOriginPin } from "../../src/state/origin-pin.js";
 import { holdsNothing, runOf } from "../../src/state/run.js";
 import { digestOf, startImageState } from "./image-state.js";
 
@@ -90,7 +90,7 @@ export async function startWorld() {
     revisions: new RevisionLog({ ...state, ...contributed, ownership, writer }),
     deployments: new DeploymentLog(state),
     reader: new ProjectReader({ view, models, planner, ownership }),
-    resolvers: [pin, confinement.resolver, originResolver(view)],
+    resolvers: [withOriginPin(pin, view), confinement.resolver],
     digestOf: (...request) => tags.digestOf(...request),
     coordinator: { check: async (_job) => {}, estimatePause: async (_job) => undefined },
     log: pino({ level: "silent" }),

@@ -1,4 +1,5 @@
 import { type DeploymentInfo, isActiveDeployment, SOURCES_CAPABILITY } from "@flotilla/client";
+import { withOriginPin } from "../../state/origin-pin.js";
 import { hasInheritedHash, IN_PLACE_CAPABILITY } from "../../state/unit-hash.js";
 import type { UnitResolver } from "../../state/unit-resolver.js";
 import { containerStoreFeature } from "../container-store/index.js";
@@ -157,7 +158,9 @@ async function openDeployments(
           SOURCES_CAPABILITY,
           DECLARATIONS_CAPABILITY,
         ],
-    resolver: Object.assign(copyResolver(parts), { fence: containerNameFence(parts) }),
+    resolver: Object.assign(withOriginPin(copyResolver(parts), context.view), {
+      fence: containerNameFence(parts),
+    }),
     list: (project) =>
       parts.deployments.list(project).map((one) => describeDeployment(one, context)),
     dataOf: (project) => projectData(project, parts),
