@@ -2,6 +2,7 @@
  * The steps that the handlers share. They are listed in the order in which a handler takes them, and
  * each says what must precede it.
  */
+
 import { NodeError } from "../../../errors.js";
 import type { GuardedWrite } from "../../../state/guarded-writes.js";
 import { isThere, unchanged } from "../../../state/registry.js";
@@ -9,6 +10,7 @@ import { setProjectTags, type TagDigests } from "../../images/index.js";
 import { type Declaration, declarationWrite, type Reading } from "../../projects/index.js";
 import type { Program, Task } from "../plan/program.js";
 import { putOps } from "../plan/put-ops.js";
+import { holdWrites } from "../protection/holds.js";
 import type { StoredDeployment } from "../queue/deployment-log.js";
 import { withoutPending } from "../queue/pending.js";
 import type { DeploymentRecord, TaskRecord } from "../records.js";
@@ -106,7 +108,7 @@ export async function declare(
   });
   const alongside = async (): Promise<GuardedWrite> => {
     const { compare, success } = await declarationWrite(project, next, parts);
-    return { compare, success: [...success, ...guard.holdWrites(admitted)] };
+    return { compare, success: [...success, ...holdWrites(admitted, parts.keys)] };
   };
   const reserve = (record: DeploymentRecord): DeploymentRecord => {
     refuseEnded({ id, record });

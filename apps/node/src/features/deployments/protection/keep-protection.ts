@@ -1,3 +1,4 @@
+/** Rewrites the files of a rollback, so that it brings back neither an open path nor a removed user. */
 import { splitPins, withPins } from "@flotilla/client";
 import type { IngressOptions, IngressRule } from "@flotilla/units";
 import { isOpenRedirect } from "../../../state/route-matching.js";
@@ -20,6 +21,13 @@ interface UnitFile {
   readonly content: string;
 }
 
+/** A protected path that a revision lacks. */
+interface MissingPath {
+  readonly rule: IngressRule;
+  /** The name of the revision's route that would get its requests. */
+  readonly widerRoute: string;
+}
+
 const PROTECTION_WORD = /^"?(allow|basic-auth|forward-auth|auth-headers|sign-in)=/;
 
 /**
@@ -31,36 +39,57 @@ export function keepProtection<File extends UnitFile>(
   files: readonly File[],
   today: readonly Route[],
 ): File[] {
-  const routes = routesIn(files);
-  const missing = today.flatMap(({ rule }) => {
-    const wider = routeFor(routes, rule);
-    const isMissing = wider && routeName(wider.rule) !== routeName(rule) && exposes(rule, wider);
-    // A line that strips its own prefix would strip more with the longer path.
-    const canCopy = !wider?.rule.strip || wider.rule.path === "/";
-    return isMissing && canCopy ? { rule, wider: routeName(wider.rule) } : [];
-  });
-  const rewrite = ({ words, rule }: IngressLine): string[] | undefined => {
-    if (rule === undefined || rule.redirect !== undefined) return undefined;
-    const current = routeFor(today, rule)?.rule ?? {};
-    const own = protectionWords({ ...rule, ...current });
-    const isSame = `${own}` === `${protectionWords(rule)}`;
-    const added = missing.filter(({ wider }) => wider === routeName(rule));
-    if (isSame && added.length === 0) return undefined;
-    const rest = words.filter((word) => !PROTECTION_WORD.test(word));
-    return [
-      (isSame ? words : [...rest, ...own]).join(" "),
-      ...added.map((one) => narrowerLine(rest, rule, one.rule)),
-    ];
-  };
+  const missing = findMissingPaths(routesIn(files), today);
+
   return files.map((file) => {
     const { source, pins } = splitPins(file.content);
     let text = source;
+    // Going backwards keeps the offsets of the remaining lines valid.
     for (const line of ingressLines(source).reverse()) {
-      const values = rewrite(line)?.map((value) => `Ingress=${value}\n`);
-      if (values) text = text.slice(0, line.start) + values.join("") + text.slice(line.end);
+      const values = protectedValues(line, today, missing);
+      if (values === undefined) continue;
+
+      const replacement = values.map((value) => `Ingress=${value}\n`).join("");
+      text = text.slice(0, line.start) + replacement + text.slice(line.end);
     }
     return text === source ? file : { ...file, content: withPins(text, pins) };
   });
+}
+
+/** Returns today's protected paths that a wider restored route would expose, if that one can be copied. */
+function findMissingPaths(restored: readonly Route[], today: readonly Route[]): MissingPath[] {
+  return today.flatMap(({ rule }) => {
+    const route = routeFor(restored, rule);
+    if (route === undefined || !exposes(rule, route)) return [];
+
+    const widerRoute = routeName(route.rule);
+    // A line that strips its own prefix would strip more with the longer path.
+    const canCopy = !route.rule.strip || route.rule.path === "/";
+    return widerRoute !== routeName(rule) && canCopy ? { rule, widerRoute } : [];
+  });
+}
+
+/**
+ * Returns the values that replace a restored line: its own with today's protection, and one for each missing
+ * path below it. Returns undefined if the line stays.
+ */
+function protectedValues(
+  { words, rule }: IngressLine,
+  today: readonly Route[],
+  missing: readonly MissingPath[],
+): string[] | undefined {
+  if (rule === undefined || rule.redirect !== undefined) return undefined;
+
+  const todaysRule = routeFor(today, rule)?.rule;
+  const protection = protectionWords({ ...rule, ...todaysRule });
+  const isUnchanged = protection.join() === protectionWords(rule).join();
+  const pathsBelow = missing.filter(({ widerRoute }) => widerRoute === routeName(rule));
+  if (isUnchanged && pathsBelow.length === 0) return undefined;
+
+  const otherWords = words.filter((word) => !PROTECTION_WORD.test(word));
+  const ownWords = isUnchanged ? words : [...otherWords, ...protection];
+  const added = pathsBelow.map((path) => narrowerLine(otherWords, rule, path.rule));
+  return [ownWords.join(" "), ...added];
 }
 
 /** Returns the routes that some unit files declare. */
@@ -79,17 +108,18 @@ export function formerRoutes(
   entries: readonly RouteEntry[],
   holds: readonly Hold[],
 ): readonly Route[] {
-  const claims = entries
-    .filter((entry) => {
-      const present = routeFor(today, entry.rule);
-      return !isOpenRedirect(entry) && (present === undefined || isOpenRedirect(present));
-    })
-    .map(({ service, rule }) => ({
-      unit: service,
-      owner: service,
-      rule,
-      compose: { project, service },
-    }));
+  const unserved = entries.filter((entry) => {
+    const present = routeFor(today, entry.rule);
+    return !isOpenRedirect(entry) && (present === undefined || isOpenRedirect(present));
+  });
+  const claims = unserved.map(({ service, rule }) => ({
+    unit: service,
+    owner: service,
+    rule,
+    compose: { project, service },
+  }));
+
+  // Only with the holds is it known which routes were protected, and so outrank a redirect.
   return buildRoutes(claims, holds).routes.filter(({ rule }) => {
     const present = routeFor(today, rule);
     if (present === undefined) return true;
@@ -106,16 +136,18 @@ export function keptRoutes(given: readonly UnitFile[], kept: readonly UnitFile[]
   return rulesIn(kept).filter((rule) => isProtected(rule) && !before.has(textOf(rule)));
 }
 
+/** Returns a copy of a wider route's line, with the address and the protection of `rule`. */
 function narrowerLine(words: readonly string[], wider: IngressRule, rule: IngressRule): string {
   const address = rule.path === "/" ? rule.host : rule.host + rule.path;
   const options = words.slice(1).filter((word) => !/^"?strip=/.test(word));
   return [address, ...options, ...protectionWords({ ...wider, ...rule })].join(" ");
 }
 
+/** Returns a rule's protection as options of `Ingress=`. */
 function protectionWords({ allow, basicAuth, forwardAuth: auth }: IngressOptions): string[] {
   const options = {
     "basic-auth": basicAuth,
-    // Two lists without a common range let nobody in, and no client has the unspecified address.
+    // An empty list admits nobody. It is written as `::`, an address that no client has.
     allow: allow && (allow.join() || "::"),
     "forward-auth": auth && `${auth.unit}:${auth.port}${auth.uri.replaceAll("%", "%%")}`,
     "auth-headers": auth?.headers.join(),

@@ -16,8 +16,8 @@ import { routeFor } from "../../ingress/route-table.js";
 import { whyClosed } from "../../ingress/status.js";
 import { CopyController } from "../controller/copy-controller.js";
 import { COPIES_CAPABILITY, copyResolver } from "../copies/rules.js";
+import { holdController } from "./holds.js";
 import { reservedRoutes } from "./reserve-routes.js";
-import { holdController } from "./route-guard.js";
 
 const ADMIN_PATH = "a.test/admin 80 basic-auth=users";
 

@@ -2,14 +2,9 @@ import { isActiveDeployment } from "@flotilla/client";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { Fencing } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
-import {
-  type Claim,
-  type ClusterRoutes,
-  claimsIn,
-  newClaims,
-  routeFence,
-} from "../../ingress/index.js";
+import { type Claim, type ClusterRoutes, newClaims, routeFence } from "../../ingress/index.js";
 import type { Candidate } from "./candidate.js";
+import { claimsOfFiles } from "./review-routes.js";
 
 /** The routes that a deployment adds or changes, which its record stores until its units have them. */
 export interface RouteReservation {
@@ -30,14 +25,12 @@ export function reservationFor(
   { program, copy, state, caller }: Omit<Candidate, "id">,
   options: Pick<FeatureContext, "keys" | "view"> & { readonly routes: ClusterRoutes },
 ): RouteReservation {
-  const copyOf = copy?.record?.from;
-  const wanted = Object.entries(program.files)
-    .flatMap(([name, content]) => claimsIn(name, content))
-    .map((claim) => ({ ...claim, copyOf }));
+  const wanted = claimsOfFiles(program.files, copy?.record?.from);
   const added = newClaims(options.routes, wanted);
-  // The admission has compared the project's own routes with each other.
+
+  // Only foreign claims can conflict here: admission has compared the project's own with each other.
   const isOwn = ({ compose, owner }: Claim): boolean =>
-    compose?.project === state.project || wanted.some((one) => one.owner === owner);
+    compose?.project === state.project || wanted.some((claim) => claim.owner === owner);
   const reserved = (): Claim[] => reservedRoutes(options.view);
   return {
     routes: added,

@@ -29,17 +29,21 @@ interface Source
 export async function reviewData(planned: Planned, source: Source): Promise<Planned> {
   const { program, statement, state } = planned;
   if (statement === undefined) return planned;
+
   const { project } = state;
   const reading = await loadDeclaration(project, source);
   const written = Object.entries(program.files).map(([name, content]) => ({ name, content }));
-  const gone = new Set([...destroyedUnits(program), ...Object.keys(program.files)]);
-  if (gone.size === 0 && !changesDeclaration(statement, reading)) return planned;
-  const staying = deployedGroups(project, source).filter(({ name }) => !gone.has(name));
+  const touched = new Set([...destroyedUnits(program), ...Object.keys(program.files)]);
+  if (touched.size === 0 && !changesDeclaration(statement, reading)) return planned;
+
+  // Work out the project's files and its declaration after the deployment.
+  const staying = deployedGroups(project, source).filter(({ name }) => !touched.has(name));
   const files = [...staying, ...written].sort((a, b) => (a.name < b.name ? -1 : 1));
   const parse = ({ name, content }: (typeof files)[number]): ParsedUnit =>
     source.models.get(name, { content, hash: unitHash(content) });
   const models = files.flatMap((file) => parse(file).model ?? []);
   const next = declarationAfter(statement, importServices(project, files, parse), reading);
+
   const protection = [
     ...standbyChanges(models, planned, source),
     ...settingChanges(
@@ -48,6 +52,7 @@ export async function reviewData(planned: Planned, source: Source): Promise<Plan
     ),
   ];
   if (protection.length === 0) return planned;
+
   const warnings = [...program.plan.warnings, ...protection.flatMap(warningsOf)];
   return { ...planned, program: { ...program, plan: { ...program.plan, protection, warnings } } };
 }
@@ -62,17 +67,20 @@ function standbyChanges(
   // A plan precedes admission, so a limited caller's files may name any volume.
   const isVisible = (volume: string): boolean =>
     caller.project === undefined || ownership.mayUse(project, "volume", volume);
+
   const own = new Set(units.map(({ name }) => name));
   const foreign = allModels(source).filter(({ name }) => !own.has(name.name));
   const asked = [
     ...standbysOf(models),
     ...standbysOf(foreign).filter(({ volume }) => isVisible(volume)),
   ];
-  // A volume that no unit mounts keeps its standby.
+
+  // Only mounted volumes are compared, because any other keeps its standby.
   return [...new Set(models.flatMap(volumesOf))].flatMap((data): ProtectionChange[] => {
     const before = isVisible(data) ? view.records.volume.get(data)?.value.standby : undefined;
     const limits = asked.flatMap(({ volume, maxLossMs }) => (volume === data ? maxLossMs : []));
     if (limits.length === 0) return before ? [{ data, setting: "standby", action: "remove" }] : [];
+
     const maxLossMs = Math.min(...limits);
     if (maxLossMs === before?.maxLossMs) return [];
     return [{ data, setting: "standby", action: before ? "change" : "add", maxLossMs }];
@@ -110,16 +118,21 @@ function snapshotChanges(data: string, before: Settings, after: Settings): Prote
 }
 
 function backupChanges(data: string, before: Settings, after: Settings): ProtectionChange[] {
-  const [had, gets] = [backupKeys(before), backupKeys(after)];
-  const changed = Object.keys(had).filter((key) => !isDeepStrictEqual(had[key], gets[key]));
-  const [wasOn, isOn] = [before.method !== "none", after.method !== "none"];
+  const wasOn = before.method !== "none";
+  const isOn = after.method !== "none";
   if (wasOn !== isOn) return [{ data, setting: "backup", action: isOn ? "add" : "remove" }];
+
+  const oldValues = backupKeys(before);
+  const newValues = backupKeys(after);
+  const changed = Object.keys(oldValues).filter(
+    (key) => !isDeepStrictEqual(oldValues[key], newValues[key]),
+  );
   return changed.length > 0 ? [{ data, setting: "backup", action: "change", changed }] : [];
 }
 
 /** Returns the settings under the keys of `x-flotilla.backup`. */
 function backupKeys({ method, dump, schedule, before = [] }: Settings): Record<string, unknown> {
-  return { method, command: dump?.command, schedule, before: before.map((one) => one.command) };
+  return { method, command: dump?.command, schedule, before: before.map(({ command }) => command) };
 }
 
 function warningsOf({ data, setting, action }: ProtectionChange): string[] {

@@ -1,7 +1,6 @@
 import type { RouteChange } from "@flotilla/client";
-import { attachmentOf, type IngressRule } from "@flotilla/units";
+import type { IngressRule } from "@flotilla/units";
 import { withContainers } from "../../../state/pods.js";
-import { parseUnit } from "../../../state/unit-models.js";
 import {
   buildRoutes,
   byMatchingOrder,
@@ -23,6 +22,7 @@ import type { ProjectState } from "../plan/project-state.js";
 
 /** The cluster's routes before a deployment. */
 export interface PresentRoutes {
+  /** The `Ingress=` lines of all units, from which `routes` are built. */
   readonly claims: readonly Claim[];
   readonly routes: readonly Route[];
   /** The project's last routes for the addresses that have none now, or only a redirect. */
@@ -33,58 +33,79 @@ export interface PresentRoutes {
 
 /** The effect of a program on the cluster's routes. */
 export interface RouteReview {
+  /** The paths that lose a protection, or go to another project. */
   readonly changes: readonly RouteChange[];
-  /** These stay protected until the deployment has succeeded. */
   readonly held: HeldRules;
 }
 
-/** The protections that apply although no unit declares them. */
+/** The protections that apply although no unit declares them: see holds.ts. */
 export interface HeldRules {
+  /** These apply until the deployment has succeeded. */
   readonly rules: readonly IngressRule[];
   /** An earlier deployment has failed to deploy these, or `rm` removes their service. They outlast this one. */
   readonly earlier: readonly IngressRule[];
 }
 
+/** The facts about a request that its program does not show. */
+interface RequestFacts {
+  readonly action: PlanRequest["action"];
+  /** The source project, if this one is a copy. */
+  readonly copyOf: string | undefined;
+}
+
 /** Compares the route table before and after a program. It is a pure function. */
 export function reviewRoutes(
-  { tasks, files }: Program,
+  program: Program,
   { project, units }: Pick<ProjectState, "project" | "units">,
   present: PresentRoutes,
-  {
-    action,
-    copyOf,
-  }: { readonly action: PlanRequest["action"]; readonly copyOf: string | undefined },
+  { action, copyOf }: RequestFacts,
 ): RouteReview {
-  const withMembers = (name: string): string[] => {
-    const model = units.find((one) => one.name === name)?.model;
-    return model ? withContainers(model).map((one) => one.name.name) : [name];
+  const withPodMembers = (name: string): string[] => {
+    const model = units.find((unit) => unit.name === name)?.model;
+    return model ? withContainers(model).map((member) => member.name.name) : [name];
   };
-  const removed = new Set(destroyedUnits({ tasks }).flatMap(withMembers));
-  const gone = new Set([...removed, ...Object.keys(files).flatMap(withMembers)]);
-  const staying = present.claims.filter(({ unit, owner }) => !gone.has(unit) && !gone.has(owner));
-  const coming = Object.entries(files)
+
+  // Afterwards, the claims are those of untouched units and those of the program's files.
+  const destroyed = new Set(destroyedUnits(program).flatMap(withPodMembers));
+  const rewritten = Object.keys(program.files).flatMap(withPodMembers);
+  const touched = new Set([...destroyed, ...rewritten]);
+  const staying = present.claims.filter(
+    ({ unit, owner }) => !touched.has(unit) && !touched.has(owner),
+  );
+  const written = claimsOfFiles(program.files, copyOf);
+  const claimsAfter = [...withoutSuperseded(staying, written), ...written];
+
+  // A hold of this project ends if one of the files declares its route.
+  const declared = new Set(written.map(({ rule }) => routeName(rule)));
+  const holdsAfter = present.holds.filter(
+    (hold) => hold.project !== project || !declared.has(routeName(hold.rule)),
+  );
+
+  // `rm` removes only containers, so the protections of their services become holds.
+  if (action === "rm") {
+    for (const { owner, rule } of present.claims) {
+      if (destroyed.has(owner) && isProtected(rule)) holdsAfter.push({ project, rule, copyOf });
+    }
+  }
+  const after = buildRoutes(claimsAfter, holdsAfter).routes;
+
+  // Hold the protections that move or go, and the new ones. One that only a hold provides so far is
+  // still new, because this deployment replaces that hold.
+  const leaving = rulesToHold(compareRoutes(project, present.routes, after), destroyed);
+  const routesOfUnits = buildRoutes(present.claims).routes;
+  const added = newProtectedRules(project, routesOfUnits, after);
+  const lasting = holdsAfter.filter((hold) => hold.project === project).map(({ rule }) => rule);
+  const held = { rules: distinct([...leaving, ...added]), earlier: distinct(lasting) };
+
+  const before = [...present.former, ...present.routes].sort(byMatchingOrder);
+  return { changes: riskyChanges(compareRoutes(project, before, after)), held };
+}
+
+/** Returns the claims in a program's files. These do not yet say whether their project is a copy. */
+export function claimsOfFiles(files: Program["files"], copyOf: string | undefined): Claim[] {
+  return Object.entries(files)
     .flatMap(([name, content]) => claimsIn(name, content))
     .map((claim) => ({ ...claim, copyOf }));
-  const declared = new Set(coming.map(({ rule }) => routeName(rule)));
-  // `rm` removes containers. The project goes on declaring their services.
-  const emptied = action === "rm" ? present.claims.filter(({ owner }) => removed.has(owner)) : [];
-  const holds = [
-    ...present.holds.filter(
-      (hold) => hold.project !== project || !declared.has(routeName(hold.rule)),
-    ),
-    ...emptied.flatMap(({ rule }) => (isProtected(rule) ? { project, rule, copyOf } : [])),
-  ];
-  const after = buildRoutes([...withoutSuperseded(staying, coming), ...coming], holds).routes;
-  const transitions = compareRoutes(project, present.routes, after);
-  // A protection that only a hold provides is still new, because this deployment replaces that hold.
-  const deployed = buildRoutes(present.claims).routes;
-  const rules = distinct([
-    ...rulesToHold(transitions, removed),
-    ...newProtectedRules(project, deployed, after),
-  ]);
-  const earlier = distinct(holds.filter((one) => one.project === project).map(({ rule }) => rule));
-  const known = [...present.former, ...present.routes].sort(byMatchingOrder);
-  return { changes: riskyChanges(compareRoutes(project, known, after)), held: { rules, earlier } };
 }
 
 function distinct(rules: readonly IngressRule[]): IngressRule[] {
@@ -93,51 +114,8 @@ function distinct(rules: readonly IngressRule[]): IngressRule[] {
 
 /** Describes a change. It does not name the other project, which a limited caller must not learn. */
 export function changeText({ loses, changesProject, ...place }: RouteChange): string {
-  const effects = [
-    ...(loses.length > 0 ? [`loses its protection (${loses.join(", ")})`] : []),
-    ...(changesProject ? ["goes to another project"] : []),
-  ];
+  const effects: string[] = [];
+  if (loses.length > 0) effects.push(`loses its protection (${loses.join(", ")})`);
+  if (changesProject) effects.push("goes to another project");
   return `${routeName(place)} ${effects.join(" and ")}`;
-}
-
-/** Warns of each protected route whose port the same file also opens on the machine. */
-export function publishedPortWarnings(unit: string, content: string): string[] {
-  // Every `up` asks for every file, and most need not be parsed.
-  if (!/\b(?:allow|basic-auth|forward-auth)=/.test(content)) return [];
-  const guarded = claimsIn(unit, content).filter(({ rule }) => isProtected(rule));
-  const model = guarded.length > 0 ? parseUnit(unit, content).model : undefined;
-  const { network, publishedPorts: published = [] } = (model && attachmentOf(model)) ?? {};
-  return guarded.flatMap(({ rule, compose }) => {
-    const isOpen = published.some(
-      ({ ip = "", container: { first, last }, protocol }) =>
-        protocol === "tcp" && first <= rule.port && rule.port <= last && !/^(127\.|::1$)/.test(ip),
-    );
-    const service = `service ${compose?.service ?? unit}`;
-    if (network === "host" && rule.redirect === undefined) {
-      return `warning: ${service} uses the machine's network, where port ${rule.port} bypasses the protection of ${routeName(rule)}; remove network_mode, or close the port in a firewall`;
-    }
-    return isOpen
-      ? `warning: ${service} publishes port ${rule.port}, which bypasses the protection of ${routeName(rule)}; use expose instead of ports`
-      : [];
-  });
-}
-
-/** Warns of each open address that replaces the protected ones of the same service and port. */
-export function otherAddressWarnings(
-  unit: string,
-  content: string,
-  present: readonly Claim[],
-): string[] {
-  const coming = claimsIn(unit, content);
-  const isKnown = ({ rule }: Claim): boolean =>
-    present.some((one) => routeName(one.rule) === routeName(rule));
-  return coming
-    .filter((one) => one.rule.redirect === undefined && !isKnown(one))
-    .flatMap(({ owner, rule }) => {
-      const ofPort = (one: Claim): boolean => one.owner === owner && one.rule.port === rule.port;
-      const guarded = present.filter(ofPort).find((one) => isProtected(one.rule));
-      if (guarded === undefined || coming.filter(ofPort).some((one) => isProtected(one.rule)))
-        return [];
-      return `warning: ${routeName(rule)} serves without protection what ${routeName(guarded.rule)} protects now`;
-    });
 }

@@ -1,15 +1,10 @@
-import type { RequestOp } from "@flotilla/kv";
-import { type CommitContext, commit } from "../../../engine/commit.js";
-import type { Controller } from "../../../engine/engine.js";
+import type { IngressRule } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
-import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
 import type { FeatureContext } from "../../feature.js";
 import {
   byMatchingOrder,
   ClusterRoutes,
   exposes,
-  type Hold,
   protectionOf,
   type Route,
   routeFor,
@@ -20,30 +15,23 @@ import type { PlanRequest } from "../plan/index.js";
 import type { Target } from "../plan/plan-up.js";
 import type { UnattendedUp } from "../plan/request.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
-import type { Candidate } from "./candidate.js";
+import { otherAddressWarnings, publishedPortWarnings } from "./bypass-warnings.js";
+import type { Planned } from "./candidate.js";
+import { activeHolds } from "./holds.js";
 import { formerRoutes, keepProtection, keptRoutes, routesIn } from "./keep-protection.js";
 import { type RouteReservation, reservationFor } from "./reserve-routes.js";
-import {
-  changeText,
-  otherAddressWarnings,
-  publishedPortWarnings,
-  reviewRoutes,
-} from "./review-routes.js";
+import { changeText, claimsOfFiles, reviewRoutes } from "./review-routes.js";
 
 /** The parts of the daemon that {@link RouteGuard} uses. */
 type RouteGuardOptions = Pick<FeatureContext, "keys" | "view" | "models"> &
   Pick<Projects, "revisions" | "ownership"> & { readonly deployments: DeploymentLog };
 
-/** The part that protection has in a rollback. */
+/** The field that {@link RouteGuard.keep} adds to a rollback's target. */
 interface KeptProtection {
-  /** Present unless the user wants the revision's own protection. It has a line for each route. */
+  /** A message for each route that keeps its present protection. Absent with `--revert-protection`. */
   readonly keptProtection?: readonly string[];
 }
 
-type Planned = Omit<Candidate, "id">;
-
-/** The ID in a hold that the success of no present deployment ends. */
-const NO_DEPLOYMENT = "";
 const REVERT = "--revert-protection";
 
 /** Keeps deployments from opening a protected path without saying so. */
@@ -58,89 +46,87 @@ export class RouteGuard {
 
   /** Gives a rollback's target the project's present protections. Throws NodeError if they cannot work. */
   async keep(project: string, target: Target): Promise<Target & KeptProtection> {
-    const { view, revisions } = this.#options;
-    const groups = (await revisions.known(project)).map((one) => one.groups);
+    const revisions = await this.#options.revisions.known(project);
     const present = this.#routes.table().routes.filter((route) => route.project === project);
-    const former = await this.#former(project, present);
+    const former = await this.#formerRoutes(project, present);
     const services = keepProtection(target.services, [...former, ...present].sort(byMatchingOrder));
-    const refuse = (cause: string): never => {
-      throw cannotKeep(project, target.restores, [cause]);
-    };
-    // The review of the plan does not see these if another project has their addresses now.
+    const refusal = (rule: IngressRule, problem: string): NodeError =>
+      cannotKeep(project, target.restores, [`${routeName(rule)} ${problem}`]);
+
+    // Check the former routes here. `review` misses them if another project has their addresses now.
     const restored = routesIn(services);
     for (const { rule } of former) {
       const route = routeFor(restored, rule);
-      if (route && exposes(rule, route)) refuse(`${routeName(rule)} would lose its protection`);
+      if (route && exposes(rule, route)) throw refusal(rule, "would lose its protection");
     }
-    const keptProtection = keptRoutes(target.services, services).map((rule) => {
-      const { basicAuth: secret, forwardAuth: { unit = "" } = {} } = rule;
-      const login =
-        groups.flat().find(({ name }) => name === unit) ?? this.#ownService(project, unit);
-      if (login && !services.some((one) => one.unit === unit)) {
-        refuse(`${routeName(rule)} needs the service ${login.service} for forward-auth`);
+
+    // Each kept protection needs its authentication service and its users.
+    const kept = keptRoutes(target.services, services);
+    const pastServices = revisions.flatMap(({ groups }) => groups);
+    for (const rule of kept) {
+      const authUnit = rule.forwardAuth?.unit ?? "";
+      const auth =
+        pastServices.find(({ name }) => name === authUnit) ??
+        this.#deployedService(project, authUnit);
+      if (auth && !services.some(({ unit }) => unit === authUnit)) {
+        throw refusal(rule, `needs the service ${auth.service} for forward-auth`);
       }
-      const isFormer = former.some((one) => one.rule.host === rule.host);
-      if (isFormer && secret !== undefined && !view.records.secret.has(secret)) {
-        refuse(`${routeName(rule)} needs the secret ${secret}, which no longer exists`);
+
+      const secret = rule.basicAuth;
+      const isMissing = secret !== undefined && !this.#options.view.records.secret.has(secret);
+      if (isMissing && former.some((route) => route.rule.host === rule.host)) {
+        throw refusal(rule, `needs the secret ${secret}, which no longer exists`);
       }
-      const kinds = protectionOf(rule).join(", ");
-      return `${routeName(rule)} keeps its present protection (${kinds}); ${REVERT} restores that of the revision`;
-    });
-    return { ...target, services, keptProtection };
-  }
-
-  async #former(project: string, today: readonly Route[]): Promise<readonly Route[]> {
-    const { declaration } = await loadDeclaration(project, this.#options);
-    const holds = this.#holds().filter((hold) => hold.project === project);
-    return formerRoutes(project, today, routesOf(declaration), holds);
-  }
-
-  #ownService(project: string, unit: string): { readonly service: string } | undefined {
-    const compose = this.#routes.composeOf(unit);
-    return compose?.project === project ? compose : undefined;
-  }
-
-  /** Leaves out the rules of a deployment that has succeeded, which the controller is about to remove. */
-  #holds(): Hold[] {
-    const { view, deployments } = this.#options;
-    return [...view.records.ingressHold].flatMap(([project, { value }]) => {
-      const { deployment, rules, earlier = [], copyOf } = value;
-      const isDone = deployments.find(project, deployment)?.record.phase === "done";
-      return [...(isDone ? [] : rules), ...earlier].map((rule) => ({ project, rule, copyOf }));
-    });
+    }
+    return { ...target, services, keptProtection: kept.map(keptText) };
   }
 
   /** Adds the effects on routes to a finished plan. Throws NodeError if a rollback would open a path. */
   async review(planned: Planned): Promise<Planned> {
     const { request, state, program, copy } = planned;
-    const addsRoutes = Object.values(program.files).some((content) => content.includes("Ingress"));
-    const former = addsRoutes ? await this.#former(state.project, this.#routes.table().routes) : [];
-    const all = this.#holds();
-    const holds = coversProject(request) ? all.filter((one) => one.project !== state.project) : all;
-    const { routes } = this.#routes.table();
-    const present = { claims: this.#routes.claims(), routes, former, holds };
-    const origin = { action: request.action, copyOf: copy?.record?.from };
-    const { changes, held } = reviewRoutes(program, state, present, origin);
+    const { project } = state;
+    const copyOf = copy?.record?.from;
+
+    // Read the present routes. A request for the whole project replaces that project's holds.
+    const writesRoutes = claimsOfFiles(program.files, copyOf).length > 0;
+    const former = writesRoutes
+      ? await this.#formerRoutes(project, this.#routes.table().routes)
+      : [];
+    const allHolds = activeHolds(this.#options.view, this.#options.deployments);
+    const holds = allHolds.filter((hold) => hold.project !== project || !coversProject(request));
+    const claims = this.#routes.claims();
+    const present = { claims, routes: this.#routes.table().routes, former, holds };
+
+    const { changes, held } = reviewRoutes(program, state, present, {
+      action: request.action,
+      copyOf,
+    });
+
+    // An `up` may open a path with a warning. A rollback needs `--revert-protection` for that.
     const kept =
       request.action === "rollback" ? (request as KeptProtection).keptProtection : undefined;
     const opened = changes.filter(({ loses }) => loses.length > 0);
     if (kept !== undefined && opened.length > 0) {
-      throw cannotKeep(state.project, program.plan.restores, opened.map(changeText));
+      throw cannotKeep(project, program.plan.restores, opened.map(changeText));
     }
+
     const files = request.action === "up" || request.action === "rollback" ? request.services : [];
     const warnings = [
       ...program.plan.warnings,
       ...(kept ?? []),
       ...changes.map((change) => `warning: ${changeText(change)}`),
       ...files.flatMap(({ unit, content }) => publishedPortWarnings(unit, content)),
-      ...files.flatMap(({ unit, content }) => otherAddressWarnings(unit, content, present.claims)),
+      ...files.flatMap(({ unit, content }) => otherAddressWarnings(unit, content, claims)),
     ];
+
+    // A plan that ends a hold must be submitted, even if no service changes.
+    const endsHold = holds.length < allHolds.length;
+    const settled = program.plan.settled && !endsHold;
     const plan = {
       ...program.plan,
       warnings,
+      settled,
       ...(changes.length > 0 && { routes: changes }),
-      // Only a submitted deployment ends a hold.
-      ...(holds.length < all.length && { settled: false }),
     };
     return { ...planned, program: { ...program, plan }, held };
   }
@@ -152,18 +138,22 @@ export class RouteGuard {
 
   /** Returns a deployment's new routes. Its record stores them, because its units may be written much later. */
   reservation(planned: Planned): RouteReservation {
-    return reservationFor(planned, { ...this.#options, routes: this.#routes });
+    const { keys, view } = this.#options;
+    return reservationFor(planned, { keys, view, routes: this.#routes });
   }
 
-  /** Returns the writes of the routes that a deployment holds, in place of the project's earlier ones. */
-  holdWrites({ id, state: { project }, held, copy }: Candidate): RequestOp[] {
-    if (held === undefined) return [];
-    const key = this.#options.keys.of("ingressHold", project);
-    const [rules, earlier] = [[...held.rules], [...held.earlier]];
-    if (rules.length + earlier.length === 0) return [deleteOp(key)];
-    const copyOf = copy?.record?.from;
-    const record = { deployment: id, rules, earlier, ...(copyOf && { copyOf }) };
-    return [putOp(key, encodeRecord("ingressHold", record))];
+  /** Reads a project's declaration and holds for {@link formerRoutes}. */
+  async #formerRoutes(project: string, present: readonly Route[]): Promise<readonly Route[]> {
+    const { view, deployments } = this.#options;
+    const { declaration } = await loadDeclaration(project, this.#options);
+    const holds = activeHolds(view, deployments).filter((hold) => hold.project === project);
+    return formerRoutes(project, present, routesOf(declaration), holds);
+  }
+
+  /** Returns the service of a unit, if that is deployed in this project. */
+  #deployedService(project: string, unit: string): { readonly service: string } | undefined {
+    const compose = this.#routes.composeOf(unit);
+    return compose?.project === project ? compose : undefined;
   }
 }
 
@@ -173,38 +163,9 @@ function coversProject(request: PlanRequest): boolean {
   return request.action === "rollback" || (request.action === "down" && !request.services);
 }
 
-/** Ends the holds of deployments that have succeeded. After a failure, a later deployment decides. */
-export function holdController(
-  options: CommitContext & Pick<FeatureContext, "view"> & { readonly deployments: DeploymentLog },
-): Controller {
-  const { keys, view, deployments } = options;
-  return {
-    async run(leadership) {
-      for (const [project, { value, modRevision }] of [...view.records.ingressHold]) {
-        const isDone = deployments.find(project, value.deployment)?.record.phase === "done";
-        if (!isDone && view.records.project.has(project)) continue;
-        const key = keys.of("ingressHold", project);
-        const rules = view.records.project.has(project) ? (value.earlier ?? []) : [];
-        const write =
-          rules.length === 0
-            ? deleteOp(key)
-            : putOp(
-                key,
-                encodeRecord("ingressHold", {
-                  ...value,
-                  deployment: NO_DEPLOYMENT,
-                  rules,
-                  earlier: [],
-                }),
-              );
-        await commit(options, leadership, {
-          compare: [unchanged(key, modRevision)],
-          success: [write],
-        });
-      }
-      return undefined;
-    },
-  };
+function keptText(rule: IngressRule): string {
+  const kinds = protectionOf(rule).join(", ");
+  return `${routeName(rule)} keeps its present protection (${kinds}); ${REVERT} restores that of the revision`;
 }
 
 function cannotKeep(project: string, revision: number | undefined, causes: string[]): NodeError {

@@ -1,0 +1,76 @@
+/**
+ * A hold keeps a path protected while no unit declares that protection, as when a deployment moves the route
+ * to another service. Each project has one record: `rules` end when its deployment succeeds, and `earlier`
+ * ones outlast it.
+ */
+import type { RequestOp } from "@flotilla/kv";
+import { type CommitContext, commit } from "../../../engine/commit.js";
+import type { Controller } from "../../../engine/engine.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { RegistryKeys } from "../../../state/keys.js";
+import { encodeRecord } from "../../../state/records.js";
+import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
+import type { Hold } from "../../ingress/index.js";
+import type { DeploymentLog } from "../queue/deployment-log.js";
+import type { Candidate } from "./candidate.js";
+
+/** The deployment ID of a record whose rules no present deployment ends. */
+const NO_DEPLOYMENT = "";
+
+/** Returns the holds of all projects, without those that the controller is about to end. */
+export function activeHolds(view: ClusterView, deployments: DeploymentLog): Hold[] {
+  return [...view.records.ingressHold].flatMap(([project, { value }]) => {
+    const { deployment, rules, earlier = [], copyOf } = value;
+    const active = hasSucceeded(deployments, project, deployment)
+      ? earlier
+      : [...rules, ...earlier];
+    return active.map((rule) => ({ project, rule, copyOf }));
+  });
+}
+
+/** Returns the writes that replace a project's holds with those of an accepted deployment. */
+export function holdWrites({ id, state, held, copy }: Candidate, keys: RegistryKeys): RequestOp[] {
+  if (held === undefined) return [];
+
+  const key = keys.of("ingressHold", state.project);
+  if (held.rules.length + held.earlier.length === 0) return [deleteOp(key)];
+
+  const copyOf = copy?.record?.from;
+  const record = {
+    deployment: id,
+    rules: [...held.rules],
+    earlier: [...held.earlier],
+    ...(copyOf && { copyOf }),
+  };
+  return [putOp(key, encodeRecord("ingressHold", record))];
+}
+
+/** Ends the holds of successful deployments and removed projects. After a failure, a later deployment decides. */
+export function holdController(
+  options: CommitContext & { readonly view: ClusterView; readonly deployments: DeploymentLog },
+): Controller {
+  const { keys, view, deployments } = options;
+  return {
+    async run(leadership) {
+      for (const [project, { value, modRevision }] of [...view.records.ingressHold]) {
+        const isRemoved = !view.records.project.has(project);
+        if (!isRemoved && !hasSucceeded(deployments, project, value.deployment)) continue;
+
+        const key = keys.of("ingressHold", project);
+        const remaining = isRemoved ? [] : (value.earlier ?? []);
+        const record = { ...value, deployment: NO_DEPLOYMENT, rules: remaining, earlier: [] };
+        const write =
+          remaining.length === 0 ? deleteOp(key) : putOp(key, encodeRecord("ingressHold", record));
+        await commit(options, leadership, {
+          compare: [unchanged(key, modRevision)],
+          success: [write],
+        });
+      }
+      return undefined;
+    },
+  };
+}
+
+function hasSucceeded(deployments: DeploymentLog, project: string, id: string): boolean {
+  return deployments.find(project, id)?.record.phase === "done";
+}
