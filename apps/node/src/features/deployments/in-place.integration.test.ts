@@ -4,7 +4,6 @@ import { IMAGE, pod, service, startWorld, TENANT } from "../../../test/support/d
 import { rosterChanges } from "../../engine/roster/roster-controller.js";
 import { unitHash } from "../../state/unit-hash.js";
 import { resolveUnit } from "../../state/unit-resolver.js";
-import { resourceId } from "../projects/resources.js";
 
 const TEMPLATE = "shop-web@.service";
 const ROUTE = "Ingress=shop.test 80";
@@ -95,7 +94,7 @@ it("recreates a container only for its volume's first snapshots", async () => {
 it("never takes an unconfined container for a confined one", async () => {
   const world = await startWorld();
   await world.up([web()]);
-  await world.put("owner", resourceId({ kind: "unit", name: TEMPLATE }), { project: "shop" });
+  await world.put("owner", "unit/shop-web", { project: "shop" });
   const { services } = await world.plan({ action: "up", services: [web(ROUTE)] }, TENANT);
   expect(services[0].recreateReason).toBe("an unlimited credential has deployed it");
 });
