@@ -1,9 +1,18 @@
-import type { DownRequest, KeptVolume } from "@flotilla/client";
+import type { DeploymentPlan, DownRequest } from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
+import { messageOf } from "@flotilla/internal";
+import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { fetchPlan, printWarnings } from "./deployment/plan.js";
 import { deploy } from "./deployment/submit.js";
+import {
+  dryRunText,
+  keptVolumeLines,
+  plannedResult,
+  summaryText,
+  volumesKeptAs,
+} from "./down-report.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { ifAbsent } from "./ownership.js";
 import { loadComposeProject } from "./project.js";
@@ -11,11 +20,6 @@ import { scopeOf } from "./selection.js";
 import { warnOfOtherDirectory } from "./source/other-directory.js";
 import { stopTimeoutOf } from "./timeout-option.js";
 import { track, warnOfUnconfirmed } from "./unreachable.js";
-
-const REASONS: Partial<Record<KeptVolume["reason"], string>> = {
-  external: "it is external",
-  unused: "no active service of the file uses it",
-};
 
 /** Options of `flotilla compose down`. */
 export interface DownOptions {
@@ -30,19 +34,50 @@ export interface DownOptions {
 export async function down(
   invocation: Invocation,
   names: readonly string[],
-  { volumes: deletesData = false, dryRun = false, timeout, rmi }: DownOptions,
+  options: DownOptions,
 ): Promise<void> {
-  const { context, command, environment } = invocation;
+  const { context } = invocation;
   const { api, output } = context;
+  const { project, request } = await readRequest(invocation, names, options);
+
+  const plan = await fetchPlan(context, project, request);
+  const planned = plannedResult(project, plan, request);
+  for (const volume of volumesKeptAs("foreign", plan)) {
+    context.warn(`warning: volume ${volume} is kept: project ${project} does not own it`);
+  }
+  if (options.dryRun) {
+    printWarnings(context, plan);
+    return output.show(planned, () => dryRunText(planned, plan));
+  }
+
+  await remove(context, project, request, plan);
+
+  const findUnconfirmed = track(api, plan.reaches);
+  const unconfirmed = await findUnconfirmed();
+  warnOfUnconfirmed(context, unconfirmed);
+  const mayRun = new Set(unconfirmed.map(({ container }) => container.name));
+  const result = mayRun.size === 0 ? planned : { ...planned, unconfirmed: [...mayRun] };
+  await output.show(result, () => summaryText(result, plan, request));
+}
+
+/** Checks the options, and returns the project's name and the request for the cluster. */
+async function readRequest(
+  invocation: Invocation,
+  names: readonly string[],
+  { volumes: deletesData, timeout, rmi }: DownOptions,
+): Promise<{ project: string; request: DownRequest }> {
+  const { command, environment } = invocation;
   const stopTimeout = stopTimeoutOf(timeout);
   if (deletesData && names.length > 0) {
     const hint = "delete single volumes with flotilla volume rm";
     throw new CliError("--volumes applies to a whole project", { hint, exitCode: 2 });
   }
+
   // Only the file says which volumes are those of the active profiles.
   const file = deletesData ? await loadComposeProject(command, environment) : undefined;
   const project = file?.name ?? (await projectNameOf(invocation));
   if (file) await warnOfOtherDirectory(invocation, file);
+
   const hasKeys = Object.values(file?.services ?? {}).some(usesStore);
   const request: DownRequest = {
     action: "down",
@@ -53,75 +88,40 @@ export async function down(
     ...(file && volumesOf(file)),
     ...(rmi && { images: rmi }),
   };
-
-  const plan = await fetchPlan(context, project, request);
-  const { volumes, keptVolumes = [], images = [], dropsCheckpoints: checkpoints = [] } = plan;
-  const services = plan.services.map(({ service }) => service).sort();
-  const oneOffs = plan.containers
-    .filter((container) => !services.includes(container.service))
-    .map((container) => container.name);
-  const keptFor = (wanted: KeptVolume["reason"]): string[] =>
-    keptVolumes.flatMap(({ name, reason }) => (reason === wanted ? name : []));
-  for (const volume of keptFor("foreign")) {
-    context.warn(`warning: volume ${volume} is kept: project ${project} does not own it`);
-  }
-  const kept = keptFor("bind");
-  const sparedLines = keptVolumes.flatMap(({ name, reason }) =>
-    REASONS[reason] ? `  volume ${name}: kept, because ${REASONS[reason]}\n` : [],
-  );
-  const result = {
-    project,
-    services,
-    volumes,
-    kept,
-    ...(checkpoints.length > 0 && { checkpoints }),
-    ...(hasKeys && { store: project }),
-  };
-  if (dryRun) {
-    printWarnings(context, plan);
-    const lines = [
-      ...result.services.map((service) => `  remove ${printable(service)}\n`),
-      ...oneOffs.map((name) => `  remove ${printable(name)}\n`),
-      ...volumes.map((volume) => `  delete volume ${volume}\n`),
-      ...sparedLines,
-      ...checkpoints.map((revision) => `  delete the checkpoint of revision ${revision}\n`),
-      ...images.map((image) => `  remove image ${printable(image)}\n`),
-      hasKeys ? "  delete the project's keys in the store\n" : "",
-      keptText(kept),
-    ];
-    return output.show(result, () => `${lines.join("")}Dry run: nothing was changed.\n`);
-  }
-
-  const isAbsent = plan.settled && !(await api.projects.get(project).catch(ifAbsent));
-  const submitted = isAbsent ? undefined : await deploy(context, project, request);
-  const deleted = submitted?.plan.volumes ?? [];
-  for (const volume of deleted) await output.say(`  volume ${volume}: deleted\n`);
-  for (const line of sparedLines) await output.say(line);
-  for (const one of checkpoints) await output.say(`  checkpoint of revision ${one}: deleted\n`);
-  for (const image of images) {
-    await api.images.remove(image).then(
-      () => output.say(`  image ${printable(image)}: removed\n`),
-      (error: Error) => context.warn(printable(`warning: ${image} is kept: ${error.message}`)),
-    );
-  }
-  if (hasKeys) await output.say("  keys in the store: deleted\n");
-  const unconfirmed = await track(api, plan.reaches)();
-  warnOfUnconfirmed(context, unconfirmed);
-  const mayRun = [...new Set(unconfirmed.map(({ container }) => container.name))];
-  await output.show({ ...result, ...(mayRun.length > 0 && { unconfirmed: mayRun }) }, () => {
-    if (services.length + oneOffs.length + volumes.length === 0) {
-      return `Project ${project} is not deployed.\n${keptText(kept)}`;
-    }
-    const subject = summaryOf(project, names, mayRun);
-    return `${subject}.${deletesData ? "" : " Volumes are kept."}\n${keptText(kept)}`;
-  });
+  return { project, request };
 }
 
-function summaryOf(project: string, names: readonly string[], mayRun: readonly string[]): string {
-  if (names.length + mayRun.length === 0) return `Project ${project} is down`;
-  const removed = `Removed ${names.length === 0 ? `project ${project}` : names.join(", ")}`;
-  if (mayRun.length === 0) return removed;
-  return `${removed}, but ${printable(mayRun.join(", "))} may still run`;
+/** Runs the deployment, removes the planned images, and prints what is gone. */
+async function remove(
+  context: Context,
+  project: string,
+  request: DownRequest,
+  plan: DeploymentPlan,
+): Promise<void> {
+  const { api, output } = context;
+  // A submission would create a project that does not exist.
+  const isAbsent = plan.settled && !(await api.projects.get(project).catch(ifAbsent));
+  if (!isAbsent) {
+    const submitted = await deploy(context, project, request);
+    for (const volume of submitted.plan.volumes) await output.say(`  volume ${volume}: deleted\n`);
+  }
+
+  for (const line of keptVolumeLines(plan)) await output.say(line);
+  for (const revision of plan.dropsCheckpoints ?? []) {
+    await output.say(`  checkpoint of revision ${revision}: deleted\n`);
+  }
+  for (const image of plan.images ?? []) await removeImage(context, image);
+  if (request.keys) await output.say("  keys in the store: deleted\n");
+}
+
+/** Removes an image, or warns if the cluster keeps it, as it does one that is in use. */
+async function removeImage({ api, output, warn }: Context, image: string): Promise<void> {
+  try {
+    await api.images.remove(image);
+  } catch (error) {
+    return warn(printable(`warning: ${image} is kept: ${messageOf(error)}`));
+  }
+  await output.say(`  image ${printable(image)}: removed\n`);
 }
 
 function volumesOf(file: Project): Pick<DownRequest, "volumes" | "externalVolumes"> {
@@ -132,15 +132,8 @@ function volumesOf(file: Project): Pick<DownRequest, "volumes" | "externalVolume
   };
 }
 
-/** Returns the lines that name the kept volumes of bind mounts and the command that deletes them. */
-function keptText(kept: readonly string[]): string {
-  if (kept.length === 0) return "";
-  const command = `flotilla volume rm ${kept.join(" ")}`;
-  const text =
-    "The data of bind mounts is kept, as in Docker. To delete it, except for a machine's own paths:";
-  return `${text}\n  ${command}\n`;
-}
-
+/** Tells whether a service has `x-flotilla.store`, which is a string if it comes from a variable. */
 function usesStore(service: Service): boolean {
-  return `${(service["x-flotilla"] as { store?: unknown } | undefined)?.store}` === "true";
+  const extension = service["x-flotilla"] as { store?: unknown } | undefined;
+  return String(extension?.store) === "true";
 }

@@ -33,42 +33,59 @@ export interface RollbackOptions {
 export async function rollback(
   invocation: Invocation,
   [given]: readonly (string | undefined)[],
-  {
-    detach = false,
-    data = false,
-    dryRun = false,
-    revertProtection = false,
-    yes = false,
-  }: RollbackOptions,
+  options: RollbackOptions,
 ): Promise<void> {
   const { context } = invocation;
-  const { api, output } = context;
+  const { data, dryRun, revertProtection } = options;
   const body = given === undefined ? {} : { revision: numberOption("REVISION", given) };
   const project = await projectNameOf(invocation);
-  await requireUpdated(api, `roll back project ${project}`);
+  await requireUpdated(context.api, `roll back project ${project}`);
+
   const profiles = givenProfiles(invocation);
   const request = {
     action: "rollback",
     ...body,
     ...(revertProtection && { revertProtection }),
     ...(profiles && { profiles }),
+    ...(data && { data }),
   } as const;
-  if (dryRun) {
-    const plan = await api.deployments.plan(project, { ...request, ...(data && { data }) });
-    printWarnings(context, plan);
-    const access = await accessRows(context, project, plan);
-    return output.show(plan, () => (data ? dataPlanText : dryRunText)(project, plan, access));
-  }
-  if (data) return rollbackData(context, project, { ...request, data }, { detach, yes });
+  if (dryRun) return printDryRun(context, project, request);
+  if (data) return rollbackData(context, project, request, options);
+  return rollbackServices(context, project, request, options);
+}
+
+async function printDryRun(
+  context: Context,
+  project: string,
+  request: RollbackRequest,
+): Promise<void> {
+  const plan = await context.api.deployments.plan(project, request);
+  printWarnings(context, plan);
+  const access = await accessRows(context, project, plan);
+  const format = request.data ? dataPlanText : dryRunText;
+  await context.output.show(plan, () => format(project, plan, access));
+}
+
+/** Restores the services of a revision, and leaves the data as it is. */
+async function rollbackServices(
+  context: Context,
+  project: string,
+  request: RollbackRequest,
+  { detach }: RollbackOptions,
+): Promise<void> {
+  const { api, output } = context;
   const submitted = await submitInTurn(context, project, request);
   const result = resultOf(submitted);
   const { restores, revision } = result;
   const access = await accessRows(context, project, submitted.plan);
+
+  // No new revision is recorded if the project has these files already.
   if (revision === undefined) {
     await output.say(planText(project, submitted.plan, access));
     await follow(context, submitted);
     return output.show(result, () => `Project ${project} already runs revision ${restores}.\n`);
   }
+
   const heading = `Restoring revision ${restores} of project ${project} as revision ${revision}\n`;
   await output.say(heading + changesText(submitted.plan, { above: access }));
   if (detach) {
@@ -76,15 +93,19 @@ export async function rollback(
     return output.show(result, () => "");
   }
   await follow(context, submitted);
+
   const text = `Project ${project} runs revision ${restores} again. The data in volumes was not rolled back.\n`;
-  const isKept = (await api.projects.revisions(project)).some(
-    (one) => one.revision === restores && one.checkpoint && !one.checkpoint.problem,
-  );
+  const revisions = await api.projects.revisions(project);
+  const checkpoint = revisions.find((entry) => entry.revision === restores)?.checkpoint;
+  const canRestoreData = checkpoint !== undefined && !checkpoint.problem;
   const advice = `To restore it too: flotilla compose -p ${project} rollback --data ${restores}\n`;
-  await output.show(result, () => text + (isKept ? advice : ""));
+  await output.show(result, () => text + (canRestoreData ? advice : ""));
 }
 
-/** The cluster refuses the rollback if its plan is no longer the one that was confirmed. */
+/**
+ * Restores the services and the data of a revision, once the user has confirmed the plan. The cluster
+ * refuses the rollback if its plan is no longer that one.
+ */
 async function rollbackData(
   context: Context,
   project: string,
@@ -94,10 +115,11 @@ async function rollbackData(
   const { api, output } = context;
   const plan = await api.deployments.plan(project, request);
   const text = dataPlanText(project, plan, await accessRows(context, project, plan));
+
   // The question must not come without its subject, even with -o json.
   if (yes) await output.say(text);
   else process.stderr.write(text);
-  // Otherwise they are printed when the deployment begins.
+  // `follow` prints the warnings, but only after the question, and not with --detach.
   if (!yes || detach) printWarnings(context, plan);
   if (!yes && !(await confirm())) {
     throw new CliError("the rollback was not confirmed; nothing was changed", {
@@ -105,10 +127,12 @@ async function rollbackData(
       hint: "answer y, or add --yes",
     });
   }
-  // If it has to wait for another deployment, the previous revision is no longer the printed one.
+
+  // Pin the printed revision: after a wait for another deployment, the default would be a later one.
   const submitted = await (yes
     ? submitInTurn(context, project, { ...request, revision: plan.restores ?? 0 })
     : submitInTurn(context, project, request, plan.digest));
+
   const { checkpointOf } = submitted.deployment;
   const { omitted = [] } = submitted.plan.restoresData ?? {};
   const result = {
@@ -120,6 +144,7 @@ async function rollbackData(
   const names = printable(omitted.map(({ name }) => name).join(", "));
   const advice = (checkpointOf ? undo : "") + (names ? `Not restored: ${names}\n` : "");
   if (detach) return output.show(result, () => advice);
+
   await follow(context, submitted);
   const what = names ? "a part of its data" : "its data";
   const done = `Project ${project} runs revision ${result.restores} again, with ${what}.\n`;
@@ -140,7 +165,7 @@ function dryRunText(project: string, plan: DeploymentPlan, access: readonly stri
 
 function dataPlanText(project: string, plan: DeploymentPlan, access: readonly string[][]): string {
   const { restores, restoresData: { at = 0, data = [], omitted = [] } = {} } = plan;
-  const rows = data.map((one) => ["restore", nameOf(one), `on ${one.machineName}`]);
+  const rows = data.map((item) => ["restore", nameOf(item), `on ${item.machineName}`]);
   const kept = plan.checkpoint?.revision;
   return [
     `Plan for restoring revision ${restores} of project ${project} with its data:\n`,

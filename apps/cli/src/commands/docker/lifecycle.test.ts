@@ -15,6 +15,7 @@ const replica = (service: string, more = {}) => ({
   global: false,
   image: "app",
   target: "m1",
+  mayRunOn: [more.target ?? "m1"],
   compose: { project: "shop", service },
   ...more,
 });
@@ -30,13 +31,24 @@ const running = ({ name }) => ({
 
 /** A cluster whose containers stop as soon as they are asked to. */
 function cluster(units, states = units.map(running), more = {}) {
+  const reaches = units.map(({ name, compose, mayRunOn }) => ({
+    name: `${compose?.service}-1`,
+    unit: name,
+    machines: mayRunOn,
+    isReported: states.some((state) => state.name === name),
+  }));
+  const plan = { services: [], containers: [], warnings: [], reaches };
+  const deployment = { phase: "done", services: [], containers: [], warnings: [] };
   const api = {
     units: async () => units,
     states: async () => states.filter(({ name }) => !stopped.has(name)),
     unit: async () => ({ content: "WaitFor=shop-db@.service started\n" }),
     put: async (name, { desired }) => desired === "loaded" && stopped.add(name),
-    restart: vi.fn(async () => ({ result: "done" })),
-    deployments: { list: async () => [] },
+    deployments: {
+      plan: async () => plan,
+      submit: vi.fn(async () => ({ deployment, plan })),
+      follow: () => [deployment],
+    },
     ...more,
   };
   const stopped = new Set<string>();
@@ -45,17 +57,15 @@ function cluster(units, states = units.map(running), more = {}) {
   return { invocation: { context, command, environment: {} }, api, stopped, printed };
 }
 
-it("restarts a running container in place, so that it waits for no dependency", async () => {
+it("has the planner restart only the named container, and does not stop it itself", async () => {
   const web = replica("web");
   const units = [web, replica("db", { desired: "loaded" })];
   const { invocation, api, stopped } = cluster(units, [running(web)]);
   await restart(invocation, ["shop-web-1"], {});
   expect(stopped).toEqual(new Set());
-  expect(api.restart).toHaveBeenCalledExactlyOnceWith(web.name);
-  api.restart.mockResolvedValue({ result: "failed" });
-  await expect(restart(invocation, ["shop-web-1"], {})).rejects.toThrow(
-    "cannot restart shop-web-1",
-  );
+  expect(api.deployments.submit).toHaveBeenCalledExactlyOnceWith("shop", expect.any(String), {
+    request: { action: "restart", units: [web.name], scope: {} },
+  });
 });
 
 it("refuses to remove a part of a pod before it stops that part", async () => {
@@ -71,7 +81,6 @@ it("refuses to remove a part of a pod before it stops that part", async () => {
 function withMachineDown() {
   return cluster([replica("web", { unplaced: "no machine", target: "m2" })], [], {
     downMachines: async () => [{ id: "m2", name: "server2" }],
-    explain: async () => ({}),
   });
 }
 
@@ -89,7 +98,6 @@ it("keeps a container with --rm while its stop is not confirmed", async () => {
   const unit = replica("web", { description, compose: undefined, target: "m2" });
   const { invocation, api } = cluster([unit], [], {
     downMachines: async () => [{ id: "m2", name: "server2" }],
-    explain: async () => ({}),
     destroy: vi.fn(async () => Promise.reject(new Error("it was destroyed"))),
   });
   await expect(stop(invocation, ["web"], {})).rejects.toThrow("cannot confirm the stop of web");
@@ -97,10 +105,11 @@ it("keeps a container with --rm while its stop is not confirmed", async () => {
 });
 
 it("does not stop a container whose machine cannot restart it", async () => {
-  const { invocation, stopped } = withMachineDown();
+  const { invocation, api, stopped } = withMachineDown();
   await expect(restart(invocation, ["shop-web-1"], {})).rejects.toThrow(
-    "cannot restart shop-web-1: cannot reach server2",
+    "cannot restart web-1: cannot reach server2",
   );
+  expect(api.deployments.submit).not.toHaveBeenCalled();
   expect(stopped).toEqual(new Set());
 });
 
