@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { NOW, startBackupState } from "../../../test/support/backup-state.js";
-import { DataMap, MAP_CAPABILITY } from "../data/index.js";
+import { DataMap } from "../data/index.js";
 import { planRestore } from "./controller/plan-restore.js";
 import { listItems } from "./items.js";
 import { enclosedSource, excludesOf, excludesTag } from "./layers.js";
@@ -9,12 +9,8 @@ import { backupStatus } from "./status.js";
 
 const ID = "0123456789abcdef";
 
-async function start({ isOld = false } = {}) {
+async function start() {
   const cluster = await startBackupState();
-  for (const [id, { value }] of isOld ? [] : [...cluster.view.machines]) {
-    const capabilities = [...value.capabilities, MAP_CAPABILITY];
-    await cluster.put("machine", id, { ...value, capabilities });
-  }
   return {
     ...cluster,
     /** Adds a unit of the project that its name begins with. */
@@ -57,8 +53,8 @@ function restore(cluster, snapshots, request) {
 }
 
 describe("the parts of a volume", () => {
-  async function withParts(options = {}) {
-    const cluster = await start(options);
+  async function withParts() {
+    const cluster = await start();
     const mounts = "Volume=data:/data\nVolume=data:/cache:subpath=cache";
     await cluster.unit("app", mounts, "VolumePolicy=data\nVolumePolicy=data backup=none");
     await cluster.unit("db", "Volume=data:/db:subpath=db", "VolumePolicy=data backup-command=true");
@@ -71,14 +67,13 @@ describe("the parts of a volume", () => {
     return cluster;
   }
 
-  it("each have their own setting, unless their machine is too old for that", async () => {
+  it("each have their own setting", async () => {
     expect(plan(await withParts())).toEqual([
       "data stop db,cache",
       "data/cache none log",
       "data/db dump",
       "data/cache/log live",
     ]);
-    expect(plan(await withParts({ isOld: true }))).toEqual(["data stop"]);
   });
 
   it("pause the writers at and around them, and not those of other parts", async () => {

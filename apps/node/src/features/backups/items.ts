@@ -18,7 +18,6 @@ import {
   isFrozenForCopy,
   isWithin,
   listUses,
-  MAP_CAPABILITY,
   machineOfData,
   type Nested,
   nest,
@@ -63,6 +62,10 @@ export interface Item
   readonly sharedBy?: readonly string[];
   /** Its project only reads it. */
   readonly isReadOnly?: boolean;
+  /** It is a local path that its machine mounts in place of an upload. */
+  readonly isOverride?: boolean;
+  /** A deployment has stated the `path` of this volume, so it is not only its machine's word. */
+  readonly isPathDeclared?: boolean;
 }
 
 /** Data that no backup has, and that a restored cluster starts without. */
@@ -187,8 +190,6 @@ function withReason({ view, models }: Known, entry: Entry): Entry {
 function merges(known: Known, outer: Entry, inner: Entry): boolean {
   if (outer.type !== inner.type || outer.reason !== undefined) return false;
   if (outer.name === inner.name || !isWithin(inner.name, outer.name)) return false;
-  const { capabilities = [MAP_CAPABILITY] } = known.view.machines.get(inner.machine)?.value ?? {};
-  if (inner.type === "volume" && !capabilities.includes(MAP_CAPABILITY)) return true;
   const method = methodOf(known, outer);
   const savesFiles = method !== "none" && method !== "dump";
   if (savesFiles && inner.isRetired && inner.type === "path") return true;

@@ -87,7 +87,6 @@ export {
   type Origin,
   type Prepared,
 } from "./controller/coordinator.js";
-export { canReplaceData } from "./controller/replace-data.js";
 export { databaseFileWriters } from "./database-files.js";
 export { choiceOf, type Entry, entriesOf, hasChoice, splitName } from "./entries.js";
 export { isBatchOrOneOff, runningJobs } from "./jobs.js";

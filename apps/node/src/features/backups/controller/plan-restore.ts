@@ -1,10 +1,10 @@
 import type { PostBackupRestore } from "@flotilla/client";
 import { nameOfMachine } from "../../../state/roster.js";
-import { below, DataMap, isWithin, splitName } from "../../data/index.js";
+import { isTrial } from "../../../state/trial.js";
+import { below, DataMap, isWithin, relationOf, splitName } from "../../data/index.js";
 import {
   conflict,
   findVolume,
-  newCopyId,
   refuseLosingStandby,
   targetMachine,
 } from "../../volumes/index.js";
@@ -12,7 +12,6 @@ import { missing } from "../browse.js";
 import type { BackupContext } from "../context.js";
 import { type Item, unplacedPaths } from "../items.js";
 import { type Layer, layersOf, narrowed, type Source } from "../layers.js";
-import type { RestoreTask } from "../machine/restore-data.js";
 import { requireCapable } from "../machine/tasks.js";
 import { resolveName, type Selected, select } from "./select-restore.js";
 
@@ -26,11 +25,13 @@ interface Content {
 }
 
 /** One volume or path, and the machine that it is restored on. `snapshot` is the outermost one. */
-export interface Step<S extends Source = Source> extends RestoreTask, Content {
+export interface Step<S extends Source = Source> extends Pick<Item, "type" | "name" | "owner">, Content {
   readonly snapshot: S;
   readonly machine: string;
   /** The data that it replaces, which may be on a machine that is down. */
   readonly item: Item | undefined;
+  /** The volume stood for this path of a lost machine, and will stand for it on `machine`. */
+  readonly link?: string;
 }
 
 /** Decides what a restore does, from the cluster's records alone. Throws if it is refused. */
@@ -99,7 +100,7 @@ export function planRestore<S extends Source>(
       );
     }
     const content = { layers, spared, ...(only && { only }) };
-    return { type, name, snapshot, machine, item, id: newCopyId(), ...content, ...owner };
+    return { type, name, snapshot, machine, item, ...content, ...owner };
   };
   const steps = places.map(stepOf);
   // A sticky unit that leaves a lost machine would start at once, without the rest of its data.
@@ -127,8 +128,55 @@ export function planRestore<S extends Source>(
     `${step.machine} ${isInPlace(step) ? map.placeOf(step).path : step.name}`;
   const unique = [...new Map(steps.map((one) => [keyOf(one), one])).values()];
   warnings.push(...sparedWarnings(map, unique));
-  // With machines of an earlier release, a path takes effect at once, so it comes after the volumes.
-  return { steps: unique.sort((a, b) => b.type.localeCompare(a.type)), warnings };
+  unique.sort((a, b) => b.type.localeCompare(a.type));
+  return { steps: withLinks(known, items, unique, warnings), warnings };
+}
+
+/** Returns the volumes that stood for paths of a lost machine to those paths. Warns of each that cannot be. */
+function withLinks<S extends Source>(
+  known: BackupContext,
+  items: readonly Item[],
+  steps: readonly Step<S>[],
+  warnings: string[],
+): Step<S>[] {
+  const occupants = [...items];
+  return steps.map((step) => {
+    const { name, item, machine } = step;
+    if (item?.path === undefined || item.machine === machine) return step;
+
+    const obstacle = obstacleToLink(known, item, machine, occupants);
+    if (obstacle !== undefined) {
+      warnings.push(
+        `${item.path} is restored into the volume ${name}, because ${obstacle}; to use the path again, set it to in-place in x-flotilla.binds`,
+      );
+      return step;
+    }
+    occupants.push({ ...item, machine });
+    return { ...step, link: item.path };
+  });
+}
+
+/** Returns why a volume cannot have its path on another machine, if there is a reason. */
+function obstacleToLink(
+  known: BackupContext,
+  item: Item,
+  machine: string,
+  occupants: readonly Item[],
+): string | undefined {
+  const { view } = known;
+  if (isTrial(view)) return "the original cluster may be using that path on a file server";
+  // A machine reports the paths of its volumes itself. A worker must not choose where another one writes.
+  const wasOnWorker = view.records.member.get(item.machine)?.value.role === "worker";
+  if (wasOnWorker && !item.isPathDeclared) return "only a worker has recorded that path";
+
+  const map = new DataMap(known);
+  const place = map.placeOf({ ...item, machine });
+  const rival = occupants.find((other) => {
+    if (other.machine !== machine) return false;
+    const relation = relationOf(map.placeOf(other), place);
+    return relation === "at" || (relation === "inside" && other.project !== item.project);
+  });
+  return rival && `${nameOfMachine(view, machine)} has the data of ${rival.name} there`;
 }
 
 /** Returns the units that follow restored data to its machine, or restart with it. */

@@ -8,19 +8,18 @@ import { resourcesOf, watchInterruption } from "../../../state/claims.js";
 import { inputsOps, jobsOnDataOf } from "../../../state/job-inputs.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp } from "../../../state/registry.js";
+import { requireUpdated } from "../../../state/require-updated.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import {
   below,
-  canReplaceData,
   DataMap,
-  MAP_CAPABILITY,
   type Part,
   replacedBy,
   restartedOthers,
   restartWarning,
   type Target,
 } from "../../data/index.js";
-import { conflict, listVolumes, newCopyId, runMove, type VolumeMove } from "../../volumes/index.js";
+import { listVolumes, newCopyId } from "../../volumes/index.js";
 import { resourcesOfItems } from "../claims.js";
 import type { BackupContext } from "../context.js";
 import { openRestic } from "../credentials.js";
@@ -65,6 +64,7 @@ export async function restore(
   report: Report,
 ): Promise<RestoredData[]> {
   const { view, closing } = director;
+  requireUpdated(view, "restore a backup");
   const { credentials } = requireSettings(view);
   await using restic = await openRestic(director, credentials, "owner", closing);
   const snapshots = await restorable(director, restic, request.backup, closing);
@@ -82,9 +82,9 @@ async function withEnclosed(
 ): Promise<Snapshot[]> {
   const [items, map] = [listItems(director), new DataMap(director)];
   const wanted = volume === undefined ? undefined : resolveName(director, items, volume).name;
-  const byItem = new Map(snapshots.map((one) => [one.item, one]));
+  const byItem = new Map(snapshots.map((snapshot) => [snapshot.item, snapshot]));
   for (const item of items.filter(
-    (one) => isNamed(one.name, wanted) || isOfProject(one, project),
+    (item) => isNamed(item.name, wanted) || isOfProject(item, project),
   )) {
     const source = enclosedSource<Snapshot & { readonly from?: string }>(map, snapshots, item);
     const found =
@@ -106,9 +106,8 @@ export async function restoreSnapshots(
   const { credentials } = requireSettings(view);
   const plan = planRestore(director, listItems(director), snapshots, request);
   const machines = [...new Set(plan.steps.map(({ machine }) => machine))];
-  const isAtomic = canReplaceData(view, machines);
   const { steps } = plan;
-  for (const step of steps) requireParts(director, step, isAtomic);
+
   const map = new DataMap(director);
   const project = request.project === undefined ? undefined : (request.as ?? request.project);
   const others = steps.flatMap((step) => {
@@ -120,12 +119,12 @@ export async function restoreSnapshots(
   });
   const warnings = [
     ...plan.warnings,
-    ...warningsOf(steps, isAtomic),
     ...others.map(restartWarning),
   ];
   for (const text of new Set(warnings)) {
     await report({ type: "warning", text });
   }
+
   const resources = [
     ...resourcesOfItems(steps.map(({ type, name, item }) => item ?? { type, name, users: [] })),
     ...resourcesOf("project", project === undefined ? [] : [project]),
@@ -145,19 +144,19 @@ export async function restoreSnapshots(
       // A deleted volume becomes the project's again. Otherwise the next deployment adopts it.
       await projects.ownership.claim(project!, type, name).catch(() => undefined);
     }
-    const earlier = await (isAtomic ? replaceAll : replaceOneByOne)(director, steps, operation);
+    const earlier = await replaceAll(director, steps, operation);
     await view.refresh();
     for (const { project, service } of jobsOn(director, steps)) {
       const text = `the restored data may lack the work of job ${service}; the next up of project ${project} runs it again`;
       await report({ type: "warning", text });
     }
     return steps.map((step) =>
-      describe(director, step, earlier.get(`${step.machine}/${step.name}`)),
+      describe(director, step, earlier.get(`${step.machine}/${step.link ?? step.name}`)),
     );
   });
 }
 
-/** Returns the paths that keep replaced files, by `MACHINE/NAME`. */
+/** Replaces the data of all steps at once. Returns the paths that keep replaced files, by `MACHINE/NAME`. */
 async function replaceAll(
   director: Director,
   steps: readonly Step<Snapshot>[],
@@ -181,7 +180,7 @@ async function replaceAll(
     holder: operation.holder,
     fence: operation.fence,
     signal: operation.signal,
-    targets: [...targets.keys()],
+    targets: [...targets.keys(), ...steps.flatMap(linkTargets)],
     followers: new Map(machines.map((machine) => [machine, followersOf(machine)])),
     spared: repository.startsWith("/") ? [repository] : [],
     writes: () => [
@@ -191,7 +190,7 @@ async function replaceAll(
     report: (text) => void operation.report({ type: "status", text }),
     async stage(target, record) {
       const step = targets.get(target)!;
-      const task = { id, record, target, snapshot: step.snapshot, layers: step.layers };
+      const task = { id, record, target, layers: step.layers };
       await download(director, step, operation, () =>
         director.runTask(step.machine, "stage", task, operation),
       );
@@ -199,67 +198,39 @@ async function replaceAll(
   });
 }
 
-/** For a cluster with a machine of an earlier release. Paths take effect at once, and volumes by machine. */
-async function replaceOneByOne(
-  director: Director,
-  steps: readonly Step<Snapshot>[],
-  operation: Operation,
-): Promise<Map<string, readonly string[]>> {
-  const earlier = new Map<string, readonly string[]>();
-  for (const step of steps) {
-    const kept = await download(director, step, operation, () =>
-      director.runTask(step.machine, "restore", step, operation),
-    );
-    if (kept !== null) earlier.set(`${step.machine}/${step.name}`, [kept]);
-    const writes = [...resultWrites(director, step), ...jobWrites(director, [step])];
-    if (writes.length > 0) await operation.commit(writes);
-  }
-  await director.view.refresh();
-  for (const to of new Set(steps.map(({ machine }) => machine))) {
-    const own = steps.filter(({ machine }) => machine === to);
-    // Without `previous`, the move discards nothing.
-    const volumes = own
-      .filter(({ type }) => type === "volume")
-      .map(({ name, id, owner }) => ({ name, id, fetch: false, ...(owner && { owner }) }));
-    const plan = (): VolumeMove => ({ to, units: unitsOf(director, own), volumes });
-    await runMove(director, plan, operation.signal, operation.holder);
-  }
-  return earlier;
-}
-
 async function download<T>(
   { view }: Director,
-  { name, machine }: Step,
+  step: Step,
   { report, signal }: Operation,
   task: () => Promise<T>,
 ): Promise<T> {
-  await report({ type: "status", text: `restoring ${name} on ${nameOfMachine(view, machine)}` });
+  const { name, machine, item, link } = step;
+  const path = isInPlace(step) ? item?.path : link;
+  const place = nameOfMachine(view, machine) + (path === undefined ? "" : `, at ${path}`);
+  await report({ type: "status", text: `restoring ${name} on ${place}` });
   return task().catch((cause: unknown) => {
     const { message, hint } = toJobError(signal.aborted ? signal.reason : cause);
     throw new NodeError("failed", `cannot restore ${name}: ${message}`, { ...(hint && { hint }) });
   });
 }
 
-/** An earlier release would replace all files with those of one snapshot. */
-function requireParts({ view }: Director, step: Step, isAtomic: boolean): void {
-  const { name, machine, item, layers, spared, only } = step;
-  const isPlain = only === undefined && layers.length === 1 && !layers[0]?.from && !layers[0]?.to;
-  const canSpare = isAtomic && (step.type === "path" || item?.path !== undefined);
-  if (isPlain && (canSpare || spared.length === 0 || !isInPlace(step))) return;
-  if (isAtomic && view.machines.get(machine)?.value.capabilities?.includes(MAP_CAPABILITY)) return;
-  throw conflict(
-    `cannot restore ${name}: a machine's flotillad is too old to restore only some of its files`,
-    "update all machines first",
-  );
+/** Returns the target that makes a step's volume stand for its path again, if it needs one. */
+function linkTargets({ name, machine, link }: Step): Target[] {
+  const source: Part = { name, machine, method: "copy", pause: "stop" };
+  return link === undefined ? [] : [{ source, name, link }];
 }
 
+/** Returns the target that gets a step's files. */
 function targetOf(step: Step): Target {
+  const { link, ...unlinked } = step;
+  if (link !== undefined) return targetOf({ ...unlinked, type: "path", name: link });
+
   const { type, name, machine, owner, item, only } = step;
   const source: Part = { name, machine, method: "copy", pause: "stop" };
   if (!isInPlace(step)) return { source, name, ...(owner && { owner }) };
   const path = type === "path" ? name : item?.path;
   const volume = type === "volume" && { id: item?.id ?? "", ...(path && { covers: [path] }) };
-  const spared = step.spared.map((one) => below(path ?? "", one));
+  const spared = step.spared.map((subpath) => below(path ?? "", subpath));
   return {
     source,
     name,
@@ -288,20 +259,6 @@ function jobWrites(director: Director, steps: readonly Step[]): RequestOp[] {
   return jobs.flatMap(({ unit }) => inputsOps(director, unit, { isRestored: true }));
 }
 
-function warningsOf(steps: readonly Step[], isAtomic: boolean): string[] {
-  const detached = steps
-    .filter((step) => step.item?.path !== undefined && !(isAtomic && isInPlace(step)))
-    .map(
-      ({ name, item }) =>
-        `${name} becomes a managed volume, and ${item?.path} on ${item?.machineName} is no longer used`,
-    );
-  if (isAtomic || steps.length < 2) return detached;
-  return [
-    ...detached,
-    "a machine has an earlier flotillad, so a failure may leave only some of the data restored",
-  ];
-}
-
 function describe(
   director: Director,
   step: Step<Snapshot>,
@@ -319,7 +276,7 @@ function describe(
   };
   if (kept.length > 0) return { ...restored, replaced: kept.join(" and ") };
   const orphan = listVolumes(director).find(
-    (one) => one.state === "orphaned" && one.name === name && one.id === item?.id,
+    (volume) => volume.state === "orphaned" && volume.name === name && volume.id === item?.id,
   );
   if (orphan === undefined) return restored;
   const removal = `flotilla volume rm ${orphan.machineUp ? "" : "--force "}${name}@${orphan.id}`;

@@ -2,7 +2,6 @@ import { anySignal } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { blockersOf, watchInterruption } from "../../../state/claims.js";
 import { CLAIM_WAIT_MS } from "../../../state/overlap.js";
-import { DATA_CAPABILITY } from "../../data/index.js";
 import { waitUntil } from "../../volumes/index.js";
 import { resourcesOfItems } from "../claims.js";
 import { errorText } from "../context.js";
@@ -142,11 +141,9 @@ class GroupSaver {
           return last === undefined || last.bytes === 0 ? [] : key;
         }),
       };
-      // A machine of an earlier release makes its first pass within `save`, and so under the claim.
-      const canDraft = view.machines.get(machine)?.value.capabilities?.includes(DATA_CAPABILITY);
       const drafts: Drafts | undefined =
-        canDraft && items.some(mayStop) ? await runTask(machine, "draft", task, job) : undefined;
-      if (drafts?.stops ?? items.some(mayStop)) {
+        items.some(mayStop) ? await runTask(machine, "draft", task, job) : undefined;
+      if (drafts?.stops) {
         const isFree =
           obstacleToStop(this.#director, items) === undefined && (await claim("backup-stop"));
         if (!isFree) return { type: "blocked", claim: "backup-stop" };

@@ -102,7 +102,7 @@ export function select<S extends Source>(
     const target = isTarget ? items.find((one) => one.name === name) : undefined;
     const item = as === undefined ? outer : target;
     const refusal =
-      original === volume ? undefined : whyLeftAlone(original, present, owners, request);
+      original === volume ? undefined : (whyLeftAlone(original, present, owners, request) ?? whyNotCopied(present, target, request));
     if (refusal !== undefined) refusals.push(refusal);
     else if (snapshot.method === "dump") {
       const hint = `flotilla backup dump ${shellWord(original)} prints it`;
@@ -167,6 +167,24 @@ function whyLeftAlone(
   if (project === undefined || !present.isReadOnly || !present.path || !isWritten) return undefined;
   const message = `project ${project} only reads ${name}, and others write to it`;
   return conflict(message, `to restore it anyway, ${instead}`);
+}
+
+/** Returns why a path that is in place is not restored into another project, whose data is `target`. */
+function whyNotCopied(
+  source: Item | undefined,
+  target: Item | undefined,
+  { project, as }: PostBackupRestore,
+): NodeError | undefined {
+  if (project === undefined || as === undefined || source?.path === undefined) return undefined;
+  if (as !== project && target?.path === source.path && target.machine === source.machine) {
+    const message = `projects ${project} and ${as} both use ${source.path}`;
+    return conflict(message, `deploy ${as} from a folder of its own`);
+  }
+  // The other project's folder has its own configuration.
+  const hasManagedVolume = target !== undefined && target.path === undefined;
+  if (!source.isReadOnly || hasManagedVolume) return undefined;
+  const message = `project ${project} only reads ${source.path}`;
+  return conflict(message, `copy it yourself if project ${as} needs the same files`);
 }
 
 /** Returns the data that a snapshot is a copy of. A path may have been on another machine then. */

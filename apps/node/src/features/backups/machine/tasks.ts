@@ -1,9 +1,10 @@
 import { type ImageProgress, readOutcome } from "@flotilla/client";
-import { anySignal, messageOf } from "@flotilla/internal";
+import { anySignal, findUnfinishedUpdate, isOneOf, messageOf } from "@flotilla/internal";
 import * as v from "valibot";
 import { streamJob } from "../../../api/job-stream.js";
 import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
+import { requireUpdated } from "../../../state/require-updated.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import type { BackupContext, Job } from "../context.js";
 import { clearScratch, openRestic } from "../credentials.js";
@@ -11,7 +12,7 @@ import { isNetworkMount } from "../location.js";
 import { BACKUP_CAPABILITY } from "../records.js";
 import { INSTALL_HINT } from "../restic/program.js";
 import type { Restic } from "../restic/restic.js";
-import { type RestoreTask, restoreHere, type StageTask, stageHere } from "./restore-data.js";
+import { type StageTask, stageHere } from "./restore-data.js";
 import {
   type Drafts,
   type ItemOutcome,
@@ -25,13 +26,11 @@ import {
 interface Tasks {
   /** Returns the ID of the repository that the machine sees. */
   probe: { takes: object; gives: string };
-  /** Tells whether the repository is on a network file system. Earlier releases lack it, and `draft` and `stage`. */
+  /** Tells whether the repository is on a network file system. */
   locate: { takes: object; gives: boolean };
   draft: { takes: SaveTask; gives: Drafts };
   save: { takes: SaveTask; gives: ItemOutcome[] };
   stage: { takes: StageTask; gives: null };
-  /** Only for clusters that have a machine of an earlier release. */
-  restore: { takes: RestoreTask; gives: string | null };
 }
 
 /** Runs a task on any machine, with a version of the credentials. */
@@ -62,11 +61,16 @@ export async function repositoryId(restic: Restic, signal: AbortSignal): Promise
 /** Throws unless a machine can take tasks now. */
 export function requireCapable({ view }: Pick<BackupContext, "view">, machine: string): void {
   const record = view.machines.get(machine)?.value;
-  if (record?.capabilities?.includes(BACKUP_CAPABILITY)) return;
   const name = nameOfMachine(view, machine);
   if (record === undefined) throw new NodeError("machine-unreachable", `machine ${name} is down`);
+
+  // Only this machine is asked about, so the others keep their backups during an update.
+  const update = findUnfinishedUpdate([record]);
+  if (update) throw new NodeError("volume-conflict", update.reason, { hint: update.hint });
+
+  if (record.capabilities?.includes(BACKUP_CAPABILITY)) return;
   throw new NodeError("volume-conflict", `machine ${name} cannot make backups`, {
-    hint: `${INSTALL_HINT}; upgrade flotillad if it is older, and restart it`,
+    hint: `${INSTALL_HINT}, and restart flotillad`,
   });
 }
 
@@ -84,6 +88,8 @@ export function startTasks(router: Router, parts: SaverParts): RunTask {
   ): Promise<unknown> {
     await cleared;
     await view.reaches(revision, job.signal);
+    // Managers before 0.5.0 restore through a task of another form.
+    if (isOneOf(type as string, ["stage", "restore"])) requireUpdated(view, "restore a backup");
     // The manager's listing may be older than a link or a rename, which decide whom to pause.
     await parts.data.places.refresh([machineId]);
     await using restic = await openRestic(parts, credentials, "machine", job.signal);
@@ -91,7 +97,6 @@ export function startTasks(router: Router, parts: SaverParts): RunTask {
     if (type === "draft") return await new Saver(parts, restic, task, job).draft();
     if (type === "stage") return await stageHere(parts, restic, task, job);
     if (type === "locate") return await isNetworkMount(restic.location);
-    if (type === "restore") return await restoreHere(parts, restic, task, job);
     if (type === "probe") return await repositoryId(restic, job.signal);
     throw new NodeError("bad-request", `unknown task ${type}`, { hint: "upgrade this machine" });
   }

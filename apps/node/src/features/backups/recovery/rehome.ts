@@ -1,22 +1,14 @@
-import { rmSync } from "node:fs";
-import { join } from "node:path";
-import { type KeyValue, startMember } from "@flotilla/kv";
-import { connect } from "@flotilla/kv/client";
+import type { KeyValue } from "@flotilla/kv";
 import type { UnitModel } from "@flotilla/units";
-import { type RegistryKeys, registryKeys } from "../../../state/keys.js";
 import { hostDataOf } from "../../../state/local-data.js";
-import { decodeAs, encodeRecord, type Records, textOf } from "../../../state/records.js";
 import { TRIAL } from "../../../state/trial.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { splitName } from "../../data/index.js";
-import { imagesFeature } from "../../images/index.js";
-import { poolsFeature } from "../../pools/index.js";
-import { volumesFeature } from "../../volumes/index.js";
 import type { Manifest } from "../cluster-state.js";
 import { CLUSTER, pathKey, volumeKey } from "../items.js";
-import { BACKUP_KINDS } from "../records.js";
 import type { Snapshot } from "../restic/snapshots.js";
 import { resultOf } from "../schedule.js";
+import { RecordEditor } from "./saved-store.js";
 
 /** The machine that a cluster is restored on. */
 export interface NewMachine {
@@ -29,6 +21,8 @@ export interface NewMachine {
 export interface NewCopy {
   readonly id: string;
   readonly isPooled: boolean;
+  /** The path of the machine that has its files, unless it is a managed volume. */
+  readonly path?: string;
 }
 
 /** What a recovery has put on the new machine. */
@@ -45,47 +39,27 @@ export interface Restored {
   readonly isTrial: boolean;
 }
 
-/** Writes a copy of a store's snapshot in which the restored data is on the new machine. Returns notes. */
-export async function rehome(
-  from: string,
-  to: string,
-  dataDirectory: string,
-  restored: Restored,
-): Promise<string[]> {
-  // A longer path might not fit into a socket address. Only this user can enter that directory.
-  const [client = "", peer = ""] = ["c", "p"].map((name) => join(dataDirectory, "commands", name));
-  try {
-    await using member = await startMember({
-      restore: { from },
-      listenClientUrls: [`unix://${client}`],
-      listenPeerUrls: [`unix://${peer}`],
-    });
-    await member.ready();
-    const notes = await editRecords(member.local, restored);
-    await using own = connect({ endpoints: [`unix://${client}`] });
-    await own.maintenance.saveSnapshot(`unix://${client}`, to);
-    return notes;
-  } finally {
-    for (const socket of [client, peer]) rmSync(socket, { force: true });
-  }
+/** Returns the IDs of the workers in a saved store. */
+export async function listWorkers(store: KeyValue, manifest: Manifest): Promise<Set<string>> {
+  const members = await new RecordEditor(store, manifest.keyPrefix).list("member");
+  const workers = [...members].filter(([, member]) => member.role === "worker");
+  return new Set(workers.map(([id]) => id));
 }
 
-/** Changes the records. Data that was not restored stays with its old machine, so its units wait. */
+/**
+ * Gives the restored data to the new machine, and returns notes for the user. Data that was not restored
+ * stays with its old machine, so its units wait.
+ */
 export async function editRecords(store: KeyValue, restored: Restored): Promise<string[]> {
   const { machine, manifest, images } = restored;
-  const kinds = {
-    ...volumesFeature.kinds,
-    ...imagesFeature.kinds,
-    ...poolsFeature.kinds,
-    ...BACKUP_KINDS,
-  };
-  const records = new RecordEditor(store, registryKeys(manifest.keyPrefix, kinds));
+  const records = new RecordEditor(store, manifest.keyPrefix);
   for (const kind of ["machine", "state", "volumeMove", "backupOperation", "imageCopy"] as const) {
     await records.delete(kind, "", true);
   }
   // A pool would delete its old servers, which may have newer data or still run the original cluster.
   await records.delete("poolMachine", "", true);
   if (restored.isTrial) await records.put("trial", TRIAL, { since: Date.now() });
+
   const results = await records.list("backupResult");
   const state = { key: CLUSTER, type: CLUSTER, name: CLUSTER };
   for (const { key, type, name } of [state, ...manifest.items]) {
@@ -100,11 +74,13 @@ export async function editRecords(store: KeyValue, restored: Restored): Promise<
       ...(incomplete && { incomplete }),
     });
   }
+
   for (const digest of images) await records.put("imageCopy", `${digest}/${machine.id}`, {});
   const awaited = await editVolumes(records, restored);
   const notes = await editUnits(records, restored, awaited);
   notes.push(...(await editJobs(records, restored)));
   await editUnmountedPaths(records, restored);
+
   for (const [id, member] of await records.list("member")) {
     if (member.removed || restored.keepsMachines || awaited.has(id)) continue;
     await records.put("member", id, { ...member, removed: true });
@@ -135,12 +111,13 @@ async function editVolumes(
     else awaited.add(home.machine);
   }
   for (const { key, type, name, owner, machine: old } of manifest.items) {
-    const { id, isPooled } = copies.get(key) ?? {};
+    const { id, isPooled, path } = copies.get(key) ?? {};
     if (id === undefined) awaited.add(old);
     if (id === undefined || type !== "volume" || isPart(name)) continue;
     await records.delete("volumeCopy", `${name}@`, true);
     await records.put("volumeCopy", `${name}@${id}/${machine.id}`, {
       ...owner,
+      ...(path && { path }),
       ...(isPooled && { snapshots: true }),
     });
   }
@@ -254,30 +231,3 @@ function pinOf({ flotilla, fleet }: UnitModel, { id, name }: NewMachine): string
   return flotilla.machines?.includes(name) === false ? flotilla.machines.join(" or ") : undefined;
 }
 
-class RecordEditor {
-  readonly #store: KeyValue;
-  readonly #keys: RegistryKeys;
-
-  constructor(store: KeyValue, keys: RegistryKeys) {
-    this.#store = store;
-    this.#keys = keys;
-  }
-
-  async list<K extends keyof Records>(kind: K): Promise<Map<string, Records[K]>> {
-    const prefix = this.#keys.of(kind, "");
-    const found = new Map<string, Records[K]>();
-    for (const { key, value } of (await this.#store.range(prefix, { prefix: true })).kvs) {
-      const record = decodeAs(this.#keys.kinds[kind], value) as Records[K] | undefined;
-      if (record !== undefined) found.set(textOf(key).slice(prefix.length), record);
-    }
-    return found;
-  }
-
-  async put<K extends keyof Records>(kind: K, name: string, record: Records[K]): Promise<void> {
-    await this.#store.put(this.#keys.of(kind, name), encodeRecord(kind, record));
-  }
-
-  async delete(kind: keyof Records, name: string, prefix = false): Promise<void> {
-    await this.#store.delete(this.#keys.of(kind, name), { prefix });
-  }
-}

@@ -19,7 +19,7 @@ import {
   usersByVolume,
   waitUntil,
 } from "../../volumes/index.js";
-import { type CheckpointRecord, DATA_CAPABILITY, machinesOf, type Target } from "../records.js";
+import { type CheckpointRecord, machinesOf, type Target } from "../records.js";
 import { commitWrites } from "./commit-writes.js";
 import { askMachine, Lockstep, type LockstepOptions } from "./lockstep.js";
 
@@ -45,7 +45,7 @@ export interface Replacement {
   readonly spared: readonly string[];
   /** Returns the writes to commit together with the data. */
   writes(): readonly RequestOp[];
-  /** Has the target's machine call `Data.stage` for it. */
+  /** Has the target's machine call `Data.stage` for it. It is not called for a `link`. */
   stage(target: Target, record: CheckpointRecord): Promise<void>;
   report(text: string): void;
   readonly signal: AbortSignal;
@@ -56,14 +56,6 @@ const STOP_MS = 10 * 60_000;
 /** How long the store may be unavailable. This outlasts an election. */
 const STORE_MS = 60_000;
 const RETRY_MS = 500;
-
-/** Tells whether {@link replaceData} works on these machines, and under every possible leader. */
-export function canReplaceData(view: ClusterView, machines: readonly string[]): boolean {
-  return [...view.machines].every(
-    ([id, { value }]) =>
-      (value.worker && !machines.includes(id)) || value.capabilities?.includes(DATA_CAPABILITY),
-  );
-}
 
 /**
  * Replaces volumes and paths on any number of machines, all of them or none. It runs on any manager.
@@ -111,7 +103,7 @@ export async function replaceData(
   return install(options, replacement, record);
 }
 
-/** An earlier restore that finished later would undo this one. */
+/** Has the machines finish earlier restores, which would otherwise undo this one. */
 async function settleEarlier(
   options: ReplaceOptions,
   machines: readonly string[],
@@ -126,6 +118,7 @@ async function settleEarlier(
   }
 }
 
+/** Stages the targets, stops their users, and commits. `progress` tells the caller how far a failure came. */
 async function prepareAndCommit(
   options: ReplaceOptions,
   replacement: Replacement,
@@ -138,13 +131,18 @@ async function prepareAndCommit(
     putOp(keys.of("checkpoint", id), encodeRecord("checkpoint", value)),
   ];
   await write(options, replacement, () => put(record), { isNew: true });
-  for (const target of targets) await replacement.stage(target, record);
+  for (const target of targets) {
+ if (target.link === undefined) await replacement.stage(target, record);
+}
 
   using machines = new Lockstep(options, id, record, signal);
   await machines.open();
+  await stageLinks(options, id, record, machines.signal);
   await machines.awaitJobs(async (jobs) => {
     if (jobs.length > 0) replacement.report(`waiting for ${jobs.join(", ")} to finish`);
   });
+
+  // The engine stops the users of new volume copies. Each machine stops those of files in place.
   const volumes = targets.flatMap(({ name, inPlace }) => (inPlace ? [] : name));
   const usersNow = (): string[] => {
     const users = usersByVolume(allModels(options));
@@ -167,16 +165,30 @@ async function prepareAndCommit(
       ...commitWrites(options, id, stopping, followers).flat(),
       ...replacement.writes(),
     ];
-    const guarded = writes.map((one) => ({ compare: [], success: [one] }));
+    const guarded = writes.map((operation) => ({ compare: [], success: [operation] }));
     const [all = [], ...rest] = transactions(guarded, REQUEST_BYTES / 4, txnOpsMax(options.store));
     if (rest.length > 0) {
       throw new NodeError("failed", "the data is too much for one transaction of the store", {
-        hint: "restore the volumes one by one",
+        hint: "restore the volumes one by operation",
       });
     }
     progress.isCommitSent = true;
     return nested(all);
   });
+}
+
+/** Has the machines create the volume copies that only stand for a path. */
+async function stageLinks(
+  options: ReplaceOptions,
+  id: string,
+  record: CheckpointRecord,
+  signal: AbortSignal,
+): Promise<void> {
+  const links = record.staged?.targets.filter((target) => target.link !== undefined) ?? [];
+  const onlyLinks = { ...record, staged: { from: id, targets: links } };
+  for (const machine of machinesOf(onlyLinks)) {
+    await askMachine(options, machine, "stage", id, onlyLinks, signal);
+  }
 }
 
 function isPlaced(view: ClusterView, unit: string): boolean {
@@ -253,7 +265,7 @@ async function discard(
   return known.staged?.committed ? "committed" : "discarded";
 }
 
-/** The leader does this too, but the caller expects the space to be free when the command ends. */
+/** Deletes the staged data. The leader would too, but the space should be free when the command ends. */
 async function drop(options: ReplaceOptions, id: string, record: CheckpointRecord): Promise<void> {
   const signal = AbortSignal.timeout(STORE_MS);
   const machines = machinesOf(record).filter((machine) => options.view.machines.has(machine));
@@ -262,6 +274,7 @@ async function drop(options: ReplaceOptions, id: string, record: CheckpointRecor
   );
 }
 
+/** Has the machines install the committed targets. Returns the paths that keep replaced files. */
 async function install(
   options: ReplaceOptions,
   { id, targets, signal }: Replacement,

@@ -3,6 +3,7 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   realpathSync,
   rmSync,
   symlinkSync,
@@ -98,4 +99,23 @@ it("fills a volume from a path inside a part, but not through a link that leaves
   await fill("db");
   expect(readdirSync(join(root, "db"))).toEqual(["table"]);
   await expect(fill("link")).rejects.toThrow("a link that leaves the checkpoint");
+});
+
+it("can undo the rollback of a single file", { timeout: 60_000 }, async () => {
+  const { disk, part: directory } = open();
+  const path = join(directory.path, "users.yml");
+  const part = { ...directory, name: path, path };
+  const target = { source: part, name: path, inPlace: part };
+  const rollBack = async (id, from) => {
+    await disk.copy(id, part, signal, [target]);
+    await disk.stage(id, from, target, signal);
+    await disk.install(id, target, signal);
+    return readFileSync(path, "utf8");
+  };
+  leaveRoomFor(1);
+  writeFileSync(path, "before");
+  await disk.copy("first", part, signal);
+  writeFileSync(path, "after");
+  expect(await rollBack("second", "first")).toBe("before");
+  expect(await rollBack("third", "second")).toBe("after");
 });

@@ -58,6 +58,8 @@ export class CheckpointDisk {
     const checkpoints = this.#directoryOf("");
     await mkdir(volumes, { recursive: true });
     await mkdir(checkpoints, { recursive: true, mode: 0o700 });
+
+    // The checkpoint itself.
     for (const part of parts) {
       const { path } = await this.#placeOf(part);
       await this.#checkPlace(part, path);
@@ -65,6 +67,8 @@ export class CheckpointDisk {
       const isLinked = isReplaced(part, staged?.targets ?? []) && (await this.#canLink(path));
       if (!isLinked) await room.add(path, checkpoints, await sizeOf(part));
     }
+
+    // A later rollback keeps the data of its time, and stages that of the checkpoint.
     if (staged === undefined) {
       for (const part of parts.filter(({ method }) => method === "copy")) {
         const { path } = await this.#placeOf(part);
@@ -74,6 +78,8 @@ export class CheckpointDisk {
       }
       return sizes;
     }
+
+    // The targets that are staged now.
     for (const { source, inPlace } of staged.targets.filter(({ link }) => link === undefined)) {
       // A part that is yet to be taken has no size.
       const isTaken = source.sizeBytes !== undefined;
@@ -248,7 +254,7 @@ export class CheckpointDisk {
     await (await this.#inPlace(id, inPlace, restore, signal, target)).drop();
   }
 
-  /** A rollback deletes the files that it replaces, because its own checkpoint has them. */
+  /** Opens the replacement of a place. A rollback deletes the earlier files, because its checkpoint has them. */
   async #inPlace(
     id: string,
     place: Part,
@@ -263,23 +269,25 @@ export class CheckpointDisk {
     const absolute = [this.#dataDirectory, ...inner, ...(restore?.spared ?? [])].filter(isAbsolute);
     const spared = [
       ...(await Promise.all(absolute.map(resolvePath))),
-      ...inner.filter((one) => !isAbsolute(one)).map((one) => below(path, one)),
+      ...inner.filter((subpath) => !isAbsolute(subpath)).map((subpath) => below(path, subpath)),
     ];
     const earlier = restore ? "keep" : "delete";
-    const options = { path, spared, earlier, only: only?.map((one) => below(path, one)) } as const;
+    const options = { path, spared, earlier, only: only?.map((subpath) => below(path, subpath)) } as const;
     return new InPlace(options, id, signal);
   }
 
+  /** Tells whether hard links can stand for a copy. A single file is overwritten, which its link would see. */
   async #canLink(path: string): Promise<boolean> {
     const directory = await realpath(this.#directoryOf(""));
     const [from, to] = await Promise.all([stat(path), stat(directory)]);
-    return from.dev === to.dev && (await isSameMount(path, directory));
+    return from.isDirectory() && from.dev === to.dev && (await isSameMount(path, directory));
   }
 
   async #sizeOf(part: Part, signal: AbortSignal): Promise<number> {
     return diskUsage((await this.#placeOf(part)).path, signal);
   }
 
+  /** Throws if a part could not be captured whole, or could not be rolled back. */
   async #checkPlace({ name, id = "", method, path: own }: Part, path: string): Promise<void> {
     const { pool } = this.#local.disk;
     let reason: string | undefined;
@@ -289,7 +297,7 @@ export class CheckpointDisk {
     } else if (own !== undefined) {
       const data = await realpath(this.#dataDirectory);
       const isFile = !(await stat(path)).isDirectory();
-      const mount = (await mountsWithin(path)).find((one) => isFile || one !== path);
+      const mount = (await mountsWithin(path)).find((point) => isFile || point !== path);
       if (mount !== undefined) reason = `${mount} is a mount point`;
       if (isWithin(data, path)) reason = "it contains flotillad's data directory";
     }
@@ -297,6 +305,7 @@ export class CheckpointDisk {
       throw new NodeError("failed", `${name}: ${reason}`, { hint: OPT_OUT });
   }
 
+  /** Finds the live files of a part. Throws if they are missing. */
   async #placeOf({ name, id }: Part): Promise<{ path: string; isFile: boolean }> {
     const given = id === undefined ? name : await this.#local.expect({ name, id });
     const path = await realpath(given).catch(ifMissing(undefined));
@@ -304,6 +313,7 @@ export class CheckpointDisk {
     throw new NodeError("not-found", `${given} does not exist`, { hint: "create it first" });
   }
 
+  /** Returns where a checkpoint keeps a part. */
   #pathOf(id: string, part: Part): string {
     const { name, method } = part;
     if (method === "snapshot") return this.#local.disk.pool.pathOf(snapshotOf(id, part));
@@ -339,7 +349,7 @@ function snapshotOf(id: string, { name }: Part): Snapshot {
   return { name, group: GROUP, id };
 }
 
-/** The targets of a project's copy have other names than their sources, and replace nothing. */
+/** Tells whether a target replaces a part. Those of a project's copy have other names, and replace nothing. */
 function isReplaced(part: Part, targets: readonly Target[]): boolean {
   return targets.some(
     ({ name, source, inPlace }) => name === part.name && (!!inPlace || source.name === name),

@@ -150,3 +150,37 @@ it("replaces only some paths, and lets the innermost choice decide", {
     "sub/in/file:old",
   ]);
 });
+
+it.for([
+  ["delete", "it began", ":"],
+  ["delete", "it had truncated the file", ": >data/both"],
+  ["keep", "it began", ":"],
+  ["keep", "it had begun to copy the file", ": >data/both.before-restore-id.draft"],
+  ["keep", "it had truncated the file", "cp data/both data/both.before-restore-id; : >data/both"],
+])(
+  "keeps a single file's inode, and can %s its content after a crash when %s",
+  { timeout: 60_000 },
+  async ([earlier, , crash]) => {
+    const { sh, at, kept } = setUp();
+    sh("ln data/both second-name; chmod 640 kept/content");
+    const place = at("data/both", { earlier });
+    await place.stage(kept(true));
+    sh(crash);
+    await place.install();
+    const copies = await place.install();
+    expect(sh("cat second-name; stat -c '%a %h' data/both")).toBe("old\n640 2\n");
+    expect(copies.map((path) => sh(`cat ${path}`))).toEqual(earlier === "keep" ? ["new\n"] : []);
+  },
+);
+
+it("keeps no copy of an equal file, or of an empty directory in its place", {
+  timeout: 60_000,
+}, async () => {
+  const { sh, at, kept } = setUp();
+  sh("echo old >equal; mkdir empty");
+  for (const name of ["equal", "empty"]) {
+    const place = at(name, { earlier: "keep" });
+    await place.stage(kept(true));
+    expect([await place.install(), sh(`cat ${name}`)]).toEqual([[], "old\n"]);
+  }
+});

@@ -1,10 +1,11 @@
-import { chmod, chown, mkdir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
+import { chmod, chown, lstat, mkdir, rename, rm, rmdir, stat, writeFile } from "node:fs/promises";
 import { dirname, join, relative } from "node:path";
 import { NodeError } from "../../../errors.js";
 import { diskUsage, FILE_ENTRY, freeBytes } from "../../volumes/index.js";
 import { isWithin } from "../places.js";
 import { namesIn } from "./file-names.js";
 import { copyFiles, erase, eraseAll, move, moveAll, syncAll, tryMove, typeOf } from "./files.js";
+import { hasSameContent, overwriteFile, requireRoomToOverwrite } from "./single-file.js";
 import { EARLIER, STAGED, UNFINISHED } from "./marks.js";
 import { mountsWithin } from "./mounts.js";
 
@@ -37,7 +38,8 @@ export interface InPlaceOptions {
 
 /**
  * Replaces the files of a directory, or a single file. The directory itself stays, because it may be a
- * mount point or a user's working directory. So do the mount points inside it.
+ * mount point or a user's working directory. So do the mount points inside it. A single file keeps its
+ * inode, so that whatever has it open, mounted or linked sees the new content.
  *
  * `stage` changes nothing that units use, and `drop` undoes it. No unit may use the path during `install`.
  * Both `install` and `drop` can be repeated after a crash at any point, by another instance.
@@ -63,6 +65,8 @@ export class InPlace {
     if (source.isFile) {
       await rename(join(directory, FILE_ENTRY), staged);
       await erase(directory, this.#signal);
+      const { path, earlier } = this.#options;
+      if (await isRegularFile(path)) await requireRoomToOverwrite(staged, path, earlier === "keep");
     } else if ((await typeOf(this.#options.path)) === "directory") {
       await this.#movable(this.#options.path, await this.#fixed());
       await this.#requireRoom(staged);
@@ -87,12 +91,9 @@ export class InPlace {
     for (const staged of await this.#stages()) {
       const type = await typeOf(staged);
       if (type === "directory" && (await typeOf(path)) === "directory") {
-        await writeFile(join(path, UNFINISHED), "");
-        await this.#sync();
-        await this.#clear(staged);
-        await this.#sync();
-        await rename(staged, staged + MOVING);
-        await this.#sync();
+        await this.#emptyDirectory(staged);
+      } else if ((await isRegularFile(staged)) && (await isRegularFile(path))) {
+        await this.#overwrite(staged);
       } else if (type !== "missing") {
         await this.#swap(staged);
       }
@@ -101,15 +102,25 @@ export class InPlace {
     return this.#options.earlier === "keep" ? this.#keptPaths() : [];
   }
 
+  /** Marks the directory as unfinished, empties it, and records that in the staged directory's name. */
+  async #emptyDirectory(staged: string): Promise<void> {
+    await writeFile(join(this.#options.path, UNFINISHED), "");
+    await this.#sync();
+    await this.#clear(staged);
+    await this.#sync();
+    await rename(staged, staged + MOVING);
+    await this.#sync();
+  }
+
   /** Returns the directory, and those that are mounted inside it. */
   async #roots(): Promise<string[]> {
     const { path, spared = [] } = this.#options;
     const roots: string[] = [];
-    for (const one of new Set([path, ...(await mountsWithin(path))])) {
+    for (const root of new Set([path, ...(await mountsWithin(path))])) {
       const isSpared =
-        one !== path &&
-        spared.some((outer) => outer !== path && isWithin(one, outer) && isWithin(outer, path));
-      if (!isSpared && (await typeOf(one)) === "directory") roots.push(one);
+        root !== path &&
+        spared.some((outer) => outer !== path && isWithin(root, outer) && isWithin(outer, path));
+      if (!isSpared && (await typeOf(root)) === "directory") roots.push(root);
     }
     return roots;
   }
@@ -118,22 +129,22 @@ export class InPlace {
   async #fixed(): Promise<string[]> {
     const { path, spared = [] } = this.#options;
     const all = [...(await mountsWithin(path)), ...spared];
-    return all.filter((one) => one !== path && isWithin(one, path));
+    return all.filter((inner) => inner !== path && isWithin(inner, path));
   }
 
   /** Tells whether the files at a path stay, apart from those at a path of `only` inside it. */
   #stays(inner: string): boolean {
     const { path, spared = [], only = [path] } = this.#options;
     const depthIn = (marks: readonly string[]): number =>
-      Math.max(0, ...marks.filter((one) => isWithin(inner, one)).map(({ length }) => length));
-    const inside = spared.filter((one) => one !== path && isWithin(one, path));
+      Math.max(0, ...marks.filter((mark) => isWithin(inner, mark)).map(({ length }) => length));
+    const inside = spared.filter((other) => other !== path && isWithin(other, path));
     return depthIn(inside) >= depthIn(only);
   }
 
   /** Tells whether a directory has a path of `only` somewhere in it. */
   #leadsToReplaced(directory: string): boolean {
     return (
-      this.#options.only?.some((one) => one !== directory && isWithin(one, directory)) ?? false
+      this.#options.only?.some((replaced) => replaced !== directory && isWithin(replaced, directory)) ?? false
     );
   }
 
@@ -147,7 +158,7 @@ export class InPlace {
     return [this.#beside(STAGED), ...inside];
   }
 
-  /** The units of a restore still run, so its files wait outside the directory if they can. */
+  /** Chooses where to stage. The units of a restore still run, so its files wait outside if they can. */
   async #chooseStage({ isFile }: Source): Promise<string> {
     const { path, earlier } = this.#options;
     const hasMounts = (await mountsWithin(path)).length > 0;
@@ -164,7 +175,7 @@ export class InPlace {
     return join(roomiest.root, STAGED + this.#id);
   }
 
-  /** Files that belong to another mount are copied there by `install`, which must not fail for space. */
+  /** Throws unless each inner mount has room for its files. `install` copies them there, and must not fail. */
   async #requireRoom(staged: string): Promise<void> {
     const { path } = this.#options;
     const roots = await this.#roots();
@@ -204,7 +215,7 @@ export class InPlace {
       const isOnTheWay = this.#leadsToReplaced(path);
       if (isOurs || isKept || name === LOST_AND_FOUND || (this.#stays(path) && !isOnTheWay))
         continue;
-      if (!isOnTheWay && !fixed.some((one) => isWithin(one, path))) {
+      if (!isOnTheWay && !fixed.some((inner) => isWithin(inner, path))) {
         own.push(name);
       } else if ((await typeOf(path)) === "directory") {
         for (const [inner, names] of await this.#movable(path, fixed)) found.set(inner, names);
@@ -247,6 +258,7 @@ export class InPlace {
     await this.#sync();
   }
 
+  /** Moves the entries of `from` into `to`. It descends into the directories that must stay. */
   async #moveIn(from: string, to: string, fixed: readonly string[]): Promise<void> {
     const signal = this.#signal;
     const trash = `${STAGED}${this.#id}.copied`;
@@ -255,7 +267,7 @@ export class InPlace {
       const [source, target] = [join(from, name), join(to, name)];
       const exists = (await typeOf(target)) !== "missing";
       const isOnTheWay = this.#leadsToReplaced(target);
-      const isFixed = exists && (isOnTheWay || fixed.some((one) => isWithin(one, target)));
+      const isFixed = exists && (isOnTheWay || fixed.some((inner) => isWithin(inner, target)));
       const isUnwanted =
         (name === LOST_AND_FOUND && exists) || (this.#stays(target) && !isOnTheWay);
       if (isUnwanted || (isFixed && (await typeOf(source)) === "file")) {
@@ -276,41 +288,54 @@ export class InPlace {
     }
   }
 
-  /** Replaces a single file, a path that is missing, or one of another type. */
-  async #swap(staged: string): Promise<void> {
+  /** Writes the staged file into the present one. It is deleted last, so a crash only repeats the write. */
+  async #overwrite(staged: string): Promise<void> {
     const { path, earlier } = this.#options;
     const signal = this.#signal;
     const kept = this.#beside(EARLIER);
-    const isMounted = (await mountsWithin(path)).includes(path);
-    const isUnkept = (await typeOf(path)) !== "missing" && (await typeOf(kept)) === "missing";
-    if (earlier === "keep" && isUnkept) {
-      if (isMounted) {
-        await copyFiles(path, kept + DRAFT, signal);
-        await syncAll(dirname(path), signal);
-      }
-      await rename(isMounted ? kept + DRAFT : path, kept);
+
+    const isUnkept = earlier === "keep" && (await typeOf(kept)) === "missing";
+    if (isUnkept && !(await hasSameContent(staged, path))) {
+      await copyFiles(path, kept + DRAFT, signal);
+      await syncAll(dirname(path), signal);
+      await rename(kept + DRAFT, kept);
       await syncAll(dirname(path), signal);
     }
-    if (isMounted) {
-      await copyFiles(staged, path, signal);
-      await syncAll(path, signal);
-      await erase(staged, signal);
-    } else {
-      await rename(staged, path);
-    }
+
+    await overwriteFile(staged, path, signal);
+    await erase(staged, signal);
     await syncAll(dirname(path), signal);
   }
 
+  /** Renames the staged files to a path that is missing, or is of another type. */
+  async #swap(staged: string): Promise<void> {
+    const { path, earlier } = this.#options;
+    const kept = this.#beside(EARLIER);
+
+    // The mount of a missing file creates an empty directory, which is not worth keeping.
+    const isDirectory = (await typeOf(path)) === "directory";
+    if (isDirectory && (await namesIn(path)).length === 0) await rmdir(path);
+
+    const isUnkept = (await typeOf(path)) !== "missing" && (await typeOf(kept)) === "missing";
+    if (earlier === "keep" && isUnkept) {
+      await rename(path, kept);
+      await syncAll(dirname(path), this.#signal);
+    }
+    await rename(staged, path);
+    await syncAll(dirname(path), this.#signal);
+  }
+
+  /** Lists the paths that keep earlier files. Each mount has its own, because a rename cannot leave it. */
   async #keptPaths(): Promise<string[]> {
     const { path, only = [] } = this.#options;
     const directories = new Set([path]);
     for (const fixed of [...(await this.#fixed()), ...only]) {
-      for (let one = fixed; one !== path; one = dirname(one)) directories.add(one);
+      for (let inner = fixed; inner !== path; inner = dirname(inner)) directories.add(inner);
     }
     const inside = [...directories].map((directory) => join(directory, EARLIER + this.#id));
     const kept: string[] = [];
-    for (const one of [this.#beside(EARLIER), ...inside]) {
-      if ((await typeOf(one)) !== "missing") kept.push(one);
+    for (const candidate of [this.#beside(EARLIER), ...inside]) {
+      if ((await typeOf(candidate)) !== "missing") kept.push(candidate);
     }
     return kept;
   }
@@ -325,4 +350,8 @@ async function copyOwnerAndMode(from: string, to: string): Promise<void> {
   // Only root may give files away.
   await chown(to, uid, gid).catch(() => undefined);
   await chmod(to, mode);
+}
+
+async function isRegularFile(path: string): Promise<boolean> {
+  return (await typeOf(path)) === "file" && (await lstat(path)).isFile();
 }

@@ -1,0 +1,163 @@
+import { join } from "node:path";
+import { shellWord } from "../../../shell-word.js";
+import { isWithin, splitName } from "../../data/index.js";
+import { VolumeDisk } from "../../volumes/index.js";
+import { restoreCommand } from "../controller/restore-advice.js";
+import { type Item, volumeKey } from "../items.js";
+import { hasFiles } from "../layers.js";
+import { fillFromLayers } from "../machine/fill.js";
+import { hostPathOf } from "../machine/item-files.js";
+import type { Restic } from "../restic/restic.js";
+import type { Snapshot } from "../restic/snapshots.js";
+import { layersOfItem } from "./item-layers.js";
+import { type RecoveryOptions, rethrowFor } from "./options.js";
+import { PathRestorer } from "./path-restorer.js";
+import { Progress } from "./progress.js";
+import type { NewCopy } from "./rehome.js";
+
+/** The data of a backup. */
+export interface SavedData {
+  readonly items: readonly Item[];
+  /** The newest good snapshots, by the keys of their items. */
+  readonly newest: ReadonlyMap<string, Snapshot>;
+  /** The IDs of the old cluster's workers. */
+  readonly workers: ReadonlySet<string>;
+}
+
+/** The result of {@link restoreItems}. */
+export interface RestoredItems {
+  /** By the keys of the items that were restored. */
+  readonly copies: Map<string, NewCopy>;
+  /** Tell the user what is missing, or is not where it was. */
+  readonly notes: string[];
+}
+
+/** Puts a backup's volumes and paths on this machine. After an interruption, another call continues. */
+export async function restoreItems(
+  restic: Restic,
+  saved: SavedData,
+  options: RecoveryOptions,
+): Promise<RestoredItems> {
+  const { signal } = new AbortController();
+  const wantsSnapshots = (name: string): boolean =>
+    saved.items.some((item) => item.name === name && item.method === "snapshot");
+  const disk = new VolumeDisk(join(options.dataDirectory, "volumes"), signal, wantsSnapshots);
+  await disk.openPool();
+  await using _pool = { [Symbol.asyncDispose]: () => disk.pool.close() };
+  await disk.clearScratch();
+
+  const restorer = new ItemRestorer(restic, disk, saved, options);
+  const placed = saved.items.filter((item) => item.machine !== "");
+  for (const item of placed.sort(outermostFirst)) {
+    await restorer.restore(item).catch(rethrowFor(item.name));
+  }
+  return restorer;
+}
+
+/** Orders data before the data inside it. Among the names of one path, those that are written come first. */
+function outermostFirst(a: Item, b: Item): number {
+  const [placeOfA, placeOfB] = [hostPathOf(a) ?? a.name, hostPathOf(b) ?? b.name];
+  if (placeOfA !== placeOfB) return placeOfA < placeOfB ? -1 : 1;
+  return Number(a.isReadOnly ?? false) - Number(b.isReadOnly ?? false);
+}
+
+class ItemRestorer implements RestoredItems {
+  readonly copies = new Map<string, NewCopy>();
+  readonly notes: string[] = [];
+  readonly #restic: Restic;
+  readonly #disk: VolumeDisk;
+  readonly #saved: SavedData;
+  readonly #options: RecoveryOptions;
+  readonly #progress: Progress;
+  readonly #paths: PathRestorer;
+
+  constructor(restic: Restic, disk: VolumeDisk, saved: SavedData, options: RecoveryOptions) {
+    this.#restic = restic;
+    this.#disk = disk;
+    this.#saved = saved;
+    this.#options = options;
+    this.#progress = new Progress(options.dataDirectory);
+    this.#paths = new PathRestorer(this.#progress, saved.workers, options);
+  }
+
+  /** Restores an item, or adds a note that says why it cannot be. */
+  async restore(item: Item): Promise<void> {
+    const snapshot = item.method === "none" ? undefined : this.#saved.newest.get(item.key);
+    if (snapshot === undefined || !hasFiles(snapshot)) return this.#noteNoFiles(item, snapshot);
+
+    // A part of a volume has been restored with that volume.
+    const [volume, subpath] = splitName(item.name);
+    if (subpath !== "") {
+      const copy = this.copies.get(volumeKey(volume));
+      if (copy === undefined) return this.#notePostponed(item, "its volume was not");
+      this.copies.set(item.key, copy);
+      return;
+    }
+    if (this.#options.skipData) return this.#notePostponed(item, "--no-data was given");
+
+    const path = hostPathOf(item);
+    if (path === undefined) return this.#restoreAsVolume(item, snapshot);
+    const obstacle = await this.#paths.findObstacle(item, path, snapshot);
+    if (obstacle === undefined) return this.#restoreAtPath(item, path, snapshot);
+    if (item.type === "path") return this.#notePostponed(item, obstacle);
+
+    await this.#restoreAsVolume(item, snapshot);
+    this.notes.push(
+      `${path} was restored into the volume ${item.name}, because ${obstacle}. To use the path again, set it to in-place in x-flotilla.binds.`,
+    );
+  }
+
+  async #restoreAsVolume(item: Item, snapshot: Snapshot): Promise<void> {
+    this.#options.say(`Restoring ${item.name} from ${snapshot.began}`);
+    const copy = { name: item.name, id: this.#progress.begin(snapshot.id, "volume") };
+    const fill = this.#fillerOf(item, this.#disk.pool);
+    if (!(await this.#disk.has(copy))) await this.#disk.create(copy, fill);
+    this.copies.set(item.key, { id: copy.id, isPooled: await this.#disk.isInPool(copy) });
+  }
+
+  async #restoreAtPath(item: Item, path: string, snapshot: Snapshot): Promise<void> {
+    this.#options.say(`Restoring ${path} from ${snapshot.began}`);
+    const id = this.#progress.begin(snapshot.id, "path");
+    const source = { isFile: snapshot.file !== undefined, fill: this.#fillerOf(item) };
+    const excluded = this.#pathsLeftOut(item);
+    const kept = await this.#paths.restore({ ...item, excluded }, path, id, source);
+    if (kept.length > 0) {
+      this.notes.push(`The files that were at ${path} are kept as ${kept.join(" and ")}.`);
+    }
+
+    if (item.type === "volume") await this.#disk.link({ name: item.name, id }, path);
+    this.copies.set(item.key, { id, isPooled: false, path });
+  }
+
+  /** Lists the relative paths of other items inside an item, except its own parts that come back with it. */
+  #pathsLeftOut(item: Item): string[] {
+    const { layers } = layersOfItem(item, this.#saved.items, this.#saved.newest);
+    const isRestored = (subpath: string): boolean => layers.some(({ to }) => isWithin(to, subpath));
+    return (item.excluded ?? []).filter((subpath) => !isRestored(subpath));
+  }
+
+  /** Returns the function that downloads an item into a directory, and notes the files that it will lack. */
+  #fillerOf(item: Item, pool?: VolumeDisk["pool"]): (directory: string) => Promise<void> {
+    const { layers, lacking } = layersOfItem(item, this.#saved.items, this.#saved.newest);
+    for (const inner of lacking) {
+      this.notes.push(`${item.name} was restored without ${inner}, whose files are in no backup.`);
+    }
+    const { signal } = new AbortController();
+    return (directory) => fillFromLayers(this.#restic, layers, directory, signal, { pool });
+  }
+
+  #noteNoFiles({ type, name, method }: Item, dump: Snapshot | undefined): void {
+    let reason = method === "none" ? "it is excluded from backups" : "it has no backup";
+    if (dump) reason = `its backup is a dump, which flotilla backup dump ${shellWord(name)} prints`;
+
+    const isWholeVolume = type === "volume" && splitName(name)[1] === "";
+    const command = `flotilla volume move --no-copy ${name} ${this.#options.machine.name}`;
+    const advice = isWholeVolume ? ` To start without its data: ${command}` : "";
+    this.notes.push(`${name} was not restored: ${reason}.${advice}`);
+  }
+
+  #notePostponed({ name }: Item, reason: string): void {
+    const command = restoreCommand(splitName(name)[0], this.#options.machine.name);
+    this.notes.push(`${name} was not restored: ${reason}. To restore it: ${command}`);
+  }
+}
