@@ -7,7 +7,7 @@ import { splitName } from "../../data/index.js";
 import { errorText } from "../context.js";
 import { openRestic } from "../credentials.js";
 import { CLUSTER, deletedVolumes, type Item, listItems } from "../items.js";
-import type { ItemOutcome } from "../machine/saver.js";
+import type { ItemOutcome } from "../machine/save-task.js";
 import { SETTINGS } from "../records.js";
 import type { Restic } from "../restic/restic.js";
 import {

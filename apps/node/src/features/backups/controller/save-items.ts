@@ -7,7 +7,7 @@ import { resourcesOfItems } from "../claims.js";
 import { errorText } from "../context.js";
 import { mayStop, queuesOf } from "../groups.js";
 import { type Item, listItems } from "../items.js";
-import { type Drafts, type ItemOutcome, RESUMED, type SaveTask } from "../machine/saver.js";
+import { type Drafts, type ItemOutcome, RESUMED, type SaveTask } from "../machine/save-task.js";
 import { requireCapable } from "../machine/tasks.js";
 import type { BackupTags } from "../restic/snapshots.js";
 import type { Director } from "./director.js";

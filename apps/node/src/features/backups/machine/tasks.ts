@@ -13,14 +13,9 @@ import { BACKUP_CAPABILITY } from "../records.js";
 import { INSTALL_HINT } from "../restic/program.js";
 import type { Restic } from "../restic/restic.js";
 import { type StageTask, stageHere } from "./restore-data.js";
-import {
-  type Drafts,
-  type ItemOutcome,
-  Saver,
-  type SaverParts,
-  type SaveTask,
-  SNAPSHOT_GROUP,
-} from "./saver.js";
+import type { Drafts, ItemOutcome, SaverParts, SaveTask } from "./save-task.js";
+import { Saver } from "./saver.js";
+import { SNAPSHOT_GROUP } from "./volume-snapshots.js";
 
 /** What a manager may ask of a machine during an operation. */
 interface Tasks {

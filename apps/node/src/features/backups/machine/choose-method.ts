@@ -1,0 +1,83 @@
+import { readdir } from "node:fs/promises";
+import { unitStatus } from "../../../agent/unit-status.js";
+import { NodeError } from "../../../errors.js";
+import { databaseFileWriters } from "../../data/index.js";
+import type { Item } from "../items.js";
+import { copyOf, livePathOf } from "./item-files.js";
+import type { Method, SaverParts } from "./save-task.js";
+import { runningServices, runningWriters } from "./writers.js";
+
+/**
+ * Returns the method that an item gets now. That is the one which the manager has planned, unless the state
+ * of this machine calls for another. Throws if the item cannot be saved.
+ */
+export async function chooseMethod(
+  machine: SaverParts,
+  item: Item,
+  signal: AbortSignal,
+): Promise<Method> {
+  const path = await livePathOf(machine, item);
+  if (item.method === "snapshot") {
+    await requireSnapshots(machine, item);
+    return "snapshot";
+  }
+  // Without its container there is no dump, but then the files are at rest.
+  if (item.dump) return isActive(machine, item.dump.unit) ? "dump" : "stop";
+  if (await isUnusedAnonymousVolume(machine, item, path, signal)) return "live";
+  if (item.method !== "freeze") return item.method as Method;
+
+  // With no writer running, `stop` interrupts nothing, and needs no local copy.
+  if (runningWriters(machine, [item]).length === 0) return "stop";
+  return (await freezeLosesData(machine, item, signal)) ? "stop" : "freeze";
+}
+
+/** Throws unless a btrfs snapshot would have all of an item's files. */
+async function requireSnapshots({ volumes }: SaverParts, item: Item): Promise<void> {
+  if (item.type !== "volume" || !(await volumes.pool.holds(copyOf(item)))) {
+    throw new NodeError("failed", "it is not on btrfs, so it has no snapshots", {
+      hint: "flotilla doctor shows why",
+    });
+  }
+  const [nested] = await volumes.pool.unshippable(copyOf(item));
+  if (nested !== undefined) {
+    throw new NodeError("failed", `a snapshot would lack the nested subvolume ${nested}`, {
+      hint: "choose the backup method stop",
+    });
+  }
+}
+
+/** Tells whether an item is an anonymous volume that is empty, or that its container no longer mounts. */
+async function isUnusedAnonymousVolume(
+  machine: SaverParts,
+  item: Item,
+  path: string,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (item.owner === undefined) return false;
+  const { unit } = item.owner;
+  const isMounted = machine.volumes.local.usersOf(copyOf(item)).length > 0;
+  if (!isMounted && isActive(machine, unit)) return true;
+
+  const files = await readdir(path);
+  if (files.length > 0) return false;
+  // Redis writes its first file only when it is asked to save.
+  const redis = await machine.data.flusher.describeRedis(unit, signal);
+  return !redis?.keepsKeys;
+}
+
+/** Tells whether a writer has data that reaches the item's files only when it stops. */
+async function freezeLosesData(
+  machine: SaverParts,
+  item: Item,
+  signal: AbortSignal,
+): Promise<boolean> {
+  if (databaseFileWriters(machine, item).length > 0) return true;
+  for (const unit of runningServices(machine, [item])) {
+    if (await machine.data.flusher.mustStop(unit, item.before ?? [], signal)) return true;
+  }
+  return false;
+}
+
+function isActive({ supervisor }: SaverParts, unit: string): boolean {
+  return unitStatus(supervisor, unit)?.active === "active";
+}
