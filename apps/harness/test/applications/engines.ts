@@ -45,7 +45,7 @@ export async function startDocker(): Promise<Engine> {
 /** A cluster of one machine, on which its administrator works. */
 export class FlotillaEngine implements Engine {
   readonly #cluster: NetworkCluster;
-  readonly #machine: NetworkMachine;
+  #machine: NetworkMachine;
   #registry: RealProcess | undefined;
 
   private constructor(cluster: NetworkCluster) {
@@ -100,6 +100,22 @@ export class FlotillaEngine implements Engine {
     this.#registry = await serveImages(this.host, this.root);
     this.#machine.start();
     await this.#machine.printed(/node is up/);
+  }
+
+  /** Cuts the power, and deletes the machine's data directory. */
+  async loseServer(): Promise<void> {
+    await this.#registry?.kill();
+    await this.#machine.powerOff();
+    rmSync(this.#machine.data, { recursive: true });
+  }
+
+  /** Restores the cluster on a machine with another name and address. Returns what that has printed. */
+  async restoreServer(repository: readonly string[]): Promise<string> {
+    this.#machine = await this.#cluster.addMachine("fresh", ["--ingress=false"]);
+    await mountSystem(this.#machine);
+    this.#registry = await serveImages(this.host, this.root);
+    await this.#machine.init("--restore-from", ...repository);
+    return this.#machine.daemon.output();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

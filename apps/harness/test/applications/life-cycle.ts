@@ -151,7 +151,8 @@ export class LifeCycle {
   }
 }
 
-async function configureBackups(project: Project): Promise<void> {
+/** Turns backups on. Returns the arguments that name the repository and its password. */
+export async function configureBackups(project: Project): Promise<string[]> {
   const [repository, password] = ["backups", "password"].map((name) =>
     join(project.engine.root, name),
   );
@@ -159,4 +160,5 @@ async function configureBackups(project: Project): Promise<void> {
   // A scheduled backup would stop containers in the middle of another step.
   const schedules = ["--schedule=2199-01-01", "--verify-schedule=never"];
   await project.cli("backup", "configure", repository, "--password-file", password, ...schedules);
+  return [repository, "--password-file", password];
 }

@@ -11,8 +11,8 @@ function effectOf({ type, method, units, reason }: BackupItemStatus): string {
   if (method === "none") return `NOT backed up: ${reason}`;
   if (method === "snapshot") return "a snapshot, without a stop";
   if (method === "dump") return "the output of its dump command";
-  if (method === "live") return "a copy of files that may be changing; it can be inconsistent";
   if (units.length === 0) return "a copy; no unit writes to it";
+  if (method === "live") return "a copy of files that may be changing; it can be inconsistent";
   if (method === "freeze") return `a copy; ${units.join(", ")} frozen for the last changes`;
   return `a short STOP of ${units.join(", ")}`;
 }

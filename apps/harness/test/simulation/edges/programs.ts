@@ -115,7 +115,11 @@ export const UNIX_PROGRAMS: Record<string, Program> = {
     const [from, to] = operands(args);
     const tree = pack(process.host.disk.get(from));
     await process.sleep(COPY_MS);
-    process.host.disk.unpack(to, tree);
+    const existing = process.host.disk.find(to);
+    if (tree.type === "file" && existing?.type === "file") {
+      // It keeps its inode.
+      Object.assign(existing, { data: Buffer.from(tree.data, "base64"), ballast: tree.ballast });
+    } else process.host.disk.unpack(to, tree);
   },
   du({ args, stdout, process }) {
     const node = process.host.disk.find(args.at(-1));

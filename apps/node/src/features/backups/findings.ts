@@ -33,7 +33,11 @@ export function backupFindings(known: Known, now: number): KnownFinding[] {
   if (settings === undefined) {
     const hint =
       "run flotilla backup configure REPOSITORY --password-file FILE, or exclude each volume with x-flotilla: { backup: false }";
-    if (items.length > 0) add("warning", "no-backups", "it has data, but no backups", hint);
+    // Nearly every project has a configuration file in place, of which its user has another copy.
+    const hasData = items.some(
+      (item) => !(item.isReadOnly && item.users.length > 0 && (item.path || item.isOverride)),
+    );
+    if (hasData) add("warning", "no-backups", "it has data, but no backups", hint);
     return findings;
   }
   if (isPaused(view)) {

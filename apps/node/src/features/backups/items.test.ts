@@ -303,3 +303,49 @@ it("reads only relative paths from a snapshot's tag", () => {
   const excludes = excludesTag(["a b/c+d&e", "../up", "/etc", "a/./b"]);
   expect(excludesOf({ excludes })).toEqual(["a b/c+d&e"]);
 });
+
+describe("a local path in place", () => {
+  async function withPaths(stagingFolder = "/srv/staging") {
+    const cluster = await start();
+    for (const [project, folder] of [
+      ["shop", "/srv/shop"],
+      ["staging", stagingFolder],
+    ]) {
+      const mounts = ["conf:/conf:ro", "data:/data", "db:/db"].map(
+        (mount) => `Volume=${project}_${mount}`,
+      );
+      await cluster.service(`${project}-web`, mounts.join("\n"));
+      await cluster.put("owner", `volume/${project}_db`, { project });
+      for (const name of ["conf", "data"])
+        await cluster.link(`${project}_${name}`, `${folder}/${name}`);
+    }
+    return cluster;
+  }
+
+  it("is saved without a pause if nothing writes to it", async () => {
+    expect(plan(await withPaths()).slice(0, 2)).toEqual(["shop_conf live", "shop_data stop"]);
+  });
+
+  it.for([
+    ["/srv/staging", ["staging_data", "staging_db"]],
+    ["/srv/shop", ["staging_db"]],
+  ])(
+    "replaces neither configuration nor its source in a project in %s",
+    async ([folder, names]) => {
+      const cluster = await withPaths(folder);
+      const { steps } = restore(cluster, backUp(cluster), { project: "shop", as: "staging" });
+      expect(steps.map(({ name }) => name)).toEqual(names);
+    },
+  );
+
+  it("returns to its path on another machine, unless that has other data there", async () => {
+    const cluster = await withPaths();
+    const snapshots = backUp(cluster);
+    await cluster.unit("other", "Volume=/srv/shop/data:/data", "", "m3");
+    await cluster.remove("machine", "m2");
+    const request = { project: "shop", machine: "m3" };
+    const { steps, warnings } = planRestore(cluster, listItems(cluster), snapshots, request);
+    expect(steps.flatMap(({ link }) => link ?? [])).toEqual(["/srv/shop/conf"]);
+    expect(warnings).toEqual([expect.stringContaining("is restored into the volume shop_data")]);
+  });
+});

@@ -12,6 +12,7 @@ import {
   choiceOf,
   DataMap,
   databaseFileWriters,
+  declaredPathOf,
   type Entry,
   entriesOf,
   hasChoice,
@@ -29,7 +30,6 @@ import {
 } from "../data/index.js";
 import { allModels, copyKey, listVolumes } from "../volumes/index.js";
 import type { BackupContext } from "./context.js";
-import { withLocalPaths } from "./local-paths.js";
 import { readOnlyPaths } from "./read-only-paths.js";
 
 /** The key of the cluster's own state among the items. */
@@ -105,7 +105,7 @@ export function listOmitted(known: Known): Omitted[] {
     );
   });
   const { items, omitted } = survey(known, allUses(known));
-  return [...withLocalPaths(known, items, omitted), ...readOnlyPaths(known, items), ...ofServices];
+  return [...omitted, ...readOnlyPaths(known, items), ...ofServices];
 }
 
 /** Lists the paths of the units that have no machine, as they would be on the given one. */
@@ -236,7 +236,12 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
   const mustStop =
     databaseFileWriters(known, data).length > 0 ||
     stopsToSave(known, { ...data, ...(owner && { owner }), ...commands });
-  const method = chosen === "freeze" && mustStop ? "stop" : chosen;
+  const isReadOnly = ![entry, ...merged].some((part) => part.isWritten);
+  const isLocalPath = path !== undefined || entry.isOverride;
+  // With no writer to pause, the backup of a configuration file need not wait for jobs or deployments.
+  const needsNoPause = isLocalPath && isReadOnly && writing.length === 0 && !backup.method;
+  let method = chosen === "freeze" && mustStop ? "stop" : chosen;
+  if (needsNoPause && (method === "freeze" || method === "stop")) method = "live";
   const couldFreeze =
     method === "stop" &&
     !mustStop &&
@@ -264,6 +269,17 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
     ...(outerWriters.size > 0 && { outerWriters: [...outerWriters] }),
     ...(project !== undefined && { project }),
     ...(project === undefined && projects.length > 0 && { sharedBy: projects }),
-    ...(!entry.isWritten && { isReadOnly: true }),
+    ...(isReadOnly && { isReadOnly }),
+    ...(entry.isOverride && { isOverride: true }),
+    ...(isPathDeclared(known, entry) && { isPathDeclared: true }),
   };
+}
+
+function isPathDeclared(
+  { view, models, projects }: Known,
+  { name, path, project }: Entry,
+): boolean {
+  if (path === undefined || project === undefined) return false;
+  const declared = declaredPathOf({ view, models, ownership: projects.ownership }, project, name);
+  return declared?.source === path;
 }

@@ -12,7 +12,7 @@ import type { Known, Use } from "./uses.js";
  * A piece of data on one machine: a volume, a part of one that has its own settings, a path, an upload or a share.
  * Backups and checkpoints each take every entry, or list it with a reason.
  */
-export interface Entry extends DataRef {
+export interface Entry extends DataRef, Pick<Use, "isOverride" | "isConfiguration"> {
   readonly type: Use["type"];
   /** Empty unless it is on one machine. */
   readonly machine: string;
@@ -92,6 +92,7 @@ function volumeEntries(known: Known, volume: VolumeInfo, all: readonly Use[]): E
       ...(snapshots && { snapshots }),
     };
   };
+
   if (anonymous) {
     const owner = { unit: units[0] ?? "", destination };
     const reason = whyNotKept(known, owner, machine);
@@ -102,11 +103,12 @@ function volumeEntries(known: Known, volume: VolumeInfo, all: readonly Use[]): E
   if (uses.some(({ isInMemory }) => isInMemory)) {
     return [{ ...describe(uses), users: units, reason: IN_MEMORY, isTransient: true }];
   }
+
   const bySubpath = grouped(uses, ({ subpath = "" }) => subpath);
   const choices = [...bySubpath.values()].map((own) => choiceOf(fromUses(own).backup));
   // If no unit mounts all of it, only a choice that all subpaths have applies to all of it.
   const isUniform =
-    !bySubpath.has("") && choices.every((one) => isDeepStrictEqual(one, choices[0]));
+    !bySubpath.has("") && choices.every((choice) => isDeepStrictEqual(choice, choices[0]));
   const whole = describe(isUniform ? uses : (bySubpath.get("") ?? []));
   const parts = [...(isUniform ? [] : bySubpath)]
     .filter(([subpath]) => subpath !== "")
@@ -128,6 +130,7 @@ function whyNotKept(
   return isLeft ? "its container has moved to another machine" : undefined;
 }
 
+/** Returns an entry for each machine on which a host path is used. */
 function pathEntries(name: string, uses: readonly Use[]): Entry[] {
   const placed = uses.filter(({ machine }) => machine !== undefined);
   if (placed.length === 0) {
@@ -136,8 +139,8 @@ function pathEntries(name: string, uses: readonly Use[]): Entry[] {
   }
   return [...grouped(placed, ({ machine = "" }) => machine)].map(([machine, own]): Entry => {
     const entry = { ...fromUses(current(own)), type: "path", name, machine } as const;
-    if (!isDataPath(name) && (entry.backup.method ?? "none") === "none")
-      return { ...entry, reason: SCRATCH, isTransient: true };
+    const isWanted = entry.isOverride || (entry.backup.method ?? "none") !== "none";
+    if (!isDataPath(name) && !isWanted) return { ...entry, reason: SCRATCH, isTransient: true };
     const reason = machine === "" ? PER_MACHINE : whyNotData(name);
     return { ...entry, ...(reason && { reason }) };
   });
@@ -147,18 +150,23 @@ function pathEntries(name: string, uses: readonly Use[]): Entry[] {
 function fromUses(uses: readonly Use[]): Omit<Entry, "type" | "name" | "machine"> {
   const given = uses.map(({ backup }) => backup);
   const { method, dump } =
-    given.find((one) => (one.method ?? "none") !== "none") ?? given.find((one) => one.method) ?? {};
-  const { schedule } = given.find((one) => one.schedule) ?? {};
-  const before = given.flatMap((one) => one.before ?? []);
+    given.find((backup) => (backup.method ?? "none") !== "none") ??
+    given.find((backup) => backup.method) ??
+    {};
+  const { schedule } = given.find((backup) => backup.schedule) ?? {};
+  const before = given.flatMap((backup) => backup.before ?? []);
+
   const owners = new Set(uses.map(({ project }) => project));
   const [project] = owners.size === 1 ? owners : [];
   const pauses = uses.flatMap(({ pause }) => pause ?? []);
   return {
-    projects: [...owners].flatMap((one) => one ?? []).sort(),
+    projects: [...owners].flatMap((owner) => owner ?? []).sort(),
     ...(project && { project }),
     users: [...new Set(uses.flatMap(({ unit }) => unit ?? []))],
     isWritten: uses.some(({ writable }) => writable),
     isRetired: uses.every(({ isRetired }) => isRetired),
+    ...(uses.some((use) => use.isOverride) && { isOverride: true }),
+    ...(uses.some((use) => use.isConfiguration) && { isConfiguration: true }),
     backup: {
       ...(method && { method }),
       ...(dump && { dump }),
@@ -179,9 +187,10 @@ export function choiceOf({ method, dump, schedule }: Entry["backup"]): readonly 
 
 /** Tells whether a file has chosen how data is backed up. */
 export function hasChoice(backup: Entry["backup"]): boolean {
-  return choiceOf(backup).some((one) => one !== undefined);
+  return choiceOf(backup).some((setting) => setting !== undefined);
 }
 
+/** Leaves out the retired uses, unless there are no others. */
 function current(uses: readonly Use[]): readonly Use[] {
   const present = uses.filter(({ isRetired }) => !isRetired);
   return present.length > 0 ? present : uses;
@@ -189,6 +198,10 @@ function current(uses: readonly Use[]): readonly Use[] {
 
 function grouped(uses: readonly Use[], keyOf: (use: Use) => string): Map<string, Use[]> {
   const groups = new Map<string, Use[]>();
-  for (const use of uses) if (!groups.get(keyOf(use))?.push(use)) groups.set(keyOf(use), [use]);
+  for (const use of uses) {
+    const group = groups.get(keyOf(use)) ?? [];
+    group.push(use);
+    groups.set(keyOf(use), group);
+  }
   return groups;
 }

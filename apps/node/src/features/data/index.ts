@@ -49,6 +49,7 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { localPathsFeature } from "../local-paths/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import { VOLUME_WAITS, type Volumes, volumesFeature } from "../volumes/index.js";
 import { DATA_CAPABILITY_USERS } from "./capability-users.js";
@@ -103,7 +104,6 @@ export { type Nested, nest } from "./nesting.js";
 export { below, isWithin, type Place, relationOf, subpathIn, whyNotData } from "./places.js";
 export {
   type BeforeCommand,
-  CHECKPOINT_CAPABILITY,
   type Checkpoint,
   type CheckpointRecord,
   checkpointsOf,
@@ -116,7 +116,7 @@ export {
 } from "./records.js";
 export { grantCommand, mountedBy, writersBesideCopy } from "./sharing.js";
 export { replacedBy, restartedOthers, restartWarning } from "./targets.js";
-export { listUses, type Use, usesOfUnit } from "./uses.js";
+export { declaredPathOf, listUses, type Use, usesOfUnit } from "./uses.js";
 export type { Coordinator, Holds };
 
 /** The services that the data layer offers to other features. */
@@ -145,7 +145,7 @@ export const dataFeature: FeatureDefinition<Data, Needs> = {
   name: "data",
   kinds: CHECKPOINT_KINDS,
   constraint: dataConstraint,
-  needs: { projects: projectsFeature, volumes: volumesFeature },
+  needs: { localPaths: localPathsFeature, projects: projectsFeature, volumes: volumesFeature },
   capabilityUsers: DATA_CAPABILITY_USERS,
   open: openData,
 };

@@ -5,6 +5,7 @@ import { modelOf } from "../../state/ties.js";
 import type { FeatureContext } from "../feature.js";
 import { resourceId, shareName } from "../projects/index.js";
 import { allModels, copyKey, keptCopies } from "../volumes/index.js";
+import { overridesOfUnit } from "./overrides.js";
 import { below, isWithin, type Place, type Relation, relationOf } from "./places.js";
 
 /** Names data. The parts of checkpoints and the items of backups have this form. */
@@ -33,6 +34,8 @@ export interface Mount extends Place {
   readonly subpath: string | undefined;
   readonly destination: string;
   readonly writable: boolean;
+  /** The unit names an upload, and its machine mounts this host path instead. */
+  readonly isOverride?: boolean;
 }
 
 /** A mount, and how it lies to the data that was asked for. */
@@ -40,8 +43,11 @@ export interface Overlap extends Mount {
   readonly relation: Relation;
 }
 
-/** A mount as a unit's file has it. */
-export type DeclaredMount = Pick<Mount, "source" | "subpath" | "destination" | "writable">;
+/** A mount by the name of its source, which is not resolved to a place. */
+export type DeclaredMount = Pick<
+  Mount,
+  "source" | "subpath" | "destination" | "writable" | "isOverride"
+>;
 
 /** Returns the machine that has a unit's paths and anonymous volumes, even while the unit is stopped. */
 export function machineOfData(view: ClusterView, unit: string): string | undefined {
@@ -81,7 +87,9 @@ export class DataMap {
   /** Tells whether all files of `inner` are a part of `outer`. */
   contains(outer: DataRef, inner: DataRef): boolean {
     const [around, place] = [this.placeOf(outer), this.placeOf(inner)];
-    const isExcluded = outer.excluded?.some((one) => isWithin(place.path, below(around.path, one)));
+    const isExcluded = outer.excluded?.some((subpath) =>
+      isWithin(place.path, below(around.path, subpath)),
+    );
     return (relationOf(place, around) ?? "around") !== "around" && !isExcluded;
   }
 
@@ -108,8 +116,11 @@ export class DataMap {
     return this.#uses(model, data, isRestarted);
   }
 
-  /** Returns the named volumes, host paths and shares that a unit mounts. A container also has those of its pod. */
-  declaredMounts(model: UnitModel): DeclaredMount[] {
+  /**
+   * Returns the named volumes, host paths and shares that a unit mounts on a machine; by default, on its own.
+   * A container also has those of its pod.
+   */
+  declaredMounts(model: UnitModel, machine?: string): DeclaredMount[] {
     const { view, models } = this.#known;
     const pod = model.container?.pod && modelOf(model.container.pod.unit, view, models);
     const shares = (model.container?.shares ?? []).map(({ name, destination, readOnly }) => ({
@@ -129,7 +140,18 @@ export class DataMap {
         writable: !readOnly,
       })),
     ]);
-    return [...local, ...shares];
+
+    const home = machine || machineOfData(view, model.name.name);
+    const overrides = overridesOfUnit(this.#known, model, home).map((override) => ({
+      source: override.source,
+      subpath: undefined,
+      destination: override.target,
+      writable: !override.readOnly,
+      isOverride: true,
+    }));
+    const overridden = new Set(overrides.map((mount) => mount.destination));
+    const remaining = local.filter((mount) => !overridden.has(mount.destination));
+    return [...remaining, ...overrides, ...shares];
   }
 
   /** Returns the project of a unit, also before it is recorded as the owner. */
@@ -140,17 +162,18 @@ export class DataMap {
     return owner ?? (file && models.get(unit, file).compose?.project);
   }
 
-  #uses(model: UnitModel, data: readonly DataRef[], counts: (one: Overlap) => boolean): boolean {
-    return data.some((one) => {
-      if (one.owner !== undefined) return one.owner.unit === model.name.name;
-      const machine = one.machine ?? "";
+  /** Tells whether a unit has a mount that overlaps any of the data, and that `counts`. */
+  #uses(model: UnitModel, data: readonly DataRef[], counts: (mount: Overlap) => boolean): boolean {
+    return data.some((datum) => {
+      if (datum.owner !== undefined) return datum.owner.unit === model.name.name;
+      const machine = datum.machine ?? "";
       const mounts = this.#mountsOf(model, machine);
-      const covered = (one.covers ?? []).map((name) => ({ name, machine }));
+      const covered = (datum.covers ?? []).map((name) => ({ name, machine }));
       // A volume may be named before it exists, or before it stands for its path again.
-      const isNamed = (mount: Mount): boolean => mount.source === one.name && !mount.subpath;
+      const isNamed = (mount: Mount): boolean => mount.source === datum.name && !mount.subpath;
       return (
         mounts.some((mount) => isNamed(mount) && counts({ ...mount, relation: "at" })) ||
-        [one, ...covered].some((each) => this.#overlaps(mounts, each).some(counts))
+        [datum, ...covered].some((each) => this.#overlaps(mounts, each).some(counts))
       );
     });
   }
@@ -160,7 +183,7 @@ export class DataMap {
     const excluded = (data.excluded ?? []).map((inner) => below(place.path, inner));
     return mounts.flatMap((mount) => {
       const relation = relationOf(mount, place);
-      const isOwn = relation !== undefined && !excluded.some((one) => isWithin(mount.path, one));
+      const isOwn = relation !== undefined && !excluded.some((path) => isWithin(mount.path, path));
       return isOwn ? { ...mount, relation } : [];
     });
   }
@@ -178,15 +201,17 @@ export class DataMap {
     });
     const byRoot = new Map<string, Mount[]>();
     for (const mount of [...named, ...anonymous]) {
-      if (!byRoot.get(rootOf(mount))?.push(mount)) byRoot.set(rootOf(mount), [mount]);
+      const group = byRoot.get(rootOf(mount)) ?? [];
+      group.push(mount);
+      byRoot.set(rootOf(mount), group);
     }
     return byRoot;
   }
 
-  /** A mount whose directory was renamed has two places: its present one, and that of its next start. */
+  /** Resolves a unit's mounts. One whose directory was renamed has its present place, and that of its next start. */
   #mountsOf(model: UnitModel, machine: string | undefined): Mount[] {
     const unit = model.name.name;
-    return this.declaredMounts(model).flatMap((declared) => {
+    return this.declaredMounts(model, machine).flatMap((declared) => {
       const { source, subpath, destination } = declared;
       if (isHostPath(source) && machine === undefined) return [];
       const place = this.placeOf(
@@ -195,7 +220,7 @@ export class DataMap {
       const mount = { ...declared, ...place, unit, project: this.projectOf(unit) };
       const moved = this.#known.view.records.dataPlaces
         .get(place.machine)
-        ?.value.moved.find((one) => one.unit === unit && one.destination === destination);
+        ?.value.moved.find((report) => report.unit === unit && report.destination === destination);
       return moved ? [mount, { ...mount, path: moved.path }] : mount;
     });
   }

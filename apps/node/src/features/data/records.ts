@@ -31,6 +31,8 @@ const PartSchema = fields({
   covers: v.exactOptional(v.array(name)),
   /** Relative paths inside it that belong to other data. A rollback leaves them as they are. */
   excluded: v.exactOptional(v.array(v.string())),
+  /** Present if the project can write to only these relative paths. A rollback restores no others. */
+  only: v.exactOptional(v.array(v.string())),
   sizeBytes: v.exactOptional(v.number()),
 });
 
@@ -44,7 +46,7 @@ const TargetSchema = fields({
   inPlace: v.exactOptional(PartSchema),
   /** The new volume copy only stands for this path of the machine. Another target has the files. */
   link: v.exactOptional(v.string()),
-  /** Paths inside `inPlace` that stay as they are. Only `MAP_CAPABILITY` allows relative ones. */
+  /** Paths inside `inPlace` that stay as they are. They are absolute, or relative to it. */
   spared: v.exactOptional(v.array(v.string())),
   /** The only paths inside `inPlace` that are replaced. They are relative. */
   only: v.exactOptional(v.array(v.string())),

@@ -41,9 +41,15 @@ it.each([
 });
 
 it("only reports projects that share a directory already", async () => {
-  const { deploy, check, codes } = await start();
-  // The label of `./a/b`.
-  for (const project of ["one", "two"]) await deploy(project, "a-b-c14cdd", "/home/shop/a/b");
+  const { deploy, check, codes, put } = await start();
+  for (const project of ["one", "two"]) {
+    await deploy(project, "a-b-c14cdd", "/home/shop/a/b");
+    await put("localPaths", `${project}/m2`, {
+      composeFiles: [],
+      directory: "/home/shop",
+      mounts: [],
+    });
+  }
   check("two", "/home/shop/a/b")();
   expect(codes()).toEqual(["data-shared", "data-shared"]);
 });

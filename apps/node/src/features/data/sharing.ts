@@ -1,11 +1,11 @@
+import { posix } from "node:path";
 import type { KnownFinding } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
 import { shellWord } from "../../shell-word.js";
-import { isInProjectFolder } from "../projects/index.js";
 import { allModels, keptCopies } from "../volumes/index.js";
 import { DataMap, isHostPath, type Mount, type Overlap } from "./map.js";
-import { below, isConfigurationTarget, relationOf, whyNotData } from "./places.js";
-import { type Known, listUses, type Use } from "./uses.js";
+import { below, isConfigurationTarget, isWithin, relationOf, whyNotData } from "./places.js";
+import { declaredPathOf, type Known, listUses, type Use } from "./uses.js";
 
 // Two programs that each take a directory for their own destroy its data. So does a copy that reaches
 // production through a socket. New deployments are refused, and existing ones get a finding.
@@ -19,8 +19,8 @@ export function refuseSecondOwner(
 ): void {
   const map = new DataMap(known);
   const writers = map.overlapping({ name: path, machine }).filter(isWriterAt);
-  if (writers.some((one) => one.project === project)) return;
-  const owner = writers.find((one) => isOwnDirectory(known, one));
+  if (writers.some((writer) => writer.project === project)) return;
+  const owner = writers.find((writer) => isOwnDirectory(known, writer));
   if (owner === undefined) return;
   const message = `cannot run project ${project} on ${path}: project ${owner.project} keeps its data there`;
   throw new NodeError("project-conflict", message, { hint: secondOwnerHint(owner.project ?? "") });
@@ -66,12 +66,13 @@ export function sharingFindings(known: Known): KnownFinding[] {
   return [...sharedDirectories(known, map), ...exposedToCopies(known, map)];
 }
 
+/** Finds the directories that two projects each take for their own. */
 function sharedDirectories(known: Known, map: DataMap): KnownFinding[] {
   const linked = keptCopies(known.view).filter(({ path }) => path !== undefined);
   return linked.flatMap(({ name }): KnownFinding[] => {
     const owners = map
       .overlapping({ name })
-      .filter((one) => isWriterAt(one) && isOwnDirectory(known, one));
+      .filter((mount) => isWriterAt(mount) && isOwnDirectory(known, mount));
     const own = owners.find(({ source }) => source === name);
     const other = owners.find(({ project }) => project !== own?.project);
     if (own === undefined || other === undefined) return [];
@@ -81,6 +82,7 @@ function sharedDirectories(known: Known, map: DataMap): KnownFinding[] {
   });
 }
 
+/** Finds the data that a project copy mounts while others write to it. */
 function exposedToCopies(known: Known, map: DataMap): KnownFinding[] {
   const copies = [...known.view.records.project].filter(([, { value }]) => value.copy);
   return copies.flatMap(([project]) => {
@@ -111,10 +113,19 @@ function isWriterAt({ writable, relation, destination }: Overlap): boolean {
   return writable && relation === "at" && !isConfigurationTarget(destination);
 }
 
-function isOwnDirectory({ view }: Known, { project, source }: Mount): boolean {
+/** Tells whether a mount is of a path that is in place and lies in its project's own folder. */
+function isOwnDirectory(known: Known, { project, source }: Mount): boolean {
   if (project === undefined || isHostPath(source)) return false;
-  const { path } = keptCopies(view).find((copy) => copy.name === source && copy.path) ?? {};
-  return path !== undefined && isInProjectFolder(project, source, path);
+  const link = keptCopies(known.view).find((copy) => copy.name === source && copy.path);
+  if (link?.path === undefined) return false;
+
+  const local = declaredPathOf(known, project, source);
+  if (local !== undefined) return local.shown === "." || local.shown.startsWith("./");
+
+  // Until its next `up`, a project of 0.5.0 has only its folder recorded, and an older one not even that.
+  const folder = known.view.records.localPaths.get(`${project}/${link.machine}`)?.value.directory;
+  if (folder !== undefined && isWithin(link.path, folder)) return true;
+  return source.endsWith(`.${posix.basename(link.path)}`);
 }
 
 function secondOwnerHint(other: string): string {

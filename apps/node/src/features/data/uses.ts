@@ -5,6 +5,7 @@ import {
   backupOfMount,
   backupOfPath,
   type DataEntry,
+  declarationOf,
   isUploadSource,
   listData,
   type Ownership,
@@ -13,6 +14,7 @@ import {
 } from "../projects/index.js";
 import { allModels } from "../volumes/index.js";
 import { DataMap, isHostPath, machineOfData } from "./map.js";
+import { overridesOfProject } from "./overrides.js";
 import { isConfigurationTarget } from "./places.js";
 
 /** A manager's view of the cluster. */
@@ -36,6 +38,10 @@ export interface Use {
   readonly isInMemory?: boolean;
   /** It only remembers that the data was mounted. Any other use takes its place. */
   readonly isRetired?: boolean;
+  /** The path is mounted in place of an upload. It is data even if it is only read. */
+  readonly isOverride?: boolean;
+  /** The target of the upload suggests that programs only read it. */
+  readonly isConfiguration?: boolean;
   readonly backup: DataEntry["backup"];
   readonly pause?: DataEntry["pause"];
 }
@@ -48,7 +54,7 @@ export function listUses(known: Known): Use[] {
   const { view } = known;
   const map = new DataMap(known);
   const declared = [...view.records.project.keys()].flatMap((project) =>
-    listData(project, known).flatMap((datum) => usesOfDatum(known, project, datum)),
+    usesOfProject(known, project),
   );
   const ofUnits = allModels(known).flatMap((model) => {
     const unit = model.name.name;
@@ -65,10 +71,12 @@ export function usesOfUnit(
   machine: string | undefined,
   project: string | undefined,
 ): Use[] {
-  return new DataMap(known).declaredMounts(model).flatMap((mount): Use[] => {
+  return new DataMap(known).declaredMounts(model, machine).flatMap((mount): Use[] => {
     const { source, subpath, destination, writable } = mount;
     const backup = backupOfMount(model, source, destination);
     const use = { project, unit: model.name.name, writable, backup };
+    if (mount.isOverride)
+      return [{ ...use, type: "path", name: source, machine, isOverride: true }];
     if (source.startsWith(shareName("")))
       return writable ? [{ ...use, type: "share", name: source }] : [];
     if (!isHostPath(source)) {
@@ -83,10 +91,48 @@ export function usesOfUnit(
           : backupOfPath({ project, unit: use.unit, path: source }, backup, known);
       return usesOfPath(source, [{ ...use, backup: chosen, machine }]);
     }
-    if (!writable || isConfigurationTarget(destination)) return [];
+
+    if (!writable) return [];
     const service = model.name.prefix.slice(project === undefined ? 0 : project.length + 1);
-    return [{ ...use, type: "upload", name: `${service}:${destination}` }];
+    // A container without a machine is expected on the one that has its override.
+    const overrides = machine === undefined && project ? overridesOfProject(known, project) : [];
+    if (overrides.some((other) => other.service === service && other.target === destination))
+      return [];
+    const isConfiguration = isConfigurationTarget(destination);
+    return [{ ...use, type: "upload", name: `${service}:${destination}`, isConfiguration }];
   });
+}
+
+/** Returns the local path that a project's last `up` has stated for one of its volumes. */
+export function declaredPathOf(known: Known, project: string, volume: string): DataEntry["local"] {
+  const { data } = declarationOf(project, known);
+  const entries = data.filter(({ source }) => source.type === "local" && source.name === volume);
+  const paths = entries.flatMap((entry) => entry.local ?? []);
+  // The others are subpaths of the shortest.
+  return paths.sort((a, b) => a.source.length - b.source.length)[0];
+}
+
+/** Lists the uses that a project has declared. An override takes the place of its upload. */
+function usesOfProject(known: Known, project: string): Use[] {
+  const overrides = overridesOfProject(known, project);
+  const ofOverrides = overrides.map(
+    ({ source, machine, readOnly }): Use => ({
+      type: "path",
+      name: source,
+      machine,
+      project,
+      writable: !readOnly,
+      isOverride: true,
+      backup: {},
+      pause: "freeze",
+    }),
+  );
+
+  const overridden = new Set(overrides.map(({ service, target }) => `${service}:${target}`));
+  const ofData = listData(project, known)
+    .flatMap((datum) => usesOfDatum(known, project, datum))
+    .filter((use) => !overridden.has(use.name));
+  return [...ofData, ...ofOverrides];
 }
 
 function usesOfDatum({ view }: Known, project: string, datum: ProjectDatum): Use[] {
@@ -104,8 +150,10 @@ function usesOfDatum({ view }: Known, project: string, datum: ProjectDatum): Use
       );
     }
     case "upload":
-      if (!writable || isConfigurationTarget(source.target)) return [];
-      return [{ ...use, type: "upload", name }];
+      if (!writable) return [];
+      return [
+        { ...use, type: "upload", name, isConfiguration: isConfigurationTarget(source.target) },
+      ];
     case "anonymous":
       return datum.volumes.map((volume) => ({ ...use, type: "volume", name: volume.name }));
     case "share":
@@ -115,7 +163,7 @@ function usesOfDatum({ view }: Known, project: string, datum: ProjectDatum): Use
   }
 }
 
-/** A path that is only read is no data of its unit, unless that asks for backups of it. */
+/** Returns the uses that make a host path data: those that write to it, or ask for backups of it. */
 function usesOfPath(path: string, uses: readonly Omit<Use, "type" | "name">[]): Use[] {
   if (NO_FILES.test(path)) return [];
   const name = path.startsWith("/") ? posix.resolve(path) : path;

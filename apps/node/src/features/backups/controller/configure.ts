@@ -191,7 +191,7 @@ async function locate(
 ): Promise<string[]> {
   const remote: string[] = [];
   for (const machine of location.startsWith("/") ? machines : []) {
-    // A machine that is down, or has an earlier release, cannot tell.
+    // A machine that is down cannot tell.
     if (await director.runTask(machine, "locate", {}, operation).catch(() => false))
       remote.push(machine);
   }

@@ -2,12 +2,7 @@ import type { PostBackupRestore } from "@flotilla/client";
 import { nameOfMachine } from "../../../state/roster.js";
 import { isTrial } from "../../../state/trial.js";
 import { below, DataMap, isWithin, relationOf, splitName } from "../../data/index.js";
-import {
-  conflict,
-  findVolume,
-  refuseLosingStandby,
-  targetMachine,
-} from "../../volumes/index.js";
+import { conflict, findVolume, refuseLosingStandby, targetMachine } from "../../volumes/index.js";
 import { missing } from "../browse.js";
 import type { BackupContext } from "../context.js";
 import { type Item, unplacedPaths } from "../items.js";
@@ -25,7 +20,9 @@ interface Content {
 }
 
 /** One volume or path, and the machine that it is restored on. `snapshot` is the outermost one. */
-export interface Step<S extends Source = Source> extends Pick<Item, "type" | "name" | "owner">, Content {
+export interface Step<S extends Source = Source>
+  extends Pick<Item, "type" | "name" | "owner">,
+    Content {
   readonly snapshot: S;
   readonly machine: string;
   /** The data that it replaces, which may be on a machine that is down. */

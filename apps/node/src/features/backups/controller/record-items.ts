@@ -16,8 +16,19 @@ const BATCH = 50;
 /** Returns a number that changes whenever {@link recordItems} may have work. */
 export function itemsVersion(view: ClusterView): number {
   return view.versionOf(
-    ...(["unit", "schedule", "sticky", "volume", "volumeCopy", "volumeMove"] as const),
-    ...(["owner", "project", "declaration", "member", "dataPlaces", "backupItem"] as const),
+    "unit",
+    "schedule",
+    "sticky",
+    "volume",
+    "volumeCopy",
+    "volumeMove",
+    "owner",
+    "project",
+    "declaration",
+    "member",
+    "dataPlaces",
+    "backupItem",
+    "localPaths",
   );
 }
 
@@ -56,7 +67,7 @@ export async function recordItems(
 
 function recordOf(
   { view }: Known,
-  { type, name, id, machine, method, project, users }: Item,
+  { type, name, id, machine, method, project, users, isOverride }: Item,
   stored: ItemRecord | undefined,
   now: number,
 ): ItemRecord {
@@ -67,7 +78,7 @@ function recordOf(
   const units = type === "path" ? users.filter(isService) : users;
   if (units.length === 0) return known;
   const { excluded: _excluded, path: _path, ...rest } = known;
-  const isKept = type === "path" && machine !== "" && whyNotData(name) === undefined;
+  const isKept = type === "path" && !isOverride && machine !== "" && whyNotData(name) === undefined;
   return {
     ...rest,
     ...(method === "none" && { excluded: true }),

@@ -117,10 +117,7 @@ export async function restoreSnapshots(
       owner === undefined ? step.item?.users.includes(user.unit) === true : user.project === owner,
     );
   });
-  const warnings = [
-    ...plan.warnings,
-    ...others.map(restartWarning),
-  ];
+  const warnings = [...plan.warnings, ...others.map(restartWarning)];
   for (const text of new Set(warnings)) {
     await report({ type: "warning", text });
   }

@@ -141,8 +141,9 @@ class GroupSaver {
           return last === undefined || last.bytes === 0 ? [] : key;
         }),
       };
-      const drafts: Drafts | undefined =
-        items.some(mayStop) ? await runTask(machine, "draft", task, job) : undefined;
+      const drafts: Drafts | undefined = items.some(mayStop)
+        ? await runTask(machine, "draft", task, job)
+        : undefined;
       if (drafts?.stops) {
         const isFree =
           obstacleToStop(this.#director, items) === undefined && (await claim("backup-stop"));

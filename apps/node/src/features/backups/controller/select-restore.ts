@@ -102,7 +102,10 @@ export function select<S extends Source>(
     const target = isTarget ? items.find((one) => one.name === name) : undefined;
     const item = as === undefined ? outer : target;
     const refusal =
-      original === volume ? undefined : (whyLeftAlone(original, present, owners, request) ?? whyNotCopied(present, target, request));
+      original === volume
+        ? undefined
+        : (whyLeftAlone(original, present, owners, request) ??
+          whyNotCopied(present, target, request));
     if (refusal !== undefined) refusals.push(refusal);
     else if (snapshot.method === "dump") {
       const hint = `flotilla backup dump ${shellWord(original)} prints it`;

@@ -48,4 +48,3 @@ export interface SaverParts extends BackupContext {
   readonly holds: Holds;
   readonly supervisor: LocalSupervisor;
 }
-

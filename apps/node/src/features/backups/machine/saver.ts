@@ -25,7 +25,15 @@ import { hostPathOf, livePathOf } from "./item-files.js";
 import { LocalCopies } from "./local-copies.js";
 import { withPauseLimit } from "./pause-limit.js";
 import { awaitReturn, conditionOf } from "./return.js";
-import { type Drafts, type ItemOutcome, type ItemsByMethod, type Method, RESUMED, type SaverParts, type SaveTask } from "./save-task.js";
+import {
+  type Drafts,
+  type ItemOutcome,
+  type ItemsByMethod,
+  type Method,
+  RESUMED,
+  type SaverParts,
+  type SaveTask,
+} from "./save-task.js";
 import { Uploader } from "./uploader.js";
 import { VolumeSnapshots } from "./volume-snapshots.js";
 import { flushWriters, runningWriters, writerFilter } from "./writers.js";

@@ -9,7 +9,13 @@ import { excludesTag } from "../layers.js";
 import { isNetworkMount } from "../location.js";
 import type { Restic } from "../restic/restic.js";
 import type { Tags } from "../restic/snapshots.js";
-import { escapePattern, type Saved, type SaveOptions, savePath, saveStream } from "../restic/transfer.js";
+import {
+  escapePattern,
+  type Saved,
+  type SaveOptions,
+  savePath,
+  saveStream,
+} from "../restic/transfer.js";
 import { DUMP_FILE, writeDump } from "./dump.js";
 import { mountsTag } from "./host-paths.js";
 import { hostPathOf, livePathOf } from "./item-files.js";
@@ -73,7 +79,11 @@ export class Uploader {
 
     // The files may have been deleted or replaced while they were read.
     const stillExists = await livePathOf(this.#machine, item).then(Boolean, () => false);
-    await this.#record(item, method, stillExists ? saved : { ...saved, incomplete: "it was moved" });
+    await this.#record(
+      item,
+      method,
+      stillExists ? saved : { ...saved, incomplete: "it was moved" },
+    );
   }
 
   /** Uploads an item from its `path` in a btrfs snapshot. */

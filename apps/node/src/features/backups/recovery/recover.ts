@@ -53,10 +53,13 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     const images = await restoreImages(restic, manifest, all, options, notes);
     const newest = newestByItem(good, { ...state, time });
 
+    // No unit waits for an override without a backup, because its upload serves.
+    const items = manifest.items.filter((item) => !item.isOverride || newest.has(item.key));
+
     const store = join(directory, "restored.db");
     await editSnapshot(join(directory, STORE_FILE), store, dataDirectory, async (savedStore) => {
       const workers = await listWorkers(savedStore, manifest);
-      const data = await restoreItems(restic, { items: manifest.items, newest, workers }, options);
+      const data = await restoreItems(restic, { items, newest, workers }, options);
       notes.push(...data.notes);
       for (const { name, reason } of manifest.omitted ?? []) {
         notes.push(`${name} is in no backup: ${reason}.`);
@@ -64,7 +67,7 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
 
       const restored = {
         machine,
-        manifest,
+        manifest: { ...manifest, items },
         copies: data.copies,
         images,
         newest,
@@ -135,4 +138,3 @@ async function restoreImages(
   }
   return loaded;
 }
-

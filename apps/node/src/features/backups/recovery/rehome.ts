@@ -8,6 +8,7 @@ import type { Manifest } from "../cluster-state.js";
 import { CLUSTER, pathKey, volumeKey } from "../items.js";
 import type { Snapshot } from "../restic/snapshots.js";
 import { resultOf } from "../schedule.js";
+import { moveOverrides, sourceNotes } from "./project-folders.js";
 import { RecordEditor } from "./saved-store.js";
 
 /** The machine that a cluster is restored on. */
@@ -80,6 +81,9 @@ export async function editRecords(store: KeyValue, restored: Restored): Promise<
   const notes = await editUnits(records, restored, awaited);
   notes.push(...(await editJobs(records, restored)));
   await editUnmountedPaths(records, restored);
+  const restoredPaths = [...restored.copies.values()].flatMap((copy) => copy.path ?? []);
+  await moveOverrides(records, { machine: machine.id, restoredPaths, isTrial: restored.isTrial });
+  notes.push(...(await sourceNotes(records, manifest.items)));
 
   for (const [id, member] of await records.list("member")) {
     if (member.removed || restored.keepsMachines || awaited.has(id)) continue;
@@ -230,4 +234,3 @@ function pinOf({ flotilla, fleet }: UnitModel, { id, name }: NewMachine): string
   if (!id.startsWith(fleet.machineId ?? "")) return `machine ${fleet.machineId}`;
   return flotilla.machines?.includes(name) === false ? flotilla.machines.join(" or ") : undefined;
 }
-

@@ -132,8 +132,8 @@ async function prepareAndCommit(
   ];
   await write(options, replacement, () => put(record), { isNew: true });
   for (const target of targets) {
- if (target.link === undefined) await replacement.stage(target, record);
-}
+    if (target.link === undefined) await replacement.stage(target, record);
+  }
 
   using machines = new Lockstep(options, id, record, signal);
   await machines.open();

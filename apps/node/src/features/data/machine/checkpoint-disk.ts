@@ -272,7 +272,12 @@ export class CheckpointDisk {
       ...inner.filter((subpath) => !isAbsolute(subpath)).map((subpath) => below(path, subpath)),
     ];
     const earlier = restore ? "keep" : "delete";
-    const options = { path, spared, earlier, only: only?.map((subpath) => below(path, subpath)) } as const;
+    const options = {
+      path,
+      spared,
+      earlier,
+      only: only?.map((subpath) => below(path, subpath)),
+    } as const;
     return new InPlace(options, id, signal);
   }
 

@@ -5,9 +5,9 @@ import { diskUsage, FILE_ENTRY, freeBytes } from "../../volumes/index.js";
 import { isWithin } from "../places.js";
 import { namesIn } from "./file-names.js";
 import { copyFiles, erase, eraseAll, move, moveAll, syncAll, tryMove, typeOf } from "./files.js";
-import { hasSameContent, overwriteFile, requireRoomToOverwrite } from "./single-file.js";
 import { EARLIER, STAGED, UNFINISHED } from "./marks.js";
 import { mountsWithin } from "./mounts.js";
+import { hasSameContent, overwriteFile, requireRoomToOverwrite } from "./single-file.js";
 
 /** The mount point of an ext4 file system keeps its own. */
 const LOST_AND_FOUND = "lost+found";
@@ -144,7 +144,9 @@ export class InPlace {
   /** Tells whether a directory has a path of `only` somewhere in it. */
   #leadsToReplaced(directory: string): boolean {
     return (
-      this.#options.only?.some((replaced) => replaced !== directory && isWithin(replaced, directory)) ?? false
+      this.#options.only?.some(
+        (replaced) => replaced !== directory && isWithin(replaced, directory),
+      ) ?? false
     );
   }
 

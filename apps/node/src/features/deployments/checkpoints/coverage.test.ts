@@ -99,6 +99,23 @@ describe("a path inside another", () => {
     expect(targets.flatMap(({ spared = [] }) => spared)).toEqual(["/srv/notes/media"]);
   });
 
+  it("is all that a rollback restores, if the project only reads the outer one", async () => {
+    const world = await startWorld();
+    await world.addVolume("shop.bind.all", "m1", { path: "/srv/shop" });
+    const lines = "Volume=shop.bind.all:/app:ro\nVolume=shop.bind.all:/data:subpath=data";
+    await world.up([service("web", { lines })]);
+    await world.up([service("web", { lines, version: 2 })], { checkpoint: true });
+    const { program } = await world.deployer.submit(
+      "shop",
+      randomUUID(),
+      { request: ROLLBACK },
+      ADMIN,
+    );
+    expect(program.tasks[0].steps.at(-1).job.targets).toContainEqual(
+      expect.objectContaining({ name: "shop.bind.all", only: ["data"] }),
+    );
+  });
+
   it("is copied from the checkpoint of the outer one", async () => {
     const world = await startWorld();
     await world.addVolume("shop.bind.all", "m1", { path: "/srv/shop" });
@@ -167,7 +184,9 @@ it("names the writable uploads that a checkpoint, a rollback and a copy leave ou
     (await world.plan(ROLLBACK)).restoresData.omitted,
     (await world.deployer.plan("try", request, ADMIN)).checkpoint.omitted,
   ];
-  expect(omitted.map(namesIn)).toEqual(Array(3).fill(["web:/app/db.json"]));
+  expect(omitted.map(namesIn)).toEqual(
+    Array(3).fill(["web:/app/app.yml", "web:/app/db.json", "web:/etc/app"]),
+  );
 });
 
 it("does not name the source's volume in the checkpoint of a copy", async () => {
@@ -275,5 +294,14 @@ describe("the volumes of a copy", () => {
     await world.up([service("web", { lines })]);
     const { checkpoint } = await planCopy(world, lines);
     expect(namesIn(checkpoint.data)).toContain("shop.bind.media");
+
+    await world.up([service("web", { lines, version: 2 })], { checkpoint: true });
+    const request = { action: "up", services: [], copy: { from: "shop", checkpointOf: 1 } };
+    const id = randomUUID();
+    await world.deployer.submit("old", id, { request }, ADMIN);
+    while (world.deployments.get("old", id).record.phase === "running") await world.tick();
+    expect([...world.view.records.volume.keys()]).toEqual(
+      expect.arrayContaining(["old.bind.media", "old_db"]),
+    );
   });
 });

@@ -26,8 +26,10 @@ export function projectData(project: string, options: PlanOptions): ProjectData 
   const units = options.reader.units(project);
   const own = new Set(units.map(({ name }) => name));
   const map = new DataMap(options);
+  // An upload of configuration is often writable by accident, and must not prevent automatic updates.
+  const lacking = omitted.filter((data) => !data.isConfiguration);
   // Each container has its own copy of an upload, so it has no single place.
-  const places = omitted.flatMap(({ name, users = [], ...place }): DataRef[] =>
+  const places = lacking.flatMap(({ name, users = [], ...place }): DataRef[] =>
     place.type === "upload"
       ? users.map((unit) => ({ name, owner: { unit, destination: "" } }))
       : [{ name, ...place }],

@@ -72,20 +72,6 @@ export function importVolume(project: string, name: string): Pick<DataEntry, "id
   return { id: `volume:${key}`, source: { type: isLocal ? "local" : "volume", name } };
 }
 
-/**
- * Tells whether the volume of a local path, which is `path` on its machine, lies in its project's folder. Its
- * name is then made from an end of that path: the text itself if that is a simple name, or else its hash.
- */
-export function isInProjectFolder(project: string, volume: string, path: string): boolean {
-  if (importVolume(project, volume).source.type !== "local") return false;
-  const label = volume.slice(`${project}.bind.`.length).replace(/\.outer$/, "");
-  const names = path.split("/");
-  const ends = names.map((_, index) => names.slice(index + 1).join("/"));
-  const hashOf = (text: string): string =>
-    createHash("sha256").update(text).digest("hex").slice(0, 6);
-  return ends.some((end) => label === end || label.endsWith(hashOf(end)));
-}
-
 /** Returns the ID and the kind of data that each container of a service has for itself. */
 export function containerData(
   type: "anonymous" | "upload",

@@ -5,7 +5,6 @@ export {
   importServices,
   importVolume,
   isGeneratedFile,
-  isInProjectFolder,
   isUploadSource,
   UPLOADS_DIRECTORY,
 } from "./from-units.js";

@@ -1,16 +1,8 @@
 import type { CheckpointData, VolumeInfo } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
+import { requireUpdated } from "../../../../state/require-updated.js";
 import { nameOfMachine } from "../../../../state/roster.js";
-import {
-  CHECKPOINT_CAPABILITY,
-  canFreeze,
-  DATA_CAPABILITY,
-  DataMap,
-  type Entry,
-  MAP_CAPABILITY,
-  type Part,
-  stopsToSave,
-} from "../../../data/index.js";
+import { canFreeze, DataMap, type Entry, type Part, stopsToSave } from "../../../data/index.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import type { PlanOptions } from "./select-data.js";
 
@@ -38,36 +30,23 @@ export function partOfVolume(volume: VolumeInfo, options: PlanOptions): Part {
   return partOf({ ...volume, ...owner }, false, options);
 }
 
-/** Adds names to a part's `covers`. A machine of an earlier release finds writers only by these. */
-export function covering(part: Part, names: readonly string[], options: PlanOptions): Part {
-  const mounts = hasCapability(part.machine, MAP_CAPABILITY, options)
-    ? []
-    : new DataMap(options).overlapping(part).filter(({ writable }) => writable);
-  const all = [...(part.covers ?? []), ...names, ...mounts.map(({ source }) => source)];
+/** Adds the names of volumes and paths to a part's `covers`. */
+export function covering(part: Part, names: readonly string[]): Part {
+  const all = [...(part.covers ?? []), ...names];
   const covers = [...new Set(all)].filter((name) => name !== part.name && name !== "/");
   return covers.length > 0 ? { ...part, covers } : part;
 }
 
 /** Throws NodeError unless the machines of these parts can work on them now. */
 export function requireMachines(parts: readonly Part[], verb: string, { view }: PlanOptions): void {
-  for (const { name, machine } of parts) {
-    const known = view.machines.get(machine)?.value;
-    if (known?.capabilities?.includes(CHECKPOINT_CAPABILITY)) continue;
-    const problem = known ? "whose flotillad is too old" : "which is down";
-    const message = `cannot ${verb}: ${name} is on ${nameOfMachine(view, machine)}, ${problem}`;
-    const hint = `nothing was changed; ${known ? "update" : "start"} that machine first`;
-    throw new NodeError("project-conflict", message, { hint });
-  }
-}
+  requireUpdated(view, verb);
+  const unreachable = parts.find((part) => !view.machines.has(part.machine));
+  if (unreachable === undefined) return;
 
-/** Tells whether a machine can leave out a path inside a part, or take only that path. */
-export function knowsInnerPaths(machine: string, options: PlanOptions): boolean {
-  return hasCapability(machine, DATA_CAPABILITY, options);
-}
-
-/** Tells whether a machine is up and has a capability. */
-export function hasCapability(machine: string, name: string, { view }: PlanOptions): boolean {
-  return view.machines.get(machine)?.value.capabilities?.includes(name) === true;
+  const { name, machine } = unreachable;
+  const message = `cannot ${verb}: ${name} is on ${nameOfMachine(view, machine)}, which is down`;
+  const hint = "nothing was changed; start that machine first";
+  throw new NodeError("project-conflict", message, { hint });
 }
 
 /** Describes parts for a plan. `units` are those of their project, or none if nothing pauses. */

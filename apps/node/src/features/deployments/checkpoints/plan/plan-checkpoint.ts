@@ -1,82 +1,112 @@
+import type { OmittedData } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../../errors.js";
 import { workersAmong } from "../../../../state/stop-order.js";
-import { checkpointsOf, DataMap, type Part } from "../../../data/index.js";
-import { hasFailed, hasWorked, retainedBy, type StoredRevision } from "../../../projects/index.js";
+import { type Checkpoint, checkpointsOf, DataMap, type Part } from "../../../data/index.js";
+import { retainedBy, type StoredRevision } from "../../../projects/index.js";
 import type { DataJob, Program, Step } from "../../plan/program.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import { hasStatus, isLive, type ProjectState } from "../../plan/project-state.js";
 import { afterStopping, stoppedFirst, type UnattendedUp } from "../../plan/request.js";
 import { deploysNewVersion } from "../../plan/service-change.js";
 import type { UpdateStop } from "../../plan/update-stop.js";
-import { isJob, readWanted, type Wanted } from "../../plan/wanted.js";
+import { isJob, readWanted } from "../../plan/wanted.js";
 import { rollbackTarget } from "../../rollback/rollback-target.js";
 import { removalOfNew, withDataFirst, withDrops, withFacts } from "./extend-program.js";
 import { describeParts, requireMachines } from "./parts.js";
+import { bringsNewImage, expiredCheckpoints } from "./policy.js";
 import { restoredUnits, unitResults } from "./restored-units.js";
 import { describeOmitted, type PlanOptions, selectData } from "./select-data.js";
 
-const KEPT_BY_DEFAULT = 3;
 /** Deployments that fail delete no checkpoint, so their number needs a limit of its own. */
 const CHECKPOINTS_MAX = 20;
 
-/** Makes an `up` take a checkpoint first, if the request or the project's policy asks for one. */
+/**
+ * Makes an `up` first take a checkpoint of the project's current revision. It does so with `--checkpoint`, or
+ * if the project has a policy and the `up` brings a new image. Throws NodeError if none can be taken.
+ */
 export async function withCheckpoint(
   program: Program,
   request: UnattendedUp,
   state: ProjectState,
   options: PlanOptions,
 ): Promise<Program> {
-  const { view, ownership, revisions } = options;
   const { project } = state;
-  const record = ownership.project(project);
-  // The handler has completed it from the declaration.
+  // The request has the stored policy too: its handler has added that.
   const { keep, exclude = [] } = request.checkpointPolicy ?? {};
-  if (!(request.checkpoint ?? keep !== undefined)) return program;
-  const known = record ? await revisions.known(project) : [];
-  const last = known.at(-1);
-  const wanted = request.services.map((one) => readWanted(one, state));
-  const { parts, ...left } = selectData(project, { exclude, incoming: wanted, last }, options);
-  const omitted = describeOmitted(left.omitted);
+  const isRequested = request.checkpoint === true;
+  const followsPolicy = request.checkpoint === undefined && keep !== undefined;
+  if (!isRequested && !followsPolicy) return program;
+
+  const projectExists = options.ownership.project(project) !== undefined;
+  const revisions = projectExists ? await options.revisions.known(project) : [];
+  const current = revisions.at(-1);
+  if (current === undefined) {
+    return isRequested ? withSkipReason(program, "the project has no revision yet", []) : program;
+  }
+
+  // Find the data, and decide whether it needs a checkpoint.
+  const incoming = request.services.map((service) => readWanted(service, state));
+  const selection = selectData(project, { exclude, incoming, last: current }, options);
+  const { parts } = selection;
+  const omitted = describeOmitted(selection.omitted);
   const map = new DataMap(options);
-  const writes = (model: UnitModel): boolean => map.writes(model, parts);
-  if (!request.checkpoint && !changesImage(program, wanted, last, writes, state)) return program;
-  if (last === undefined || parts.length === 0) {
-    const reason = last ? "the project has no data to keep" : "the project has no revision yet";
-    if (program.plan.checkpoint) return program;
-    return withFacts(program, { checkpoint: { reason, data: [], omitted: last ? omitted : [] } });
+  if (followsPolicy) {
+    const changedNames = program.plan.services.filter(deploysNewVersion).map((row) => row.service);
+    const changed = incoming.filter((wanted) => changedNames.includes(wanted.service));
+    const writesData = (model: UnitModel): boolean => map.writes(model, parts);
+    if (!bringsNewImage(changed, current, state, writesData)) return program;
   }
-  const { revision } = last;
+  if (parts.length === 0)
+    return withSkipReason(program, "the project has no data to keep", omitted);
+
+  // Refuse a checkpoint that could not be taken, or not be restored.
   const verb = `take a checkpoint of project ${project}`;
+  const existing = checkpointsOf(options.view, project);
   requireMachines(parts, verb, options);
-  const earlier = checkpointsOf(view, project);
-  if (earlier.length >= CHECKPOINTS_MAX) {
-    throw new NodeError("project-conflict", `cannot ${verb}: it has ${earlier.length} already`, {
-      hint: `flotilla compose -p ${project} rm-checkpoint ${earlier[0]?.revision} deletes the oldest`,
-    });
-  }
-  requireRestorable(last, verb, state, options);
-  const retains = retainedBy([last]).references;
-  const units = unitResults(state, options);
-  const job = { project, verb, revision, parts, retains, units, ...workersOf(parts, state) };
-  const { data, undo } = checkpointSteps(job, stoppedFirst(request, state), state);
+  requireBelowLimit(existing, verb);
+  requireRestorable(current, verb, state, options);
+
+  // Put the capture before all other steps.
+  const { revision } = current;
+  const workers = workersToStopFirst(parts, state);
+  const job = {
+    project,
+    verb,
+    revision,
+    parts,
+    retains: retainedBy([current]).references,
+    units: unitResults(state, options),
+    ...(workers.length > 0 && { workers }),
+  };
+  const capture = captureSteps(job, stoppedFirst(request, state), state);
   const extended = withDataFirst(program, {
-    data,
-    undo: [...removalOfNew(program), ...undo],
-    next: awaitStopped(parts, afterStopping(request, state), map),
+    data: capture.data,
+    undo: [...removalOfNew(program), ...capture.undo],
+    next: awaitWritersReady(parts, afterStopping(request, state), map),
   });
-  const checkpoint = { revision, data: describeParts(parts, state.units, options), omitted };
-  const candidates = [...earlier, last];
-  const lastGood =
-    candidates.findLast((one) => hasWorked(one.revision, known)) ??
-    candidates.findLast((one) => !hasFailed(one.revision, known));
-  const dropped = earlier
-    .slice(0, Math.max(0, earlier.length + 1 - (keep ?? KEPT_BY_DEFAULT)))
-    .filter((one) => one !== lastGood);
-  return withDrops(withFacts(extended, { checkpoint }), dropped);
+
+  // Show it in the plan, and delete the oldest checkpoints once the deployment has succeeded.
+  const data = describeParts(parts, state.units, options);
+  const described = withFacts(extended, { checkpoint: { revision, data, omitted } });
+  return withDrops(described, expiredCheckpoints(existing, revisions, keep));
 }
 
-/** Plans the services of the rollback that the checkpoint is for. Throws NodeError if that fails. */
+/** Says in the plan why no checkpoint is taken, unless the plan describes the data of `up --from` there. */
+function withSkipReason(program: Program, reason: string, omitted: OmittedData[]): Program {
+  if (program.plan.checkpoint) return program;
+  return withFacts(program, { checkpoint: { reason, data: [], omitted } });
+}
+
+function requireBelowLimit(existing: readonly Checkpoint[], verb: string): void {
+  const [oldest] = existing;
+  if (oldest === undefined || existing.length < CHECKPOINTS_MAX) return;
+  throw new NodeError("project-conflict", `cannot ${verb}: it has ${existing.length} already`, {
+    hint: `flotilla compose -p ${oldest.project} rm-checkpoint ${oldest.revision} deletes the oldest`,
+  });
+}
+
+/** Throws NodeError unless a rollback to the revision can be planned. The plan itself is thrown away. */
 function requireRestorable(
   last: StoredRevision,
   verb: string,
@@ -96,71 +126,62 @@ function requireRestorable(
   }
 }
 
-/** Nothing stops before the machines have confirmed that the checkpoint fits. */
-function checkpointSteps(
+/**
+ * Returns the steps that take the checkpoint, and those that run if that fails. `toStop` is empty except in
+ * an automatic update, which stops the old containers first, so that its rollback loses none of their writes.
+ */
+function captureSteps(
   job: DataJob & UpdateStop,
-  stopped: readonly ProjectUnit[],
-  { units }: ProjectState,
+  toStop: readonly ProjectUnit[],
+  state: ProjectState,
 ): { data: Step[]; undo: Step[] } {
-  if (stopped.length === 0) return { data: [{ type: "data", job }], undo: [] };
-  const whole = stopped.filter(({ pod }) => pod === undefined).map(({ name }) => name);
-  const keeps = units.flatMap((one) =>
-    whole.includes(one.pod ?? "") && !isLive(one) ? one.name : [],
-  );
+  if (toStop.length === 0) return { data: [{ type: "data", job }], undo: [] };
+
+  // The containers of a pod stop and start with it.
+  const topLevel = toStop.filter((unit) => unit.pod === undefined).map((unit) => unit.name);
   const updateStop = { project: job.project, revision: job.revision };
-  return {
-    data: [
-      { type: "data", job, isTrial: true },
-      { type: "put", units: whole, desired: "loaded", updateStop },
-      { type: "await", until: "stopped", units: stopped.map(({ name }) => name) },
-      { type: "data", job },
-    ],
-    undo: [{ type: "put", units: whole, desired: "launched", ...(keeps.length > 0 && { keeps }) }],
+  const data: Step[] = [
+    // The trial checks that the checkpoint fits, before anything stops.
+    { type: "data", job, isTrial: true },
+    { type: "put", units: topLevel, desired: "loaded", updateStop },
+    { type: "await", until: "stopped", units: toStop.map((unit) => unit.name) },
+    { type: "data", job },
+  ];
+
+  // If a pod starts again, its containers that were not running stay as they are.
+  const idleInPods = state.units
+    .filter((unit) => unit.pod !== undefined && topLevel.includes(unit.pod) && !isLive(unit))
+    .map((unit) => unit.name);
+  const restart: Step = {
+    type: "put",
+    units: topLevel,
+    desired: "launched",
+    ...(idleInPods.length > 0 && { keeps: idleInPods }),
   };
+  return { data, undo: [restart] };
 }
 
 /**
- * After `down`, every service is new, so the last revision tells whether its image has changed. An added
- * service with an image of its own counts if it could migrate the data: it is a job, or writes to it.
+ * Lists the containers that serve no requests, if the capture stops any writer. They stop before the others.
+ * Only the planner can find them, because a machine does not see what units elsewhere depend on.
  */
-function changesImage(
-  { plan }: Program,
-  wanted: readonly Wanted[],
-  last: StoredRevision | undefined,
-  writes: (model: UnitModel) => boolean,
-  state: ProjectState,
-): boolean {
-  if (last === undefined) return false;
-  const changing = plan.services.filter(deploysNewVersion).map(({ service }) => service);
-  return wanted
-    .filter(({ service }) => changing.includes(service))
-    .flatMap(({ members }) => members)
-    .some(({ service, model }) => {
-      const before = last.services.find((one) => one.service === service);
-      const image = model.container?.image ?? "";
-      const digest = state.digestOf(image);
-      const isSame = (one: StoredRevision["services"][number]): boolean =>
-        one.image === image && one.digest === digest;
-      if (before !== undefined) return !isSame(before);
-      return !last.services.some(isSame) && (isJob({ model }) || writes(model));
-    });
+function workersToStopFirst(parts: readonly Part[], state: ProjectState): string[] {
+  if (!parts.some((part) => part.pause === "stop")) return [];
+  const containers = state.units.filter((unit) => unit.role === "container");
+  const models = containers.flatMap((unit) => unit.model ?? []);
+  return workersAmong(models).map((model) => model.name.name);
 }
 
-/** A machine cannot tell a worker from a service that a unit on another machine depends on. */
-function workersOf(parts: readonly Part[], { units }: ProjectState): Pick<DataJob, "workers"> {
-  const models = units.flatMap(({ role, model }) => (role === "container" && model) || []);
-  const workers = workersAmong(models).map(({ name }) => name.name);
-  return workers.length > 0 && parts.some(({ pause }) => pause === "stop") ? { workers } : {};
-}
-
-/** Otherwise a job could find its database still starting, and a rolling update all replicas down. */
-function awaitStopped(parts: readonly Part[], state: ProjectState, map: DataMap): Step[] {
-  // A machine stops a writer that would lose data if it were frozen during a copy.
-  const stopped = parts.filter(({ pause, method }) => pause === "stop" || method === "copy");
+/**
+ * Returns the step that waits until the services which the capture may have stopped are ready again. Without
+ * it, a job could find its database still starting, and a rolling update could find all replicas down.
+ */
+function awaitWritersReady(parts: readonly Part[], state: ProjectState, map: DataMap): Step[] {
+  // During a copy, a machine stops a writer that would lose data in the planned freeze.
+  const mayStop = parts.filter((part) => part.pause === "stop" || part.method === "copy");
   const units = state.units
-    .filter(({ role }) => role === "container")
-    .filter((unit) => hasStatus(unit, "running", "healthy"))
-    .filter(({ model }) => model && !isJob({ model }) && map.writes(model, stopped))
-    .map(({ name }) => name);
+    .filter((unit) => unit.role === "container" && hasStatus(unit, "running", "healthy"))
+    .filter(({ model }) => model && !isJob({ model }) && map.writes(model, mayStop))
+    .map((unit) => unit.name);
   return units.length === 0 ? [] : [{ type: "await", until: "ready", units, mayVanish: true }];
 }

@@ -1,12 +1,20 @@
 import { relative } from "node:path";
-import { isWithin, type Part, type Target } from "../../../data/index.js";
+import type { OmittedData } from "@flotilla/client";
+import { type Checkpoint, isWithin, type Part, type Target } from "../../../data/index.js";
 import { declarationOf, type StoredRevision, settingsOf } from "../../../projects/index.js";
 import { anonymousName, listVolumes } from "../../../volumes/index.js";
-import type { Program } from "../../plan/program.js";
+import type { DataJob, Program } from "../../plan/program.js";
 import { findCheckpoint } from "./choose.js";
 import { removalOfNew, withDataFirst, withFacts } from "./extend-program.js";
-import { describeParts, knowsInnerPaths, requireMachines } from "./parts.js";
-import { describeOmitted, type Left, type PlanOptions, selectData } from "./select-data.js";
+import { describeParts, requireMachines } from "./parts.js";
+import {
+  describeOmitted,
+  type Left,
+  type PlanOptions,
+  type Selection,
+  type SelectionRules,
+  selectData,
+} from "./select-data.js";
 
 /** New volumes that start with the data of another project. */
 export interface Fill {
@@ -28,7 +36,7 @@ export interface Fill {
  * The caller must check that the author may read the source.
  */
 export function withFill(program: Program, fill: Fill, options: PlanOptions): Program {
-  const { source: project, revision, last, volumes, units = {} } = fill;
+  const { source: project, revision, last } = fill;
   const checkpoint =
     revision === undefined ? undefined : findCheckpoint(project, revision, options);
   const { exclude = [] } = settingsOf(declarationOf(project, options).applied).checkpoints;
@@ -38,62 +46,113 @@ export function withFill(program: Program, fill: Fill, options: PlanOptions): Pr
       machine && state !== "deleting" ? name : [],
     ),
   );
-  const own = (names: Fill["volumes"], key: string) =>
-    Object.hasOwn(names, key) ? names[key] : undefined;
-  const targetOf = (source: Part): Target | undefined => {
-    if (source.owner === undefined) {
-      const name = own(volumes, source.name);
-      return name === undefined ? undefined : { source, name };
-    }
-    const { destination } = source.owner;
-    const unit = own(units, source.owner.unit);
-    return unit
-      ? { source, name: anonymousName(unit, destination), owner: { unit, destination } }
-      : undefined;
-  };
-  // A checkpoint has a volume that lies inside another only as a part of that one.
-  const inner = live.parts.flatMap(({ name, path }): Target[] => {
-    const to = own(volumes, name);
-    const source = checkpoint?.parts.find((one) => one.covers?.includes(name));
-    if (!to || !path || !source?.path || !isWithin(path, source.path)) return [];
-    if (!knowsInnerPaths(source.machine, options)) return [];
-    return [{ source, name: to, subpath: relative(source.path, path) }];
-  });
-  const targets = [
-    ...(checkpoint ?? live).parts.flatMap((part) => targetOf(part) ?? []),
-    ...inner,
-  ].filter(
-    ({ name }, index, all) =>
-      !existing.has(name) && all.findIndex((one) => one.name === name) === index,
-  );
-  const sources = [...new Set(targets.map(({ source }) => source))];
-  const absent = checkpoint ? "the checkpoint does not have it" : "it has no data";
-  // A one-off container creates its volumes, even if an earlier attempt has failed to fill them.
-  const inTheWay = Object.entries(volumes)
-    .filter(([, to]) => existing.has(to))
-    .map(([name, to]) => ({ name, reason: `${to} exists already; down -v deletes it` }));
-  // These have no volume of their own: an upload, and a path that is left out of another.
-  const isInner = ({ type }: Left): boolean => type === undefined || type === "upload";
-  const omitted = Object.entries(volumes)
-    .filter(([, to]) => !existing.has(to) && !targets.some((one) => one.name === to))
-    .map(([name]) => live.omitted.find((one) => one.name === name) ?? { name, reason: absent })
-    .map(({ name, reason }) => ({ name, reason: `${reason}, so it starts empty` }))
-    .concat(inTheWay)
-    .concat(describeOmitted(live.omitted.filter(isInner)));
-  const data = describeParts(sources, checkpoint ? [] : options.reader.units(project), options);
+
+  // No checkpoint has the local paths that the source only reads, so they are copied as they are now.
+  const liveParts = checkpoint
+    ? readOnlyParts(project, live, { exclude, last }, options)
+    : live.parts;
+  const taken = new Set(existing);
+  const fromCheckpoint = takeNew(checkpoint ? targetsIn(checkpoint, live, fill) : [], taken);
+  const fromLive = takeNew(targetsOf(liveParts, fill), taken);
+  const targets = [...fromCheckpoint, ...fromLive];
+
+  const pausedUnits = checkpoint ? [] : options.reader.units(project);
+  const data = describeParts(sourcesOf(targets), pausedUnits, options);
+  const omitted = listUncopied(fill, live, targets, existing);
   if (targets.length === 0)
     return omitted.length === 0 ? program : withFacts(program, { checkpoint: { data, omitted } });
+
   const verb = `copy the data of project ${project}`;
-  requireMachines(sources, verb, options);
-  const job = {
-    project,
-    verb,
-    targets,
-    ...(checkpoint ? { parts: [], from: checkpoint.id } : { parts: sources }),
-  };
+  requireMachines(sourcesOf(targets), verb, options);
+  const jobs: DataJob[] = [];
+  if (fromLive.length > 0) {
+    jobs.push({ project, verb, targets: fromLive, parts: sourcesOf(fromLive) });
+  }
+  if (checkpoint && fromCheckpoint.length > 0) {
+    jobs.push({ project, verb, targets: fromCheckpoint, parts: [], from: checkpoint.id });
+  }
   const extended = withDataFirst(program, {
-    data: [{ type: "data", job }],
+    data: jobs.map((job) => ({ type: "data", job })),
     undo: removalOfNew(program),
   });
   return withFacts(extended, { checkpoint: { data, omitted } });
+}
+
+/** Returns the parts that a project's copy gets although its checkpoints leave them out. */
+function readOnlyParts(
+  project: string,
+  forCopy: Selection,
+  rules: SelectionRules,
+  options: PlanOptions,
+): Part[] {
+  const { omitted } = selectData(project, rules, options);
+  return forCopy.parts.filter((part) => omitted.some(({ name }) => name === part.name));
+}
+
+/** Returns a target for each part that the fill has a new volume for. */
+function targetsOf(parts: readonly Part[], { volumes, units = {} }: Fill): Target[] {
+  return parts.flatMap((source): Target[] => {
+    if (source.owner === undefined) {
+      const name = lookUp(volumes, source.name);
+      return name === undefined ? [] : [{ source, name }];
+    }
+    const { destination } = source.owner;
+    const unit = lookUp(units, source.owner.unit);
+    if (unit === undefined) return [];
+    return [{ source, name: anonymousName(unit, destination), owner: { unit, destination } }];
+  });
+}
+
+/** Returns the targets that a checkpoint can fill. It has a volume inside another only as a subpath of that. */
+function targetsIn(checkpoint: Checkpoint, live: Selection, fill: Fill): Target[] {
+  const inner = live.parts.flatMap(({ name, path }): Target[] => {
+    const newName = lookUp(fill.volumes, name);
+    const outer = checkpoint.parts.find((part) => part.covers?.includes(name));
+    if (!newName || !path || !outer?.path || !isWithin(path, outer.path)) return [];
+    return [{ source: outer, name: newName, subpath: relative(outer.path, path) }];
+  });
+  return [...targetsOf(checkpoint.parts, fill), ...inner];
+}
+
+/** Returns the targets whose names are not `taken` yet, and adds those names. */
+function takeNew(targets: readonly Target[], taken: Set<string>): Target[] {
+  const added: Target[] = [];
+  for (const target of targets) {
+    if (!taken.has(target.name)) added.push(target);
+    taken.add(target.name);
+  }
+  return added;
+}
+
+/** Lists the source's data that the copy does not get, with the reasons. */
+function listUncopied(
+  fill: Fill,
+  live: Selection,
+  targets: readonly Target[],
+  existing: ReadonlySet<string>,
+): OmittedData[] {
+  const renames = Object.entries(fill.volumes);
+  const absent = fill.revision === undefined ? "it has no data" : "the checkpoint does not have it";
+  const empty = renames
+    .filter(([, to]) => !existing.has(to) && !targets.some((target) => target.name === to))
+    .map(([name]) => live.omitted.find((data) => data.name === name) ?? { name, reason: absent })
+    .map(({ name, reason }) => ({ name, reason: `${reason}, so it starts empty` }));
+
+  // A one-off container creates its volumes, even if an earlier attempt has failed to fill them.
+  const inTheWay = renames
+    .filter(([, to]) => existing.has(to))
+    .map(([name, to]) => ({ name, reason: `${to} exists already; down -v deletes it` }));
+
+  // These are uploads, and paths that are left out of other data.
+  const hasNoVolume = ({ type }: Left): boolean => type === undefined || type === "upload";
+  return [...empty, ...inTheWay, ...describeOmitted(live.omitted.filter(hasNoVolume))];
+}
+
+function sourcesOf(targets: readonly Target[]): Part[] {
+  return [...new Set(targets.map(({ source }) => source))];
+}
+
+/** Reads a key that a user has chosen, and that may be `constructor`. */
+function lookUp(names: Readonly<Record<string, string>>, key: string): string | undefined {
+  return Object.hasOwn(names, key) ? names[key] : undefined;
 }

@@ -12,12 +12,14 @@ import {
   entriesOf,
   hasChoice,
   isFrozenForCopy,
+  isWithin,
   listUses,
   machineOfData,
   nest,
   type Part,
   splitName,
   stopsToSave,
+  subpathIn,
   type Use,
   usesOfUnit,
 } from "../../../data/index.js";
@@ -37,7 +39,9 @@ export interface PlanOptions
 }
 
 /** Data that a checkpoint leaves out. */
-export type Left = DataRef & OmittedData & Partial<Pick<Entry, "type" | "users">>;
+export type Left = DataRef &
+  OmittedData &
+  Partial<Pick<Entry, "type" | "users" | "isConfiguration">>;
 
 /** The data of a project. */
 export interface Selection {
@@ -78,87 +82,128 @@ export function selectData(
 ): Selection {
   const { exclude = [], isForCopy = false } = rules;
   const { uses, containers } = usesAround(project, rules, options);
-  const mounted = new Set(
-    uses.flatMap((use) => (use.project === project && !use.isRetired ? use.name : [])),
-  );
   const map = new DataMap(options);
   const entries = entriesOf(options, uses);
-  // A volume is captured whole, so the settings of its subpaths apply to all of it.
-  const subpaths = entries
-    .filter(isSubpath)
-    .filter(({ backup }) => hasChoice(backup) || backup.before);
-  const candidates = entries
-    .filter((entry) => !isSubpath(entry))
-    .map((entry): Candidate => {
-      const { name, path = name, owner, projects, isWritten, isRetired } = entry;
-      const isOwn = owner
-        ? containers.has(owner.unit) &&
-          (entry.reason === undefined || containers.get(owner.unit)!.fleet.global)
-        : entry.type === "volume"
-          ? projects.includes(project) || mounted.has(name)
-          : projects.includes(project) && !isRetired;
-      const isOptedOut = isOwn && (exclude.includes(name) || exclude.includes(path));
-      const reason = isOptedOut ? OPTED_OUT : whyNotKept(project, entry, isOwn, isForCopy);
-      const isForeign = !projects.includes(project) && isWritten && !isRetired && !entry.reason;
-      const { reason: _, ...data } = entry;
-      return {
-        ...data,
-        entry,
-        isOwn,
-        takesFiles: isOptedOut || isForeign,
-        ...(reason && { reason }),
-      };
-    });
+  const ownUses = uses.filter((use) => use.project === project && !use.isRetired);
+
+  // Decide for each entry of the cluster whether the checkpoint keeps it.
+  const wholeEntries = entries.filter((entry) => !isSubpath(entry));
+  const candidates = wholeEntries.map((entry): Candidate => {
+    const { reason: unfit, ...data } = entry;
+    const { name, path = name, projects, isWritten, isRetired } = entry;
+    const isOwn = isUsedBy(project, entry, ownUses, containers);
+    const isOptedOut = isOwn && (exclude.includes(name) || exclude.includes(path));
+    const isForeign = !projects.includes(project) && isWritten && !isRetired && !unfit;
+    const reason = isOptedOut ? OPTED_OUT : whyNotKept(project, entry, isOwn, isForCopy);
+    return {
+      ...data,
+      entry,
+      isOwn,
+      takesFiles: isOptedOut || isForeign,
+      ...(reason && { reason }),
+    };
+  });
+
+  // Kept data inside other kept data becomes one part with it.
   const nested = nest([...candidates, ...optOuts(exclude, candidates)], map, {
     merges: (outer, inner) => !isForCopy && !outer.reason && !inner.reason,
     takes: (_, inner) => inner.takesFiles,
   });
-  const kept = nested.filter(({ entry }) => entry.reason === undefined);
-  const parts = kept.map(({ entry: { entry }, merged, excluded }) => {
+
+  // A volume is captured whole, so the settings of its subpaths apply to all of it.
+  const subpaths = entries
+    .filter(isSubpath)
+    .filter(({ backup }) => hasChoice(backup) || backup.before);
+  const parts = nested.flatMap(({ entry: { entry, reason }, merged, excluded }) => {
+    if (entry === undefined || reason !== undefined) return [];
     const inner = [
-      ...merged.flatMap((one) => one.entry ?? []),
-      ...subpaths.filter((one) => map.contains({ ...entry!, excluded }, one)),
+      ...merged.flatMap((candidate) => candidate.entry ?? []),
+      ...subpaths.filter((subpath) => map.contains({ ...entry, excluded }, subpath)),
     ];
+    const only = isForCopy ? undefined : writablePaths(entry, merged, ownUses, map);
     const scope = {
-      ...beforeCommands([entry!, ...inner]),
+      ...beforeCommands([entry, ...inner]),
       ...(excluded.length > 0 && { excluded }),
+      ...(only && { only }),
     };
-    const mayFreeze = isForCopy || isFrozenForCopy(options.view, entry!, inner);
-    const data = { ...entry!, ...scope };
+
+    const data = { ...entry, ...scope };
+    const mayFreeze = isForCopy || isFrozenForCopy(options.view, entry, inner);
     const mustStop = databaseFileWriters(options, data).length > 0 || stopsToSave(options, data);
-    const part = { ...partOf(entry!, mayFreeze && !mustStop, options), ...scope };
-    return covering(
-      part,
-      merged.map(({ name }) => name),
-      options,
-    );
+    const part = { ...partOf(entry, mayFreeze && !mustStop, options), ...scope };
+    const mergedNames = merged.map(({ name }) => name);
+    return covering(part, mergedNames);
   });
+
   const listed = candidates.flatMap(({ entry, isOwn, reason }) =>
-    isOwn && reason ? { ...entry!, reason } : [],
+    entry && isOwn && reason ? { ...entry, reason } : [],
   );
   return { parts, omitted: withInner(listed, parts, exclude, options) };
 }
 
-/** Returns the cluster's uses with those of the project's former and coming containers, and all of these. */
+/** Tells whether a project owns or mounts an entry. `uses` and `containers` are the project's. */
+function isUsedBy(
+  project: string,
+  entry: Entry,
+  uses: readonly Use[],
+  containers: ReadonlyMap<string, UnitModel>,
+): boolean {
+  if (entry.owner !== undefined) {
+    const container = containers.get(entry.owner.unit);
+    return container !== undefined && (entry.reason === undefined || container.fleet.global);
+  }
+  const isOwner = entry.projects.includes(project);
+  if (entry.type === "volume") return isOwner || uses.some((use) => use.name === entry.name);
+  return isOwner && !entry.isRetired;
+}
+
+/**
+ * Returns the relative paths that a project can write to in a directory that is in place, if it only reads
+ * others. With `.:/app:ro` and `./data:/data`, a rollback must not undo the user's edits outside `data`.
+ */
+function writablePaths(
+  entry: Entry,
+  merged: readonly DataRef[],
+  uses: readonly Use[],
+  map: DataMap,
+): string[] | undefined {
+  if (entry.path === undefined) return undefined;
+  const root = map.placeOf(entry).path;
+  const mounts = uses.filter((use) => use.name === entry.name);
+  const written = [
+    ...mounts.filter((use) => use.writable).map((use) => use.subpath ?? ""),
+    ...merged.map((inner) => subpathIn(root, map.placeOf(inner).path)),
+  ];
+  const isWritten = ({ subpath = "" }: Use): boolean =>
+    written.some((path) => isWithin(subpath, path));
+  return written.length === 0 || mounts.every(isWritten) ? undefined : [...new Set(written)];
+}
+
+/**
+ * Lists the uses of data in the whole cluster, and the project's containers by name. Both include the
+ * containers that `down` has removed and those that are about to run, but no one-off or surge container.
+ */
 function usesAround(
   project: string,
   { incoming = [], last }: SelectionRules,
   options: PlanOptions,
 ): { readonly uses: Use[]; readonly containers: ReadonlyMap<string, UnitModel> } {
   const units = new Map(options.reader.units(project).map((unit) => [unit.name, unit]));
-  const isPassing = (name = ""): boolean => {
+  const isTemporary = (name = ""): boolean => {
     const { role } = units.get(name) ?? {};
     return role === "one-off" || role === "extra";
   };
+
   const former = (last?.groups ?? [])
-    .flatMap((one) => containersOf(one.content, Object.keys(one.units)))
+    .flatMap((group) => containersOf(group.content, Object.keys(group.units)))
     .filter(({ name }) => !units.has(name.name));
   const coming = incoming.flatMap(({ content, instances }) => containersOf(content, instances));
+
   const placeOf = ({ name, fleet }: UnitModel): string | undefined =>
     fleet.global ? "" : machineOfData(options.view, name.name);
   const uses = [
     ...listUses(options)
-      .filter(({ unit }) => !isPassing(unit))
+      .filter(({ unit }) => !isTemporary(unit))
       .map((use) => (units.has(use.unit ?? "") ? { ...use, project } : use)),
     ...former.flatMap((model) => usesOfUnit(options, model, placeOf(model), project)),
     // A path that only an incoming file names may not exist yet.
@@ -166,11 +211,12 @@ function usesAround(
       usesOfUnit(options, model, model.fleet.global ? "" : undefined, project),
     ),
   ];
+
   const deployed = [...units.values()].flatMap(({ name, model }) =>
-    isPassing(name) ? [] : (model ?? []),
+    isTemporary(name) ? [] : (model ?? []),
   );
   const containers = new Map(
-    [...coming, ...former, ...deployed].map((one) => [one.name.name, one]),
+    [...coming, ...former, ...deployed].map((model) => [model.name.name, model]),
   );
   return { uses, containers };
 }
@@ -179,6 +225,7 @@ function isSubpath({ type, name }: Entry): boolean {
   return type === "volume" && splitName(name)[1] !== "";
 }
 
+/** Returns why a checkpoint leaves an entry out, unless it keeps it. */
 function whyNotKept(
   project: string,
   entry: Entry,
@@ -214,7 +261,7 @@ function withInner(
   options: PlanOptions,
 ): Left[] {
   const map = new DataMap(options);
-  const known = new Set(listed.map((one) => map.placeOf(one).path));
+  const known = new Set(listed.map((data) => map.placeOf(data).path));
   const optedOut = new Set(exclude.flatMap((name) => [name, map.placeOf({ name }).path]));
   const inner = parts.flatMap(({ name: outer, machine, excluded = [] }) =>
     excluded.flatMap((subpath): Left[] => {
@@ -225,7 +272,7 @@ function withInner(
       return known.has(path) ? [] : [{ ...data, reason }];
     }),
   );
-  return [...new Map([...listed, ...inner].map((one) => [one.name, one])).values()];
+  return [...new Map([...listed, ...inner].map((data) => [data.name, data])).values()];
 }
 
 /** Returns data that is left out as a plan shows it. */

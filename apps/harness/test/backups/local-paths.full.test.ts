@@ -1,0 +1,148 @@
+import { mkdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { PATIENCE, waitFor } from "@flotilla/test-support";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { hasRelease, releasedBuild } from "../compatibility/release.js";
+import { shellProject } from "../compose/project.js";
+import { BUSYBOX, startNetworkCluster } from "../network/cluster.js";
+import { canBackUp, passwordFile } from "./support.js";
+
+const FLAGS = ["--ingress=false"];
+/** A writable file and directory, and a read-only file and directory. */
+const FILES = ["users.yml", "data/rows", "app.conf", "certs/site.pem"];
+const MOUNTS = [
+  "./users.yml:/app/users.yml",
+  "./data:/app/data",
+  "./app.conf:/app/app.conf:ro",
+  "./certs:/app/certs:ro",
+];
+
+const model = (version: number) => ({
+  services: {
+    app: {
+      image: BUSYBOX,
+      command: "sleep 1d",
+      stop_signal: "SIGKILL",
+      restart: "unless-stopped",
+      working_dir: "/app",
+      environment: { VERSION: `${version}` },
+      volumes: MOUNTS,
+      deploy: { update_config: { monitor: "500ms" } },
+    },
+  },
+});
+
+/** Deploys the project on a server. The daemon or the CLI may be that of 0.5.0, whose CLI writes overrides. */
+async function deploy({ oldDaemon = false, oldCli = false }) {
+  const release = oldCli ? join(await releasedBuild("4d61a1c0"), "bin") : undefined;
+  const bin = oldDaemon ? release : undefined;
+  const cluster = await startNetworkCluster({ machines: 1, flags: FLAGS, bin });
+  onTestFinished(() => cluster[Symbol.asyncDispose]());
+  await cluster.buildBusybox();
+
+  const files = Object.fromEntries(FILES.map((name) => [name, "first\n"]));
+  const app = shellProject(cluster, "shop", model(1), files);
+  const cli = release ? `"${process.execPath}" "${release}/flotilla"` : "flotilla";
+  await app.ok(`${cli} compose up -d`);
+  const repository = [join(cluster.root, "repository"), "--password-file", passwordFile(cluster)];
+
+  return {
+    cluster,
+    app,
+    cli,
+    writeAll(text: string) {
+      for (const name of FILES) writeFileSync(join(app.directory, name), `${text}\n`);
+    },
+    /** Returns the content of the files in the container. */
+    async seen(project = "shop") {
+      const read = () => cluster.ok("exec", `${project}-app@1`, "cat", ...FILES);
+      return (await waitFor("the container", read, { intervalMs: 1_000 }))
+        .trim()
+        .split("\n")
+        .join(" ");
+    },
+    async backUp() {
+      await cluster.ok("backup", "configure", ...repository, "--schedule=2199-01-01");
+      await cluster.ok("backup", "run");
+    },
+    /** Loses the server with the project's folder. The new one has other files at ./data. */
+    async restoreOnNewServer(...options: string[]) {
+      await cluster.machines.shift().powerOff();
+      rmSync(app.directory, { recursive: true });
+      mkdirSync(join(app.directory, "data"), { recursive: true });
+      writeFileSync(join(app.directory, "data/rows"), "found\n");
+
+      const fresh = await cluster.addMachine("fresh", FLAGS);
+      await fresh.init("--restore-from", ...repository, ...options);
+      return fresh.daemon.output();
+    },
+  };
+}
+
+const keptRows = (output: string) =>
+  readFileSync(`${/\S+data\.before-restore-\w+/.exec(output)}/rows`, "utf8");
+
+describe.runIf(canBackUp && hasRelease)("paths in place", { timeout: 400_000 * PATIENCE }, () => {
+  const kinds = [{ kind: "linked volumes" }, { kind: "overrides", oldCli: true }];
+
+  it.for(kinds)("are rolled back if the project can write to them: $kind", async (options) => {
+    const { app, cli, writeAll, seen } = await deploy(options);
+    const inode = () => statSync(join(app.directory, "users.yml")).ino;
+    const before = inode();
+    writeAll("saved");
+    app.write(model(2));
+    await app.ok(`${cli} compose up -d --checkpoint`);
+    writeAll("later");
+
+    const plan = await app.ok(`${cli} compose rollback --data --yes`);
+    expect(await seen()).toBe("saved saved later later");
+    expect(plan).toContain("users.yml");
+    expect([app.read("users.yml"), inode()]).toEqual(["saved\n", before]);
+
+    await app.ok("flotilla compose -p try up --from shop --checkpoint-of 1");
+    expect(await seen("try")).toBe("saved saved later later");
+  });
+
+  it.for(kinds)("return to their folder on a new server: $kind", async (options) => {
+    const { app, writeAll, seen, backUp, restoreOnNewServer } = await deploy(options);
+    writeAll("saved");
+    await backUp();
+
+    const output = await restoreOnNewServer();
+    expect(await seen()).toBe("saved saved saved saved");
+    expect(output).toContain(`Restoring ${app.directory}/users.yml`);
+    expect(keptRows(output)).toBe("found\n");
+
+    writeAll("edited");
+    expect(await seen()).toBe("edited edited edited edited");
+  });
+
+  it("return from a backup of 0.5.0, which has only the uploads of overrides", async () => {
+    const server = await deploy({ oldDaemon: true, oldCli: true });
+    const { app, cluster, writeAll, seen } = server;
+    writeAll("saved");
+    await server.backUp();
+
+    const output = await server.restoreOnNewServer();
+    expect([app.read("data/rows"), keptRows(output)]).toEqual(["saved\n", "found\n"]);
+    expect(await seen()).toBe("first saved first first");
+    expect(output).toContain("The Compose and env files of project shop are in no backup");
+
+    mkdirSync(join(app.directory, "certs"));
+    writeAll("cloned");
+    await cluster.ok("compose", "-p", "shop", "restart");
+    expect(await seen()).toBe("cloned cloned cloned cloned");
+  });
+
+  it("return to their folder in place of a machine that is down", async () => {
+    const { cluster, writeAll, seen, backUp, restoreOnNewServer } = await deploy({});
+    writeAll("saved");
+    await backUp();
+    await restoreOnNewServer("--no-data");
+
+    const output = await cluster.ok("backup", "restore", "--project", "shop", "--machine", "fresh");
+    expect([await seen(), keptRows(output)]).toEqual(["saved saved saved saved", "found\n"]);
+    writeAll("edited");
+    expect(await seen()).toBe("edited edited edited edited");
+  });
+});

@@ -1,0 +1,61 @@
+import { shellWord } from "../../../shell-word.js";
+import type { Records } from "../../../state/records.js";
+import { isWithin } from "../../data/index.js";
+import type { Item } from "../items.js";
+import type { RecordEditor } from "./saved-store.js";
+
+/** The facts of a recovery that decide which overrides the new machine gets. */
+interface OverrideMove {
+  /** The ID of the new machine. */
+  readonly machine: string;
+  readonly restoredPaths: readonly string[];
+  readonly isTrial: boolean;
+}
+
+/**
+ * Gives the overrides of the old machines to the new one, so that it mounts the same local paths in place of
+ * their uploads. A trial gets only the restored ones: other files there may be the original's, on a file server.
+ */
+export async function moveOverrides(
+  records: RecordEditor,
+  { machine, restoredPaths, isTrial }: OverrideMove,
+): Promise<void> {
+  const isRestored = (path: string): boolean =>
+    restoredPaths.some((outer) => isWithin(path, outer));
+  const byProject = new Map<string, Records["localPaths"]>();
+  for (const [key, record] of await records.list("localPaths")) {
+    const [project = ""] = key.split("/");
+    const earlier = byProject.get(project)?.mounts ?? [];
+    const added = record.mounts
+      .filter((mount) => !isTrial || isRestored(mount.source))
+      .filter((mount) => !earlier.some(({ service }) => service === mount.service));
+    byProject.set(project, { ...record, mounts: [...earlier, ...added] });
+  }
+
+  for (const [project, record] of byProject) {
+    await records.put("localPaths", `${project}/${machine}`, record);
+  }
+}
+
+/** Returns a note for each project that says how to get its Compose files back. */
+export async function sourceNotes(
+  records: RecordEditor,
+  items: readonly Item[],
+): Promise<string[]> {
+  const declarations = await records.list("declaration");
+  const projects = await records.list("project");
+  return [...projects.keys()].flatMap((project) => {
+    const { source, services } = declarations.get(project)?.applied ?? {};
+    if (services?.length === 0) return [];
+    if (source === undefined) {
+      return `The Compose and env files of project ${project} are in no backup. Put your own copy into its earlier folder.`;
+    }
+    // Without a path in place, the folder may be another computer's, or one that a limited caller has made up.
+    const ranInFolder = items.some(
+      (item) => item.project === project && (item.path || item.isOverride),
+    );
+    const folder = ranInFolder ? source.directory : `./${project}`;
+    const command = `flotilla compose -p ${project} checkout ${shellWord(folder)}`;
+    return `To write the Compose and env files of project ${project}: ${command}`;
+  });
+}

@@ -1,0 +1,52 @@
+// A project's checkpoint policy decides when an `up` takes a checkpoint unasked, and how many are kept.
+import type { UnitModel } from "@flotilla/units";
+import type { Checkpoint } from "../../../data/index.js";
+import { hasFailed, hasWorked, type StoredRevision } from "../../../projects/index.js";
+import type { ProjectState } from "../../plan/project-state.js";
+import { isJob, type Wanted } from "../../plan/wanted.js";
+
+const KEPT_BY_DEFAULT = 3;
+
+/**
+ * Tells whether the services that an `up` changes bring an image that could migrate the data. They are
+ * compared with the current revision and not with the units, because after `down` every unit is new.
+ */
+export function bringsNewImage(
+  changed: readonly Wanted[],
+  current: StoredRevision,
+  state: ProjectState,
+  writesData: (model: UnitModel) => boolean,
+): boolean {
+  const containers = changed.flatMap((wanted) => wanted.members);
+  return containers.some(({ service, model }) => {
+    const image = model.container?.image ?? "";
+    const digest = state.digestOf(image);
+    const hasSameImage = (deployed: StoredRevision["services"][number]): boolean =>
+      deployed.image === image && deployed.digest === digest;
+
+    const before = current.services.find((deployed) => deployed.service === service);
+    if (before !== undefined) return !hasSameImage(before);
+
+    // The service is added. A job may reach the data over the network.
+    const canMigrate = isJob({ model }) || writesData(model);
+    return canMigrate && !current.services.some(hasSameImage);
+  });
+}
+
+/**
+ * Returns the checkpoints to delete once the newest of `revisions` has got one, so that `keep` remain. That
+ * of the last revision that worked always stays. Both lists have the oldest first.
+ */
+export function expiredCheckpoints(
+  existing: readonly Checkpoint[],
+  revisions: readonly StoredRevision[],
+  keep: number = KEPT_BY_DEFAULT,
+): Checkpoint[] {
+  const all = [...existing, ...revisions.slice(-1)];
+  const lastGood =
+    all.findLast(({ revision }) => hasWorked(revision, revisions)) ??
+    all.findLast(({ revision }) => !hasFailed(revision, revisions));
+
+  const surplus = Math.max(0, all.length - keep);
+  return existing.slice(0, surplus).filter((checkpoint) => checkpoint !== lastGood);
+}
