@@ -5,6 +5,7 @@ import { shop, startCheckpointWorld } from "../support/checkpoint-world.js";
 import { ADMIN } from "../support/deployment-world.js";
 
 const CAPABILITIES = [
+  "data-map",
   "checkpoints",
   "freezer",
   "data-layer",

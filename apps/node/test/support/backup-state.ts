@@ -21,7 +21,7 @@ export async function startBackupState() {
   const state = await startImageState("m1", "m2", "m3");
   const { view, models, store, keys, put } = state;
   for (const [id, { value }] of [...view.machines]) {
-    const capabilities = [...value.capabilities, "volumes", "backups"];
+    const capabilities = [...value.capabilities, "volumes", "backups", "data-map"];
     await put("machine", id, { ...value, capabilities });
   }
   async function unit(name, lines, policy = "", machine = "m2") {

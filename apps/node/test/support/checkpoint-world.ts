@@ -47,6 +47,8 @@ export async function startCheckpointWorld() {
     };
     const disk = {
       measure: async (parts) => Object.fromEntries(parts.map(({ name }) => [name, 100])),
+      estimatePause: async () => 0,
+      openCopy: async () => undefined,
       check: async () => {},
       flush: async () => {},
       sync: async () => {},
@@ -119,7 +121,7 @@ export async function startCheckpointWorld() {
   world.contributed.checkpoints.push((project) => describeCheckpoints(view, project));
   await world.changeLeader();
   for (const id of ["m1", "m2"]) {
-    const capabilities = ["checkpoints", "freezer"];
+    const capabilities = ["checkpoints", "freezer", "data-layer", "data-map", "live-capture"];
     await put("machine", id, { ...view.machines.get("m1").value, id, name: id, capabilities });
     boot(id);
   }

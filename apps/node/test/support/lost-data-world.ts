@@ -19,7 +19,15 @@ import {
 import { unitHash } from "../../src/state/registry.js";
 import { NOW, SETTINGS, startBackupState } from "./backup-state.js";
 
-const CAPABILITIES = ["images", "containers", "volumes", "snapshots", "backups", "standby-orphans"];
+const CAPABILITIES = [
+  "data-map",
+  "images",
+  "containers",
+  "volumes",
+  "snapshots",
+  "backups",
+  "standby-orphans",
+];
 const ADDRESSES = { keyFingerprint: "", ip: "", api: "", peerUrl: "", clientUrl: "" };
 const SNAPSHOT = "s".repeat(16);
 /** A command returns once its move is recorded. */

@@ -8,7 +8,7 @@ import { modelOf } from "../../state/ties.js";
 import {
   type BeforeCommand,
   beforeCommands,
-  canCaptureFrozen,
+  canFreeze,
   choiceOf,
   DataMap,
   databaseFileWriters,
@@ -248,7 +248,7 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
     !backup.method &&
     !!project &&
     !owner &&
-    canCaptureFrozen(known.view, machine);
+    canFreeze(known.view, machine);
   // A declaration names the template. Without a container, the files are saved.
   const unit = users.find((one) => one === file || parseUnitName(one).template === file) ?? file;
   return {

@@ -11,7 +11,7 @@ it("freezes new data, and older data only once its file says so", async () => {
   const known = { ...world, projects: world };
   const setCapabilities = async (...more: string[]) => {
     for (const [id, { value }] of [...view.machines])
-      await put("machine", id, { ...value, capabilities: ["checkpoints", "freezer", ...more] });
+      await put("machine", id, { ...value, capabilities: ["checkpoints", "data-map", ...more] });
   };
   const uploads = () => listItems(known).find(({ name }) => name === "shop_uploads").method;
   const offers = () =>
@@ -28,9 +28,10 @@ it("freezes new data, and older data only once its file says so", async () => {
     keep: {},
     since: 0,
   });
+  await setCapabilities();
   await world.up(shop(1));
   expect([uploads(), offers()]).toEqual(["stop", []]);
-  await setCapabilities("live-capture");
+  await setCapabilities("freezer");
   expect([uploads(), offers()]).toEqual(["freeze", []]);
 
   // An earlier release has no such record, so the data is imported.
@@ -53,7 +54,7 @@ it("freezes new data, and older data only once its file says so", async () => {
 it("saves a read-only path, or one below /etc, whose mount names the method freeze", async () => {
   const world = await startCheckpointWorld();
   for (const [id, { value }] of [...world.view.machines]) {
-    const capabilities = ["checkpoints", "freezer", "live-capture"];
+    const capabilities = ["checkpoints", "freezer", "live-capture", "data-map"];
     await world.put("machine", id, { ...value, capabilities });
   }
   const lines =

@@ -6,18 +6,12 @@ import type { FeatureContext } from "../feature.js";
 import type { Entry } from "./entries.js";
 import type { RedisFacts } from "./machine/capture/flusher.js";
 import { DataMap, type DataRef } from "./map.js";
-import { type BeforeCommand, CAPTURE_CAPABILITY, FREEZER_CAPABILITY } from "./records.js";
+import { type BeforeCommand, FREEZER_CAPABILITY } from "./records.js";
 
 /** Tells whether a machine can freeze its containers. A Docker Engine keeps them outside the units' cgroups. */
 export function canFreeze(view: ClusterView, machine: string): boolean {
   const { capabilities = [] } = view.machines.get(machine)?.value ?? {};
   return capabilities.includes(FREEZER_CAPABILITY) && !capabilities.includes(DOCKER_ENGINE);
-}
-
-/** Tells whether a machine can copy files while their writers run, and then freeze those. */
-export function canCaptureFrozen(view: ClusterView, machine: string): boolean {
-  const { capabilities } = view.machines.get(machine)?.value ?? {};
-  return capabilities?.includes(CAPTURE_CAPABILITY) === true && canFreeze(view, machine);
 }
 
 /** Tells whether the writers of an entry, and of those that have merged into it, are frozen for a copy of its files. */
@@ -29,12 +23,12 @@ export function isFrozenForCopy(
   const all = [entry, ...merged.filter(({ isWritten, isRetired }) => isWritten && !isRetired)];
   const mayFreeze = ({ backup: { method }, pause }: Entry): boolean =>
     method !== "stop" && [entry.backup.method, method, pause].includes("freeze");
-  return all.every(mayFreeze) && canCaptureFrozen(view, entry.machine);
+  return all.every(mayFreeze) && canFreeze(view, entry.machine);
 }
 
 /** Returns the facts that a machine has reported about a unit's Redis, if that runs one. */
 export function redisOf(view: ClusterView, machine: string, unit: string): RedisFacts | undefined {
-  return view.records.dataPlaces.get(machine)?.value.redis?.find((one) => one.unit === unit);
+  return view.records.dataPlaces.get(machine)?.value.redis?.find((redis) => redis.unit === unit);
 }
 
 /**
@@ -51,7 +45,7 @@ export function stopsToSave(
   const { view, models } = known;
   const { redis = [] } = view.records.dataPlaces.get(data.machine)?.value ?? {};
   return redis.some(({ unit, mustStop }) => {
-    if (!mustStop || data.before?.some((one) => one.unit === unit)) return false;
+    if (!mustStop || data.before?.some((command) => command.unit === unit)) return false;
     const model = modelOf(unit, view, models);
     return model !== undefined && new DataMap(known).writes(model, [data]);
   });

@@ -20,6 +20,7 @@ export const dataConstraint: PlacementConstraint = {
 /** The planner asks for every unit, so the answer is kept until a record changes. */
 const cache = new WeakMap<ClusterView, { readonly version: number; readonly units: Set<string> }>();
 
+/** Returns the units that stay off their machines until a restore is committed. */
 function stoppedUnits(view: ClusterView): Set<string> {
   const version = view.versionOf("checkpoint");
   const known = cache.get(view);
@@ -33,6 +34,7 @@ function stoppedUnits(view: ClusterView): Set<string> {
   return units;
 }
 
+/** Lists the checkpoints that would be lost with each machine. */
 function storedCheckpoints(view: ClusterView): StoredData[] {
   return [...view.records.checkpoint.values()].flatMap(({ value }) => {
     const what = `a part of the checkpoint of revision ${value.revision} of project ${value.project}`;
@@ -42,7 +44,7 @@ function storedCheckpoints(view: ClusterView): StoredData[] {
   });
 }
 
-/** An attempt needs its machines, the checkpoint that it reads, and the volume copies that it stages. */
+/** Returns the claims of each attempt: its machines, the checkpoint that it reads, and the volume copies that it stages. */
 function attemptClaims(view: ClusterView, kind: ResourceKind): ReferenceClaim[] {
   if (kind !== "machine" && kind !== "checkpoint" && kind !== "volume-copy") return [];
   return [...view.records.checkpoint].flatMap(([id, { value }]): ReferenceClaim[] => {

@@ -75,7 +75,6 @@ import { sharingFindings } from "./sharing.js";
 
 export {
   beforeCommands,
-  canCaptureFrozen,
   canFreeze,
   isFrozenForCopy,
   redisOf,

@@ -31,21 +31,26 @@ export function nest<T extends DataRef>(
   }));
   const byPlace = new Map<string, typeof all>();
   const merged = new Set<Nested<T>>();
-  for (const inner of all.toSorted((a, b) => a.place.path.length - b.place.path.length)) {
+  const outermostFirst = all.toSorted((a, b) => a.place.path.length - b.place.path.length);
+  for (const inner of outermostFirst) {
     const { entry } = inner.nested;
     const around = enclosing(inner.place).flatMap((key) => byPlace.get(key) ?? []);
+
+    // Several entries may be at the nearest place. It merges into the first that accepts it.
     const nearest = around.filter(({ place }) => place.path === around[0]!.place.path);
-    const host = nearest.find(({ nested }) => rules.merges(nested.entry, entry));
-    if (host === undefined)
-      byPlace.set(keyOf(inner.place), [...(byPlace.get(keyOf(inner.place)) ?? []), inner]);
-    else {
-      host.nested.merged.push(entry);
+    const outer = nearest.find(({ nested }) => rules.merges(nested.entry, entry));
+    if (outer !== undefined) {
+      outer.nested.merged.push(entry);
       merged.add(inner.nested);
       continue;
     }
+
+    // It stays an entry of its own, which those around it may have to leave out.
+    const key = keyOf(inner.place);
+    byPlace.set(key, [...(byPlace.get(key) ?? []), inner]);
     for (const { place, nested } of around) {
       const subpath = subpathIn(place.path, inner.place.path);
-      const isNew = subpath !== "" && !nested.excluded.some((one) => isWithin(subpath, one));
+      const isNew = subpath !== "" && !nested.excluded.some((path) => isWithin(subpath, path));
       if (isNew && rules.takes(nested.entry, entry)) nested.excluded.push(subpath);
     }
   }

@@ -5,14 +5,16 @@ import type { Target } from "./records.js";
 /** Returns the data that a target replaces, without the paths that it leaves as they are. */
 export function replacedBy({ name, owner, source, inPlace, spared = [], only }: Target): DataRef[] {
   if (inPlace === undefined) return [{ name, machine: source.machine, ...(owner && { owner }) }];
+
   const root = inPlace.path ?? inPlace.name;
   const kept = spared.map((path) => (isWithin(path, root) ? subpathIn(root, path) : path));
   if (only === undefined) return [{ ...inPlace, excluded: kept }];
+
   const { covers: _, ...whole } = inPlace;
   return only.map((inner) => ({
     ...whole,
     name: below(whole.name, inner),
-    excluded: kept.filter((one) => isWithin(one, inner)).map((one) => subpathIn(inner, one)),
+    excluded: kept.filter((path) => isWithin(path, inner)).map((path) => subpathIn(inner, path)),
   }));
 }
 
@@ -26,6 +28,7 @@ export function restartedOthers(
     .flatMap((data) => map.overlapping(data))
     .filter((mount) => isRestarted(mount) && !isOwn(mount))
     .sort((a, b) => Number(a.writable) - Number(b.writable));
+  // The last mount of a unit wins, which is a writable one if it has any.
   return [...new Map(mounts.map((mount) => [mount.unit, mount])).values()];
 }
 

@@ -37,8 +37,8 @@ describe("a checkpoint", () => {
       plan.checkpoint.data.map((one) => `${one.name} ${one.method} ${one.pause} ${one.writers}`),
     ).toEqual([
       "shop_db snapshot freeze db",
-      "shop_uploads copy stop web",
-      "/srv/notes copy stop web",
+      "shop_uploads copy freeze web",
+      "/srv/notes copy freeze web",
     ]);
     const files = [...world.disks.m1.values(), ...world.disks.m2.values()];
     expect([files, world.paused.size]).toEqual([Array(6).fill("one"), 0]);
@@ -132,7 +132,7 @@ describe("a checkpoint", () => {
     const world = await deployed();
     await world.put("machine", "m2", { ...world.view.machines.get("m2").value, capabilities: [] });
     await expect(world.up(shop(2), { checkpoint: true })).rejects.toThrow(
-      "shop_db is on m2, whose flotillad is too old",
+      "m2 still runs a release before 0.5.0",
     );
     await world.remove("machine", "m2");
     await expect(world.up(shop(2), { checkpoint: true })).rejects.toThrow(

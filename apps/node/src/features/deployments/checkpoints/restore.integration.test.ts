@@ -4,7 +4,6 @@ import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-
 import { ADMIN, IMAGE, service } from "../../../../test/support/deployment-world.js";
 import { launchOf } from "../../../state/launch.js";
 import { retainedReferences } from "../../../state/retained.js";
-import { DATA_CAPABILITY } from "../../data/index.js";
 import { anonymousName, listVolumes } from "../../volumes/index.js";
 import { whyNotRestorable } from "../accept/restorable.js";
 import { COPIES_CAPABILITY } from "../copies/rules.js";
@@ -225,13 +224,7 @@ describe("a rollback with data", () => {
     world.contributed.restoreChecks.push((...which) => whyNotRestorable(world.deployer, ...which));
     const problem = async (isBrief = false) =>
       (await world.revisions.list("shop", isBrief))[0].checkpoint.problem;
-    // m1 has this release, and m2 an earlier one.
-    const m1 = world.view.machines.get("m1").value;
-    await world.put("machine", "m1", {
-      ...m1,
-      capabilities: [...m1.capabilities, DATA_CAPABILITY],
-    });
-    for (const request of ["check m1", "prepare m2"]) {
+    for (const request of ["check m1", "check m2"]) {
       world.hooks.around = (name, work) =>
         name === request ? Promise.reject(new Error("no room")) : work();
       const reason = `on ${request.split(" ")[1]}: no room`;

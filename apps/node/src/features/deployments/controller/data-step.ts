@@ -31,37 +31,37 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
   if (prepared === undefined) return { type: "wait", ms: ANSWER_MS };
   if ("failure" in prepared) return { type: "fail", failure: prepared.failure };
   if (isTrial) return { type: "next" };
+
+  // Nothing may have overtaken the deployment while the machines worked.
   const { id, record } = prepared;
   const fail = (reason: string): Outcome => ({ type: "fail", failure: failureOf(step, reason) });
   const known = view.records.checkpoint.get(id);
   if (known?.value.state !== "taking") return fail("it was interrupted");
   const obstacle = changedData(record, run) ?? (units.length > 0 ? startedUnit(run) : undefined);
   if (obstacle !== undefined) return fail(obstacle);
+
   const taken = { ...record, ...(record.units && finalResults(record, run)) };
   const key = keys.of("checkpoint", id);
   const writes = [
-    ...units.flatMap((one) => {
-      const outcome = writeStep(one, run);
+    ...units.flatMap((write) => {
+      const outcome = writeStep(write, run);
       return outcome.type === "next" ? (outcome.writes ?? []) : [];
     }),
     ...ownersOfNew(record, run),
     ...setProjectTags(keys, run.project, step.images ?? {}).map((write) => [write]),
     ...commitWrites(run, id, taken),
-    ...(job.retains
-      ? [
-          [
-            putOp(
-              keys.of("retained", `${job.project}/${id}`),
-              encodeRecord("retained", { units: [], always: true, references: job.retains }),
-            ),
-          ],
-        ]
-      : []),
   ];
+  if (job.retains) {
+    const retained = encodeRecord("retained", { units: [], always: true, references: job.retains });
+    writes.push([putOp(keys.of("retained", `${job.project}/${id}`), retained)]);
+  }
+
   const guarded = writes.map((success) => ({ compare: [], success }));
   if (transactions(guarded, REQUEST_BYTES / 4, txnOpsMax(store)).length > 1) {
     return fail("the project is too large for one transaction of the store");
   }
+
+  // The last comparison fails if a unit of the project was started or stopped since this view.
   const desired = noneUnder(keys.desired(`${run.project}-`));
   return {
     type: "next",
@@ -75,8 +75,8 @@ export function dataStep(step: DataStep, run: StepRun): Outcome {
 }
 
 /**
- * The plan names volume copies, and is older than the operations that the deployment has waited for.
- * A machine would pause the writers for a copy that is out of use, or report it as lost data.
+ * Has the machines capture and stage the data, unless a volume copy of the plan is out of use by now. The
+ * plan is older than the operations that the deployment has waited for.
  */
 function prepare(step: DataStep, run: StepRun): Promise<Prepared> {
   const { job, isTrial = false } = step;
@@ -97,12 +97,15 @@ function failureOf({ job }: DataStep, reason: string): DeploymentFailure {
 function replacedPart(parts: readonly Part[], volumes: readonly VolumeInfo[]): string | undefined {
   const gone = parts.find(
     ({ name, id, machine }) =>
-      id && !volumes.some((one) => one.name === name && one.id === id && one.machine === machine),
+      id &&
+      !volumes.some(
+        (volume) => volume.name === name && volume.id === id && volume.machine === machine,
+      ),
   );
   return gone && `volume ${gone.name} was moved, replaced or removed meanwhile`;
 }
 
-/** A move, a failover or a restore may have overtaken the deployment. */
+/** Describes a volume that a move, a failover or a restore has changed since the plan, if there is one. */
 function changedData(record: CheckpointRecord, run: StepRun): string | undefined {
   const volumes = listVolumes(run).filter(({ state }) => state === "ready");
   const replaced = replacedPart(record.parts, volumes);
@@ -110,7 +113,7 @@ function changedData(record: CheckpointRecord, run: StepRun): string | undefined
   // The volumes that are created must still be new. An empty one of the project's own may be replaced.
   const taken = newVolumes(record).find(({ name, source }) =>
     name === source.name
-      ? volumes.some((one) => one.name === name) ||
+      ? volumes.some((volume) => volume.name === name) ||
         (ownerOf(name, run) ?? run.project) !== run.project
       : run.view.records.volume.has(name),
   );
@@ -120,14 +123,16 @@ function changedData(record: CheckpointRecord, run: StepRun): string | undefined
 /** Returns the targets that replace no present data. */
 function newVolumes({ parts, staged }: CheckpointRecord): Target[] {
   const targets = staged?.targets ?? [];
-  return targets.filter(({ name, inPlace }) => !inPlace && !parts.some((one) => one.name === name));
+  return targets.filter(
+    ({ name, inPlace }) => !inPlace && !parts.some((part) => part.name === name),
+  );
 }
 
 function ownerOf(volume: string, { view }: StepRun): string | undefined {
   return view.records.owner.get(`volume/${volume}`)?.value.project;
 }
 
-/** A project loses the name of a volume when that is removed. An anonymous one belongs to its unit's owner. */
+/** Returns the writes that give the new volumes to the project. An anonymous one goes with its unit. */
 function ownersOfNew(record: CheckpointRecord, run: StepRun): RequestOp[][] {
   const owner = encodeRecord("owner", { project: run.project });
   const ids = newVolumes(record).map(({ name, owner }) =>
@@ -138,7 +143,7 @@ function ownersOfNew(record: CheckpointRecord, run: StepRun): RequestOp[][] {
     .map((id) => [putOp(run.keys.of("owner", id), owner)]);
 }
 
-/** A checkpoint waits for the jobs that write to its data, so they may complete after it was planned. */
+/** Returns the results of jobs as of the capture, which may have waited for some of them to complete. */
 function finalResults(
   { units: planned = {}, at }: CheckpointRecord,
   { view }: StepRun,

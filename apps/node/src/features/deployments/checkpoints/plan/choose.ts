@@ -9,9 +9,9 @@ export function findCheckpoint(
   { view }: Pick<PlanOptions, "view">,
 ): Checkpoint {
   const all = checkpointsOf(view, project);
-  const found = all.findLast((one) => one.revision === revision);
+  const found = all.findLast((checkpoint) => checkpoint.revision === revision);
   if (found !== undefined) return found;
-  const others = all.map((one) => one.revision).join(", ");
+  const others = all.map((checkpoint) => checkpoint.revision).join(", ");
   throw new NodeError(
     "project-conflict",
     `revision ${revision} of project ${project} has no checkpoint`,
@@ -29,9 +29,11 @@ export async function chooseCheckpoint(
   revision: number | undefined,
   options: PlanOptions,
 ): Promise<Checkpoint> {
-  const known = (await options.revisions.known(project)).map((one) => one.revision);
+  const known = (await options.revisions.known(project)).map((stored) => stored.revision);
   // The newest revision has a checkpoint only while no service is deployed.
-  const newest = checkpointsOf(options.view, project).find((one) => one.revision === known.at(-1));
+  const newest = checkpointsOf(options.view, project).find(
+    (checkpoint) => checkpoint.revision === known.at(-1),
+  );
   const chosen = revision ?? newest?.revision ?? known.at(-2);
   if (chosen !== undefined && known.includes(chosen))
     return findCheckpoint(project, chosen, options);

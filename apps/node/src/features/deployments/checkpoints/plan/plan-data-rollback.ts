@@ -46,8 +46,10 @@ export async function planDataRollback(
   const { view, revisions } = options;
   const { project } = state;
   const verb = `restore the data of revision ${checkpoint.revision} of project ${project}`;
-  const known = await revisions.known(project);
-  const last = known.at(-1);
+  const history = await revisions.known(project);
+  const last = history.at(-1);
+
+  // Match the checkpoint with the present data. All of that is kept, so that the rollback can be undone.
   const { exclude = [] } = settingsOf(declarationOf(project, options).applied).checkpoints;
   const incoming = readAll(services, state);
   const present = selectData(project, { exclude, incoming, last }, options);
@@ -55,13 +57,14 @@ export async function planDataRollback(
   const map = new DataMap(options);
   const isRestored = (data: DataRef): boolean =>
     restored.some(
-      (one) => map.contains(one, data) || (!!one.covers?.includes(data.name) && !data.machine),
+      (part) => map.contains(part, data) || (!!part.covers?.includes(data.name) && !data.machine),
     );
   const others = present.parts.filter((part) => !isRestored(part));
   const parts = [...replaced, ...others];
   requireMachines([...restored, ...parts], verb, options);
 
-  const left = describeOmitted(present.omitted.filter((one) => !isRestored(one)));
+  // One job captures the present data and stages that of the checkpoint.
+  const left = describeOmitted(present.omitted.filter((data) => !isRestored(data)));
   const { revision } = last ?? checkpoint;
   const job: DataJob = {
     project,
@@ -71,22 +74,26 @@ export async function planDataRollback(
     targets,
     ...(parts.length > 0 && {
       revision,
-      retains: retainedBy(known.slice(-1)).references,
+      retains: retainedBy(history.slice(-1)).references,
       units: unitResults(state, options),
     }),
   };
-  const original = known.find((one) => one.revision === checkpoint.revision);
+
+  // The units of the revision take effect together with its data.
+  const original = history.find((stored) => stored.revision === checkpoint.revision);
   const { writes, files, runs, tasks } = restoredUnits(services, checkpoint, original, state);
-  const rows = plan.services.map((one) => asRestarted(one, tasks));
+  const rows = plan.services.map((row) => asRestarted(row, tasks));
   const warnings = [
     ...plan.warnings,
-    ...failureWarning(checkpoint, known, options),
+    ...failureWarning(checkpoint, history, options),
     ...restartWarnings(targets, state, verb, options),
   ];
   const program = withDataFirst(
     { plan: { ...plan, services: rows, warnings }, tasks, files, runs },
     switchSteps(job, writes, state, options),
   );
+
+  // The plan names what is kept, what is restored, and what is neither.
   const gone = incoming
     .flatMap(({ members }) => members.flatMap(({ model }) => volumesOf(model)))
     .filter((name) => !view.records.volume.has(name) && !isRestored({ name }));
@@ -115,7 +122,7 @@ function restartWarnings(
     units.some(({ name }) => name === unit);
   const others = restartedOthers(new DataMap(options), targets.flatMap(replacedBy), isOwn);
   if (options.seesAll || others.length === 0)
-    return others.map((one) => `warning: ${restartWarning(one)}`);
+    return others.map((mount) => `warning: ${restartWarning(mount)}`);
   throw new NodeError(
     "not-allowed",
     `cannot ${verb}: that would restart units outside the project`,
@@ -125,17 +132,17 @@ function restartWarnings(
   );
 }
 
-/** After an upgrade that was retried, the previous revision is the first attempt. */
+/** Warns if the checkpoint's revision never worked, like the first attempt of an upgrade that was retried. */
 function failureWarning(
   { project, revision }: Checkpoint,
-  known: readonly StoredRevision[],
+  history: readonly StoredRevision[],
   { view }: PlanOptions,
 ): string[] {
-  if (hasWorked(revision, known)) return [];
-  const problem = hasFailed(revision, known) ? "had failed" : "was never seen to work";
+  if (hasWorked(revision, history)) return [];
+  const problem = hasFailed(revision, history) ? "had failed" : "was never seen to work";
   const warning = `warning: revision ${revision} ${problem}, so its data may be partly migrated`;
   const good = checkpointsOf(view, project).findLast(
-    (one) => one.revision < revision && hasWorked(one.revision, known),
+    (earlier) => earlier.revision < revision && hasWorked(earlier.revision, history),
   );
   if (good === undefined) return [warning];
   return [
@@ -143,6 +150,7 @@ function failureWarning(
   ];
 }
 
+/** Lists the data that the rollback leaves as it is, and the volumes that are `gone` and start empty. */
 function notRestored(
   parts: readonly DataRef[],
   omitted: readonly OmittedData[],
@@ -167,18 +175,19 @@ function switchSteps(
   const live = units.filter(
     ({ name, desired }) => desired === "launched" && !isCompletedJob(runOf(view, name)),
   );
-  const whole = live.filter(({ pod }) => pod === undefined);
-  const extra = whole.filter(({ role }) => role === "extra");
-  const resumed = whole.filter(
-    (one) =>
-      one.role === "timer" || ((one.role === "container" || one.role === "pod") && !isDown(one)),
+  const topLevel = live.filter(({ pod }) => pod === undefined);
+  const extra = topLevel.filter(({ role }) => role === "extra");
+  const resumed = topLevel.filter(
+    (unit) =>
+      unit.role === "timer" ||
+      ((unit.role === "container" || unit.role === "pod") && !isDown(unit)),
   );
   return {
     data: [
       { type: "data", job, isTrial: true },
       { type: "end-rollouts", units: [...new Set(namesOf(units).map(templateOf))] },
       { type: "destroy", units: namesOf(extra) },
-      { type: "put", units: namesOf(whole), desired: "loaded" },
+      { type: "put", units: namesOf(topLevel), desired: "loaded" },
       { type: "await", until: "stopped", units: namesOf(live) },
       { type: "data", job, units: writes },
     ],
@@ -186,7 +195,7 @@ function switchSteps(
   };
 }
 
-/** Nothing is rolled out, and unchanged services stop too. */
+/** Corrects a service's row in the plan: nothing is rolled out, and unchanged services restart too. */
 function asRestarted(plan: ServicePlan, tasks: readonly Task[]): ServicePlan {
   if (plan.action === "update") return { ...plan, action: "replace" };
   const isStarted = tasks

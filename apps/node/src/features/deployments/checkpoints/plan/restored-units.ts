@@ -16,6 +16,9 @@ import type { PlanOptions } from "./select-data.js";
 /** The units that were launched when a checkpoint was taken, and whether they had completed. */
 export type UnitResults = NonNullable<Checkpoint["units"]>;
 
+/** The facts of a checkpoint that tell which jobs its data has the results of. */
+type JobHistory = Pick<Checkpoint, "units" | "jobEnds" | "jobFiles" | "at">;
+
 /** The part of a rollback with data that concerns units. */
 export interface RestoredUnits extends Pick<Program, "files" | "runs" | "tasks"> {
   /** They give the project the revision's units, in the transaction that switches the data. */
@@ -44,77 +47,15 @@ export function unitResults({ units }: ProjectState, { view }: PlanOptions): Uni
  */
 export function restoredUnits(
   target: Target,
-  checkpoint: Pick<Checkpoint, "units" | "jobEnds" | "jobFiles" | "at">,
+  checkpoint: JobHistory,
   revision: StoredRevision | undefined,
   state: ProjectState,
 ): RestoredUnits {
-  const { units: results = {}, jobEnds = {}, jobFiles = {}, at } = checkpoint;
-  const hasCompleted = (name: string, file: string): boolean => {
-    if (results[name] !== undefined) return results[name] === "completed";
-    // The project was down or stopped, or an earlier release took the checkpoint.
-    const { model, compose } = parseUnit(name, file);
-    const { outcome, unconfirmed = [] } = revision ?? {};
-    const hasWorked = outcome === undefined && !unconfirmed.includes(compose?.service ?? "");
-    return hasWorked && model !== undefined && isBatch(model);
-  };
-  const runs = (name: string): boolean =>
-    results[name] !== undefined ||
-    state.units.some((one) => one.name === name && one.desired === "launched");
-  // `stop` records no revision. If nothing at all ran, the project was stopped only for the upgrade.
-  const staysStopped = (name: string): boolean =>
-    Object.keys(results).length > 0 &&
-    state.units.some((one) => one.name === name && one.desired === "loaded");
-  const desiredOf = (name: string, stored: Desired): Desired => {
-    if (runs(name)) return "launched";
-    return staysStopped(name) ? "loaded" : stored;
-  };
-  const services = target.services.map((one) => {
-    const desired = Object.entries(one.desired ?? {}).map(([name, stored]): [string, Desired] => [
-      name,
-      desiredOf(name, stored),
-    ]);
-    return { ...one, desired: Object.fromEntries(desired) };
-  });
-  const empty = { ...state, units: [] };
-  const isIdle = (name: string): boolean => !runs(name) && staysStopped(name);
-  const inactive = readAll(target, empty)
-    .flatMap(({ model, members }) => (model.pod ? members : []))
-    .filter(
-      ({ model, instances }) =>
-        model.container?.pod?.startsWithPod === false || instances.every(isIdle),
-    )
-    .map(({ service }) => service);
-  const fresh = planUp({ ...target, services, remove: [], inactive }, empty);
+  const fresh = planFromScratch(target, checkpoint.units ?? {}, state);
+  const { writes, completed } = withJobResults(fresh, checkpoint, revision, state);
 
-  const completed = new Set<string>();
-  const writes = fresh.tasks.flatMap(({ steps }) => steps.filter(isWrite));
-  const launched = writes.flatMap((step) =>
-    step.type === "put" && step.desired === "launched"
-      ? step.units.flatMap((name) => namesIn(name, fresh.files[step.file ?? ""] ?? ""))
-      : [],
-  );
-  const puts = writes.flatMap((step): WriteStep[] => {
-    if (step.type !== "put" || step.desired !== "launched") return [step];
-    return step.units.map((name) => {
-      const put = { ...step, units: [name] };
-      const file = fresh.files[step.file ?? ""] ?? "";
-      if (hasCompleted(name, file)) {
-        completed.add(name);
-        const completedFor = jobFiles[name];
-        return { ...put, completedAt: jobEnds[name] ?? at, ...(completedFor && { completedFor }) };
-      }
-      const { model } = parseUnit(name, file);
-      const exited = (model?.pod?.containers ?? [])
-        .map(({ model }) => model.name.name)
-        .filter((container) => results[container] === "completed");
-      for (const container of exited) completed.add(container);
-      // It ran although a service that it depends on was stopped or removed, and does so again.
-      const hasRun = runs(name) && awaitsOthersThan(launched, model);
-      // A job that has completed since must run again, because the data lacks its result.
-      return { ...put, again: results[name] === "launched", exited, ...(hasRun && { hasRun }) };
-    });
-  });
-  const waits = (step: Step): Step | [] => {
+  // The tasks keep only their waits, and do not wait for the jobs that count as completed.
+  const keepWait = (step: Step): Step | [] => {
     if (isWrite(step) || step.type === "await-idle") return [];
     if (step.type !== "await") return step;
     return { ...step, units: step.units.filter((name) => !completed.has(name)) };
@@ -122,10 +63,11 @@ export function restoredUnits(
   const tasks = fresh.tasks.map((task) => ({
     ...task,
     action: task.action === "create" ? ("restart" as const) : task.action,
-    steps: task.steps.flatMap(waits),
+    steps: task.steps.flatMap(keepWait),
   }));
 
-  const kept = new Set(puts.flatMap((step) => (step.type === "put" ? step.units : [])));
+  // The units that the revision does not have are destroyed.
+  const kept = new Set(writes.flatMap((step) => (step.type === "put" ? step.units : [])));
   const unwanted = state.units.filter(
     ({ name, pod, role }) => !kept.has(name) && !pod && role !== "one-off",
   );
@@ -136,14 +78,112 @@ export function restoredUnits(
     files: fresh.files,
     runs: [...fresh.runs, ...removed],
     tasks,
-    writes: [{ type: "destroy", units: unwanted.map(({ name }) => name) }, ...puts],
+    writes: [{ type: "destroy", units: unwanted.map(({ name }) => name) }, ...writes],
   };
+}
+
+/** Plans an `up` of an empty project. A unit stays stopped if it is so now, and was at the checkpoint too. */
+function planFromScratch(target: Target, results: UnitResults, state: ProjectState): Program {
+  // `stop` records no revision. If nothing at all ran, the project was stopped only for the upgrade.
+  const wasRunning = Object.keys(results).length > 0;
+  const staysStopped = (name: string): boolean =>
+    wasRunning && results[name] === undefined && desiredNow(name, state) === "loaded";
+  const desiredOf = (name: string, stored: Desired): Desired => {
+    if (isOrWasLaunched(name, results, state)) return "launched";
+    return staysStopped(name) ? "loaded" : stored;
+  };
+  const services = target.services.map((service) => {
+    const stored = Object.entries(service.desired ?? {});
+    const desired = stored.map(([name, value]) => [name, desiredOf(name, value)] as const);
+    return { ...service, desired: Object.fromEntries(desired) };
+  });
+
+  const empty = { ...state, units: [] };
+  const podMembers = readAll(target, empty).flatMap(({ model, members }) =>
+    model.pod ? members : [],
+  );
+  const inactive = podMembers
+    .filter(
+      ({ model, instances }) =>
+        model.container?.pod?.startsWithPod === false || instances.every(staysStopped),
+    )
+    .map(({ service }) => service);
+  return planUp({ ...target, services, remove: [], inactive }, empty);
+}
+
+/**
+ * Returns the writes of a program, changed so that a job runs only if the checkpoint lacks its result.
+ * `completed` has the jobs that do not run.
+ */
+function withJobResults(
+  program: Program,
+  checkpoint: JobHistory,
+  revision: StoredRevision | undefined,
+  state: ProjectState,
+): { writes: WriteStep[]; completed: Set<string> } {
+  const { units: results = {}, jobEnds = {}, jobFiles = {}, at } = checkpoint;
+  const planned = program.tasks.flatMap(({ steps }) => steps.filter(isWrite));
+  const launched = planned.flatMap((step) =>
+    step.type === "put" && step.desired === "launched"
+      ? step.units.flatMap((name) => namesIn(name, program.files[step.file ?? ""] ?? ""))
+      : [],
+  );
+
+  const completed = new Set<string>();
+  const writes = planned.flatMap((step): WriteStep[] => {
+    if (step.type !== "put" || step.desired !== "launched") return [step];
+    const file = program.files[step.file ?? ""] ?? "";
+    return step.units.map((name) => {
+      const put = { ...step, units: [name] };
+      const result = results[name];
+      if (result ? result === "completed" : isPresumedComplete(name, file, revision)) {
+        completed.add(name);
+        const completedFor = jobFiles[name];
+        return { ...put, completedAt: jobEnds[name] ?? at, ...(completedFor && { completedFor }) };
+      }
+
+      const { model } = parseUnit(name, file);
+      const exited = (model?.pod?.containers ?? [])
+        .map((container) => container.model.name.name)
+        .filter((container) => results[container] === "completed");
+      for (const container of exited) completed.add(container);
+
+      // It ran although a service that it depends on was stopped or removed, and does so again.
+      const hasRun = isOrWasLaunched(name, results, state) && awaitsOthersThan(launched, model);
+      // A job that has completed since must run again, because the data lacks its result.
+      return { ...put, again: result === "launched", exited, ...(hasRun && { hasRun }) };
+    });
+  });
+  return { writes, completed };
+}
+
+/**
+ * Tells whether a unit is a job of a revision that has worked. This decides if the checkpoint has no result
+ * for it, because the project was down or stopped, or because an earlier release took the checkpoint.
+ */
+function isPresumedComplete(
+  name: string,
+  file: string,
+  revision: StoredRevision | undefined,
+): boolean {
+  const { model, compose } = parseUnit(name, file);
+  const { outcome, unconfirmed = [] } = revision ?? {};
+  const hasWorked = outcome === undefined && !unconfirmed.includes(compose?.service ?? "");
+  return hasWorked && model !== undefined && isBatch(model);
+}
+
+function isOrWasLaunched(name: string, results: UnitResults, state: ProjectState): boolean {
+  return results[name] !== undefined || desiredNow(name, state) === "launched";
+}
+
+function desiredNow(name: string, state: ProjectState): Desired | undefined {
+  return state.units.find((unit) => unit.name === name)?.desired;
 }
 
 /** Returns the names by which a WaitFor= condition can refer to a unit, or to its pod's containers. */
 function namesIn(name: string, file: string): string[] {
   const { model } = parseUnit(name, file);
-  const names = model ? withContainers(model).map((one) => one.name.name) : [name];
+  const names = model ? withContainers(model).map((member) => member.name.name) : [name];
   return [...names, ...names.map(templateOf)];
 }
 
