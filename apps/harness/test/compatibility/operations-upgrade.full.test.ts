@@ -88,6 +88,9 @@ it.runIf(hasRelease && canBackUp)(
     rmSync(bin);
     symlinkSync(join(REPOSITORY, "bin"), bin);
     await update(0);
+    const early = await cluster.flotilla("backup", "restore", "old_data");
+    expect(early.stderr).toContain("n2 still runs a release before 0.5.0");
+    await update(1);
     // The deployment has a claim, although its record knows of none.
     const refused = await cluster.flotilla("backup", "restore", "old_data");
     expect(refused.stderr).toContain("in use by the up of project old");
@@ -100,18 +103,6 @@ it.runIf(hasRelease && canBackUp)(
     await interrupted;
     expect(await saved).toMatchObject({ code: 0 });
 
-    // The worker still has the earlier release.
-    const early = await cluster.flotilla(
-      "backup",
-      "restore",
-      "--project",
-      "old",
-      "--backup",
-      backup,
-    );
-    expect(early.stderr).toContain("n2 still runs a release before 0.5.0");
-    expect(await read()).toBe("current\ncurrent\n");
-    await update(1);
     await app.ok("flotilla compose rollback --data --yes 1");
     expect(await read()).toBe("checkpointed\ncheckpointed\n");
     await cluster.ok("backup", "restore", "--project", "old", "--backup", backup);

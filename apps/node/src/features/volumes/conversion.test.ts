@@ -16,8 +16,8 @@ async function start({ older = "" } = {}) {
   const cluster = { ...(await startBackupState()), log: pino({ level: "silent" }) };
   const { view, models, store, keys, put } = cluster;
   for (const [id, { value }] of [...view.machines]) {
-    const added = id === older ? ["snapshots"] : ["snapshots", "data-map"];
-    await put("machine", id, { ...value, capabilities: [...value.capabilities, ...added] });
+    const own = value.capabilities.filter((name) => id !== older || name !== "data-map");
+    await put("machine", id, { ...value, capabilities: [...own, "snapshots"] });
   }
   await cluster.unit("db", "Volume=data:/data");
   const content = `${view.units.get("db.service").value.content}VolumePolicy=data snapshots=yes\n`;

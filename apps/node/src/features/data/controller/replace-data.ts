@@ -169,7 +169,7 @@ async function prepareAndCommit(
     const [all = [], ...rest] = transactions(guarded, REQUEST_BYTES / 4, txnOpsMax(options.store));
     if (rest.length > 0) {
       throw new NodeError("failed", "the data is too much for one transaction of the store", {
-        hint: "restore the volumes one by operation",
+        hint: "restore the volumes one by one",
       });
     }
     progress.isCommitSent = true;
