@@ -8,14 +8,14 @@ import type { SourceInfo } from "./api/sources.js";
  * ```ts
  * const { source } = await api.projects.get("shop");
  * if (source) console.log(`${composeCommand("shop", source)} up`);
- * // cd /srv/shop && flotilla compose -p shop -f compose.yaml up
+ * // cd /srv/shop && flotilla compose -p shop -f prod.yaml up
  * ```
  */
 export function composeCommand(project: string, source: SourceInfo): string {
   const prefix = `${source.directory}/`;
   const shorten = (path: string): string =>
     path.startsWith(prefix) ? path.slice(prefix.length) : path;
-  const composeFiles = source.composeFiles.map(shorten);
+  const composeFiles = source.hasDefaultFiles ? [] : source.composeFiles.map(shorten);
 
   const words = ["flotilla", "compose", "-p", project];
   for (const file of composeFiles) words.push("-f", file);

@@ -29,10 +29,8 @@ import { Session } from "./session.js";
 export async function loadProject(given: LoadOptions): Promise<Project> {
   const options = withLists(given);
   const session = new Session();
-  const { files, directory, envFiles, variables, defaultProfiles } = await discover(
-    options,
-    session,
-  );
+  const discovered = await discover(options, session);
+  const { files, directory, variables } = discovered;
   const scope: Scope = { session, directory, lookup: (name) => variables.get(name) };
   const documents = await readDocuments(files, options, session);
   const name = projectName(options.name, documents, scope);
@@ -77,9 +75,10 @@ export async function loadProject(given: LoadOptions): Promise<Project> {
     warnings: session.warnings,
     inputs: () => ({
       contents: session.contents,
-      envFiles,
+      hasDefaultFiles: discovered.hasDefaultFiles,
+      envFiles: discovered.envFiles,
       profiles: profiles.filter(Boolean),
-      defaultProfiles: splitProfiles(defaultProfiles).filter(Boolean),
+      defaultProfiles: splitProfiles(discovered.defaultProfiles).filter(Boolean),
     }),
     locate: (path) => locate(root, path),
     isRelativePath: (path) =>

@@ -21,6 +21,8 @@ export interface Inputs {
   /** Absolute paths, or `-`. */
   readonly files: readonly string[];
   readonly directory: string;
+  /** A search in `directory` has found the files. */
+  readonly hasDefaultFiles: boolean;
   /** The files that were read instead of `.env`. */
   readonly envFiles: readonly string[];
   readonly variables: Map<string, string>;
@@ -61,7 +63,8 @@ export async function discover(options: LoadOptions, session: Session): Promise<
       variables.get("COMPOSE_FILE")?.split(variables.get("COMPOSE_PATH_SEPARATOR") || delimiter),
     );
   }
-  if (files.length === 0) {
+  const isSearched = files.length === 0;
+  if (isSearched) {
     files = search(start, session);
     // The search would otherwise turn a mistyped path into the project of a parent directory.
     const found = statSync(start, { throwIfNoEntry: false });
@@ -74,7 +77,8 @@ export async function discover(options: LoadOptions, session: Session): Promise<
   }
   const directory = directoryOf(files);
   if (usesDefault && directory !== start) await add(defaultEnvFiles(directory));
-  return { files, directory, envFiles, variables, defaultProfiles };
+  const hasDefaultFiles = isSearched && files.every((file) => dirname(file) === directory);
+  return { files, directory, hasDefaultFiles, envFiles, variables, defaultProfiles };
 }
 
 /** Returns the directory's `.env`, if it has one. A directory of that name is a Python environment. */

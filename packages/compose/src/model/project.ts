@@ -56,6 +56,8 @@ export interface ProjectInputs {
    * read, by path. Standard input is `-`.
    */
   readonly contents: ReadonlyMap<string, Uint8Array>;
+  /** The Compose files were not named, but found in the project directory by their default names. */
+  readonly hasDefaultFiles: boolean;
   /** The files that were read instead of `.env`. */
   readonly envFiles: readonly string[];
   /** The active profiles, without those that only the `services` option has activated. */

@@ -5,7 +5,8 @@ import { messageOf } from "@flotilla/internal";
 import { printable } from "../../output/printable.js";
 import type { Invocation } from "./invocation.js";
 import { type ComposeOptions, loadComposeProject } from "./project.js";
-import { keepsSources } from "./source/recorded.js";
+import { loadUnderOwnName } from "./source/other-directory.js";
+import { fetchSourceInfo, keepsSources, loadsWithoutOptions } from "./source/recorded.js";
 
 /** Returns the fields of a request for the named services, or for the active ones if none is named. */
 export async function readSelection(
@@ -65,14 +66,25 @@ async function scopeWithoutFile(invocation: Invocation): Promise<CommandScope> {
   return keepsSources(await invocation.context.api.machines()) ? { profiles } : {};
 }
 
-/** Loads the Compose file, unless `-p` without `-f` has named a deployed project. */
+/** Loads the current directory's files, if they are those of the named project. */
+async function loadIfOwnDirectory(
+  invocation: Invocation,
+  name: string,
+): Promise<Project | undefined> {
+  const found = await loadUnderOwnName(invocation);
+  if (found?.name !== name) return undefined;
+  const source = await fetchSourceInfo(invocation.context.api, name);
+  return loadsWithoutOptions(source) ? found : undefined;
+}
+
+/** Loads the Compose file of the command's project, if the command has one. */
 async function selectingFile(
   invocation: Invocation,
   names: readonly string[],
 ): Promise<Project | undefined> {
   const { command, environment, context } = invocation;
   const { projectName, file = [] } = command.optsWithGlobals<ComposeOptions>();
-  if (projectName && file.length === 0) return undefined;
+  if (projectName && file.length === 0) return loadIfOwnDirectory(invocation, projectName);
   // The project's name is known by now, so it was either given, or the file has loaded.
   return loadComposeProject(command, environment, { quiet: true }).catch((error: unknown) => {
     if (file.length === 0 || names.length > 0) return undefined;

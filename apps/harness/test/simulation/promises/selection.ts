@@ -28,7 +28,7 @@ export function watchSelection(world: World): void {
     if (verb.startsWith("docker")) return new Set(operands.map((name) => name.split("-")[1]));
     const active = Object.keys(files.services).filter((name) => {
       const { profile, isRemoved } = files.services[name];
-      return command.has("-p") || (!isRemoved && (!profile || command.has(profile)));
+      return !isRemoved && (!profile || command.has(profile));
     });
     const selected = new Set(operands.length > 0 ? operands : active);
     const definitions = world.commands

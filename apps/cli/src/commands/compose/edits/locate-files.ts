@@ -1,13 +1,10 @@
 import { stat } from "node:fs/promises";
-import { isDeepStrictEqual } from "node:util";
 import type { SourceInfo } from "@flotilla/client";
-import type { Project } from "@flotilla/compose";
 import { Command } from "commander";
 import type { Invocation } from "../invocation.js";
 import type { ComposeOptions } from "../project.js";
 import { loadUnderOwnName } from "../source/other-directory.js";
-import { portablePath } from "../source/paths.js";
-import { fetchSourceInfo } from "../source/recorded.js";
+import { fetchSourceInfo, loadsWithoutOptions } from "../source/recorded.js";
 
 /**
  * Returns an invocation that loads the files of a deployed project, if this computer has them. The
@@ -22,22 +19,12 @@ export async function locateFiles(
 
   const source = await fetchSourceInfo(invocation.context.api, project);
   const found = await loadUnderOwnName(invocation);
-  if (found?.name === project) {
-    const usesOwnFiles = source === undefined || envFile !== undefined;
-    if (usesOwnFiles || !wasDeployedWithOptions(found, source)) return invocation;
-  }
+  const isOwnDirectory = found?.name === project;
+  if (isOwnDirectory && (envFile !== undefined || loadsWithoutOptions(source))) return invocation;
 
   if (source === undefined) return undefined;
   const areHere = await Promise.all([...source.composeFiles, ...source.envFiles].map(isFile));
   return areHere.every(Boolean) ? withRecordedOptions(invocation, project, source) : undefined;
-}
-
-/** Tells whether a directory's project was deployed from other files than it has by default. */
-function wasDeployedWithOptions(found: Project, source: SourceInfo): boolean {
-  if (portablePath(found.directory) !== source.directory) return false;
-  // An override file that was added since is an edit, so only the deployed files are compared.
-  const leadingFiles = found.files.slice(0, source.composeFiles.length).map(portablePath);
-  return source.envFiles.length > 0 || !isDeepStrictEqual(leadingFiles, source.composeFiles);
 }
 
 /** Returns the invocation as if it had the options and the directory of the project's last `up`. */
@@ -49,14 +36,19 @@ function withRecordedOptions(
   const options: ComposeOptions = {
     projectName: project,
     projectDirectory: source.directory,
-    file: [...source.composeFiles],
+    // A search also finds an override file that was added since.
+    file: source.hasDefaultFiles ? [] : [...source.composeFiles],
     envFile: [...source.envFiles],
     profile: [...source.profiles],
   };
   const compose = new Command("compose");
   for (const [name, value] of Object.entries(options)) compose.setOptionValue(name, value);
   const command = compose.command("up");
-  return { context, command, environment: { ...environment, PWD: source.directory } };
+  return {
+    context,
+    command,
+    environment: { ...environment, PWD: source.directory, COMPOSE_FILE: undefined },
+  };
 }
 
 async function isFile(path: string): Promise<boolean> {

@@ -1,5 +1,5 @@
 // Finds local edits of paths that were copied into a volume once. No command applies those.
-import { opendir, stat } from "node:fs/promises";
+import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Client } from "@flotilla/client";
 import type { BindPlan } from "@flotilla/compose/convert";
@@ -53,7 +53,8 @@ async function hasNewerFile({ source, content }: BindPlan, sinceMs: number): Pro
     if (found?.isFile() && found.mtimeMs > sinceMs) return true;
     if (!found?.isDirectory()) continue;
 
-    for await (const entry of await opendir(path).catch(() => [])) {
+    const entries = await readdir(path, { withFileTypes: true }).catch(() => []);
+    for (const entry of entries) {
       if (paths.length >= ENTRIES_MAX) break;
       if (!entry.isSymbolicLink()) paths.push(join(path, entry.name));
     }

@@ -61,6 +61,8 @@ function relocated(source: SourceInfo, folder: string): SourceInfo {
     ...source,
     directory,
     composeFiles: source.composeFiles.map(relocate),
+    // The folder may have other Compose files too.
+    hasDefaultFiles: false,
     envFiles: source.envFiles.map(relocate),
   };
 }

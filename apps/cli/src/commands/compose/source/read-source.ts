@@ -38,6 +38,7 @@ export async function readSource(
   return {
     directory: portablePath(project.directory),
     composeFiles: project.files.map(portablePath),
+    hasDefaultFiles: inputs?.hasDefaultFiles ?? false,
     envFiles: inputs?.envFiles.map(portablePath) ?? [],
     profiles: inputs?.profiles ?? [],
     defaultProfiles: inputs?.defaultProfiles ?? [],

@@ -17,3 +17,8 @@ export async function fetchSourceInfo(api: Client, name: string): Promise<Source
   const project = await api.projects.get(name).catch(ifAbsent);
   return project?.source;
 }
+
+/** Tells whether a project was deployed without `-f` and `--env-file`. An unknown source counts as such. */
+export function loadsWithoutOptions(source: SourceInfo | undefined): boolean {
+  return source === undefined || (source.hasDefaultFiles === true && source.envFiles.length === 0);
+}

@@ -19,7 +19,8 @@ export function ServiceTable(props: {
       keyOf={({ name }) => name}
       empty={
         <>
-          No service is deployed. <code>flotilla compose -p {props.project} up</code> deploys them.
+          No service is deployed. <code>flotilla compose -p {props.project} up</code> in the
+          project's directory deploys them.
         </>
       }
       columns={{

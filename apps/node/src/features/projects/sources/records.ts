@@ -18,6 +18,7 @@ export const SourceRecordSchema: v.GenericSchema<SourceRecord> = fields({
   id: v.string(),
   directory: v.string(),
   composeFiles: names,
+  hasDefaultFiles: v.exactOptional(v.boolean()),
   envFiles: names,
   profiles: names,
   defaultProfiles: names,
@@ -26,8 +27,15 @@ export const SourceRecordSchema: v.GenericSchema<SourceRecord> = fields({
 
 /** Returns only the fields of a source that listings may show. */
 export function sourceInfoOf(source: SourceInfo): SourceInfo {
-  const { directory, composeFiles, envFiles, profiles, defaultProfiles } = source;
-  return { directory, composeFiles, envFiles, profiles, defaultProfiles };
+  const {
+    directory,
+    composeFiles,
+    envFiles,
+    profiles,
+    defaultProfiles,
+    hasDefaultFiles = false,
+  } = source;
+  return { directory, composeFiles, hasDefaultFiles, envFiles, profiles, defaultProfiles };
 }
 
 /** Returns the prefix of the keys that hold a project's encrypted files. A source's ID follows it. */

@@ -20,6 +20,7 @@ export const ProjectSourceSchema: v.GenericSchema<unknown, ProjectSource> = v.pi
   v.strictObject({
     directory: path,
     composeFiles: v.array(path),
+    hasDefaultFiles: v.exactOptional(v.boolean()),
     envFiles: v.array(path),
     profiles: v.array(v.string()),
     defaultProfiles: v.array(v.string()),
