@@ -43,18 +43,28 @@ export class Deployer {
       ...program.plan,
       ...(copy?.plan && { copy: copy.plan }),
     });
-    const places = view.versionOf("dataPlaces");
+    const placesBefore = view.versionOf("dataPlaces");
     const planned = await this.#plan(project, request, caller);
-    const { tasks, plan: first } = planned.program;
-    const step = tasks.flatMap(({ steps }) => steps).find((one) => one.type === "data");
-    if (step && first.restoresData) await coordinator.check(step.job);
-    if (!step || !first.checkpoint || first.restoresData) return planOf(planned);
-    // The estimate differs each time, so it is no part of the digest.
-    const pauseMs = await coordinator.estimatePause(step.job);
-    // The machines have looked at their data for it, and may have found that a writer must stop.
+    const { program } = planned;
+
+    const dataStep = program.tasks
+      .flatMap(({ steps }) => steps)
+      .find((step) => step.type === "data");
+    if (dataStep === undefined) return planOf(planned);
+    if (program.plan.restoresData) {
+      await coordinator.check(dataStep.job);
+      return planOf(planned);
+    }
+    if (!program.plan.checkpoint) return planOf(planned);
+
+    // The machines look at their data for the estimate. If they find that a writer must stop, plan again.
+    const pauseMs = await coordinator.estimatePause(dataStep.job);
     await view.refresh();
-    const isStale = view.versionOf("dataPlaces") !== places;
-    const plan = planOf(isStale ? await this.#plan(project, request, caller) : planned);
+    const isStale = view.versionOf("dataPlaces") !== placesBefore;
+    const current = isStale ? await this.#plan(project, request, caller) : planned;
+
+    // The estimate differs each time, so it is no part of the digest.
+    const plan = planOf(current);
     const { checkpoint } = plan;
     return pauseMs && checkpoint ? { ...plan, checkpoint: { ...checkpoint, pauseMs } } : plan;
   }
@@ -69,12 +79,16 @@ export class Deployer {
     const { deployments, ownership, view } = this.#parts;
     await view.refresh();
     if (failed) return this.#recordFailure(project, id, reservation, caller);
+
+    // Writing the record again renews the reservation.
     if (deployments.find(project, id)) {
       return deployments.update(project, id, (known) =>
         known.phase === "preparing" ? known : undefined,
       );
     }
-    // If the build fails, a plain `up` must not deploy the project on its source's directories.
+    // Record a new copy as one at once. If its build fails, a plain `up` would otherwise deploy
+    // the project on its source's directories.
+
     const isNewCopy = copy !== undefined && ownership.copy(project) === undefined;
     const change =
       isNewCopy &&
@@ -89,46 +103,49 @@ export class Deployer {
     const { deployments, view } = this.#parts;
     const { request, expected, after } = body;
     await view.refresh();
+
+    // A repeated submission gets the first one's result.
     const known = deployments.find(project, id);
     if (known?.record.tasks !== undefined) return this.#submitted(known);
-    const check = async (): Promise<Planned> => {
-      const planned = await this.#plan(
-        project,
-        request,
-        caller,
-        stagedDigests(known?.record ?? {}),
-      );
-      if ((expected ?? planned.program.plan.digest) === planned.program.plan.digest) return planned;
+
+    const staged = stagedDigests(known?.record ?? {});
+    const planAsExpected = async (): Promise<Planned> => {
+      const planned = await this.#plan(project, request, caller, staged);
+      if (expected === undefined || expected === planned.program.plan.digest) return planned;
       const message = `project ${project} has changed since the plan was made`;
       throw new NodeError("plan-changed", message, { hint: "review the new plan" });
     };
-    const cancels = request.action === "rollback" ? this.#undoable(project) : undefined;
-    // A rollback that is refused must leave the running deployment alone.
+
+    // A rollback cancels the running deployment. Check it first, so that a refusal cancels nothing.
+    const cancels = request.action === "rollback" ? this.#cancelledByRollback(project) : undefined;
     if (request.action === "rollback") {
-      const planned = await check();
+      const planned = await planAsExpected();
       if (cancels !== undefined) {
         await admit({ ...planned, id }, this.#parts);
         this.#parts.guard.checkReservation(planned);
       }
     }
+
     const stored = await this.#reserve(project, id, request, caller, { after, cancels });
     refuseEnded(stored);
     try {
       if (cancels !== undefined) await this.#parts.revisions.catchUp(project, "cancelled");
-      const reserved = { ...(await check()), id, stored };
+      const planned = await planAsExpected();
+      const reserved = { ...planned, id, stored };
       const accepted = await handlerOf(request).accept(reserved, this.#parts);
       const started = await handOver(accepted, body.hold === true, this.#parts);
       return { stored: started, program: accepted.program };
     } catch (error) {
       // A client that has reserved the project decides itself whether to try again.
       if (known !== undefined) throw error;
-      const { code, message } = describeError(error)[1].error;
+      const [, response] = describeError(error);
+      const { code, message } = response.error;
       await this.#end(project, id, { phase: "failed", failure: { code, message } });
       throw error;
     }
   }
 
-  /** Starts a deployment that is held. */
+  /** Starts a deployment whose client has deferred that, with the submission's `hold`. */
   async start(project: string, id: string): Promise<StoredDeployment> {
     await this.#parts.view.refresh();
     const stored = await this.#parts.deployments.update(project, id, (known) =>
@@ -143,29 +160,27 @@ export class Deployer {
     const { view, deployments, revisions } = this.#parts;
     await view.refresh();
     const { record } = deployments.get(project, id);
-    // A rollback that has stopped the containers must start them again, which a failure does.
-    const stored = await deployments.update(project, id, (known) => {
-      const [first, ...rest] = known.tasks ?? [];
-      if (!isSwitchingData(known) || first?.state === "failed" || first === undefined)
-        return undefined;
-      const failure = {
-        code: "cancelled",
-        message: `the ${known.action === "up" ? "update" : "rollback"} was cancelled`,
-      };
-      return { ...known, tasks: [{ ...first, state: "failed", failure }, ...rest] };
-    });
+
+    // One that is switching data must start its containers again. It fails instead, which does that.
+    const stored = await deployments.update(project, id, withDataTaskCancelled);
     if (isSwitchingData(stored.record)) return stored;
+
     if (isActiveDeployment(record) && record.revision)
       await revisions.catchUp(project, "cancelled");
     return this.#end(project, id, { phase: "cancelled" });
   }
 
+  /** Ends a deployment, unless it has ended already. */
   #end(project: string, id: string, end: Partial<DeploymentRecord>): Promise<StoredDeployment> {
     return this.#parts.deployments.update(project, id, (known) =>
       isActiveDeployment(known) ? { ...known, ...end } : undefined,
     );
   }
 
+  /**
+   * Records an `up` that has failed in its client, so that a rollback does not undo the one before
+   * it.
+   */
   async #recordFailure(
     project: string,
     id: string,
@@ -190,7 +205,8 @@ export class Deployer {
     );
   }
 
-  #undoable(project: string): string | undefined {
+  /** Returns the ID of the running deployment, if a rollback may cancel it. */
+  #cancelledByRollback(project: string): string | undefined {
     const { id, record } = this.#parts.deployments.list(project).at(-1) ?? {};
     if (record && isSwitchingData(record)) return undefined;
     return record?.phase === "running" && isOneOf(record.action, ["up", "rollback"])
@@ -241,4 +257,15 @@ export class Deployer {
 function isSwitchingData({ action, phase, tasks: [first] = [] }: DeploymentRecord): boolean {
   const stops = action === "rollback" || first?.stopsServices === true;
   return stops && phase === "running" && first?.role === "data" && first.state !== "done";
+}
+
+/** Fails the data task of a deployment that is switching data. Returns undefined for any other. */
+function withDataTaskCancelled(record: DeploymentRecord): DeploymentRecord | undefined {
+  const [dataTask, ...rest] = record.tasks ?? [];
+  if (!isSwitchingData(record) || dataTask === undefined || dataTask.state === "failed") {
+    return undefined;
+  }
+  const operation = record.action === "up" ? "update" : "rollback";
+  const failure = { code: "cancelled", message: `the ${operation} was cancelled` };
+  return { ...record, tasks: [{ ...dataTask, state: "failed", failure }, ...rest] };
 }

@@ -15,7 +15,10 @@ export interface KillOptions
   readonly reader: ProjectReader;
 }
 
-/** Signals a project's containers. It does not wait for a deployment, because it ends one that hangs. */
+/**
+ * Signals a project's containers. It bypasses the queue, because users run it to end a deployment
+ * that hangs.
+ */
 export async function killContainers(
   project: string,
   request: KillRequest,
@@ -31,11 +34,15 @@ export async function killContainers(
     units,
     (template) => view.rollouts.get(template)?.value.phase === "running",
   );
+
   for (const { unit, machine = "" } of killed.filter(({ isSignalled }) => isSignalled)) {
     const route = `POST /flotilla/v1/local/units/${encodeURIComponent(unit)}/signal` as const;
     const sent = peers.open(machine, { route, body: { signal: request.signal } });
-    (await sent.catch(ignoreExited))?.resume();
+    const response = await sent.catch(ignoreExited);
+    response?.resume();
   }
+
+  // Record the stops, so that no restart policy starts the containers again.
   const stopped = new Set(killed.flatMap(({ unit, isStopped }) => (isStopped ? unit : [])));
   await writer.commit(
     [...stopped].map((unit) => ({

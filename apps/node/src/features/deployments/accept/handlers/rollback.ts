@@ -31,7 +31,8 @@ export const rollbackHandler: Handler<UnattendedRollback> = {
     const copy = await planCopy(project, { ...target, action: "rollback" }, caller, parts);
     const { request } = copy;
     const state = await readState(command, parts, copy.record);
-    const steps = await withData(planDeployment(request, state), { given, request }, state, {
+    const servicesOnly = planDeployment(request, state);
+    const steps = await withData(servicesOnly, { given, request }, state, {
       ...parts,
       seesAll: caller.project === undefined,
     });

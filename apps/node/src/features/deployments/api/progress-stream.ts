@@ -1,0 +1,57 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { isActiveDeployment } from "@flotilla/client";
+import { filteredValue } from "../../../api/response-filter.js";
+import type { Call } from "../../../api/router.js";
+import { limited } from "../../../limited.js";
+import { waitUntil } from "../../volumes/index.js";
+import type { DeployerOptions } from "../accept/parts.js";
+import type { StoredDeployment } from "../queue/deployment-log.js";
+import { describeDeployment } from "./progress.js";
+
+/** The least time between two lines. */
+const PAUSE_MS = 20;
+
+/** The time without a change after which an empty line is sent. */
+const KEEPALIVE_MS = 5_000;
+
+/**
+ * Writes a deployment's progress as lines of JSON until it ends. Each line has the whole state, so
+ * a slow reader only misses intermediate ones.
+ */
+export async function streamProgress(
+  call: Call,
+  { project, id }: StoredDeployment,
+  options: DeployerOptions,
+): Promise<void> {
+  const { response, signal } = call;
+  const { view, deployments } = options;
+  response.writeHead(200, { "content-type": "application/x-ndjson" });
+
+  let last = "";
+  let sentMs = 0;
+  while (!signal.aborted) {
+    const { revision } = view;
+    const beganMs = performance.now();
+    const info = describeDeployment(deployments.get(project, id), options);
+    const type = isActiveDeployment(info) ? "progress" : "done";
+    const line = `${JSON.stringify({ type, result: filteredValue(response, info) })}\n`;
+    if (type === "done") return void response.end(line);
+    // Without its store this manager learns nothing, so the client must try another.
+    if (!view.connected) return void response.end();
+
+    if (!response.writableNeedDrain && (line !== last || beganMs - sentMs >= KEEPALIVE_MS)) {
+      response.write(line === last ? "\n" : line);
+      last = line;
+      sentMs = beganMs;
+    }
+
+    // Use at most a fifth of the daemon's time, and then wait for the next change.
+    await sleep(Math.max(PAUSE_MS, 4 * (performance.now() - beganMs)));
+    const changed = waitUntil(
+      view,
+      limited(signal, KEEPALIVE_MS),
+      () => view.revision !== revision,
+    );
+    await changed.catch(() => undefined);
+  }
+}
