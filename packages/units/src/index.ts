@@ -79,7 +79,7 @@ export {
   parseUnitName,
   UNIT_NAME_LENGTH_MAX,
 } from "./names/unit-name.js";
-export { podContainerFiles, withPodContainers } from "./pod/bundle.js";
+export { podContainerFiles, withoutPodContainers, withPodContainers } from "./pod/bundle.js";
 export { isPodOwnedKey } from "./pod/owned-keys.js";
 export { attachmentOf } from "./pod/read.js";
 export type * from "./pod/types.js";

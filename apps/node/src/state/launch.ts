@@ -2,8 +2,7 @@ import type { UnitModel } from "@flotilla/units";
 import type { ClusterView } from "./cluster-view.js";
 import type { Records } from "./records.js";
 
-/** Marks the container of `flotilla run`. */
-export const ONE_OFF_LABEL = "flotilla.one-off";
+export { ONE_OFF_LABEL } from "@flotilla/internal/compose";
 
 /**
  * Returns the ID of a unit's current launch, made of its file's hash and its run, or undefined if

@@ -1,5 +1,6 @@
 import { parseUnitFile, type UnitModel } from "@flotilla/units";
 import { staysPut } from "./ties.js";
+import { isFromCompose } from "./unit-models.js";
 
 /**
  * Paths below these hold no lasting data, and /etc is mounted for its configuration. Compose
@@ -25,11 +26,6 @@ export function isDataPath(path: string): boolean {
 /** Tells whether a container's path holds only sockets and scratch files. */
 export function isTemporaryPath(path: string): boolean {
   return TEMPORARY.test(path);
-}
-
-/** Tells whether `flotilla compose` generated a unit file. */
-export function isFromCompose(content: string): boolean {
-  return /^\[X-Compose\]$/m.test(content);
 }
 
 /** Returns the advice for a unit that would leave its data behind, in the terms of its source file. */
@@ -84,3 +80,5 @@ export function standbyWarnings({ name, flotilla }: UnitModel, content: string):
       : `${name.name}: note: a failover of volume ${volume} can lose up to ${standby.maxLossMs / 1_000} s of writes`,
   );
 }
+
+export { isFromCompose };

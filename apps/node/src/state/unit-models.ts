@@ -136,3 +136,13 @@ function podPlacement(own: Placement, { containers }: PodSection): Placement {
   }
   return { ...own, requests: { ...sum, ...own.requests } };
 }
+
+/** Tells whether a file has a `composeSection`, without the cost of parsing it. */
+export function isFromCompose(content: string): boolean {
+  return /^\[X-Compose\]$/m.test(content);
+}
+
+/** Returns false for a file that is neither a container nor a pod, without the cost of parsing it. */
+export function mayHaveContainers(content: string): boolean {
+  return content.includes("[Container]") || content.includes("[Pod]");
+}

@@ -1,4 +1,4 @@
-import { parseUnitFile, podContainerFiles } from "@flotilla/units";
+import { parseUnitFile, podContainerFiles, withoutManagedKeys } from "@flotilla/units";
 import type { ProjectContext } from "./context.js";
 import { convertServices, type WrittenService } from "./convert-services.js";
 import { type Addition, CURRENT_DIALECT, DIALECTS } from "./dialects.js";
@@ -57,7 +57,8 @@ export async function keepDeployedDialects(
   for (const [unit, members] of byDeployedUnit(services)) {
     const deployedFile = context.options.deployed?.get(unit);
     const isRecreated = members.some(({ name }) => context.options.recreates?.(name));
-    if (deployedFile === undefined || isRecreated || matches(members, deployedFile)) continue;
+    if (deployedFile === undefined || isRecreated || matches(members, deployedFile, asWritten))
+      continue;
 
     const reproduced = await reproduce(members, deployedFile, context);
     for (const service of reproduced ?? []) kept.set(service.name, service);
@@ -100,24 +101,37 @@ async function reproduce(
   // The conversion in the current dialect has reported the file's problems.
   const report = new Report(project);
 
+  const attempts: WrittenService[][] = [];
   for (const dialect of candidates) {
     const attempt = await convertServices(names, { ...context, dialect, hidesVariables, report });
-    if (matches(attempt, deployedFile)) return attempt;
+    if (matches(attempt, deployedFile, asWritten)) return attempt;
+    attempts.push(attempt);
   }
-  return undefined;
+
+  // A new route or policy applies in place, but only if the rest of the file stays as it is.
+  return attempts.find((attempt) => matches(attempt, deployedFile, withoutManagedKeys));
 }
 
-/** Tells whether a deployed file defines the same containers as these services. */
-function matches(members: readonly WrittenService[], deployedFile: string): boolean {
-  const isPod = members.some(({ converted }) => converted.pod !== undefined);
-  if (!isPod) return members.every(({ converted }) => converted.content === deployedFile);
+/** Tells whether a deployed file and these services agree in the part that `select` returns. */
+function matches(
+  members: readonly WrittenService[],
+  deployedFile: string,
+  select: (content: string) => string,
+): boolean {
+  const services = members.map(({ converted }) => converted);
+  const pod = services[0]?.pod;
+  if (pod === undefined) {
+    return services.every(({ content }) => select(content) === select(deployedFile));
+  }
 
+  if (!deployedFile.startsWith(pod.content)) return false;
   const containers = podContainerFiles(parseUnitFile(deployedFile));
-  const contents = new Map(containers.map(({ file, content }) => [file, content]));
-  return members.every(
-    ({ converted: { file, content, pod } }) =>
-      contents.get(file) === content && deployedFile.startsWith(pod?.content ?? ""),
-  );
+  const deployed = new Map(containers.map(({ file, content }) => [file, select(content)]));
+  return services.every(({ file, content }) => deployed.get(file) === select(content));
+}
+
+function asWritten(content: string): string {
+  return content;
 }
 
 /** Reports the keys that have no effect yet, because a service keeps its earlier unit. */

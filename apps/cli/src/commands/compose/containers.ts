@@ -1,6 +1,7 @@
 import { constants } from "node:os";
 import { type Client, oneOffOf, type UnitInfo, type UnitStateInfo } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
+import { withoutUnitPrefix } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../number-option.js";
 import { getMachine } from "../../ssh/find-machine.js";
@@ -90,7 +91,7 @@ export function oneOffsOf(
     if (names.length > 0 && !names.includes(service)) return [];
     const [state] = statesOf(unit, snapshot.states);
     const stem = unit.name.replace(/\.service$/, "");
-    const name = stem.startsWith(`${project}-`) ? stem.slice(project.length + 1) : stem;
+    const name = withoutUnitPrefix(project, stem);
     return { service, name, unit, state, status: statusOf(unit, state), isOneOff: true };
   });
 }

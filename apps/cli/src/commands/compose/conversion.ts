@@ -1,5 +1,5 @@
 import { type Client, splitPins, type UnitInfo } from "@flotilla/client";
-import { withoutRecreateMark } from "./up/recreate.js";
+import { withoutRecreateMark } from "@flotilla/internal/compose";
 
 /** Returns the files of a project's templates and global units, without pins or marks, by unit name. */
 export async function deployedFiles(

@@ -1,8 +1,8 @@
 import type { Client, NetworkPorts } from "@flotilla/client";
 
-/** Tells whether the ingress serves the unit with this file. */
-export function hasIngress(content: string): boolean {
-  return content.includes("\nIngress=");
+/** Returns false for a file without routes, without the cost of parsing it. */
+export function mayHaveIngress(content: string): boolean {
+  return content.includes("Ingress");
 }
 
 /** Returns a lookup of a container's published ports. Each has an `ip`, by default its machine's. */

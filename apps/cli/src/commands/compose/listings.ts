@@ -20,6 +20,7 @@ import { replicaOf, selectDeployed } from "./deployed.js";
 import { portsText, readPorts } from "./endpoints.js";
 import { type Invocation, isAsDocker } from "./invocation.js";
 import { ifAbsent } from "./ownership.js";
+import { containerOf } from "./unit-details.js";
 import { readSnapshot } from "./up/cluster-poller.js";
 
 interface ListOptions {
@@ -81,8 +82,9 @@ export async function images(
     const { source, pins } = splitPins((await api.findUnit(name))?.content ?? "");
     const digest = Object.entries(pins).find(([key]) => key.startsWith("image:"))?.[1] ?? "";
     const image = known.find((one) => one.digest === digest);
+    const reference = containerOf(name, source)?.image ?? "";
     const [, repository = "", tag = "latest"] =
-      /^Image=(.*?)(?::([\w.-]+))?(?:@.*)?$/m.exec(source) ?? [];
+      /^(.*?)(?::([\w.-]+))?(?:@.*)?$/.exec(reference) ?? [];
     rows.push({
       ID: digest,
       ContainerName: name.replace(/\.service$/, "").replace("@", "-"),

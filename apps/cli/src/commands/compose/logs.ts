@@ -1,4 +1,5 @@
 import { batchesInOrder, type JournalLine } from "@flotilla/client";
+import { serviceOfUnitName } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
 import { printableOutput } from "../../output/printable.js";
 import { Selection } from "../../units/selection.js";
@@ -30,8 +31,7 @@ export async function logs(
   if (services.length === 0) {
     throw new CliError(`project ${project} is not deployed`, { code: "not-found" });
   }
-  const nameOf = (unit: string): string =>
-    containerName(unit.slice(project.length + 1).replace(/(@.*)?\.service$/, ""), unit);
+  const nameOf = (unit: string): string => containerName(serviceOfUnitName(project, unit), unit);
   const instances = services.flatMap((service) => service.instances);
   const width = Math.max(...instances.map(({ name }) => nameOf(name).length));
   const prefixes = new Map<string, string>();

@@ -1,5 +1,10 @@
 import type { Project } from "@flotilla/compose";
-import { type BindPlan, bindMountsOf, type ConvertedService } from "@flotilla/compose/convert";
+import {
+  type BindPlan,
+  bindMountsOf,
+  type ConvertedService,
+  type OneOffOptions,
+} from "@flotilla/compose/convert";
 import { printable } from "../../output/printable.js";
 import { requireUpdated } from "../../require-updated.js";
 import { ProjectData } from "./data/index.js";
@@ -25,6 +30,8 @@ export interface ProvidedService {
   readonly binds: readonly BindPlan[];
   /** The ID of the machine for its data, if it has no replica to show that. */
   readonly home?: string;
+  /** Returns the container's unit file. */
+  readonly oneOffUnit: (options: OneOffOptions) => Promise<string>;
 }
 
 /**
@@ -62,7 +69,7 @@ export async function provideService(
   const oneOff = { ...service, unit };
   await checkConfinement(api, project, data.conversion, [oneOff]);
   const needsHome =
-    /^Sticky=yes/m.test(service.content) && !deployedServices(units, project.name).has(name);
+    service.facts.sticky === true && !deployedServices(units, project.name).has(name);
   checkCluster(project, [service], [], {
     machines,
     units: [],
@@ -89,8 +96,14 @@ export async function provideService(
     );
   }
   await data.createVolumes(binds, { isSubmitted: false, homes: await data.homesOf(binds) });
-  if (!needsHome) return { converted: service, binds: treated };
+
+  const provided: ProvidedService = {
+    converted: service,
+    binds: treated,
+    oneOffUnit: (settings) => data.conversion.oneOffUnit(name, settings),
+  };
+  if (!needsHome) return provided;
   const file = { unit: service.unit, content: service.content };
   const { machine: home } = await api.deployments.pin(project.name, file);
-  return { converted: service, binds: treated, home };
+  return { ...provided, home };
 }

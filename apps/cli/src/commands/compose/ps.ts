@@ -14,7 +14,7 @@ import {
   oneOffsOf,
   readTargets,
 } from "./containers.js";
-import { hasIngress, portsText, readPorts } from "./endpoints.js";
+import { mayHaveIngress, portsText, readPorts } from "./endpoints.js";
 import { type Invocation, isAsDocker } from "./invocation.js";
 
 /** Options of `flotilla compose ps`. */
@@ -153,7 +153,9 @@ async function describe(
     Promise.all(containers.map(({ unit }) => detailOf(unit))),
   ]);
   // Loading the model of unit files takes a fifth of the time of a plain listing.
-  const needsModel = isDetailed || found.some((one) => hasIngress(one?.content ?? ""));
+  const isOfOlderNode = containers.some(({ unit }) => unit.image === undefined);
+  const needsModel =
+    isDetailed || isOfOlderNode || found.some((one) => mayHaveIngress(one?.content ?? ""));
   const reader = needsModel ? await import("./unit-details.js") : undefined;
   return containers.map((container, index) => {
     const { unit, state } = container;
@@ -164,7 +166,7 @@ async function describe(
       ...container,
       machine: state?.machine ?? unit.target,
       reason: state?.progress ?? unit.unplaced ?? awaits,
-      image: /^Image=(.*)$/m.exec(content)?.[1] ?? "",
+      image: unit.image ?? model?.image ?? "",
       command: [...(model?.entrypoint ?? []), ...(model?.command ?? [])],
       labels: model?.labels ?? {},
       ports,

@@ -6,8 +6,8 @@ import {
   splitPins,
   withPins,
 } from "@flotilla/client";
-import { hostPathsOf } from "@flotilla/compose/convert";
-import { parseUnitFile, podContainerFiles } from "@flotilla/units";
+import { hostPathsOf, serviceFacts } from "@flotilla/compose/convert";
+import { parseUnitFile, podContainerFiles, readComposeSection } from "@flotilla/units";
 import type { Context } from "../../context.js";
 import { printable } from "../../output/printable.js";
 import { hostPathRows, type ServiceFile } from "./data/host-path-rows.js";
@@ -43,7 +43,8 @@ async function readRows(
   const files = await api.projects.revisionFiles(project, restores);
   const services = plans
     .flatMap(({ service }) => files.filter((one) => one.service === service && !isTimer(one.unit)))
-    .flatMap(containersOf);
+    .flatMap(containersOf)
+    .map((file) => ({ ...file, facts: serviceFacts(file) }));
   return [
     ...(await pathRows(context, project, services)),
     ...(await socketRows(context, services, copy !== undefined)),
@@ -65,7 +66,7 @@ async function pathRows(
 function containersOf(file: RevisionFile): ServiceFile[] {
   const { source, pins } = splitPins(file.content);
   const members = podContainerFiles(parseUnitFile(source)).map(({ file: name, content }) => ({
-    service: parseUnitFile(content).values("X-Compose", "Service").at(-1) ?? file.service,
+    service: readComposeSection(parseUnitFile(content))?.service ?? file.service,
     unit: name.replace(/\.container$/, ".service"),
     content: withPins(content, pins),
     pod: file,

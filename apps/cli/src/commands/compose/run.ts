@@ -2,16 +2,21 @@ import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
 import type { Mount, Project } from "@flotilla/compose";
 import { type BindPlan, bindMountsOf } from "@flotilla/compose/convert";
-import { loadUnit, parseUnitFile } from "@flotilla/units";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { muted } from "../docker/shared.js";
 import { runOneOff } from "../images/one-off.js";
-import { type MountPlan, parseRunMount, planMounts, type RunMount } from "../images/run-mounts.js";
+import {
+  type MountPlan,
+  parseRunMount,
+  planMounts,
+  type RunMount,
+  writesToCopies,
+} from "../images/run-mounts.js";
 import { credentialsFor } from "../images/shared.js";
 import { containersOf, readTargets } from "./containers.js";
 import { type Invocation, loadWithSelection } from "./invocation.js";
-import { type Overrides, oneOffUnit, withOneOff } from "./one-off-unit.js";
+import { type Overrides, withOneOff } from "./one-off-service.js";
 import { ownMachine } from "./own-machine.js";
 import { type ProvidedService, provideService } from "./provide.js";
 import { startContainers } from "./start-containers.js";
@@ -45,6 +50,8 @@ export async function runInService(
   if (mode?.startsWith("service:")) {
     context.warn(printable(`warning: it joins the networks of ${mode}, but has its own localhost`));
   }
+
+  // Start the services that it depends on.
   const { build, pull, removeOrphans } = options;
   const images = { ...(build && { build }), ...(pull && { pull }) };
   const dependencies = Object.keys(needs).filter((name) => Object.hasOwn(project.services, name));
@@ -57,6 +64,8 @@ export async function runInService(
       ...(removeOrphans && { removeOrphans }),
     });
   }
+
+  // Give the cluster the image, files and volumes that the container needs.
   const targets = all.map(({ target }) => target);
   const change = (binds: readonly BindPlan[]): Project => {
     const mounts = all.flatMap((mount) => asProjectMount(project, binds, mount) ?? []);
@@ -66,9 +75,18 @@ export async function runInService(
   const request = { service, unit: `${generated}.service`, change };
   const provided = await provideService(invocation, project, request, images);
   const { converted, binds } = provided;
+
+  // Choose its machine, and write its unit.
   const others = all.filter((mount) => asProjectMount(project, binds, mount) === undefined);
   const plan = await place(invocation, change(binds), provided, others);
-  const content = oneOffUnit(converted.content, { project: project.name, service }, plan, options);
+  const content = await provided.oneOffUnit({
+    command: "compose",
+    useAliases: options.useAliases === true,
+    volumes: plan.volumes,
+    machine: plan.machine,
+    hasCopies: writesToCopies(plan),
+  });
+
   const name = options.name ?? generated;
   const unit = `${name}.service`;
   if (options.detach) return detach(given, { service, unit }, content, plan, options);
@@ -110,12 +128,12 @@ function asProjectMount(
 async function place(
   invocation: Invocation,
   project: Project,
-  { converted: { service, unit, content, volumes, externals }, home }: ProvidedService,
+  { converted: { service, facts, volumes, externals }, home }: ProvidedService,
   mounts: readonly RunMount[],
 ): Promise<MountPlan> {
   const { context } = invocation;
   let required = home;
-  const isTied = /^(Sticky|Machine|MachineMetadata)=/m.test(content);
+  const isTied = facts.sticky !== undefined || facts.hasConstraints;
   if (isTied && home === undefined) {
     const { services, snapshot } = await readTargets(invocation, [service]);
     const [first] = containersOf(services, snapshot);
@@ -131,10 +149,8 @@ async function place(
       names.includes(name) && machine && (state === "ready" || state === "pending"),
   )?.machine;
   // Only the unit has inherited mounts, and only the project has those that became config files.
-  const container = loadUnit(unit, parseUnitFile(content)).unit?.container;
-  const inUnit = container ? [...container.volumes, ...container.binds, ...container.tmpfs] : [];
   const targets = [
-    ...inUnit.map(({ destination }) => destination),
+    ...facts.mountTargets,
     ...(project.services[service]?.volumes ?? []).map(({ target }) => target),
   ].map((target) => posix.resolve("/", target));
   // Without a replica, nothing shows whether this machine meets the service's constraints.

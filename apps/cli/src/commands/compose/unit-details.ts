@@ -1,9 +1,9 @@
 import { type ContainerSection, loadUnit, parseUnitFile } from "@flotilla/units";
-import { hasIngress } from "./endpoints.js";
+import { mayHaveIngress } from "./endpoints.js";
 
 /** Returns the URLs under which the ingress serves a unit. */
 export function ingressUrls(unit: string, content: string): string[] {
-  if (!hasIngress(content)) return [];
+  if (!mayHaveIngress(content)) return [];
   const rules = loadUnit(unit, parseUnitFile(content)).unit?.flotilla.ingress ?? [];
   return rules.map(({ host, path, tls }) => `${tls === "off" ? "http" : "https"}://${host}${path}`);
 }

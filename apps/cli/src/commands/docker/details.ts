@@ -1,14 +1,13 @@
 import { type Client, splitPins } from "@flotilla/client";
 import { type DockerDetails, describeContainer, type ImageConfig } from "@flotilla/client/docker";
-import type { ContainerSection } from "@flotilla/units";
+import { type ContainerSection, loadUnit, parseUnitFile, type UnitModel } from "@flotilla/units";
 import { concurrently } from "../../units/concurrently.js";
 import { exitCodeOf, isStopped } from "../compose/containers.js";
 import { ifAbsent } from "../compose/ownership.js";
-import { containerOf } from "../compose/unit-details.js";
 import type { DockerContainer } from "./names.js";
 
 /** A container with its definition and its context. */
-export type Detailed = DockerDetails<ContainerSection>;
+export type Detailed = DockerDetails<ContainerSection> & { readonly model: UnitModel };
 
 /** Reads the details of containers. One that is destroyed meanwhile is left out. */
 export async function withDetails(
@@ -23,8 +22,9 @@ export async function withDetails(
     const { unit, state } = container;
     const { content = "" } = (await api.findUnit(unit.name)) ?? {};
     const { source, pins } = splitPins(content);
-    const section = containerOf(unit.name, source);
-    if (section === undefined) return;
+    const model = loadUnit(unit.name, parseUnitFile(source)).unit;
+    if (model?.container === undefined) return;
+    const section = model.container;
     const digest = Object.entries(pins).find(([key]) => key.startsWith("image:"))?.[1] ?? "";
     if (!images.has(digest)) images.set(digest, api.images.inspect(digest).catch(ifAbsent));
     const config = (await images.get(digest))?.config ?? {};
@@ -34,7 +34,7 @@ export async function withDetails(
     const hasEnded = isStopped(container) || container.status === "restarting";
     const exitCode = hasEnded ? await exitCodeOf(api, container) : undefined;
     const facts = { content, section, config, attachment, volumes, exitCode };
-    found.set(container, describeContainer(container, facts));
+    found.set(container, { ...describeContainer(container, facts), model });
   });
   return containers.flatMap((container) => found.get(container) ?? []);
 }

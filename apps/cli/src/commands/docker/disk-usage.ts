@@ -1,3 +1,4 @@
+import { projectOfBindVolume } from "@flotilla/internal/compose";
 import { isStopped } from "../compose/containers.js";
 import { type Listing, printList } from "./listing.js";
 import { listContainers } from "./names.js";
@@ -54,7 +55,7 @@ export const df: Verb<{ format?: string }> = async ({ context }, _, options) => 
   ]);
   const units = new Set(containers.map(({ unit }) => unit.name));
   // As in Docker, the data of bind mounts is no volume.
-  const own = volumes.filter(({ name }) => !/^[^.]+\.bind\./.test(name));
+  const own = volumes.filter(({ name }) => projectOfBindVolume(name) === undefined);
   const rows: Row[] = [
     {
       name: "Images",

@@ -278,7 +278,7 @@ describe("the unit of run", () => {
       ]),
     );
     expect(content).toMatch(/^Environment="?A=\$+B%%i"?$/m);
-    expect(content).toMatch(/^ExecStartPre=.*mkdir -p .* "\/srv\/data"$/m);
+    expect(content).toMatch(/^ExecStartPre=.*mkdir -p .* \/srv\/data$/m);
     expect(content).not.toMatch(/^(Project|Service)=/m);
   });
 

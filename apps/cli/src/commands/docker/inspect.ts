@@ -47,7 +47,10 @@ async function containerObject(api: Client, name: string): Promise<object | unde
   const { Env, Labels: labels, ExposedPorts, ...Config } = known.Config;
   const { Ports, IPAddress, Networks } = known.NetworkSettings;
   // The cluster never reveals the variables that it stores as secrets, and a script would miss them.
-  const hasSecrets = /^Secret=.*type=(variables|env)/m.test(one.content);
+  const secrets = [...one.section.secrets, ...(one.model.flotilla.secrets ?? [])];
+  const hasSecrets = secrets.some(
+    ({ options: { type } }) => type === "variables" || type === "env",
+  );
   return {
     ...known,
     Config: {

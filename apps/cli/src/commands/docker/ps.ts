@@ -110,8 +110,8 @@ export const stats: Verb<ListOptions & { stream: boolean }> = async (
         ({ unit, machine }) => unit === one.unit.name && machine === report?.name,
       );
       const { cpuPercent: cpu = 0, memoryBytes: memory = 0, tasks = 0 } = own ?? {};
-      const limit = /^Memory(?:Max)?=(\d+)$/m.exec(one.content)?.[1] ?? report?.memory.totalBytes;
-      return { ...one, cpu, memory, tasks, limit: Number(limit ?? 0) };
+      const limit = one.model.service?.memoryMaxBytes ?? report?.memory.totalBytes;
+      return { ...one, cpu, memory, tasks, limit: limit ?? 0 };
     });
     if (options.stream && process.stdout.isTTY) process.stdout.write("\x1b[H\x1b[J");
     await printList(context, containers, STATS, options);

@@ -1,7 +1,6 @@
 import { devNull } from "node:os";
 import { Readable } from "node:stream";
-import { oneOffSection } from "@flotilla/client";
-import { loadProject } from "@flotilla/compose";
+import { loadProject, type Project } from "@flotilla/compose";
 import { convertProject, localFiles } from "@flotilla/compose/convert";
 import { Option } from "commander";
 import type { Context } from "../../context.js";
@@ -9,7 +8,7 @@ import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { type MountPlan, writesToCopies } from "../images/run-mounts.js";
 import type { ProcessOptions } from "./exec.js";
-import { SERVICE_KEYS } from "./verbs.js";
+import { SERVICE_KEYS } from "./service-keys.js";
 
 /** The options of `run` and `create`, apart from {@link SERVICE_KEYS}. */
 export interface RunOptions extends ProcessOptions {
@@ -53,61 +52,48 @@ export async function runUnit({ warn }: Pick<Context, "warn">, spec: RunSpec): P
   if (restart !== "no" && (isAttached || options.rm)) {
     throw new CliError("--restart needs --detach, and excludes --rm");
   }
-  const file = {
-    services: { [name]: serviceOf(spec) },
-    networks: Object.fromEntries(spec.networks.map((one) => [one, { name: one, external: true }])),
-  };
-  const withoutPlace = (text: string): string =>
-    text.replace(/^<stdin>:\S* /, "").replace(`services.${name}.`, "");
-  const fail = (error: Error): never => {
-    throw Object.assign(error, { message: withoutPlace(error.message) });
-  };
-  const project = await loadProject({
+
+  // The user has written no Compose file, so a place in it means nothing.
+  const withoutPlace = (message: string): string =>
+    message.replace(/^<stdin>:\S* /, "").replace(`services.${name}.`, "");
+
+  try {
+    const project = await loadAsProject(name, spec);
+    const { notices, oneOffUnit } = await convertProject(project, { files: localFiles });
+    for (const { message } of notices) warn(printable(`warning: ${withoutPlace(message)}`));
+
+    return await oneOffUnit(name, {
+      command: "docker",
+      isNamed: options.name !== undefined,
+      isAttached,
+      remove: options.rm === true,
+      links: options.link ?? [],
+      dockerApi: options.dockerApi,
+      volumes: plan.volumes,
+      machine: plan.machine,
+      hasCopies: writesToCopies(plan),
+    });
+  } catch (error) {
+    if (error instanceof Error) error.message = withoutPlace(error.message);
+    throw error;
+  }
+}
+
+/** Loads the options as a project with one service. The loader parses ports, sizes and durations. */
+function loadAsProject(service: string, spec: RunSpec): Promise<Project> {
+  const networks = spec.networks.map((name) => [name, { name, external: true }]);
+  const file = { services: { [service]: serviceOf(spec) }, networks: Object.fromEntries(networks) };
+  const withLiteralDollars = JSON.stringify(file).replaceAll("$", "$$$$");
+  return loadProject({
     cwd: process.cwd(),
     name: "run",
     files: ["-"],
     envFiles: [devNull],
-    stdin: Readable.from([JSON.stringify(file).replaceAll("$", "$$$$")]),
-  }).catch(fail);
-  const { services, notices } = await convertProject(project, { files: localFiles }).catch(fail);
-  for (const { message } of notices) warn(printable(`warning: ${withoutPlace(message)}`));
-  const kept = (services[0]?.content ?? "")
-    .split("\n")
-    .filter((line) => !/^(Description|Conflicts|Spread|Project|Service)=/.test(line))
-    .filter((line) => line !== `NetworkAlias=${stem}`);
-  const paths = plan.volumes.flatMap((volume) => /^\/[^:]*/.exec(volume) ?? []);
-  const isTemporary = options.rm === true && !isAttached;
-  return [
-    ...kept,
-    ...oneOffSection({ command: "docker", name, isTemporary, hasCopies: writesToCopies(plan) }),
-    "[Container]",
-    // The image's VOLUME paths then stay in the writable layer, which is cheaper.
-    ...(isAttached && options.rm ? ["Label=flotilla.one-off=yes"] : []),
-    ...plan.volumes.map((volume) => `Volume=${volume.replaceAll("%", "%%")}`),
-    ...(options.link ?? []).flatMap((link) => (link.includes(":") ? `NetworkLink=${link}` : [])),
-    "[Service]",
-    ...paths.filter((path) => !NEVER_CREATED.test(path)).map(createDirectory),
-    // RemainAfterExit= keeps it on its machine, with its files, once it is done.
-    ...(isAttached ? ["Type=oneshot", "RemainAfterExit=yes"] : []),
-    ...(plan.machine === undefined ? [] : ["[X-Fleet]", `MachineID=${plan.machine}`]),
-    // On another machine, it would have neither its files nor the data in its paths.
-    ...(!isAttached && !plan.machine ? ["[X-Flotilla]", "Sticky=yes"] : []),
-    // With this section, a restart keeps the container's files, as in Docker.
-    "[X-Compose]",
-    "Format=3",
-    ...(options.dockerApi ? [`DockerApi=${options.dockerApi}`, ""] : [""]),
-  ].join("\n");
+    stdin: Readable.from([withLiteralDollars]),
+  });
 }
 
-/** The kernel provides these, and a directory in place of Docker's socket would keep Docker from starting. */
-const NEVER_CREATED = /^\/($|dev$|(proc|sys)(\/|$))|\/docker\.sock$/;
-
-/** As in Docker, a missing path becomes a directory. */
-function createDirectory(path: string): string {
-  const word = JSON.stringify(path).replaceAll(/[%$]/g, "$&$&");
-  return `ExecStartPre=/bin/sh -c 'test -e "$$0" || mkdir -p "$$0"' ${word}`;
-}
-
+/** Translates the options into the keys of a Compose service. */
 function serviceOf({ image, command, options, isAttached, variables, networks }: RunSpec): object {
   const { entrypoint, networkAlias: aliases = [] } = options;
   const service: Record<string, unknown> = {};

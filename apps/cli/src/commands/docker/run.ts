@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { unitPrefix } from "@flotilla/internal/compose";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
@@ -43,7 +44,7 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
     const inherited = await volumesFrom(context, options.volumesFrom ?? [], copies);
     const plan = await planRunMounts(context, mounts, inherited, { isAttached, project });
     // With a unit of its own, a container gets neither the log nor the files of an earlier one.
-    const stem = `${project ? `${project}-` : ""}run-${randomBytes(6).toString("hex")}`;
+    const stem = `${project ? unitPrefix(project) : ""}run-${randomBytes(6).toString("hex")}`;
     const spec = { stem, image, command, options, isAttached, variables, networks, plan };
     const content = await withComposeErrors(() => runUnit(context, spec));
     if (!isAttached) {

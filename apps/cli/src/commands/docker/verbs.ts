@@ -1,3 +1,4 @@
+import { SERVICE_KEYS } from "./service-keys.js";
 import type { Verb } from "./shared.js";
 
 /**
@@ -13,40 +14,6 @@ type Definition = [
   options?: Options,
   refused?: Options,
 ];
-
-/** The options of `run` that are a key of a Compose service. `[]` marks a list. */
-export const SERVICE_KEYS: Options = {
-  "--add-host <host:address>": "extra_hosts[]",
-  "--dns <address>": "dns[]",
-  "-h, --hostname <name>": "hostname",
-  "-p, --publish <[ip:][host:]port>": "ports[]",
-  "--cap-add <name>": "cap_add[]",
-  "--cap-drop <name>": "cap_drop[]",
-  "--privileged": "privileged",
-  "--security-opt <option>": "security_opt[]",
-  "--device <path>": "devices[]",
-  "--sysctl <name=value>": "sysctls[]",
-  "--read-only": "read_only",
-  "--tmpfs <path>": "tmpfs[]",
-  "--shm-size <bytes>": "shm_size",
-  "--cpus <number>": "cpus",
-  "-m, --memory <bytes>": "mem_limit",
-  "-u, --user <user[:group]>": "user",
-  "--group-add <group>": "group_add[]",
-  "-w, --workdir <path>": "working_dir",
-  "--init": "init",
-  "--restart <policy>": "restart",
-  "-l, --label <name=value>": "labels[]",
-  "--platform <os/arch>": "platform",
-  "--stop-signal <signal>": "stop_signal",
-  "--expose <port>": "expose[]",
-  "--mac-address <address>": "mac_address",
-  "--health-cmd <command>": "healthcheck.test",
-  "--health-interval <time>": "healthcheck.interval",
-  "--health-retries <number>": "healthcheck.retries",
-  "--health-start-period <time>": "healthcheck.start_period",
-  "--health-timeout <time>": "healthcheck.timeout",
-};
 
 const QUIET = { "-q, --quiet": "show no progress" };
 const TIMEOUT = { "-t, --timeout <seconds>": "time before SIGKILL" };

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
 import type { Client, VolumeInfo } from "@flotilla/client";
+import { projectOfBindVolume } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { ifAbsent } from "../compose/ownership.js";
@@ -34,7 +35,7 @@ async function listVolumes(api: Client): Promise<Volume[]> {
   const volumes: Record<string, Volume> = {};
   for (const copy of await api.volumes.list()) {
     const { name, state, units } = copy;
-    if (state === "orphaned" || state === "deleting" || /^[^.]+\.bind\./.test(name)) continue;
+    if (state === "orphaned" || state === "deleting" || projectOfBindVolume(name)) continue;
     const project = projects.find((one) => one?.owns.volume?.includes(name))?.name;
     const labels = project ? { "com.docker.compose.project": project } : {};
     volumes[name] = { ...copy, labels, units: units.filter((unit) => existing.has(unit)) };

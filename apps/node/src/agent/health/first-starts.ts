@@ -3,12 +3,14 @@ import { readFileSync } from "node:fs";
 import { mkdir, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { isUploadSource } from "@flotilla/internal/compose";
 import type { PreparationHook, PreparationRequest, PreparedImage } from "@flotilla/supervisor";
 import { type ContainerSection, healthTestCommand, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import * as v from "valibot";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { isFromCompose, isTemporaryPath } from "../../state/local-data.js";
+import { isTemporaryPath } from "../../state/local-data.js";
+import { isFromCompose } from "../../state/unit-models.js";
 import { hasSampledData, sampleData } from "./data-sample.js";
 import { type DataPlace, isFirstStart } from "./first-start.js";
 
@@ -23,8 +25,8 @@ const RUNS_MAX = 8;
 /** The units that are remembered. A forgotten one only waits longer for its next first check. */
 const UNITS_MAX = 4_096;
 
-/** Devices, sockets, the machine's configuration and uploaded files. */
-const NOT_DATA = /^\/(?:dev|etc|proc|sys|(?:var\/)?run)(?:\/|$)|\/flotilla-compose\//;
+/** Devices, sockets and the machine's configuration. */
+const NOT_DATA = /^\/(?:dev|etc|proc|sys|(?:var\/)?run)(?:\/|$)/;
 
 const sample = v.pipe(v.array(v.object({ path: v.string(), createdMs: v.number() })), v.readonly());
 const run = v.object({
@@ -199,7 +201,10 @@ function dataOf(
   const named = container.volumes.flatMap(({ name, destination }) =>
     name === undefined ? [] : resolve("/", destination),
   );
-  const mounts = [...volumes, ...container.binds.filter(({ source }) => !NOT_DATA.test(source))];
+  const paths = container.binds.filter(
+    ({ source }) => !NOT_DATA.test(source) && !isUploadSource(source),
+  );
+  const mounts = [...volumes, ...paths];
   return Promise.all(
     mounts
       .filter(({ readOnly, destination }) => !readOnly && !isTemporaryPath(destination))

@@ -1,6 +1,12 @@
 import { splitPins, type WantedService } from "@flotilla/client";
 import { tryParseReference } from "@flotilla/image/reference";
-import { type AutoUpdate, parseUnitFile, readAutoUpdate, type UnitModel } from "@flotilla/units";
+import {
+  type AutoUpdate,
+  parseUnitFile,
+  readAutoUpdate,
+  readComposeSection,
+  type UnitModel,
+} from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { isConfined } from "../../state/confined.js";
@@ -137,7 +143,7 @@ export function servicesToUpdate(
 
 function settingOf(content: string): ReturnType<typeof readAutoUpdate> | undefined {
   if (!content.includes("AutoUpdate")) return undefined;
-  const value = parseUnitFile(content).values("X-Compose", "AutoUpdate").at(-1);
+  const value = readComposeSection(parseUnitFile(content))?.autoUpdate;
   return value ? readAutoUpdate(value) : undefined;
 }
 

@@ -1,8 +1,8 @@
 import { posix } from "node:path";
+import { isUploadSource } from "@flotilla/internal/compose";
 import { isDataPath } from "../../state/local-data.js";
 import { nameOfMachine } from "../../state/roster.js";
 import { DataMap, type DataRef, machineOfData, whyNotData } from "../data/index.js";
-import { isUploadSource } from "../projects/index.js";
 import { allModels } from "../volumes/index.js";
 import type { Known, Omitted } from "./items.js";
 

@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { isUploadSource, withoutUnitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import type { FeatureContext } from "../feature.js";
 import {
@@ -6,7 +7,6 @@ import {
   backupOfPath,
   type DataEntry,
   declarationOf,
-  isUploadSource,
   listData,
   type Ownership,
   type ProjectDatum,
@@ -93,7 +93,8 @@ export function usesOfUnit(
     }
 
     if (!writable) return [];
-    const service = model.name.prefix.slice(project === undefined ? 0 : project.length + 1);
+    const { prefix } = model.name;
+    const service = project === undefined ? prefix : withoutUnitPrefix(project, prefix);
     // A container without a machine is expected on the one that has its override.
     const overrides = machine === undefined && project ? overridesOfProject(known, project) : [];
     if (overrides.some((other) => other.service === service && other.target === destination))

@@ -1,6 +1,7 @@
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience } from "../../state/kinds/kind.js";
 import { ALL_MACHINES, EVERYONE, observerTopics } from "../../state/topics.js";
+import { mayHaveContainers } from "../../state/unit-models.js";
 import { mayMountSocket } from "./access/mount.js";
 
 const ALL_CONTAINERS = "containers";
@@ -13,7 +14,7 @@ const FOLLOWED: Audience = { topics: [ALL_CONTAINERS] };
 /** Adds the records that describe containers to one topic. Every machine knows the socket's users. */
 export const DOCKER_API_FOLLOWERS: FollowerRules = {
   unit({ name, value: { content } }) {
-    if (!/\[(Container|Pod)\]/.test(content)) return { topics: [] };
+    if (!mayHaveContainers(content)) return { topics: [] };
     const topics = mayMountSocket(content) ? [EVERYONE] : [];
     return { topics, links: [[ALL_CONTAINERS, observerTopics(name)]] };
   },

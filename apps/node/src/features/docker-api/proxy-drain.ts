@@ -3,6 +3,8 @@ import type { LocalSupervisor } from "@flotilla/supervisor";
 import type { ProxyDrain } from "../../agent/leaving-units.js";
 import { unitStatus } from "../../agent/unit-status.js";
 import { fileOn } from "../../state/file-on.js";
+import { withContainers } from "../../state/pods.js";
+import { parseUnit } from "../../state/unit-models.js";
 import type { FeatureContext } from "../feature.js";
 import { hasOtherReplica } from "../network/index.js";
 import { mayMountSocket, mountsSocket } from "./access/mount.js";
@@ -10,9 +12,6 @@ import { mayMountSocket, mountsSocket } from "./access/mount.js";
 /** Traefik applies a change at most every 2 s. The rest is for the event's way and for short requests. */
 const DRAIN_MS = 3_000;
 const STEP_MS = 100;
-
-/** The settings by which Traefik, caddy-docker-proxy and nginx-proxy find a container. */
-const ROUTED = /^(?:Label="?(?:traefik|caddy)|Environment="?VIRTUAL_HOST=)/m;
 
 type Parts = Pick<FeatureContext, "view" | "models" | "machineId">;
 
@@ -27,7 +26,7 @@ export function proxyDrain(parts: Parts, supervisor: LocalSupervisor): ProxyDrai
     const version = view.versionOf("unit");
     if (known.version !== version) known = { version, networks: networksOfUsers(parts) };
     const content = supervisor.content(unit) ?? "";
-    const isRouted = ROUTED.test(content);
+    const isRouted = isRoutedByProxy(unit, content);
     if (!isRouted && known.networks.length === 0) return undefined;
     if (unitStatus(supervisor, unit)?.active !== "active") return undefined;
     const own = view.records.attachment.get(`${unit}/${machine}`)?.value;
@@ -40,6 +39,20 @@ export function proxyDrain(parts: Parts, supervisor: LocalSupervisor): ProxyDrai
         await sleep(STEP_MS);
     };
   };
+}
+
+/** Tells whether a container has a setting by which Traefik, caddy-docker-proxy or nginx-proxy finds it. */
+function isRoutedByProxy(unit: string, content: string): boolean {
+  // Most files need not be parsed.
+  if (!/traefik|caddy|VIRTUAL_HOST/.test(content)) return false;
+  const { model } = parseUnit(unit, content);
+  if (model === undefined) return false;
+
+  return withContainers(model).some(({ container }) => {
+    const { labels = {}, environment = {} } = container ?? {};
+    const hasLabel = Object.keys(labels).some((label) => /^(traefik|caddy)/.test(label));
+    return hasLabel || "VIRTUAL_HOST" in environment;
+  });
 }
 
 /** Returns the networks of the containers that mount the socket. `host` and `none` count too. */

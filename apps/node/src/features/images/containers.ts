@@ -11,15 +11,16 @@ import type {
 } from "@flotilla/supervisor";
 import { JobError, toJobError } from "../../job-error.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { ONE_OFF_LABEL } from "../../state/launch.js";
 import { unitSha256 } from "../../state/unit-hash.js";
+import { isFromCompose } from "../../state/unit-models.js";
 import { layerTopic } from "./followers.js";
 import type { ImageService } from "./image-service.js";
 import type { ImageSummary, JobOptions, LayerOwner } from "./jobs.js";
-import { idOf, isCompose } from "./layer-ids.js";
+import { idOf } from "./layer-ids.js";
 import type { LocalImages } from "./local-images.js";
 import { pinnedImages } from "./pins.js";
 import { displayName, mayBeInRegistry, parseReference } from "./references.js";
-import { ONE_OFF_LABEL } from "./run-unit.js";
 import type { Verifier } from "./trust/verifier.js";
 
 /** The parts that a machine's containers depend on. */
@@ -124,7 +125,7 @@ export class Containers {
     if (!view.include("layers", unused.map(layerTopic)) || unused.length === 0) return;
     // A Compose container that has no machine, as after a reboot or a finished job, may return.
     for (const [name, { value }] of view.units) {
-      if (!view.schedule.has(name) && isCompose(value.content)) kept.add(idOf(name));
+      if (!view.schedule.has(name) && isFromCompose(value.content)) kept.add(idOf(name));
     }
     const containers = unused.filter((id) => !kept.has(id));
     if (containers.length === 0) return;
@@ -138,7 +139,7 @@ export class Containers {
   /** Undefined for a container that starts with a fresh layer each time. */
   #ownerOf({ name, model, content }: PreparationRequest): LayerOwner | undefined {
     const { view, inEngine } = this.#options;
-    if (inEngine || !(isCompose(content) || isOneOff(model))) return undefined;
+    if (inEngine || !(isFromCompose(content) || isOneOff(model))) return undefined;
     const file = unitSha256(content);
     return { file, created: view.units.get(name)?.createRevision };
   }

@@ -1,7 +1,8 @@
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Link } from "../../state/kinds/kind.js";
 import { unitTopic } from "../../state/topics.js";
-import { idOf, isCompose } from "./layer-ids.js";
+import { isFromCompose } from "../../state/unit-models.js";
+import { idOf } from "./layer-ids.js";
 import { pinnedImages } from "./pins.js";
 import { sourceLinks } from "./sources.js";
 
@@ -16,7 +17,7 @@ export const IMAGE_FOLLOWERS: FollowerRules = {
   derived: { kinds: ["imageCopy", "image", "machine", "override"], links: sourceLinks },
   unit: ({ name, value: { content } }) => ({
     topics: imageTopics(content),
-    links: isCompose(content) ? [[layerTopic(idOf(name)), [unitTopic(name)]]] : [],
+    links: isFromCompose(content) ? [[layerTopic(idOf(name)), [unitTopic(name)]]] : [],
   }),
   rollout({ name, value: { contents, units } }) {
     const topics = Object.values(contents).flatMap(imageTopics);

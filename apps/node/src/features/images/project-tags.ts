@@ -9,7 +9,9 @@
  *   `up` writes it only once it uses the image, so that one which is cancelled before changes nothing.
  * - A user sets the tag outside any project, as with `flotilla image build -t`.
  */
+
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
+import { unitPrefix } from "@flotilla/internal/compose";
 import type { RequestOp } from "@flotilla/kv";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
@@ -47,7 +49,7 @@ export function ownValue(view: ClusterView, project: string, tag: string): TagVa
   const known = view.records.projectTag.get(`${project}/${tag}`);
   if (known !== undefined) return { digest: known.value.digest, revision: known.modRevision };
   for (const [name, { value }] of view.units) {
-    const digest = name.startsWith(`${project}-`) && pinnedImages(value.content).get(tag);
+    const digest = name.startsWith(unitPrefix(project)) && pinnedImages(value.content).get(tag);
     if (digest && parseUnit(name, value.content).compose?.project === project) {
       return { digest, revision: 0 };
     }

@@ -1,9 +1,6 @@
 import type { PostRun } from "@flotilla/client";
-import { oneOffSection } from "@flotilla/client";
+import { oneOffSections } from "@flotilla/internal/compose";
 import { NodeError } from "../../errors.js";
-import { ONE_OFF_LABEL } from "../../state/launch.js";
-
-export { ONE_OFF_LABEL };
 
 /** Quotes one word so that a unit file passes it on unchanged. */
 function quote(word: string): string {
@@ -19,7 +16,12 @@ function quote(word: string): string {
 
 /** Writes the value of a key that takes no quotes. */
 function plain(option: string, value: string): string {
-  if (!/\p{Cc}|^\s|[\s\\]$|^$/u.test(value)) return value.replaceAll("%", "%%");
+  return checked(option, value).replaceAll("%", "%%");
+}
+
+/** Returns a value if a line can hold it without quotes. Otherwise throws NodeError `bad-request`. */
+function checked(option: string, value: string): string {
+  if (!/\p{Cc}|^\s|[\s\\]$|^$/u.test(value)) return value;
   throw new NodeError("bad-request", `invalid ${option}: ${JSON.stringify(value)}`);
 }
 
@@ -27,18 +29,14 @@ function plain(option: string, value: string): string {
 export function runUnitFile(image: string, run: PostRun): string {
   const { command = [], entrypoint, environment = {}, user, workingDirectory } = run;
   const lines = [
-    ...oneOffSection({ command: "run" }),
-    "",
     "[Container]",
     `Image=${image}`,
     "Pull=never",
-    `Label=${ONE_OFF_LABEL}=yes`,
     // As PID 1, most commands ignore SIGTERM.
     "StopTimeout=2",
   ];
   if (run.network !== undefined) lines.push(`Network=${plain("network", run.network)}`);
   for (const port of run.publish ?? []) lines.push(`PublishPort=${plain("port", port)}`);
-  for (const volume of run.volumes ?? []) lines.push(`Volume=${plain("volume", volume)}`);
   if (entrypoint !== undefined) {
     const json = JSON.stringify(entrypoint === "" ? [] : [entrypoint]);
     lines.push(`Entrypoint=${json.replaceAll(/[%$]/g, "$&$&")}`);
@@ -54,9 +52,13 @@ export function runUnitFile(image: string, run: PostRun): string {
   if (workingDirectory !== undefined) {
     lines.push(`WorkingDir=${plain("working directory", workingDirectory)}`);
   }
-  if (run.machine !== undefined) {
-    lines.push("", "[X-Fleet]", `MachineID=${plain("machine", run.machine)}`);
-  }
-  // RemainAfterExit= keeps it on its machine, with its writable layer, once it is done.
-  return [...lines, "", "[Service]", "Type=oneshot", "RemainAfterExit=yes", ""].join("\n");
+
+  const sections = oneOffSections({
+    origin: { command: "run" },
+    runsOnce: true,
+    hasImageVolumes: false,
+    volumes: (run.volumes ?? []).map((volume) => checked("volume", volume)),
+    machine: run.machine === undefined ? undefined : checked("machine", run.machine),
+  });
+  return `${lines.join("\n")}\n\n${sections}`;
 }

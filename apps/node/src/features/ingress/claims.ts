@@ -1,4 +1,5 @@
 import { splitPins } from "@flotilla/client";
+import { serviceOfUnitName, unitPrefix } from "@flotilla/internal/compose";
 import { type IngressRule, parseUnitFile, parseUnitName, readIngressRule } from "@flotilla/units";
 import { COPY_PIN } from "../../state/copy-pin.js";
 import { withContainers } from "../../state/pods.js";
@@ -107,8 +108,8 @@ function readValidPart(words: readonly string[]): IngressRule | undefined {
 
 /** Returns the service whose unit would have this name in a project. That unit need not exist. */
 export function serviceNamed(project: string, unit: string): string | undefined {
-  if (!unit.startsWith(`${project}-`)) return undefined;
-  return unit.slice(project.length + 1).replace(/@?\.service$/, "");
+  if (!unit.startsWith(unitPrefix(project))) return undefined;
+  return serviceOfUnitName(project, unit);
 }
 
 /** Names a claim's unit in the words of its user. */

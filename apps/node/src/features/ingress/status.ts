@@ -1,4 +1,5 @@
 import type { IngressCertificate, IngressInfo } from "@flotilla/client";
+import { storedFilePrefix } from "@flotilla/internal/compose";
 import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { canBePublic } from "./certificates/next-action.js";
@@ -76,9 +77,10 @@ export function whyClosed(
   const { basicAuth: secret, forwardAuth } = rule;
   const login = view.records.ingressLogin.get(routeId(routeName(rule)))?.value;
   if (login?.error !== undefined && login.secret === secret) {
-    const store = secret?.startsWith(`compose.${project}.`)
-      ? "put them in the secret's file, and run flotilla compose up"
-      : `flotilla secret set ${secret} FILE`;
+    const store =
+      project && secret?.startsWith(storedFilePrefix(project))
+        ? "put them in the secret's file, and run flotilla compose up"
+        : `flotilla secret set ${secret} FILE`;
     const hint =
       login.error === NOT_GRANTED
         ? `deploy it with a secret of its own, or ask an admin to grant ${secret}`

@@ -8,6 +8,7 @@ import {
   peerLinks,
   statesTopic,
 } from "../../state/topics.js";
+import { mayHaveContainers } from "../../state/unit-models.js";
 
 /** The attachments and service addresses of a network. */
 const networkTopic = (name: string): string => `network:${name}`;
@@ -15,7 +16,7 @@ const networkTopic = (name: string): string => `network:${name}`;
 /** A machine follows the networks of its units. */
 export const NETWORK_FOLLOWERS: FollowerRules = {
   unit({ name, value, models }) {
-    const model = /\[Container\]|\[Pod\]/.test(value.content) && models.get(name, value).model;
+    const model = mayHaveContainers(value.content) && models.get(name, value).model;
     return joining(name, model ? [model] : []);
   },
   rollout: (record) => joining(record.name, givenModels(record)),

@@ -1,4 +1,9 @@
 import type { ProjectResourceKind } from "@flotilla/client";
+import {
+  projectOfBindVolume,
+  projectOfStoredFile,
+  storedFilePrefix,
+} from "@flotilla/internal/compose";
 import { isConfined } from "../../state/confined.js";
 import { withContainers } from "../../state/pods.js";
 import type { FeatureContext } from "../feature.js";
@@ -100,16 +105,16 @@ export function planAdoption(source: AdoptionSource): {
 /** Returns the secrets, config files and volumes that Compose has generated for a project of this name. */
 export function generatedFor(view: AdoptionSource["view"], project: string): Resource[] {
   // The key only names files, and no project could store one without it.
-  const key = `compose.${project}.key`;
+  const key = `${storedFilePrefix(project)}key`;
   return generated(view).filter((one) => one.project === project && one.name !== key);
 }
 
 /** These names are not ambiguous, because a project's name has no dot. No unit names a project's key. */
 function generated({ records }: AdoptionSource["view"]): Assignment[] {
   return (["secret", "config", "volume"] as const).flatMap((kind) => {
-    const pattern = kind === "volume" ? /^([^.]+)\.bind\./ : /^compose\.([^.]+)\./;
+    const projectOf = kind === "volume" ? projectOfBindVolume : projectOfStoredFile;
     return [...records[kind].keys()].flatMap((name) => {
-      const project = pattern.exec(name)?.[1];
+      const project = projectOf(name);
       return project === undefined ? [] : { kind, name, project };
     });
   });

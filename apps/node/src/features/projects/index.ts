@@ -31,7 +31,6 @@ export { inNamespace, resourceId, resourcesOf } from "./resources.js";
 export {
   changedServices,
   deployedGroups,
-  RECREATE_MARK,
   type UnitGroup,
   versionOf,
 } from "./revisions/deployed-state.js";

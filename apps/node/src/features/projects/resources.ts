@@ -1,5 +1,6 @@
 import type { ProjectResourceKind, ProjectResources } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
+import { storedFilePrefix, unitPrefix } from "@flotilla/internal/compose";
 import { attachmentOf, readSecretReference, type SecretUse, type UnitModel } from "@flotilla/units";
 
 /** Something that a project can own. */
@@ -45,10 +46,10 @@ export function inNamespace(project: string, kind: ProjectResourceKind, name: st
   if (kind === "image") {
     const repository = ownedName(kind, name);
     // Compose shortens runs of separators, which an image's name cannot have.
-    const generated = `${project}-`.replace(/[._-]{2,}/g, "-");
+    const generated = unitPrefix(project).replace(/[._-]{2,}/g, "-");
     return [generated, `${project}/`].some((start) => repository.startsWith(`localhost/${start}`));
   }
-  if ((kind === "secret" || kind === "config") && name.startsWith(`compose.${project}.`)) {
+  if ((kind === "secret" || kind === "config") && name.startsWith(storedFilePrefix(project))) {
     return true;
   }
   return [...SEPARATORS[kind]].some((separator) => name.startsWith(project + separator));

@@ -1,6 +1,7 @@
 import { realpath, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { messageOf } from "@flotilla/internal";
+import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type {
   PreparationHook,
   PreparationRequest,
@@ -10,8 +11,8 @@ import type {
 import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
 import { claimsOn } from "../../state/claims.js";
 import { ONE_OFF_LABEL } from "../../state/launch.js";
-import { isFromCompose } from "../../state/local-data.js";
 import { isSticky, modelOf, tieOf, volumesOf } from "../../state/ties.js";
+import { isFromCompose } from "../../state/unit-models.js";
 import { conflict, type VolumeContext, waitUntil } from "./context.js";
 import { anonymousName, type CopyName, isStaged, keptCopies, newCopyId } from "./copies.js";
 import type { LocalVolumes, Use } from "./local-volumes.js";
@@ -233,7 +234,7 @@ export class VolumeHook implements PreparationHook {
     const isLinkedFile = subpath === FILE_ENTRY && !(await stat(root)).isDirectory();
     const source = isLinkedFile ? root : join(root, subpath ?? "");
     // Docker creates the missing source of a bind mount.
-    const isBind = copy.mayNest === true && copy.name.includes(".bind.");
+    const isBind = copy.mayNest === true && projectOfBindVolume(copy.name) !== undefined;
     if (isBind && subpath !== undefined && !isLinkedFile) await createSubpath(root, subpath);
     if ((await realpath(source).catch(() => undefined)) !== source) {
       throw conflict(

@@ -1,6 +1,6 @@
 import type { Client, CopyPlan, CopyRequest, ImageInfo } from "@flotilla/client";
-import type { ConvertedService } from "@flotilla/compose/convert";
-import { parseUnitFile, podContainerFiles } from "@flotilla/units";
+import { type ConvertedService, serviceFacts } from "@flotilla/compose/convert";
+import { parseUnitFile, podContainerFiles, withoutPodContainers } from "@flotilla/units";
 import { CliError } from "../../../errors.js";
 import { numberOption } from "../../../number-option.js";
 import { longTime } from "../../../output/times.js";
@@ -93,7 +93,7 @@ export function asDeployed(
   services: readonly ConvertedService[],
   { files = {} }: CopyPlan,
 ): ConvertedService[] {
-  return services.map((service) => {
+  const rewritten = services.map((service) => {
     const { unit, file, content, pod, timer } = service;
     const bundle = pod && files[pod.unit];
     if (!pod || !bundle) {
@@ -101,9 +101,10 @@ export function asDeployed(
       return { ...service, content: files[unit] ?? content, ...own };
     }
     const member = podContainerFiles(parseUnitFile(bundle)).find((one) => one.file === file);
-    const [head = ""] = bundle.split(/^\[X-Pod-Container:/m, 1);
+    const head = withoutPodContainers(parseUnitFile(bundle));
     return { ...service, content: member?.content ?? content, pod: { ...pod, content: head } };
   });
+  return rewritten.map((service) => ({ ...service, facts: serviceFacts(service) }));
 }
 
 /** Returns a copy's rows of the plan: verb, object, explanation. */

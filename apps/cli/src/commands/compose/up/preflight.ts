@@ -20,7 +20,7 @@ export function checkCluster(
   const problems = new Map<string, string>();
   const able = (capability: string): number =>
     machines.filter(({ capabilities }) => capabilities?.includes(capability)).length;
-  for (const { service, unit, timer, content, instances, externals, onePerMachine } of services) {
+  for (const { service, unit, timer, facts, instances, externals, onePerMachine } of services) {
     const where = formatLocation(project.locate(["services", service]));
     const taken = units.find(
       ({ name, compose }) =>
@@ -44,7 +44,7 @@ export function checkCluster(
     if (add.length === 0) continue;
     if (able("containers") === 0) {
       problems.set("no machine can run containers", "flotilla doctor shows what they lack");
-    } else if (able("network") === 0 && !/^Network=(host|none)$/m.test(content)) {
+    } else if (able("network") === 0 && facts.needsNetwork) {
       const hint = "start flotillad with --network, which init and join turn on";
       problems.set("no machine has container networking", hint);
     } else if (onePerMachine && instances.length > able("containers")) {

@@ -1,6 +1,6 @@
 import type { DockerSocketUser } from "@flotilla/client";
+import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../../context.js";
-import type { ServiceFile } from "../data/host-path-rows.js";
 
 const SWITCH = "flotilla docker socket --use flotilla switches the cluster to Flotilla's";
 
@@ -33,10 +33,10 @@ function blindWarnings({ service, unit, access, isExplicit, hostOn }: DockerSock
 /** Returns a row of the plan for each service that mounts Docker's socket, and warns of a blind one. */
 export async function socketRows(
   { api, warn }: Context,
-  services: readonly ServiceFile[],
+  services: readonly Pick<ConvertedService, "unit" | "content" | "facts">[],
   isCopy: boolean,
 ): Promise<string[][]> {
-  const mounting = services.filter(({ content }) => content.includes("/run/docker.sock"));
+  const mounting = services.filter(({ facts }) => facts.mountsDockerSocket);
   if (mounting.length === 0) return [];
   const units = mounting.map(({ unit: name, content }) => ({ name, content }));
   const users = await api.dockerSocket.plan({ units, isCopy });

@@ -1,5 +1,6 @@
 import { posix } from "node:path";
 import type { PostBackupRestore } from "@flotilla/client";
+import { volumeSuffix } from "@flotilla/internal/compose";
 import { isVolumeName } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { shellWord } from "../../../shell-word.js";
@@ -91,7 +92,7 @@ export function select<S extends Source>(
     const owners = project === undefined ? [] : ownersOf(known, snapshot, present, project);
     if (project !== undefined && !owners.includes(project)) continue;
     const type = snapshot.volume === undefined ? "path" : "volume";
-    const suffix = project === undefined ? "" : suffixIn(project, whole);
+    const suffix = project === undefined ? "" : volumeSuffix(project, whole);
     const name = as === undefined ? whole : as + suffix;
     const outer = part === "" ? present : items.find((one) => one.name === whole);
     // A restore into another project replaces that project's own volumes, as one into its source does.
@@ -221,10 +222,4 @@ function ownersOf(
   if (item === undefined && !findVolume(known, volume!))
     return [format ? project : (owner ?? project)];
   return format === undefined || project === undefined ? [owner] : [owner, project];
-}
-
-/** Returns the part of a volume's name that follows its project's. */
-function suffixIn(project: string, name: string): string | undefined {
-  const suffix = name.slice(project.length);
-  return name.startsWith(project) && /^(_|\.bind\.)/.test(suffix) ? suffix : undefined;
 }

@@ -8,7 +8,7 @@ import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
 import { errorText } from "../../../job-error.js";
 import { nextToStop } from "../../../state/stop-order.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { mayHaveContainers, parseUnit } from "../../../state/unit-models.js";
 import { isBatchOrOneOff } from "../jobs.js";
 import { requireWhole } from "./marks.js";
 
@@ -86,7 +86,7 @@ export class Holds implements PreparationHook {
       if (active === "inactive" || active === "failed") return [];
       if (sub === "preparing" && !this.#admitted.has(name)) return [];
       const content = supervisor.content(name) ?? "";
-      const model = /^\[(Container|Pod)\]/m.test(content) && parseUnit(name, content).model;
+      const model = mayHaveContainers(content) && parseUnit(name, content).model;
       // With RemainAfterExit=, such as a one-off container that was not removed, it stays active.
       const hasExited = sub === "exited" && model && model.pod === undefined;
       return model && !hasExited && matches(model) ? [model] : [];

@@ -2,7 +2,7 @@ import { posix } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { encodeRecord, type Records } from "../../../state/records.js";
-import { parseUnit } from "../../../state/unit-models.js";
+import { mayHaveContainers, parseUnit } from "../../../state/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
 import { keptCopies, type MountTable, readMountTable } from "../../volumes/index.js";
 import { DataMap, type DeclaredMount, isHostPath } from "../map.js";
@@ -126,7 +126,7 @@ export class PlaceReporter {
     const map = new DataMap(this.#context);
     return this.#supervisor.list().flatMap(({ name, mainPid }) => {
       const content = this.#supervisor.content(name) ?? "";
-      if (!/^\[(Container|Pod)\]/m.test(content)) return [];
+      if (!mayHaveContainers(content)) return [];
       const file = view.units.get(name)?.value;
       const { model } =
         file?.content === content ? models.get(name, file) : parseUnit(name, content);

@@ -1,3 +1,4 @@
+import { withRecreateMark } from "@flotilla/internal/compose";
 import { parseUnitName } from "@flotilla/units";
 import { checkUnit } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
@@ -6,7 +7,6 @@ import { resolveUnit, type UnitResolver } from "../../../state/unit-resolver.js"
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Projects } from "../../projects/index.js";
-import { withRecreateMark } from "../plan/compare-service.js";
 import { withInPlaceFiles } from "../plan/in-place.js";
 import type { Program } from "../plan/program.js";
 import type { ProjectState } from "../plan/project-state.js";

@@ -6,6 +6,7 @@
 import { NodeError } from "../../../errors.js";
 import type { GuardedWrite } from "../../../state/guarded-writes.js";
 import { isThere, unchanged } from "../../../state/registry.js";
+import { parseUnit } from "../../../state/unit-models.js";
 import { setProjectTags, type TagDigests } from "../../images/index.js";
 import { type Declaration, declarationWrite, type Reading } from "../../projects/index.js";
 import type { Program, Task } from "../plan/program.js";
@@ -140,7 +141,7 @@ export async function submitNewServices(
     .filter(({ action }) => action === "create")
     .flatMap(({ steps }) => steps.flatMap((step) => (step.type === "put" ? step : [])))
     .filter(({ file = "" }) => file.endsWith(".service"))
-    .filter(({ file = "" }) => !removed || /^(?:Volume|Mount)=/m.test(files[file] ?? ""))
+    .filter(({ file = "" }) => !removed || mountsData(file, files[file] ?? ""))
     .flatMap(({ units, file = "" }) =>
       units.map((unit) => ({
         compare: [isThere(key), unchanged(keys.unit(unit), 0)],
@@ -188,4 +189,11 @@ export function refuseEnded({ id, record }: Pick<StoredDeployment, "id" | "recor
   throw new NodeError("project-conflict", `cannot submit deployment ${id}: ${cause}`, {
     hint: "run the command again",
   });
+}
+
+/** Tells whether a container or pod mounts a volume or a path of its machine. */
+function mountsData(unit: string, content: string): boolean {
+  const { model } = parseUnit(unit, content);
+  const { volumes = [], binds = [] } = model?.pod ?? model?.container ?? {};
+  return volumes.length > 0 || binds.length > 0;
 }

@@ -1,4 +1,5 @@
 import type { DeploymentFailure } from "@flotilla/client";
+import { serviceOfUnitName } from "@flotilla/internal/compose";
 import type { StartCondition } from "@flotilla/units";
 import { launchOf } from "../../../state/launch.js";
 import { hasBegun } from "../../../state/run.js";
@@ -51,7 +52,7 @@ export function dependencyFailure(
 }
 
 function serviceOf({ unit }: StartCondition, { project }: StepRun): string {
-  return unit.replace(`${project}-`, "").replace(/@?\.service$/, "");
+  return serviceOfUnitName(project, unit);
 }
 
 /** Describes a condition, as in "db to be healthy". */

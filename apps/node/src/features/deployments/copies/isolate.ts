@@ -1,4 +1,5 @@
 import { splitPins, withPins } from "@flotilla/client";
+import { withoutContainerName } from "@flotilla/internal/compose";
 import {
   type AssignmentNode,
   attachmentOf,
@@ -172,7 +173,7 @@ const EDITS: readonly (readonly [keys: RegExp, edit: Edit])[] = [
   [/^X-Flotilla\.VolumePolicy$/, volumePolicy],
   [/^X-Flotilla\.Store$/, ({ rules }) => rules.project],
   // These names are cluster-wide.
-  [/^Unit\.Description$/, ({ value }) => value.replace(/^(Compose service .*), named \S+$/, "$1")],
+  [/^Unit\.Description$/, ({ value }) => withoutContainerName(value)],
   [/^X-Flotilla\.(Service|Port)$/, () => undefined],
   [/^X-Compose\.AutoUpdate$/, ({ note }) => void note("omit", "auto-update", "a copy has none")],
   [/^X-Compose\.DockerApi$/, dockerApi],

@@ -1,4 +1,5 @@
 import type { CopyPlan, CopyRequest, ProjectResources } from "@flotilla/client";
+import { unitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import type { Caller } from "../../../api/auth/caller.js";
 import { NodeError } from "../../../errors.js";
@@ -144,7 +145,7 @@ export function isEmpty(project: string, source: CopySource): boolean {
   const { view, models, ownership } = source;
   const hasUnit = [...view.units].some(
     ([name, { value }]) =>
-      name.startsWith(`${project}-`) &&
+      name.startsWith(unitPrefix(project)) &&
       (ownership.ownerOf("unit", name) ?? models.get(name, value).compose?.project) === project,
   );
   return !hasUnit && ownedVolumes(project, source).size === 0;

@@ -1,7 +1,8 @@
 import { splitPins } from "@flotilla/client";
+import { withoutRecreateMark } from "@flotilla/internal/compose";
 import { parseUnitFile } from "@flotilla/units";
 import { parseUnit } from "../../../state/unit-models.js";
-import { RECREATE_MARK, versionOf } from "../../projects/index.js";
+import { versionOf } from "../../projects/index.js";
 import type { ProjectState } from "./project-state.js";
 import type { Wanted } from "./wanted.js";
 
@@ -10,7 +11,7 @@ export const REGROUPED = "its pod";
 
 /** Returns a file as a client has submitted it: without its pins and the mark of `--force-recreate`. */
 export function submittedText(content: string): string {
-  return splitPins(content.replace(RECREATE_MARK, "")).source;
+  return splitPins(withoutRecreateMark(content)).source;
 }
 
 /** Returns the keys in which a stored file differs from the wanted one. It is empty if the file is current. */

@@ -1,9 +1,10 @@
 /** Chooses the action for one service of an `up` or a rollback. */
+
 import type { ServicePlan } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
+import { hasRecreateMark } from "@flotilla/internal/compose";
 import { NodeError } from "../../../errors.js";
 import { unitHash } from "../../../state/unit-hash.js";
-import { RECREATE_MARK } from "../../projects/index.js";
 import { changedKeys, hasNewImage, REGROUPED, submittedText } from "./changed-keys.js";
 import { describeSameContainers, whyNotInPlace } from "./in-place.js";
 import type { ProjectUnit } from "./project-reader.js";
@@ -29,11 +30,6 @@ interface Deployed {
 
 /** Takes the place of the changed keys of a service that is recreated without any. */
 export const FORCED = "--force-recreate";
-
-/** Gives a file a new hash, so that its containers are recreated. */
-export function withRecreateMark(content: string, id: string): string {
-  return `# Recreated ${id}\n${content}`;
-}
 
 /**
  * Compares a wanted service with the units that it has. The action says what happens to its containers, so
@@ -200,7 +196,7 @@ function planRecreation(
   // An update that stopped halfway has given some replicas the file already.
   const needsFile = ({ content }: ProjectUnit): boolean =>
     wanted.recreate === "always" ||
-    (!wanted.isRestored && RECREATE_MARK.test(content)) ||
+    (!wanted.isRestored && hasRecreateMark(content)) ||
     changedKeys(wanted, content, state).length > 0;
   const replace = namesOf(replicas.filter(needsFile));
 

@@ -1,5 +1,7 @@
 // Decides what `down` deletes besides containers.
+
 import type { DownRequest, KeptVolume } from "@flotilla/client";
+import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { ProjectUnit } from "./project-reader.js";
 import type { ProjectState } from "./project-state.js";
 
@@ -32,7 +34,7 @@ export function volumesToDelete(
     if (users.length > 0) return users.every(isActive) ? undefined : "unused";
     // The volumes of a copy may have other names than in the file, and none has data that Docker would keep.
     if (copyOf !== undefined || declared.includes(name)) return undefined;
-    if (name.startsWith(`${project}.bind.`)) return "bind";
+    if (projectOfBindVolume(name) === project) return "bind";
     return externalVolumes.includes(name) ? "external" : "unused";
   };
   const isOthers = (name: string): boolean => !state.volumes.has(name) && exists(name);

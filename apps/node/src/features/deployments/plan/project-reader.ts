@@ -4,6 +4,7 @@ import {
   type UnitInfo,
   type UnitRun,
 } from "@flotilla/client";
+import { unitPrefix, withoutUnitPrefix } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { UnitReader } from "../../../api/unit-info.js";
 import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";
@@ -63,7 +64,7 @@ export class ProjectReader {
   units(project: string, { isLimited = false } = {}): ProjectUnit[] {
     const { view, models, ownership } = this.#options;
     const names = [...view.units].flatMap(([name, { value }]) => {
-      if (!name.startsWith(`${project}-`) && !models.get(name, value).oneOff) return [];
+      if (!name.startsWith(unitPrefix(project)) && !models.get(name, value).oneOff) return [];
       const owner = ownership.ownerOf("unit", name);
       return owner === project || (owner === undefined && !isLimited) ? name : [];
     });
@@ -104,7 +105,7 @@ export class ProjectReader {
     if (oneOff?.command !== "compose" || oneOff.project !== project) return undefined;
     const { service } = oneOff;
     const stem = name.replace(/\.service$/, "");
-    const shown = stem.startsWith(`${project}-`) ? stem.slice(project.length + 1) : stem;
+    const shown = withoutUnitPrefix(project, stem);
     return { ...unit, service, shown, role: "one-off", containers: this.#containersOf(info) };
   }
 

@@ -69,7 +69,7 @@ function chooseHomes(
 ): Record<string, string> {
   const { view } = known;
   const coming = given
-    .filter(({ content }) => /^(Volume|Mount)=/m.test(content))
+    .filter(({ content }) => /Volume|Mount/.test(content))
     .map(({ name, content }) => ({ name, ...parseUnit(name, content) }));
   const isNew = (volume: string): boolean => !view.records.volume.has(volume);
   const added = coming.flatMap(({ name, model }) =>

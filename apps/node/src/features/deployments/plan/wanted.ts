@@ -1,4 +1,5 @@
 import type { ServiceUpdate, WantedService } from "@flotilla/client";
+import { unitPrefix } from "@flotilla/internal/compose";
 import { formatDiagnostic, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import type { Desired } from "../../../state/records.js";
@@ -116,7 +117,7 @@ export function readFile(
       diagnostics: diagnostics.map((diagnostic) => formatDiagnostic(diagnostic)),
     });
   }
-  if (compose?.project === project && name.startsWith(`${project}-`)) {
+  if (compose?.project === project && name.startsWith(unitPrefix(project))) {
     return { model, service: compose.service };
   }
   throw new NodeError("bad-unit", `${name} is not a unit of project ${project}`, {

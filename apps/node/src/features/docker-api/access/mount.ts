@@ -1,7 +1,13 @@
 // The one answer to "which socket does this container get?". A pin records that a service has
 // Flotilla's. A file without it has the machine's, as it had before Flotilla served one.
 import { type DockerAccess, type DockerSocketUser, splitPins } from "@flotilla/client";
-import { type ContainerBind, isDockerSocket, parseUnitFile, type UnitModel } from "@flotilla/units";
+import {
+  type ContainerBind,
+  isDockerSocket,
+  parseUnitFile,
+  readComposeSection,
+  type UnitModel,
+} from "@flotilla/units";
 import { isConfined } from "../../../state/confined.js";
 import { isInCopy } from "../../../state/copy-pin.js";
 
@@ -38,7 +44,7 @@ export function mountsSocket({ container }: UnitModel): boolean {
 export function socketMountOf({ model, content }: ContainerFile): SocketMount | undefined {
   const binds = model.container?.binds.filter(({ source }) => isDockerSocket(source)) ?? [];
   if (binds.length === 0) return undefined;
-  const given = parseUnitFile(content).values("X-Compose", "DockerApi").at(-1);
+  const given = readComposeSection(parseUnitFile(content))?.dockerApi;
   const requested = (["read", "control", "host"] as const).find((one) => one === given);
   const mayControl = given ? given === "control" : binds.some(({ readOnly }) => !readOnly);
   return { binds, requested, access: mayControl ? "control" : "read" };

@@ -124,11 +124,10 @@ function summaryOf(entry: Entry): object {
   return summary;
 }
 
-function inspectionOf({ details, createdAt, hostName }: Entry): object {
+function inspectionOf({ details, createdAt, hostName, restartPolicy }: Entry): object {
   const known = inspectContainer(details);
   const { Health } = known.State;
   const published = Object.entries(known.NetworkSettings.Ports).filter(([, bindings]) => bindings);
-  const [, restart = "no"] = /^Restart=(always|on-failure)$/m.exec(details.content) ?? [];
   return {
     ...zero.CONTAINER,
     ...known,
@@ -150,7 +149,7 @@ function inspectionOf({ details, createdAt, hostName }: Entry): object {
           : [],
       ),
       PortBindings: Object.fromEntries(published),
-      RestartPolicy: { Name: restart, MaximumRetryCount: 0 },
+      RestartPolicy: { Name: restartPolicy, MaximumRetryCount: 0 },
     },
     NetworkSettings: {
       ...zero.NETWORK_SETTINGS,

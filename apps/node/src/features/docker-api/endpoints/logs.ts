@@ -29,8 +29,8 @@ export const logs: Endpoint = async (call) => {
     throw new DockerError(400, "Bad parameters: you must choose at least one stream");
   }
   const entry = findContainer(call);
-  const { id, content, startedAt, dockerState } = entry.details;
-  const isTerminal = /^Tty=true$/m.test(content);
+  const { id, startedAt, dockerState } = entry.details;
+  const isTerminal = entry.hasTerminal;
   const [sinceMs = 0, untilMs = Infinity] = ["since", "until"].map((name) => {
     const time = timeOf(call, name);
     return time === undefined ? undefined : Number(time / 1_000n) / 1_000;

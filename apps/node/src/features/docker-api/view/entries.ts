@@ -31,6 +31,8 @@ export interface Entry {
   readonly isConfined: boolean;
   readonly isInCopy: boolean;
   readonly hostName: string;
+  readonly hasTerminal: boolean;
+  readonly restartPolicy: "no" | "always" | "on-failure";
   /** Milliseconds since the epoch. */
   readonly createdAt: number;
   /** The code of its latest exit, also if it runs again. */
@@ -79,7 +81,7 @@ function entryOf(
   const { name, pod, target, finishedAt } = listed.unit;
   const machine = listed.state?.machine ?? target;
   const file = loadedFile(name, machine ?? "", state, earlier, source);
-  const model = file && models.get(name, file).model;
+  const { model, composeSection } = (file && models.get(name, file)) ?? {};
   if (file === undefined || model?.container === undefined) return undefined;
   const times = state?.container;
   const isStopping = state?.active === "deactivating" && state.mainPid > 0;
@@ -103,8 +105,11 @@ function entryOf(
     startedAt: times?.startedAt,
     exposed: exposedBy(container, source),
   });
+  const restart = model.service?.restart;
   return {
     details,
+    hasTerminal: composeSection?.tty === true,
+    restartPolicy: restart === "always" || restart === "on-failure" ? restart : "no",
     file,
     machine,
     isStopping,

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import type { PostRun, RunResult } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
 import { anySignal, messageOf, sleep } from "@flotilla/internal";
+import { unitPrefix } from "@flotilla/internal/compose";
 import { serviceNameOf } from "@flotilla/units";
 import type { Logger } from "pino";
 import { checked } from "../../../api/checked.js";
@@ -65,7 +66,8 @@ async function run(
 ): Promise<RunResult> {
   const { view, registry, resolvers, log } = options;
   const project = job.own?.project;
-  const given = body.name ?? `${project ? `${project}-` : ""}run-${randomBytes(4).toString("hex")}`;
+  const given =
+    body.name ?? `${project ? unitPrefix(project) : ""}run-${randomBytes(4).toString("hex")}`;
   const file = /\.(service|container)$/.test(given) ? given : `${given}.service`;
   const name = unitName({ name: serviceNameOf(file) });
   const unit = name.name;

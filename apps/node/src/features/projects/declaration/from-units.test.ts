@@ -3,71 +3,69 @@ import { join } from "node:path";
 import { describe, expect, it } from "vitest";
 import { importServices, importVolume } from "./from-units.js";
 
-const SOURCE = join(import.meta.dirname, "../../..");
-const IMPORTER = "features/projects/declaration/from-units.ts";
+const APPS = join(import.meta.dirname, "../../../../..");
 
-/** The text and the names that `flotilla compose` generates, as code would spell them. */
-const GENERATED = [
-  /flotilla-compose/,
-  /\.bind\\?\./,
-  /compose\\?\.(?:\$\{|\(|\.\*)/,
-  /X-Compose/,
-  /Compose service [$.\\"]/,
-  /# Recreated/,
-  /`\$\{project\}-`/,
+/**
+ * The ways in which code could read generated text or names, each with an example. A search for a bare
+ * word, which only spares parsing a file, is none of them.
+ */
+const READINGS = [
+  // Generated names
+  [/flotilla-compose/, 'path.includes("/flotilla-compose/")'],
+  [/\.bind\\?\./, String.raw`/\.bind\./.test(name)`],
+  [/(?<!docker\.)compose\\?\.(?:\$\{|\(|\.\*)/, String.raw`/^compose\.(\w+)/.exec(name)`],
+  [/`\$\{project(?:\.name)?\}-`/, `name.startsWith(\`\${project}-\`)`],
+  // Descriptions and comments
+  [/Compose service [$.\\"(]|, named [($\\]|Docker container [($\\]/, "/^Compose service (.*)/"],
+  [/\.(?:exec|test)\([\w.?]*description/, "NAME.exec(unit.description)"],
+  [/\.description\??\.(?:match|split|slice|includes|\w+With)/, 'unit.description.split(" ")'],
+  [/# Recreated|# It writes/, 'content.startsWith("# Recreated")'],
+  // Sections and lines
+  [/"X-Compose"|X-Compose\\|\[X-Compose\]"/, 'file.values("X-Compose", "Home")'],
+  [/\/\^?\\\[\(?(?:Container|Pod|X-)/, String.raw`/^\[(Container|Pod)\]/m.test(content)`],
+  [
+    new RegExp(
+      String.raw`(?:\^[(?:\w|]*|(?:includes|[iI]ndexOf)\("\\n|startsWith\(")\b(?:${generatedKeys()})\b[()?:\w|]*=`,
+    ),
+    "/^(Sticky|Machine)=/m.test(content)",
+  ],
 ];
 
-/** This list may only shrink. New code asks the declaration or one of its listings. */
-const EXCEPTIONS = [
-  // These run on workers or below the features, where no declaration is at hand.
-  "agent/health/first-starts.ts",
-  "features/images/layer-ids.ts",
-  "features/volumes/controller/homes.ts",
-  "features/volumes/controller/host-path-sharers.ts",
-  "features/volumes/hook.ts",
-  "state/local-data.ts",
-  "state/unit-models.ts",
-  // These check, compare or rewrite the text that runs.
-  "features/deployments/copies/isolate.ts",
-  "features/deployments/plan/compare-service.ts",
-  "features/deployments/plan/wanted.ts",
-  "features/projects/confinement/allowed-keys.ts",
-  "features/projects/revisions/changes.ts",
-  // These decide which project a name belongs to.
-  "features/deployments/copies/plan-copy.ts",
-  "features/deployments/plan/project-reader.ts",
-  "features/images/project-tags.ts",
-  "features/images/routes/run-route.ts",
-  "features/projects/adoption.ts",
-  "features/projects/resources.ts",
-  "features/projects/revisions/deployed-state.ts",
-  // These have yet to be switched.
-  "features/auto-updates/watches.ts",
-  "features/backups/controller/select-restore.ts",
-  "features/deployments/controller/dependencies.ts",
-  "features/deployments/plan/down-scope.ts",
-  "features/docker-api/access/mount.ts",
-  "features/docker-api/endpoints/networks.ts",
-  "features/ingress/claims.ts",
-  "features/ingress/status.ts",
-];
+/** All other code reads fields, and takes names from `@flotilla/internal/compose`. */
+const EXCEPTIONS = {
+  "node/src/state/unit-models.ts": "turns a file into fields",
+  "node/src/features/deployments/copies/isolate.ts": "rewrites the files of a copy",
+  "node/src/features/projects/confinement/allowed-keys.ts": "checks each line that will run",
+  "node/src/features/projects/revisions/changes.ts": "shows the lines that differ",
+};
+
+/** Returns the keys that the converter writes, as alternatives of a regular expression. */
+function generatedKeys() {
+  const code = sourcesIn("../packages/compose/src/convert").map(codeOf).join("\n");
+  const keys = code.match(/(?<="(?:Unit|Pod|Container|Service|X-\w+)\.)\w+/g);
+  return [...new Set(keys)].join("|");
+}
+
+function sourcesIn(folder) {
+  const files = readdirSync(join(APPS, folder), { recursive: true });
+  return files.filter((file) => /(?<!\.test)\.ts$/.test(file)).map((file) => `${folder}/${file}`);
+}
+
+function codeOf(file) {
+  return readFileSync(join(APPS, file), "utf8").replace(/^\s*(?:\/\*|\*|\/\/).*$/gm, "");
+}
 
 describe("generated text and names", () => {
-  const sources = readdirSync(SOURCE, { recursive: true }).filter((file) =>
-    /(?<!\.test)\.ts$/.test(file),
-  );
-  const interpreters = sources.filter((file) => {
-    const code = readFileSync(join(SOURCE, file), "utf8").replace(/^\s*(?:\/\*|\*|\/\/).*$/gm, "");
-    return GENERATED.some((pattern) => pattern.test(code));
+  it("are read only by those files of the daemon and the CLI that must", () => {
+    const readers = ["node/src", "cli/src"].flatMap(sourcesIn).filter((file) => {
+      const code = codeOf(file);
+      return READINGS.some(([pattern]) => pattern.test(code));
+    });
+    expect(readers.sort()).toEqual(Object.keys(EXCEPTIONS).sort());
   });
 
-  it("are interpreted only by the importer", () => {
-    expect(interpreters.filter((file) => !EXCEPTIONS.includes(file))).toEqual([IMPORTER]);
-  });
-
-  it("have no exception that is no longer needed", () => {
-    const needless = sources.filter((file) => !interpreters.includes(file));
-    expect(EXCEPTIONS.filter((file) => needless.includes(file))).toEqual([]);
+  it.each(READINGS)("are found by pattern %#", (pattern, example) => {
+    expect(example).toMatch(pattern);
   });
 });
 

@@ -1,13 +1,21 @@
-/**
- * Reads services and their data from unit files. Only this module may interpret the text and the names
- * that `flotilla compose` generates; from-units.test.ts lists the exceptions that remain.
- */
+// Imports the services of a project, and their data, from its parsed unit files.
 
 import { createHash } from "node:crypto";
 import { splitPins } from "@flotilla/client";
+import {
+  isSharedUploadVolume,
+  isUploadSource,
+  projectOfBindVolume,
+  serviceOfUnitName,
+  storedFilePrefix,
+  UPLOAD_DIRECTORY,
+  volumeSuffix,
+  withoutRecreateMark,
+  withoutUploadVersion,
+} from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { type ParsedUnit, parseUnit } from "../../../state/unit-models.js";
-import { RECREATE_MARK, type UnitGroup } from "../revisions/deployed-state.js";
+import type { UnitGroup } from "../revisions/deployed-state.js";
 import {
   type DataEntry,
   type DataId,
@@ -29,12 +37,8 @@ export interface ImportedService {
 /** A unit file and its name. */
 export type NamedFile = Pick<UnitGroup, "name" | "content">;
 
-/** Compose unpacks uploads into this directory of the machine's cache. */
-const UPLOADS = "/flotilla-compose/";
-/** That directory on a machine whose flotillad runs as root. */
-export const UPLOADS_DIRECTORY = "/var/cache/flotilla-compose";
-/** Ends the name of a volume that holds one version of an upload. */
-const UPLOAD_VERSION = /\.v[0-9a-f]{16}$/;
+/** The directory into which a machine unpacks uploads, if its flotillad runs as root. */
+export const UPLOADS_DIRECTORY: string = `/var/cache/${UPLOAD_DIRECTORY}`;
 
 /** Most readings find the same files as the one before. */
 const imported = new WeakMap<ParsedUnit, readonly ImportedService[]>();
@@ -62,11 +66,11 @@ export function importServices(
 
 /** Returns the ID and the kind of a project's named volume. */
 export function importVolume(project: string, name: string): Pick<DataEntry, "id" | "source"> {
-  const isLocal = name.startsWith(`${project}.bind.`);
+  const isLocal = projectOfBindVolume(name) === project;
   // The separator stays, because no volume's name starts with one.
-  const key = isLocal || name.startsWith(`${project}_`) ? name.slice(project.length) : name;
-  if (isLocal && UPLOAD_VERSION.test(name)) {
-    const id = `shared-upload:${key.replace(UPLOAD_VERSION, "")}`;
+  const key = volumeSuffix(project, name) ?? name;
+  if (isSharedUploadVolume(project, name)) {
+    const id = `shared-upload:${withoutUploadVersion(key)}`;
     return { id, source: { type: "shared-upload", name } };
   }
   return { id: `volume:${key}`, source: { type: isLocal ? "local" : "volume", name } };
@@ -88,50 +92,54 @@ export function pathId(path: string): DataId {
 
 /** Tells whether Compose has generated a secret or config file for a project. */
 export function isGeneratedFile(project: string, name: string): boolean {
-  return name.startsWith(`compose.${project}.`);
+  return name.startsWith(storedFilePrefix(project));
 }
 
 /** Returns the config file with the key from which the names of a project's generated files follow. */
 export function fingerprintKeyOf(project: string): string {
-  return `compose.${project}.key`;
+  return `${storedFilePrefix(project)}key`;
 }
 
 function importFile(
   project: string,
   { name, content }: NamedFile,
-  { model, compose }: ParsedUnit,
+  { model, compose, containerName }: ParsedUnit,
 ): ImportedService[] {
   if (model === undefined || compose === undefined) return [];
-  const { source, pins } = splitPins(content.replace(RECREATE_MARK, ""));
+  const { source, pins } = splitPins(withoutRecreateMark(content));
   const sourceHash = createHash("sha256").update(source).digest("hex").slice(0, 16);
   const storedFiles = Object.keys(pins).filter((key) =>
     isGeneratedFile(project, /^(?:secret|config):(.*)/.exec(key)?.[1] ?? ""),
   );
   const ofFile = { sourceHash, storedFiles };
   if (model.pod === undefined) {
-    return [importContainer(project, model, { service: compose.service, ...ofFile })];
+    return [
+      importContainer(project, model, containerName, { service: compose.service, ...ofFile }),
+    ];
   }
-  return model.pod.containers.flatMap((one) => {
-    const service = parseUnit(one.model.name.name, one.content).compose?.service;
-    return service ? importContainer(project, one.model, { service, ...ofFile, pod: name }) : [];
+  return model.pod.containers.flatMap((member) => {
+    const parsed = parseUnit(member.model.name.name, member.content);
+    if (parsed.compose === undefined) return [];
+    const identity = { service: parsed.compose.service, ...ofFile, pod: name };
+    return importContainer(project, member.model, parsed.containerName, identity);
   });
 }
 
 function importContainer(
   project: string,
   model: UnitModel,
+  containerName: string | undefined,
   identity: Pick<ServiceSpec, "service" | "sourceHash" | "storedFiles" | "pod">,
 ): ImportedService {
   const { ingress = [], waitFor = [] } = model.flotilla;
   const mounts = mountsOf(project, identity.service, model);
-  const containerName = /^Compose service .*, named (\S+)$/.exec(model.unit.description ?? "")?.[1];
   const spec: ImportedService["spec"] = {
     ...identity,
     kind: model.service?.type === "oneshot" ? "job" : "service",
     unit: model.name.name,
     ...(containerName && { containerName }),
     dependsOn: waitFor.map(({ unit, state, optional }) => {
-      const service = unit.slice(project.length + 1).replace(/@?\.service$/, "");
+      const service = serviceOfUnitName(project, unit);
       return { service, state, optional };
     }),
     mounts: mounts.map(({ data, target, writable }) => ({ data: data.id, target, writable })),
@@ -173,11 +181,6 @@ function mountsOf(
     return { data, target, writable: !readOnly };
   });
   return [...ofVolumes, ...ofBinds, ...ofShares];
-}
-
-/** Tells whether the source of a bind mount is an upload that Compose unpacks for its container. */
-export function isUploadSource(path: string): boolean {
-  return path.includes(UPLOADS);
 }
 
 /**

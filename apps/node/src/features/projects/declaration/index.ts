@@ -5,7 +5,6 @@ export {
   importServices,
   importVolume,
   isGeneratedFile,
-  isUploadSource,
   UPLOADS_DIRECTORY,
 } from "./from-units.js";
 export { changesDeclaration, declarationAfter, policyAfter, type Statement } from "./pending.js";

@@ -1,5 +1,6 @@
 import { type RevisionService, splitPins } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
+import { unitPrefix, withoutRecreateMark } from "@flotilla/internal/compose";
 import { parseUnitName, type UnitModel } from "@flotilla/units";
 import * as v from "valibot";
 import type { ClusterView } from "../../../state/cluster-view.js";
@@ -42,7 +43,7 @@ export function deployedGroups(project: string, source: StateSource): UnitGroup[
   const { view, models, ownership } = source;
   const members = new Map<string, { service: string; names: string[] }>();
   for (const [name, { value }] of view.units) {
-    if (!name.startsWith(`${project}-`) || podOf(value.content) !== undefined) continue;
+    if (!name.startsWith(unitPrefix(project)) || podOf(value.content) !== undefined) continue;
     const { compose } = models.get(name, value);
     if (compose?.project !== project) continue;
     if ((ownership.ownerOf("unit", name) ?? project) !== project) continue;
@@ -85,12 +86,9 @@ function wantedFile(name: string, units: readonly string[], view: ClusterView): 
   return ((phase === "running" || phase === "paused" || isStuck) && contents[hash]) || own;
 }
 
-/** The comment that gives a file a new hash for `--force-recreate`. */
-export const RECREATE_MARK: RegExp = /^# Recreated [\w-]+\n/;
-
 /** Returns a text that is equal for files that run the same. A secret's version is not part of it. */
 export function versionOf(content: string): string {
-  const { source, pins } = splitPins(content.replace(RECREATE_MARK, ""));
+  const { source, pins } = splitPins(withoutRecreateMark(content));
   const images = Object.entries(pins).filter(([key]) => key.startsWith("image:"));
   return JSON.stringify([source, images]);
 }

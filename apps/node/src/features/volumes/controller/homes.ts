@@ -1,3 +1,4 @@
+import { projectOfBindVolume } from "@flotilla/internal/compose";
 import type { Scheduler } from "@flotilla/scheduler";
 import type { UnitModel } from "@flotilla/units";
 import type { ClusterView } from "../../../state/cluster-view.js";
@@ -66,7 +67,8 @@ function homeOfGroup(view: ClusterView, { volumes, units }: DataGroup): string |
  * They may be restored before any unit names them.
  */
 function homesOfSameName(view: ClusterView, name: string, open: readonly string[]): string[] {
-  const stemOf = (one: string): string | undefined => /^(.+?)(?:_|\.bind\.)/.exec(one)?.[1];
+  const stemOf = (volume: string): string | undefined =>
+    /^([^.]+?)_/.exec(volume)?.[1] ?? projectOfBindVolume(volume);
   return [...view.records.volume]
     .filter(([other]) => stemOf(name) !== undefined && stemOf(other) === stemOf(name))
     .map(([, { value }]) => value.machine)

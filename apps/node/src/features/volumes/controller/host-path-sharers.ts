@@ -1,7 +1,8 @@
-import { parseUnitFile, type UnitModel } from "@flotilla/units";
+import { parseUnitFile, readComposeSection, type UnitModel } from "@flotilla/units";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { isDataPath, isFromCompose, isWithin } from "../../../state/local-data.js";
+import { isDataPath, isWithin } from "../../../state/local-data.js";
 import { isSticky, volumesOf } from "../../../state/ties.js";
+import { isFromCompose } from "../../../state/unit-models.js";
 import { connectedGroup, type DataGroup } from "../placement.js";
 
 /** A sticky Compose service with the machine's paths that it mounts. */
@@ -53,15 +54,14 @@ export function withHostPathSharers(
 }
 
 function sharerOf(model: UnitModel, content: string): Sharer {
-  const { assignments } = parseUnitFile(content);
-  // A pod has the sections of its containers under a prefix.
-  const valueFor = (wanted: string): string | undefined =>
-    assignments.find(({ section, key }) => key === wanted && section.endsWith("X-Compose"))?.value;
-  const paths = [model, ...(model.pod?.containers.map((one) => one.model) ?? [])]
-    .flatMap(({ container }) => container?.binds ?? [])
+  const files = [{ model, content }, ...(model.pod?.containers ?? [])];
+  const sections = files.map((file) => readComposeSection(parseUnitFile(file.content)));
+  const home = sections.find((section) => section?.home !== undefined)?.home;
+  const paths = files
+    .flatMap((file) => file.model.container?.binds ?? [])
     .map(({ source }) => source)
     .filter(isShareable);
-  return { model, project: valueFor("Project"), home: valueFor("Home"), paths };
+  return { model, project: sections[0]?.project, home, paths };
 }
 
 /** Services exchange files in /etc and /tmp too, but not through the files of the system itself. */

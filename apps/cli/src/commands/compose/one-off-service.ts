@@ -1,7 +1,5 @@
-import { oneOffSection } from "@flotilla/client";
 import { type Mount, type Project, parsePort, type Service, splitCommand } from "@flotilla/compose";
 import type { Environment } from "../../global-options.js";
-import { type MountPlan, writesToCopies } from "../images/run-mounts.js";
 import { assignments } from "../images/shared.js";
 
 /** The options of `run` that change the service's definition. */
@@ -98,34 +96,4 @@ function overridden(service: Service, oneOff: OneOff): Service {
 
 function withValue(label: string): string {
   return label.includes("=") ? label : `${label}=`;
-}
-
-/** Keys that tie a unit to its service, or to the service's other replicas. */
-const OF_SERVICE = /^(Description|Type|Conflicts|Spread|Sticky|Project|Service)=/;
-
-/** Turns the unit file of a service from {@link withOneOff} into one that runs once. */
-export function oneOffUnit(
-  content: string,
-  { project, service }: { readonly project: string; readonly service: string },
-  { volumes, machine, copies }: MountPlan,
-  { useAliases = false }: Overrides,
-): string {
-  const kept = content
-    .split("\n")
-    .filter((line) => !OF_SERVICE.test(line) && (useAliases || !line.startsWith("NetworkAlias=")));
-  const hasCopies = writesToCopies({ copies });
-  return [
-    ...kept,
-    ...oneOffSection({ command: "compose", project, service, hasCopies }),
-    // The daemon keeps the image's VOLUME paths of such a container in its writable layer.
-    "[Container]",
-    "Label=flotilla.one-off=yes",
-    ...volumes.map((volume) => `Volume=${volume.replaceAll("%", "%%")}`),
-    // RemainAfterExit= keeps it on its machine, with its files, once it is done.
-    "[Service]",
-    "Type=oneshot",
-    "RemainAfterExit=yes",
-    ...(machine === undefined ? [] : ["[X-Fleet]", `MachineID=${machine}`]),
-    "",
-  ].join("\n");
 }
