@@ -119,25 +119,34 @@ function submissionRoutes(router: Router, deployer: Deployer, options: DeployerO
 /** Adds the routes that list, read and follow deployments. */
 function progressRoutes(router: Router, options: DeployerOptions): void {
   const { view, deployments } = options;
-  const list = (call: Call): void => {
-    const managers = liveManagers(view).map(({ id }) => id);
-    refuseOlder([view.engine?.value ?? "", ...managers], options);
-    const kept = deployments.list(nameOf(call));
-    const described = kept.map((stored) => describeDeployment(stored, { view }));
-    sendJson(call.response, 200, described);
-  };
-  const read = async (call: Call): Promise<void> => {
-    const stored = await find(call, options);
-    sendJson(call.response, 200, describeDeployment(stored, options));
-  };
-  const follow = async (call: Call): Promise<void> => {
-    const stored = await find(call, options);
-    await streamProgress(call, stored, options);
-  };
   router
-    .on("GET /flotilla/v1/deployments/:name", list, MANAGER)
-    .on("GET /flotilla/v1/deployments/:name/:id", read, MANAGER)
-    .on("GET /flotilla/v1/deployments/:name/:id/progress", follow, MANAGER);
+    .on(
+      "GET /flotilla/v1/deployments/:name",
+      (call) => {
+        const managers = liveManagers(view).map(({ id }) => id);
+        refuseOlder([view.engine?.value ?? "", ...managers], options);
+        const kept = deployments.list(nameOf(call));
+        const described = kept.map((stored) => describeDeployment(stored, { view }));
+        sendJson(call.response, 200, described);
+      },
+      MANAGER,
+    )
+    .on(
+      "GET /flotilla/v1/deployments/:name/:id",
+      async (call) => {
+        const stored = await find(call, options);
+        sendJson(call.response, 200, describeDeployment(stored, options));
+      },
+      MANAGER,
+    )
+    .on(
+      "GET /flotilla/v1/deployments/:name/:id/progress",
+      async (call) => {
+        const stored = await find(call, options);
+        await streamProgress(call, stored, options);
+      },
+      MANAGER,
+    );
 }
 
 /** Adds the routes with which a client waits for another deployment of its project. */
