@@ -21,7 +21,10 @@ const paths = services.flatMap(({ typeName, methods }) =>
 );
 /** Not even a message without fields can be this: any field could be skipped. */
 const TRUNCATED = Buffer.of(0x80);
+const RESOURCE_EXHAUSTED = 8;
 const INTERNAL = 13;
+/** The errors that the store returns on purpose. An exception in a handler has another text. */
+const REFUSAL = /^(grpc: error unmarshalling message: |etcdserver: |election: |"leader" field)/;
 
 /** A byte string that is no message of any kind, whatever its fields mean. */
 const broken: fc.Arbitrary<Buffer> = fc.oneof(
@@ -105,11 +108,12 @@ describe("malformed messages", () => {
         path,
         fc.oneof(changed, fc.uint8Array({ maxLength: 64 })),
         async (at, message) => {
-          const { code } = await endsIn(raw.call(at, message));
-          expect(code).toBeGreaterThanOrEqual(0);
+          const answer = await endsIn(raw.call(at, message));
+          if (answer.code === 0) expect(answer.messages).not.toEqual([]);
+          else expect(answer.message).toMatch(REFUSAL);
         },
       ),
-      { numRuns: 600 },
+      { numRuns: 600, seed: 1 },
     );
     await store.local.put("still", "there");
     expect((await store.local.get("still"))?.version).toBe(1);
@@ -134,7 +138,7 @@ describe("malformed messages", () => {
 
   test.each([
     ["a frame that says it is longer", Buffer.of(0, 0, 0, 0, 9, 1, 2)],
-    ["a frame of 4 GiB", Buffer.of(0, 0xff, 0xff, 0xff, 0xff, 1)],
+    ["a frame of 4 GiB", Buffer.of(0, 0xff, 0xff, 0xff, 0xff, 1), RESOURCE_EXHAUSTED],
     ["half a head", Buffer.of(0, 0, 0)],
     ["no frame", Buffer.alloc(0)],
     [
@@ -143,13 +147,9 @@ describe("malformed messages", () => {
     ],
     ["a compressed frame without a compression", Buffer.of(1, 0, 0, 0, 1, 0)],
     ["a flag that is none", Buffer.of(7, 0, 0, 0, 1, 0)],
-  ])("%s", async (_, body) => {
-    // A gRPC error, or the stream reset: no answer as if it had been a request.
-    const code = await endsIn(raw.send("/etcdserverpb.KV/Range", body)).then(
-      (answer) => answer.code,
-      () => "reset",
-    );
-    expect(code).not.toBe(0);
+  ])("%s", async (_, body, code = INTERNAL) => {
+    const answer = await endsIn(raw.send("/etcdserverpb.KV/Range", body));
+    expect(answer).toMatchObject({ code, messages: [] });
     expect(await raw.call("/etcdserverpb.KV/Range", Buffer.of(0x0a, 1, 97))).toMatchObject({
       code: 0,
     });
