@@ -16,10 +16,11 @@ import { checkAutoscaleLine } from "./membership.js";
 import { SHARED_KEYS } from "./owned-keys.js";
 
 const AS_IN_CONTAINERS = [...SHARED_KEYS, "Label"] as const;
+const ONLY_IN_PODS = { ExitPolicy: () => undefined, PodName: SUPPORTED.HostName };
 
 const POD_KEYS: Checks = {
   ...Object.fromEntries(AS_IN_CONTAINERS.map((key) => [key, SUPPORTED[key as keyof Checks]])),
-  ...{ ExitPolicy: () => undefined, PodName: SUPPORTED.HostName },
+  ...ONLY_IN_PODS,
   // One container could replace the subpath with a link before another one mounts it.
   Volume: (volumes) =>
     volumes.some(({ options }) => subpathOf(options) !== undefined)

@@ -105,13 +105,15 @@ const HEALTH = {
   ...rows(duration, "HealthStartPeriod", "HealthStartupTimeout", "HealthTimeout"),
 };
 
+const DEPRECATED = { VolatileTmp: { type: boolean, deprecated: "Use Tmpfs=/tmp." } };
+
 const CONTAINER: KeysOf<ContainerSettings> = {
   ...COMMON,
   ...MAPPINGS,
   ...NETWORKING,
   ...RETRYING,
   ...HEALTH,
-  ...{ VolatileTmp: { type: boolean, deprecated: "Use Tmpfs=/tmp." } },
+  ...DEPRECATED,
   ...rows(capabilities, "AddCapability", "DropCapability"),
   ...rows(devices, "AddDevice"),
   ...rows(pairs, "Annotation", "Environment", "Label", "LogOpt", "Sysctl"),

@@ -52,11 +52,10 @@ export function workerFeed(options: WorkerFeedOptions): FeedClient {
       .sort((a, b) => a.rank - b.rank)
       .map(({ id, api }) => ({
         id,
-        open: (request) =>
-          new Connection({
-            endpoints: [api],
-            tls: { ...tls, ...{ checkServerIdentity: expectMachine(id) } },
-          }).open(request),
+        open(request) {
+          const verifyingTls = { ...tls, checkServerIdentity: expectMachine(id) };
+          return new Connection({ endpoints: [api], tls: verifyingTls }).open(request);
+        },
       }));
   }
 
