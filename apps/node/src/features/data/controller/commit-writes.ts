@@ -6,6 +6,8 @@ import type { FeatureContext } from "../../feature.js";
 import { stickyRecord, switchWrites } from "../../volumes/index.js";
 import { type CheckpointRecord, machinesOf } from "../records.js";
 
+type Context = Pick<FeatureContext, "view" | "keys" | "models">;
+
 /**
  * Returns the writes that commit an attempt, in groups. All of them must be in one transaction, on the
  * condition that neither the record nor any volume has changed.
@@ -15,52 +17,80 @@ import { type CheckpointRecord, machinesOf } from "../records.js";
  * that machine as their home, besides the owners of anonymous volumes.
  */
 export function commitWrites(
-  context: Pick<FeatureContext, "view" | "keys" | "models">,
+  context: Context,
   id: string,
   record: CheckpointRecord,
   followers: ReadonlyMap<string, readonly string[]> = new Map(),
 ): RequestOp[][] {
-  const { staged, revision, parts } = record;
-  const switches = machinesOf(record).map((to) => {
-    const targets =
-      staged?.targets.filter((one) => one.source.machine === to && !one.inPlace) ?? [];
-    const volumes = targets.map(({ name, owner }) => {
-      const part = parts.find((one) => one.name === name && one.machine === to);
-      const previous = part?.id && { previous: { machine: to, id: part.id } };
-      return { name, id, fetch: false, ...previous, ...(owner && { owner }) };
-    });
-    const owners = targets.flatMap(({ owner }) => owner?.unit ?? []);
-    const units = [...new Set([...owners, ...(followers.get(to) ?? [])])];
-    return volumes.length + units.length === 0 ? [] : switchWrites(context, { to, units, volumes });
-  });
+  const homes = firstStartWrites(context, record);
+  const switches = machinesOf(record)
+    .map((machine) => volumeWrites(context, id, record, machine, followers.get(machine) ?? []))
+    .filter((writes) => writes.length > 0);
+
+  // A record without a revision has only served to fill its targets.
+  const { staged, revision } = record;
   const committed: CheckpointRecord = {
     ...record,
     state: revision === undefined ? "discarded" : "ready",
     ...(staged && { staged: { ...staged, committed: true } }),
   };
-  return [
-    ...firstStarts(record, context),
-    ...switches.filter((writes) => writes.length > 0),
-    [putOp(context.keys.of("checkpoint", id), encodeRecord("checkpoint", committed))],
-  ];
+  const recordWrite = putOp(
+    context.keys.of("checkpoint", id),
+    encodeRecord("checkpoint", committed),
+  );
+
+  return [...homes, ...switches, [recordWrite]];
 }
 
-/** Has each unit start on the machine where its anonymous volumes are filled, unless it is there. */
-function firstStarts(
+/** Returns the writes that switch one machine's volumes to their staged copies. */
+function volumeWrites(
+  context: Context,
+  id: string,
+  { staged, parts }: CheckpointRecord,
+  machine: string,
+  followers: readonly string[],
+): RequestOp[] {
+  const targets = (staged?.targets ?? []).filter(
+    (target) => target.source.machine === machine && !target.inPlace,
+  );
+  const volumes = targets.map(({ name, owner }) => {
+    const captured = parts.find((part) => part.name === name && part.machine === machine);
+    return {
+      name,
+      id,
+      fetch: false,
+      ...(captured?.id && { previous: { machine, id: captured.id } }),
+      ...(owner && { owner }),
+    };
+  });
+
+  const owners = targets.flatMap(({ owner }) => owner?.unit ?? []);
+  const units = [...new Set([...owners, ...followers])];
+  if (volumes.length === 0 && units.length === 0) return [];
+  return switchWrites(context, { to: machine, units, volumes });
+}
+
+/** Returns the writes that make each unit start on the machine where its anonymous volumes are filled. */
+function firstStartWrites(
+  { view, keys, models }: Context,
   { staged }: CheckpointRecord,
-  { view, keys, models }: Pick<FeatureContext, "view" | "keys" | "models">,
 ): RequestOp[][] {
-  const homes = new Map<string, string>();
+  const machineOfUnit = new Map<string, string>();
   for (const { owner, inPlace, source } of staged?.targets ?? []) {
     const unit = (owner ?? inPlace?.owner)?.unit;
-    if (unit !== undefined) homes.set(unit, source.machine);
+    if (unit !== undefined) machineOfUnit.set(unit, source.machine);
   }
-  return [...homes].flatMap(([unit, machine]) => {
+
+  const groups: RequestOp[][] = [];
+  for (const [unit, machine] of machineOfUnit) {
     const model = modelOf(unit, view, models);
-    const known = view.records.sticky.get(unit)?.value;
-    const hasOwnHome = model ? isSticky(model) : known !== undefined && !known.untilStart;
-    if (hasOwnHome || view.schedule.get(unit)?.value.machine === machine) return [];
+    const home = view.records.sticky.get(unit)?.value;
+    const hasLastingHome = model ? isSticky(model) : home !== undefined && !home.untilStart;
+    const isThere = view.schedule.get(unit)?.value.machine === machine;
+    if (hasLastingHome || isThere) continue;
+
     const record = encodeRecord("sticky", { ...stickyRecord(view, machine), untilStart: true });
-    return [[putOp(keys.of("sticky", unit), record)]];
-  });
+    groups.push([putOp(keys.of("sticky", unit), record)]);
+  }
+  return groups;
 }

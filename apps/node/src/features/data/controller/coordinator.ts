@@ -1,26 +1,19 @@
 import type { DeploymentFailure } from "@flotilla/client";
-import { messageOf } from "@flotilla/internal";
-import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import { withLimit } from "../../../limited.js";
-import { claimsOn, operationsOf } from "../../../state/claims.js";
-import { encodeRecord } from "../../../state/records.js";
-import { deleteOp, putOp, unchanged } from "../../../state/registry.js";
-import { downMachines } from "../../../state/roster.js";
-import { isRestoredBetween } from "../../../store/restore-store.js";
 import type { FeatureContext } from "../../feature.js";
 import { newCopyId } from "../../volumes/index.js";
 import { runningJobs } from "../jobs.js";
-import {
-  type CheckpointRecord,
-  isOfLiveProject,
-  machinesOf,
-  type Part,
-  type Target,
-} from "../records.js";
-import { askMachine, Lockstep, type LockstepOptions } from "./lockstep.js";
+import type { Report } from "../protocol.js";
+import { type CheckpointRecord, machinesOf, type Part, type Target } from "../records.js";
+import { Serial } from "../serial.js";
+import { CheckpointWriter } from "./checkpoint-writer.js";
+import { Lockstep, type LockstepOptions } from "./lockstep.js";
+import { Settler } from "./settler.js";
+
+export { holderOfDeployment } from "./settler.js";
 
 /** The parts of the daemon that {@link Coordinator} uses. */
 export interface CoordinatorOptions
@@ -47,50 +40,35 @@ export type Prepared =
   | { readonly id: string; readonly record: CheckpointRecord }
   | { readonly failure: DeploymentFailure };
 
-const RETRY_MS = 5_000;
-/** Less than the 10 s that clients wait by default. */
+/** The origin of a record that is never stored, and only describes a job to the machines. */
+const NO_ORIGIN: Origin = { deployment: "", term: 0 };
+/** The time limit of a check or an estimate. It is less than the 10 s that clients wait by default. */
 const CHECK_MS = 5_000;
-/** The data is copied ahead again after a wait for jobs, but a frequent job must not prevent the capture. */
+/** How often data is copied ahead of the pause, if jobs keep running in between. */
 const PRECOPIES_MAX = 3;
 
 /**
- * Directs the machines on the leader. An attempt is never resumed: the next leader discards it and
- * starts another. Its record precedes its data and outlives it, so no data is ever unaccounted for.
+ * Takes checkpoints on the leader, by sending the requests of `protocol.ts` to the machines.
+ *
+ * An attempt is never resumed: the next leader discards it and starts another. Its record is stored
+ * before its data and deleted after it, so no data is ever unaccounted for.
  */
 export class Coordinator implements Controller {
   readonly #options: CoordinatorOptions;
-  /** By `ID/MACHINE`. */
-  readonly #settling = new Map<string, Promise<void>>();
-  #retryAt = new Map<string, number>();
-  /** A machine freezes for one checkpoint at a time, so two of them could wait for each other. */
-  #turn: Promise<unknown> = Promise.resolve();
-  /** Several machines settle one record at once. */
-  #updates: Promise<unknown> = Promise.resolve();
+  readonly #writer: CheckpointWriter;
+  readonly #settler: Settler;
+  /** Orders the freezes. A machine freezes for one checkpoint at a time, so two could deadlock. */
+  readonly #freezes = new Serial();
 
   constructor(options: CoordinatorOptions) {
     this.#options = options;
+    this.#writer = new CheckpointWriter(options);
+    this.#settler = new Settler(options, this.#writer);
   }
 
   /** Discards abandoned checkpoints, and has the machines finish what the records ask for. */
-  async run(term: number): Promise<number | undefined> {
-    const { view, now, log } = this.#options;
-    this.#retryAt = new Map([...this.#retryAt].filter(([, at]) => at > now()));
-    for (const id of [...view.records.checkpoint.keys()]) {
-      const value = view.records.checkpoint.get(id)?.value;
-      if (value && this.#isAbandoned(id, value, term)) await this.#discard(id, term);
-      for (const machine of this.#unsettled(id)) {
-        const key = `${id}/${machine}`;
-        if (this.#retryAt.has(key) || this.#settling.has(key)) continue;
-        this.#settle(id, machine, term).catch((error: unknown) => {
-          this.#retryAt.set(key, now() + RETRY_MS);
-          log.warn(
-            { id, machine, reason: messageOf(error) },
-            "cannot settle a checkpoint; retrying",
-          );
-        });
-      }
-    }
-    return this.#settling.size + this.#retryAt.size > 0 ? RETRY_MS / 5 : undefined;
+  run(term: number): Promise<number | undefined> {
+    return this.#settler.run(term);
   }
 
   /**
@@ -102,15 +80,17 @@ export class Coordinator implements Controller {
     const record = this.#recordOf(id, job, origin);
     using machines = new Lockstep(this.#options, id, record);
     try {
-      await this.#settleEarlier(record);
+      await this.#settler.settleBefore(record);
       if (isTrial) {
-        await machines.check();
-        // The deployment stops services next.
-        await machines.untilNoJobs(async () => this.#jobsInTheWay(record, true));
+        await machines.all("check");
+        // The deployment stops services next, which would break the jobs that use them.
+        await machines.untilNoJobs(async () => this.#jobsToAwait(record, { stopsServices: true }));
         return { id, record };
       }
-      await this.#write(id, record, 0, origin.term);
-      return { id, record: await this.#take(id, record, machines) };
+
+      await this.#writer.create(id, record);
+      const taken = await this.#take(id, record, machines);
+      return { id, record: taken };
     } catch (error) {
       const { message, hint = "fix the cause, and run the command again" } = toJobError(error);
       const text = `cannot ${job.verb}: ${message}; nothing was changed`;
@@ -124,10 +104,10 @@ export class Coordinator implements Controller {
    */
   async check(job: CaptureJob): Promise<void> {
     const id = newCopyId();
-    const record = this.#recordOf(id, job, { deployment: "", term: 0 });
+    const record = this.#recordOf(id, job, NO_ORIGIN);
     await withLimit(new AbortController().signal, CHECK_MS, async (limit) => {
       using machines = new Lockstep(this.#options, id, record, limit);
-      await machines.check().catch((error: unknown) => {
+      await machines.all("check").catch((error: unknown) => {
         if (limit.aborted) return;
         const { message, hint } = toJobError(error);
         const text = `cannot ${job.verb}: ${message}`;
@@ -142,16 +122,17 @@ export class Coordinator implements Controller {
    */
   async estimatePause(job: CaptureJob): Promise<number | undefined> {
     const id = newCopyId();
-    const record = this.#recordOf(id, job, { deployment: "", term: 0 });
+    const record = this.#recordOf(id, job, NO_ORIGIN);
     return withLimit(new AbortController().signal, CHECK_MS, async (limit) => {
       using machines = new Lockstep(this.#options, id, record, limit);
-      const reports = await machines.allCapable("estimate").catch(() => undefined);
+      const reports = await machines.all("estimate").catch(() => undefined);
       if (limit.aborted) return 2 * CHECK_MS;
       if (reports?.size !== machinesOf({ parts: record.parts }).length) return undefined;
-      return Math.ceil(Math.max(0, ...[...reports.values()].map(({ pausedMs = 0 }) => pausedMs)));
+      return Math.ceil(longestPause(reports));
     });
   }
 
+  /** Returns the record with which an attempt at a job begins. */
   #recordOf(id: string, job: CaptureJob, origin: Origin): CheckpointRecord {
     const { targets, from = id, verb: _verb, retains: _retains, ...rest } = job;
     return {
@@ -165,168 +146,66 @@ export class Coordinator implements Controller {
     };
   }
 
+  /** Captures the parts and stages the targets. Returns the record with its sizes and times. */
   async #take(id: string, record: CheckpointRecord, machines: Lockstep): Promise<CheckpointRecord> {
-    const reports = await machines.open();
+    const measured = await machines.open();
     const parts = record.parts.map((part) => ({
       ...part,
-      sizeBytes: reports.get(part.machine)?.sizes?.[part.name] ?? 0,
+      sizeBytes: measured.get(part.machine)?.sizes?.[part.name] ?? 0,
     }));
-    const awaitJobs = (): Promise<boolean> =>
-      machines.awaitJobs(
-        (awaitedJobs) => this.#update(id, record.term, (known) => ({ ...known, awaitedJobs })),
-        () => this.#jobsInTheWay(record),
-      );
-    await awaitJobs();
+
+    // Copy most of the data while its writers run. A wait for jobs makes that copy stale.
+    await this.#awaitJobs(id, record, machines);
     for (let round = 0; round < PRECOPIES_MAX; round++) {
-      await machines.allCapable("precopy");
-      if (!(await awaitJobs())) break;
+      await machines.all("precopy");
+      const hasWaited = await this.#awaitJobs(id, record, machines);
+      if (!hasWaited) break;
     }
-    if (record.workers) await machines.allCapable("stop-workers");
+
+    // Pause the writers on all machines. The checkpoint has the data of that instant.
+    if (record.workers) await machines.all("stop-workers");
     await machines.all("stop");
-    const captured = this.#turn.then(async () => {
+    const at = await this.#freezes.run(async () => {
       await machines.all("freeze");
-      const at = Date.now();
+      const frozenAt = Date.now();
       await machines.all("snapshot");
-      return at;
+      return frozenAt;
     });
-    this.#turn = captured.catch(() => undefined);
-    const at = await captured;
-    const pauses = [...(await machines.all("copy")).values()].map(({ pausedMs = 0 }) => pausedMs);
+
+    // Each machine resumes its writers once it has copied their last changes.
+    const copied = await machines.all("copy");
     if (record.staged) await machines.all("stage");
-    return { ...record, parts, at, pausedMs: Math.max(0, ...pauses) };
+    return { ...record, parts, at, pausedMs: longestPause(copied) };
+  }
+
+  /** Waits for jobs, and lists them in the record for clients. Returns true if it had to wait. */
+  #awaitJobs(id: string, record: CheckpointRecord, machines: Lockstep): Promise<boolean> {
+    const publish = (awaitedJobs: string[]): Promise<void> =>
+      this.#writer.update(id, record.term, (stored) => ({ ...stored, awaitedJobs }));
+    return machines.awaitJobs(publish, () => this.#jobsToAwait(record, { stopsServices: false }));
   }
 
   /**
-   * Lists the project's jobs that must finish first. A stop would break them, and the checkpoint of an
-   * upgrade would have half of their work. A rollback stops them on purpose.
+   * Lists the project's running jobs if they must finish first: stopping a service would break them,
+   * and the checkpoint of an upgrade would have half of their work.
    */
-  #jobsInTheWay({ project, parts, staged, revision }: CheckpointRecord, stops = false): string[] {
+  #jobsToAwait(
+    { project, parts, staged, revision }: CheckpointRecord,
+    { stopsServices }: { stopsServices: boolean },
+  ): string[] {
+    // A rollback stops the jobs on purpose.
+    const isRollback = staged !== undefined && revision !== undefined;
+    if (isRollback) return [];
+
     const isUpgrade = staged === undefined;
-    if (!isUpgrade && revision !== undefined) return [];
-    const isInTheWay = ({ pause, method }: Part): boolean =>
-      stops || pause === "stop" || (isUpgrade && method === "copy");
-    return parts.some(isInTheWay) ? runningJobs(this.#options, project) : [];
-  }
-
-  /** Leftovers of an earlier attempt must not become part of this checkpoint, or undo its restore. */
-  async #settleEarlier(record: CheckpointRecord): Promise<void> {
-    const { project, deployment, term } = record;
-    const all = this.#options.view.records.checkpoint;
-    for (const id of [...all.keys()]) {
-      const value = all.get(id)?.value;
-      if (value?.project !== project) continue;
-      const isOwn = value.state === "taking" && value.deployment === deployment;
-      if (isOwn || this.#isAbandoned(id, value, term)) await this.#discard(id, term);
-      for (const machine of this.#unsettled(id)) {
-        if (machinesOf(record).includes(machine)) await this.#settle(id, machine, term);
-      }
-    }
-  }
-
-  #isAbandoned(id: string, record: CheckpointRecord, term: number): boolean {
-    const { view } = this.#options;
-    switch (record.state) {
-      case "discarded":
-        return false;
-      case "ready":
-        if (isOfLiveProject(view, record) || view.unreadable.has(`projects/${record.project}`))
-          return false;
-        return claimsOn(view, `checkpoint:${id}`).length === 0;
-      case "taking": {
-        // A restore is directed by the manager that got its request, whoever leads.
-        if (record.restore === undefined && record.term !== term) return true;
-        const holder = record.restore?.holder ?? holderOfDeployment(record.deployment);
-        return !operationsOf(view).some((claim) => claim.holder === holder);
-      }
-    }
-  }
-
-  /** Returns the machines that have work left, unless they are down and may return. */
-  #unsettled(id: string): string[] {
-    const { view } = this.#options;
-    const record = view.records.checkpoint.get(id)?.value;
-    if (record === undefined || record.state === "taking") return [];
-    if (record.state === "ready" && record.staged === undefined) return [];
-    const down = downMachines(view).map((machine) => machine.id);
-    const parts = record.state === "discarded" ? record.parts : [];
-    return machinesOf({ ...record, parts }).filter((machine) => !down.includes(machine));
-  }
-
-  #settle(id: string, machine: string, term: number): Promise<void> {
-    const key = `${id}/${machine}`;
-    const work =
-      this.#settling.get(key) ??
-      this.#settleOnce(id, machine, term).finally(() => this.#settling.delete(key));
-    this.#settling.set(key, work);
-    return work;
-  }
-
-  async #settleOnce(id: string, machine: string, term: number): Promise<void> {
-    const { view } = this.#options;
-    const asked = view.records.checkpoint.get(id)?.value;
-    if (asked === undefined) return;
-    // A machine that was removed from the cluster never answers.
-    if (view.machines.has(machine)) {
-      await askMachine(this.#options, machine, "settle", id, asked, new AbortController().signal);
-    }
-    await this.#update(id, term, ({ staged, ...known }) => {
-      const isDeleted = (part: Part) => asked.state === "discarded" && part.machine === machine;
-      const parts = known.parts.filter((part) => !isDeleted(part));
-      const targets = staged?.targets.filter(({ source }) => source.machine !== machine) ?? [];
-      if (parts.length + targets.length === 0) return undefined;
-      return {
-        ...known,
-        parts,
-        ...(staged && targets.length > 0 && { staged: { ...staged, targets } }),
-      };
-    });
-  }
-
-  /** It fails if the checkpoint has become `ready` meanwhile. */
-  async #discard(id: string, term: number): Promise<void> {
-    const known = this.#options.view.records.checkpoint.get(id);
-    if (known === undefined) return;
-    // A restored store cannot tell whether the attempt was committed, and its data is in use.
-    const isUnknown = known.value.state === "taking" && isRestoredBetween(known.value.term, term);
-    const record = isUnknown ? undefined : ({ ...known.value, state: "discarded" } as const);
-    await this.#write(id, record, known.modRevision, term);
-  }
-
-  async #update(
-    id: string,
-    term: number,
-    change: (known: CheckpointRecord) => CheckpointRecord | undefined,
-  ): Promise<void> {
-    const updated = this.#updates.then(async () => {
-      const known = this.#options.view.records.checkpoint.get(id);
-      if (known) await this.#write(id, change(known.value), known.modRevision, term);
-    });
-    this.#updates = updated.catch(() => undefined);
-    await updated;
-  }
-
-  async #write(
-    id: string,
-    record: CheckpointRecord | undefined,
-    modRevision: number,
-    term: number,
-  ): Promise<void> {
-    const { keys, view } = this.#options;
-    const key = keys.of("checkpoint", id);
-    const project = view.records.checkpoint.get(id)?.value.project;
-    const ends = project !== undefined && record?.state !== "ready";
-    const { succeeded } = await commit(this.#options, term, {
-      compare: [unchanged(key, modRevision)],
-      success: [
-        record ? putOp(key, encodeRecord("checkpoint", record)) : deleteOp(key),
-        ...(ends ? [deleteOp(keys.of("retained", `${project}/${id}`))] : []),
-      ],
-    });
-    if (!succeeded) throw new Error(`checkpoint ${id} was changed concurrently`);
+    const conflictsWithJobs = ({ pause, method }: Part): boolean =>
+      stopsServices || pause === "stop" || (isUpgrade && method === "copy");
+    return parts.some(conflictsWithJobs) ? runningJobs(this.#options, project) : [];
   }
 }
 
-/** Returns the holder of the claims of the deployment `PROJECT/ID`. */
-export function holderOfDeployment(deployment: string): string {
-  return `deployment ${deployment}`;
+/** Returns the longest pause that a machine has reported, in milliseconds. */
+function longestPause(reports: ReadonlyMap<string, Report>): number {
+  const pauses = [...reports.values()].map((report) => report.pausedMs ?? 0);
+  return Math.max(0, ...pauses);
 }

@@ -6,12 +6,7 @@ import { withLimit } from "../../../limited.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import type { FeatureContext } from "../../feature.js";
 import { type AskMachine, type Operation, type Report, SESSION_MS } from "../protocol.js";
-import {
-  CAPTURE_CAPABILITY,
-  type CheckpointRecord,
-  DATA_CAPABILITY,
-  machinesOf,
-} from "../records.js";
+import { type CheckpointRecord, machinesOf } from "../records.js";
 
 /** The parts of the daemon that direct machines. */
 export interface LockstepOptions extends Pick<FeatureContext, "view" | "log"> {
@@ -25,7 +20,9 @@ const JOB_POLL_MS = 250;
 /** How long jobs may take to finish. */
 const JOB_WAIT_MS = 10 * 60_000;
 /** The codes of a request that got no answer. */
-const SILENT = /unreachable|unavailable|timeout|uncertain/;
+const NO_ANSWER = /unreachable|unavailable|timeout|uncertain/;
+/** The requests that are too frequent for the log. */
+const UNLOGGED: readonly Operation[] = ["check", "estimate", "renew", "quiesce"];
 
 /** Takes the machines of one attempt through its requests together. Disposing of it ends the renewals. */
 export class Lockstep implements Disposable {
@@ -55,18 +52,6 @@ export class Lockstep implements Disposable {
     return prepared;
   }
 
-  /** Has the machines check that the data exists and fits. An earlier release does so in `prepare`. */
-  async check(): Promise<void> {
-    const current = this.#machinesWith(DATA_CAPABILITY);
-    const older = machinesOf(this.#record).filter((machine) => !current.includes(machine));
-    await Promise.all([this.all("check", current), this.all("prepare", older)]);
-  }
-
-  /** Like {@link Lockstep.all}, for a request that machines of earlier releases do not know and can do without. */
-  allCapable(operation: "estimate" | "precopy" | "stop-workers"): Promise<Map<string, Report>> {
-    return this.all(operation, this.#machinesWith(CAPTURE_CAPABILITY));
-  }
-
   /** Sends a request to machines, and returns their answers by machine. Rejects if one fails. */
   async all(
     operation: Operation,
@@ -85,25 +70,33 @@ export class Lockstep implements Disposable {
       );
       return [machine, report] as const;
     });
-    const done = new AbortController();
-    const aborted = once(signal, "abort", done).then(() => Promise.reject(signal.reason));
-    return new Map(await Promise.race([Promise.all(answers), aborted]).finally(() => done.abort()));
+
+    // An abort ends the wait at once, even if a machine continues its work.
+    const listening = new AbortController();
+    const aborted = once(signal, "abort", listening).then(() => Promise.reject(signal.reason));
+    try {
+      const reports = await Promise.race([Promise.all(answers), aborted]);
+      return new Map(reports);
+    } finally {
+      listening.abort();
+    }
   }
 
   /**
-   * Resolves once no machine has a job that uses the data, and `others` lists none, so that no writer is
-   * down while another machine waits. `onChange` gets the jobs whenever they differ. A machine of an
-   * earlier release is not asked: it waits for its own jobs in `stop`. Resolves to true if it had to wait.
+   * Waits until no machine has a job that uses the data, and `otherJobs` lists none. No writer is
+   * therefore down while another machine waits. Calls `onChange` whenever the list of jobs changes.
+   * Returns true if it had to wait, and throws after {@link JOB_WAIT_MS}.
    */
   awaitJobs(
     onChange: (jobs: string[]) => Promise<void>,
-    others: () => readonly string[] = () => [],
+    otherJobs: () => readonly string[] = () => [],
   ): Promise<boolean> {
-    const machines = this.#machinesWith(DATA_CAPABILITY);
-    return this.untilNoJobs(async () => {
-      const reports = await this.all("quiesce", machines);
-      return [...[...reports.values()].flatMap((report) => report.jobs ?? []), ...others()];
-    }, onChange);
+    const listJobs = async (): Promise<string[]> => {
+      const reports = await this.all("quiesce");
+      const reported = [...reports.values()].flatMap((report) => report.jobs ?? []);
+      return [...reported, ...otherJobs()];
+    };
+    return this.untilNoJobs(listJobs, onChange);
   }
 
   /** Like {@link Lockstep.awaitJobs}, but only for the jobs that `list` returns. It needs no session. */
@@ -113,15 +106,20 @@ export class Lockstep implements Disposable {
   ): Promise<boolean> {
     const { now } = this.#options;
     const deadline = now() + JOB_WAIT_MS;
-    for (let shown = ""; ; await sleep(JOB_POLL_MS, this.signal)) {
-      const jobs = [...new Set(await list())].sort();
-      if (jobs.join() !== shown) await onChange(jobs);
-      if (jobs.length === 0) return shown !== "";
-      shown = jobs.join();
-      if (now() < deadline) continue;
-      throw new NodeError("failed", `${jobs[0]} is still running`, {
-        hint: "stop it or let it finish, and run the command again",
-      });
+    let previous: string[] = [];
+    while (true) {
+      const listed = await list();
+      const jobs = [...new Set(listed)].sort();
+      if (jobs.join() !== previous.join()) await onChange(jobs);
+      if (jobs.length === 0) return previous.length > 0;
+
+      if (now() >= deadline) {
+        throw new NodeError("failed", `${jobs[0]} is still running`, {
+          hint: "stop it or let it finish, and run the command again",
+        });
+      }
+      previous = jobs;
+      await sleep(JOB_POLL_MS, this.signal);
     }
   }
 
@@ -129,22 +127,20 @@ export class Lockstep implements Disposable {
     this.#abort.abort();
   }
 
-  #machinesWith(capability: string): string[] {
-    const { machines } = this.#options.view;
-    return machinesOf(this.#record).filter((machine) =>
-      machines.get(machine)?.value.capabilities?.includes(capability),
-    );
-  }
-
+  /** Renews the machines' sessions until the attempt ends. Aborts the attempt if that fails. */
   async #renew(): Promise<void> {
     const { view } = this.#options;
     const { signal } = this;
     try {
-      for (await sleep(RENEW_MS, signal); !signal.aborted; await sleep(RENEW_MS, signal)) {
+      while (true) {
+        await sleep(RENEW_MS, signal);
+        if (signal.aborted) return;
+
         const isTaking = view.records.checkpoint.get(this.#id)?.value.state === "taking";
         if (!isTaking || !view.connected) throw new Error("it was interrupted");
         const gone = machinesOf(this.#record).find((machine) => !view.machines.has(machine));
-        if (gone) throw lost(nameOfMachine(view, gone));
+        if (gone) throw machineDownError(nameOfMachine(view, gone));
+
         await this.all("renew");
       }
     } catch (error) {
@@ -160,10 +156,11 @@ export function askMachine(
 ): Promise<Report> {
   const [machine, operation, id, record, signal] = request;
   const { project } = record;
-  if (!["check", "estimate", "renew", "quiesce"].includes(operation)) {
+  if (!UNLOGGED.includes(operation)) {
     log.info({ project, id, machine }, `checkpoint step: ${operation}`);
   }
-  // A machine that has lost power leaves its connections open.
+
+  // Renewals have a time limit, because a machine that has lost power leaves its connections open.
   const answer =
     operation === "renew"
       ? withLimit(signal, SESSION_MS, (limit) => ask(machine, operation, id, record, limit))
@@ -172,12 +169,13 @@ export function askMachine(
     const { code, message, hint } = toJobError(error);
     const name = nameOfMachine(view, machine);
     const isTimeout = (error as Error).name === "TimeoutError";
-    if (SILENT.test(code) || isTimeout || !view.machines.has(machine)) throw lost(name);
+    if (NO_ANSWER.test(code) || isTimeout || !view.machines.has(machine))
+      throw machineDownError(name);
     throw new NodeError("failed", `on ${name}: ${message}`, hint ? { hint } : {});
   });
 }
 
-function lost(machine: string): NodeError {
+function machineDownError(machine: string): NodeError {
   const hint = `run the command again once flotilla machine ls shows ${machine} as up`;
   return new NodeError("failed", `${machine} is down or does not answer`, { hint });
 }

@@ -51,19 +51,18 @@ export class Holds implements PreparationHook {
     return (model.pod ?? model.container) !== undefined;
   }
 
+  /** Delays a unit's start while it is held, or while a path that it mounts is half restored. */
   async prepare(request: PreparationRequest): Promise<undefined> {
     const { name, model, signal, progress, filesOnly } = request;
-    const { binds = [] } = model.pod ?? model.container ?? {};
-    // A unit that failed here would stay down after the restore, or start elsewhere without its data.
-    const obstacle = async (): Promise<string | undefined> => {
-      const broken = await Promise.all(binds.map(({ source }) => requireWhole(source))).then(
-        () => undefined,
-        errorText,
-      );
-      return [...this.#held].find(({ matches }) => matches(model))?.reason ?? broken;
-    };
+
+    // It waits instead of failing: a failed unit would stay down, or start elsewhere without its data.
     let shown: string | undefined;
-    for (let reason = await obstacle(); reason !== undefined; reason = await obstacle()) {
+    while (true) {
+      const restoreProblem = await findInterruptedRestore(model);
+      const hold = [...this.#held].find(({ matches }) => matches(model));
+      const reason = hold?.reason ?? restoreProblem;
+      if (reason === undefined) break;
+
       if (reason !== shown) progress(`waiting: ${reason}`);
       shown = reason;
       await delay(POLL_MS, undefined, { signal });
@@ -122,13 +121,17 @@ export class Holds implements PreparationHook {
     reason = "its data is being backed up or restored",
   ): Promise<Hold> {
     await this.#untilNone(() => this.running(matches).filter(isBatchOrOneOff), signal);
+
+    // Each restart stops a unit, whose start then waits for the block to end.
     const since = performance.now();
     const block = this.block(matches, reason);
     const restarted = new Set<string>();
     try {
       await this.#untilNone(() => {
         const running = this.running(matches);
-        for (const model of nextToStop(running.filter((one) => !isBatchOrOneOff(one)))) {
+        for (const model of nextToStop(
+          running.filter((candidate) => !isBatchOrOneOff(candidate)),
+        )) {
           const unit = model.name.name;
           if (restarted.has(unit)) continue;
           restarted.add(unit);
@@ -145,6 +148,7 @@ export class Holds implements PreparationHook {
     return { units: [...restarted], since, ...block };
   }
 
+  /** Polls until `list` is empty. Throws after {@link WAIT_MS}. */
   async #untilNone(list: () => readonly UnitModel[], signal: AbortSignal): Promise<void> {
     const deadline = performance.now() + WAIT_MS;
     for (;;) {
@@ -156,5 +160,16 @@ export class Holds implements PreparationHook {
         hint: "give its volume snapshots, or choose another time",
       });
     }
+  }
+}
+
+/** Returns an error's text if a unit mounts a path of the machine whose restore was interrupted. */
+async function findInterruptedRestore(model: UnitModel): Promise<string | undefined> {
+  const { binds = [] } = model.pod ?? model.container ?? {};
+  try {
+    await Promise.all(binds.map(({ source }) => requireWhole(source)));
+    return undefined;
+  } catch (error) {
+    return errorText(error);
   }
 }

@@ -13,15 +13,20 @@ export function sourceOfMount(
 ): string | undefined {
   const mount = container.findLast(({ point }) => point === destination);
   if (mount === undefined || mount.root.endsWith("//deleted")) return undefined;
+
   // Without a mount namespace of its own, the process is not the container's, as under a Docker Engine.
   if (host.some(({ point, root }) => point === destination && root === mount.root))
     return undefined;
+
+  // Find each path under which the host sees the mounted directory.
   const views = host.filter(
     ({ device, root }) => device === mount.device && isWithin(mount.root, root),
   );
   const paths = views.map(({ point, root }) => below(point, subpathIn(root, mount.root)));
-  // A single file is mounted as a subpath that it does not have.
+  // A volume that is linked to a single file is mounted with the subpath `content`.
   if (paths.some((path) => path === expected || `${path}/content` === expected)) return undefined;
+
+  // Prefer the path in the same mount as the expected one.
   const nearest = views.findLastIndex(({ point }) => isWithin(expected, point));
   return paths[Math.max(0, nearest)];
 }

@@ -7,6 +7,7 @@ import type { FeatureContext } from "../../feature.js";
 import { keptCopies, type MountTable, readMountTable } from "../../volumes/index.js";
 import { DataMap, type DeclaredMount, isHostPath } from "../map.js";
 import { below, hasFiles } from "../places.js";
+import { Serial } from "../serial.js";
 import type { Flusher } from "./capture/flusher.js";
 import { resolvePath } from "./files.js";
 import { findDatabaseFiles, type MountFinder } from "./find-database-files.js";
@@ -37,7 +38,7 @@ export class PlaceReporter {
   readonly #supervisor: Pick<LocalSupervisor, "list" | "content">;
   /** A report that has not begun. Callers share it, so at most two are in progress. */
   #waiting: Promise<void> | undefined;
-  #turn: Promise<unknown> = Promise.resolve();
+  readonly #reports = new Serial();
 
   constructor(context: ReporterContext, supervisor: Pick<LocalSupervisor, "list" | "content">) {
     this.#context = context;
@@ -46,14 +47,14 @@ export class PlaceReporter {
 
   /** Resolves once this machine's view has the present places. */
   report(): Promise<void> {
-    this.#waiting ??= this.#turn.then(() => {
+    this.#waiting ??= this.#reports.run(() => {
       this.#waiting = undefined;
       return this.#report();
     });
-    this.#turn = this.#waiting.catch(() => undefined);
     return this.#waiting;
   }
 
+  /** Examines the containers, and updates this machine's record if the result differs. */
   async #report(): Promise<void> {
     const { view, store, keys, machineId } = this.#context;
     if (!view.connected) return;
@@ -63,6 +64,7 @@ export class PlaceReporter {
       databaseFiles: await findDatabaseFiles(this.#context, containers),
       redis: await this.#findRedis(containers),
     };
+
     const known = view.records.dataPlaces.get(machineId)?.value;
     if (isDeepStrictEqual(report, { ...NOTHING, ...known })) return;
     const key = keys.of("dataPlaces", machineId);
@@ -72,6 +74,7 @@ export class PlaceReporter {
     await view.reaches(revision);
   }
 
+  /** Describes the Redis servers in the containers that have writable data. */
   async #findRedis(containers: readonly Container[]): Promise<NonNullable<Report["redis"]>> {
     const { view, flusher, closing } = this.#context;
     const withAnonymous = new Set(keptCopies(view).map(({ unit }) => unit));
@@ -84,15 +87,21 @@ export class PlaceReporter {
     return found;
   }
 
+  /** Finds the paths that lead through symbolic links, and the mounted directories that were renamed. */
   async #observe(containers: readonly Container[]): Promise<Report> {
     const { view, machineId } = this.#context;
     const report: Report = { links: {}, moved: [] };
-    const real = new Map<string, string>();
+
+    // Resolves each path once, and records it if it differs from its real path.
+    const realPaths = new Map<string, string>();
     const resolve = async (path: string): Promise<string> => {
-      if (!real.has(path)) real.set(path, await resolvePath(path).catch(() => path));
-      if (real.get(path) !== path) report.links[path] = real.get(path)!;
-      return real.get(path)!;
+      const realPath = realPaths.get(path) ?? (await resolvePath(path).catch(() => path));
+      realPaths.set(path, realPath);
+      if (realPath !== path) report.links[path] = realPath;
+      return realPath;
     };
+
+    // A mount has a path on this machine if it names one, or names a volume that is linked to one.
     const linked = new Map<string, string>();
     for (const { name, machine, path } of keptCopies(view)) {
       if (machine === machineId && path !== undefined) linked.set(name, await resolve(path));
@@ -105,6 +114,8 @@ export class PlaceReporter {
         return linked.has(source) ? below(linked.get(source)!, subpath) : undefined;
       return hasFiles(source) ? resolve(posix.resolve(source)) : undefined;
     };
+
+    // Compare that path with the one that the container's mount table shows.
     let host: MountTable | undefined;
     for (const { unit, mainPid, mounts } of containers) {
       let own: MountTable | undefined;
@@ -121,6 +132,7 @@ export class PlaceReporter {
     return report;
   }
 
+  /** Lists this machine's containers and pods with their mounts. */
   #containers(): Container[] {
     const { view, models } = this.#context;
     const map = new DataMap(this.#context);

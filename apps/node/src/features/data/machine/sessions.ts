@@ -7,6 +7,7 @@ import { DataMap } from "../map.js";
 import { isWithin } from "../places.js";
 import { type Operation, type Report, SESSION_MS } from "../protocol.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
+import { Serial } from "../serial.js";
 import { replacedBy } from "../targets.js";
 import { CaptureShare, PAUSED, REPLACING, type ShareOptions } from "./capture/share.js";
 import type { UnitFilter } from "./holds.js";
@@ -21,14 +22,16 @@ export interface SessionOptions extends Pick<FeatureContext, "machineId">, Share
 /** This machine's share of one checkpoint in progress. It is in memory, so a crash ends every pause. */
 interface Session {
   readonly abort: AbortController;
+  /** Closes the session if the leader falls silent. */
   readonly timer: NodeJS.Timeout;
+  /** Resolves once the latest request has ended. It never rejects. */
   work: Promise<unknown>;
   readonly capture: CaptureShare;
   /** Keeps jobs from starting until the writers have stopped. */
   jobBlock?: Disposable | undefined;
 }
 
-/** A deposed leader's request may arrive after the next one has settled the checkpoint. */
+/** How many settled checkpoints are remembered, to refuse the late requests of a deposed leader. */
 const SETTLED_MAX = 1_000;
 
 /** Carries out the leader's requests on this machine. */
@@ -38,7 +41,7 @@ export class Sessions {
   /** The targets that are being filled from a backup, by the ID of their record. */
   readonly #filling = new Set<{ id: string; abort: AbortController; work: Promise<unknown> }>();
   #settled: string[] = [];
-  #settling: Promise<unknown> = Promise.resolve();
+  readonly #settling = new Serial();
 
   constructor(options: SessionOptions) {
     this.#options = options;
@@ -66,28 +69,23 @@ export class Sessions {
     if (operation === "estimate") {
       return { pausedMs: await this.#options.disk.estimatePause(record.parts, signal) };
     }
-    if (operation === "settle") {
-      const settled = this.#settling.then(() => this.#settle(id, record));
-      this.#settling = settled.catch(() => undefined);
-      return settled;
-    }
-    if (operation === "prepare" && !this.#settled.includes(id) && !this.#open.has(id)) {
-      const timer = setTimeout(() => void this.#close(id), SESSION_MS).unref();
-      const abort = new AbortController();
-      const capture = new CaptureShare(this.#options, id, record, abort.signal);
-      this.#open.set(id, { abort, timer, work: Promise.resolve(), capture });
-    }
+    if (operation === "settle") return this.#settling.run(() => this.#settle(id, record));
+
+    // All other requests need a session, and extend it.
+    if (operation === "prepare") this.#openSession(id, record);
     const session = this.#open.get(id);
     if (session === undefined || session.abort.signal.aborted) throw interrupted();
     session.timer.refresh();
     if (operation === "renew") return {};
+
     const work = this.#work(operation, id, record, session);
     // After a failure, the writers need not wait for the leader.
     session.work = work.catch(() => resume(session)).catch(() => undefined);
     const report = await work;
-    // The writers may have continued before the work was done.
+
+    // If the session has ended meanwhile, the writers have resumed too early, so the work is invalid.
     session.abort.signal.throwIfAborted();
-    return report ?? {};
+    return report;
   }
 
   /** Prepares one target of a restore. It is aborted if the record is settled meanwhile. */
@@ -114,25 +112,35 @@ export class Sessions {
 
   /** Tells whether committed files have yet to be put into a volume or path of this machine. */
   isInstalling(name: string): boolean {
-    const isSame = (other: string): boolean =>
-      other === name || (name.startsWith("/") && (isWithin(name, other) || isWithin(other, name)));
-    return [...this.#options.view.records.checkpoint.values()].some(({ value }) => {
-      const { committed, targets = [] } = this.#ownShare(value).staged ?? {};
-      return (
-        committed &&
-        targets.some(
-          ({ inPlace }) => inPlace && [inPlace.name, ...(inPlace.covers ?? [])].some(isSame),
-        )
-      );
-    });
+    const isPath = name.startsWith("/");
+    const overlaps = (other: string): boolean =>
+      other === name || (isPath && (isWithin(name, other) || isWithin(other, name)));
+
+    for (const { value: record } of this.#options.view.records.checkpoint.values()) {
+      const { staged } = this.#ownShare(record);
+      if (!staged?.committed) continue;
+      const replaced = staged.targets.flatMap((target) => target.inPlace ?? []);
+      if (replaced.some((part) => overlaps(part.name) || part.covers?.some(overlaps))) return true;
+    }
+    return false;
   }
 
+  /** Opens the session of a checkpoint, unless it has one or is settled. */
+  #openSession(id: string, record: CheckpointRecord): void {
+    if (this.#settled.includes(id) || this.#open.has(id)) return;
+    const timer = setTimeout(() => void this.#close(id), SESSION_MS).unref();
+    const abort = new AbortController();
+    const capture = new CaptureShare(this.#options, id, record, abort.signal);
+    this.#open.set(id, { abort, timer, work: Promise.resolve(), capture });
+  }
+
+  /** Carries out a request that belongs to a session. */
   async #work(
     operation: Operation,
     id: string,
     record: CheckpointRecord,
     session: Session,
-  ): Promise<Report | undefined> {
+  ): Promise<Report> {
     const { disk, holds, view } = this.#options;
     const { parts, restore, staged = { from: id, targets: [] } } = record;
     const { signal } = session.abort;
@@ -146,55 +154,70 @@ export class Sessions {
         return { jobs: holds.running(isAwaited).map(({ name }) => name.name) };
       }
       case "precopy":
-        return void (await capture.precopy());
+        await capture.precopy();
+        return {};
       case "stop-workers":
-        return void (await capture.stopWorkers());
+        await capture.stopWorkers();
+        return {};
       case "stop":
-        // The record must hold the units back before this session, which may end at any time, does not.
+        // Read the record that blocks the units, so that they stay stopped if this session ends.
         if (restore) await view.refresh({ signal });
         await capture.stop();
-        return;
+        return {};
       case "freeze":
-        return void (await capture.freeze());
+        await capture.freeze();
+        return {};
       case "snapshot":
-        return void (await capture.snapshot());
+        await capture.snapshot();
+        return {};
       case "copy": {
         const pausedMs = await capture.copy();
         await resume(session);
         return { pausedMs };
       }
       default:
+        // Only `stage` is left.
         for (const target of staged.targets) await disk.stage(id, staged.from, target, signal);
-        return;
+        return {};
     }
   }
 
+  /** Installs committed targets or drops the others, and deletes the parts of a discarded checkpoint. */
   async #settle(id: string, { state, parts, staged, restore }: CheckpointRecord): Promise<Report> {
     const { disk, closing } = this.#options;
+
+    // End all work on the record.
     this.#settled = [...this.#settled.slice(-SETTLED_MAX), id];
     await this.#close(id);
-    for (const { abort, work } of [...this.#filling].filter((one) => one.id === id)) {
+    for (const { abort, work } of [...this.#filling].filter((filling) => filling.id === id)) {
       abort.abort(interrupted());
       await work;
     }
-    const earlier: Record<string, readonly string[]> = {};
-    // The files that are staged for an inner path would be moved away with the outer one.
+
+    // A restore takes inner paths first: their staged files would be moved away with the outer one.
     const depth = ({ inPlace }: Target): number => (restore ? (inPlace?.path?.length ?? 0) : 0);
-    for (const target of (staged?.targets ?? []).toSorted((a, b) => depth(b) - depth(a))) {
-      if (staged?.committed)
+    const targets = (staged?.targets ?? []).toSorted((a, b) => depth(b) - depth(a));
+    const earlier: Record<string, readonly string[]> = {};
+    for (const target of targets) {
+      if (staged?.committed) {
         earlier[target.name] = await disk.install(id, target, closing, restore);
-      else await disk.drop(id, target, closing, restore);
+      } else {
+        await disk.drop(id, target, closing, restore);
+      }
     }
+
     if (state === "discarded") await disk.delete(id, parts, closing);
     return restore ? { earlier } : {};
   }
 
+  /** Aborts a session's work, and resumes its writers. */
   async #close(id: string): Promise<void> {
     const session = this.#open.get(id);
     if (session === undefined) return;
     clearTimeout(session.timer);
     session.abort.abort(interrupted());
-    // The work may hang, and it may also pause writers just before it ends.
+
+    // Resume before and after the wait: the work may hang, and it may also pause writers just before it ends.
     await resume(session).catch(() => undefined);
     await session.work;
     await resume(session).catch(() => undefined);
@@ -202,6 +225,7 @@ export class Sessions {
     this.#open.delete(id);
   }
 
+  /** Returns a record with only this machine's parts and targets. */
   #ownShare(record: CheckpointRecord): CheckpointRecord {
     const isOwn = ({ machine }: Part): boolean => machine === this.#options.machineId;
     const { parts, staged } = record;
@@ -213,7 +237,7 @@ export class Sessions {
     };
   }
 
-  /** The store has this fact, so that it also holds after a reboot. */
+  /** Checks whether a unit's data is being replaced. It reads the records, which survive a reboot. */
   #awaitsData(model: UnitModel): boolean {
     return [...this.#options.view.records.checkpoint.values()].some(({ value }) => {
       // The units of a restore keep running, and may restart, until all of its data has arrived.
@@ -225,6 +249,7 @@ export class Sessions {
   }
 }
 
+/** Lets a session's writers continue, and its jobs start. */
 async function resume(session: Session): Promise<void> {
   using _jobBlock = session.jobBlock;
   session.jobBlock = undefined;

@@ -22,7 +22,7 @@ export interface RedisFacts {
 /** Has containers write to disk what they keep in memory, before their data is captured. */
 export class Flusher {
   readonly #pipes: string;
-  /** By unit and main process. */
+  /** The results of recent probes, by unit, main process and ports. */
   readonly #probed = new Map<string, { readonly at: number; readonly facts: RedisFacts }>();
   #supervisor: LocalSupervisor | undefined;
 
@@ -53,13 +53,16 @@ export class Flusher {
     for (const [key, { at }] of this.#probed) {
       if (performance.now() - at > PROBE_AGE_MS) this.#probed.delete(key);
     }
+
     const { mainPid, startedAt = 0 } = unitStatus(this.#supervisor!, unit) ?? {};
     const ports = await this.#redisPorts(unit);
     if (ports.length === 0) return undefined;
-    // A server shows its port only once it listens.
+
+    // The ports are part of the key, because a server shows its port only once it listens.
     const key = `${unit} ${mainPid} ${ports}`;
     const known = this.#probed.get(key);
     if (known !== undefined) return known.facts;
+
     const mustStop = await this.mustStop(unit, [], signal);
     const rules = [RULES_SCRIPT, "sh", ...ports.flatMap((port) => port ?? [])];
     // Without access to its rules, only the time shows that a server never saves.
@@ -74,6 +77,7 @@ export class Flusher {
   async flush(unit: string, before: readonly BeforeCommand[], signal: AbortSignal): Promise<void> {
     // A container that is starting or between two runs has nothing in memory.
     if (unitStatus(this.#supervisor!, unit)?.sub !== "running") return;
+
     const commands = commandsOf(unit, before);
     for (const command of commands) {
       const failure = await this.#run(unit, [command], COMMAND_MS, signal);
@@ -82,6 +86,7 @@ export class Flusher {
         hint: "fix x-flotilla.backup.before in the Compose file, and run flotilla compose up",
       });
     }
+
     if (commands.length > 0 || (await this.mustStop(unit, [], signal))) return;
     const ports = (await this.#redisPorts(unit)).flatMap((port) => port ?? []);
     if (ports.length === 0) return;
@@ -110,6 +115,7 @@ export class Flusher {
     const onFailed = (reason: string): void => {
       failure = `cannot start: ${reason}`;
     };
+
     const exit = await withLimit(signal, limitMs, (limit) =>
       withOutput(this.#pipes, (streams) =>
         this.#supervisor!.exec(
@@ -120,12 +126,15 @@ export class Flusher {
       ),
     );
     signal.throwIfAborted();
+
     if (exit?.type !== "exited") return failure;
     if (exit.code === 0) return undefined;
     return `exited with status ${exit.code}${exit.output ? `: ${exit.output}` : ""}`;
   }
 }
 
+/** Returns a unit's `before` commands, each once. */
 function commandsOf(unit: string, before: readonly BeforeCommand[]): string[] {
-  return [...new Set(before.flatMap((one) => (one.unit === unit ? one.command : [])))];
+  const own = before.filter((entry) => entry.unit === unit);
+  return [...new Set(own.map((entry) => entry.command))];
 }

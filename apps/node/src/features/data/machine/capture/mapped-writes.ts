@@ -1,6 +1,6 @@
 import { runProgram } from "../../../volumes/index.js";
 
-/** File times come from a coarse clock, and some have whole seconds. */
+/** The margin for comparing file times, in seconds. They come from a coarse clock, and some have whole seconds. */
 const SLACK_S = 2;
 
 /**
@@ -16,13 +16,15 @@ export async function whileInUse<T>(
   const since = Math.floor(Date.now() / 1_000) - SLACK_S;
   await runProgram(["sync", "--file-system", "--", source], signal);
   const saved = await save();
+
   const changed = [source, "-ignore_readdir_race", "-type", "f", "-newerct", `@${since}`];
   // An append-only file cannot be touched, and cannot be mapped for writing either.
   const touch = ["-exec", "sh", "-c", 'touch -ach -- "$@" 2>/dev/null; true', "sh", "{}", "+"];
   // A directory that vanishes is an error for find, which continues with the others.
   await runProgram(["find", ...changed, ...touch], signal).catch((error: Error) => {
-    if (!error.message.split("; ").every((line) => /No such file or directory$/.test(line)))
-      throw error;
+    const causes = error.message.split("; ");
+    const haveFilesVanished = causes.every((cause) => cause.endsWith("No such file or directory"));
+    if (!haveFilesVanished) throw error;
   });
   return saved;
 }

@@ -33,11 +33,14 @@ export class CaptureShare {
   readonly #record: CheckpointRecord;
   readonly #signal: AbortSignal;
   readonly #pause: Pause;
+  /** The parts that are copied, because they have no snapshots. */
   readonly #copied: readonly Part[];
+  /** The data whose files are replaced in place. */
   readonly #replaced: readonly DataRef[];
+  /** The copies that have begun before the pause. */
   readonly #copies = new Map<Part, Copy>();
   /** The writers that were to be frozen, but would lose data that way. */
-  readonly #unsaved = new Set<string>();
+  readonly #stoppedInstead = new Set<string>();
 
   /** `record` has only this machine's parts. */
   constructor(options: ShareOptions, id: string, record: CheckpointRecord, signal: AbortSignal) {
@@ -58,7 +61,7 @@ export class CaptureShare {
   /** Tells whether the capture stops a unit. */
   stops(model: UnitModel): boolean {
     return (
-      this.#unsaved.has(model.name.name) ||
+      this.#stoppedInstead.has(model.name.name) ||
       this.#writes(model, pausedBy("stop", this.#record.parts)) ||
       new DataMap(this.#options).mustRestart(model, this.#replaced)
     );
@@ -68,24 +71,28 @@ export class CaptureShare {
   async precopy(): Promise<void> {
     const { disk, flusher } = this.#options;
     const { parts, staged } = this.#record;
-    for (const part of this.#copied.filter((one) => !this.#copies.has(one))) {
+    for (const part of this.#partsWithoutCopy()) {
       const copy = await disk.openCopy(this.#id, part, this.#signal, staged?.targets);
       if (copy !== undefined) this.#copies.set(part, copy);
     }
     await this.#catchUp();
+
+    // Find the writers that save their data only when they stop.
     const before = parts.flatMap((part) => part.before ?? []);
     for (const unit of this.#servicesOf(pausedBy("freeze", this.#copied))) {
-      if (await flusher.mustStop(unit, before, this.#signal)) this.#unsaved.add(unit);
+      if (await flusher.mustStop(unit, before, this.#signal)) this.#stoppedInstead.add(unit);
     }
     for (const part of pausedBy("freeze", this.#copied)) {
-      for (const unit of databaseFileWriters(this.#options, part)) this.#unsaved.add(unit);
+      for (const unit of databaseFileWriters(this.#options, part)) this.#stoppedInstead.add(unit);
     }
-    const flushed = this.#servicesOf(parts.filter((one) => one.pause === "freeze" || one.before));
-    for (const unit of flushed) await flusher.flush(unit, before, this.#signal);
+
+    // Have the writers save what is in memory, and copy that too.
+    const flushed = parts.filter((part) => part.pause === "freeze" || part.before);
+    for (const unit of this.#servicesOf(flushed)) await flusher.flush(unit, before, this.#signal);
     await this.#catchUp();
   }
 
-  /** Stops the workers among the writers that stop. The others keep serving meanwhile. */
+  /** Stops the writers that must stop and serve no requests. The others keep serving meanwhile. */
   async stopWorkers(): Promise<void> {
     const { workers = [] } = this.#record;
     const { units } = await this.#pause.stop(this.#signal, ({ name }) =>
@@ -94,22 +101,26 @@ export class CaptureShare {
     if (units.length > 0) await this.#catchUp();
   }
 
+  /** Stops the writers that cannot be frozen, and prepares the freeze of the others. */
   async stop(): Promise<void> {
     const { disk, holds } = this.#options;
     const { parts } = this.#record;
     const stopsAny =
-      this.#unsaved.size + this.#replaced.length + pausedBy("stop", parts).length > 0;
+      this.#stoppedInstead.size + this.#replaced.length + pausedBy("stop", parts).length > 0;
     if (stopsAny) await this.#pause.stop(this.#signal);
     if (parts.length === 0) return;
+
     await this.#pause.settle(this.#signal);
-    // The next steps would take a stopped writer for one that has failed, or that is ready.
+    // Publish the stops, or the deployment would take a stopped writer for a failed or ready one.
     await Promise.all([disk.flush(parts), stopsAny && holds.published()]);
   }
 
+  /** Freezes the writers that still run. */
   async freeze(): Promise<void> {
     if (pausedBy("freeze", this.#record.parts).length > 0) await this.#pause.freeze();
   }
 
+  /** Takes the snapshots. Thaws the writers, unless some of their data has yet to be copied. */
   async snapshot(): Promise<void> {
     for (const part of this.#record.parts) {
       if (part.method === "snapshot") await this.#options.disk.snapshot(this.#id, part);
@@ -122,10 +133,11 @@ export class CaptureShare {
     const { disk } = this.#options;
     const copies = [...this.#copies.values()];
     await Promise.all(copies.map((copy) => copy.copyLast()));
-    for (const part of this.#copied.filter((one) => !this.#copies.has(one))) {
+    for (const part of this.#partsWithoutCopy()) {
       await disk.copy(this.#id, part, this.#signal, this.#record.staged?.targets);
     }
     await this.resume();
+
     await Promise.all(copies.map((copy) => copy.finish()));
     await this.close();
     if (this.#copied.length > 0) await disk.sync(this.#signal);
@@ -142,14 +154,21 @@ export class CaptureShare {
     for (const copy of this.#copies.values()) await copy[Symbol.asyncDispose]();
   }
 
+  /** Copies what has changed since the last pass. */
   async #catchUp(): Promise<void> {
     await Promise.all([...this.#copies.values()].map((copy) => copy.catchUp()));
   }
 
+  #partsWithoutCopy(): Part[] {
+    return this.#copied.filter((part) => !this.#copies.has(part));
+  }
+
+  /** Checks whether a unit can write to one of the parts. */
   #writes(model: UnitModel, parts: readonly Part[]): boolean {
     return new DataMap(this.#options).writes(model, parts);
   }
 
+  /** Lists the running containers that write to the parts, except jobs. */
   #servicesOf(parts: readonly Part[]): string[] {
     const { holds } = this.#options;
     const services = holds.running(
