@@ -20,6 +20,8 @@ import { hasRelease, RELEASES, releasedBuild } from "./release.js";
 const [WITHOUT_CONTAINERS, ...WITH_COMPOSE] = RELEASES;
 /** This release has no `flotilla update`. Its user installs the new program and restarts the daemon. */
 const WITHOUT_UPDATES = "0a7e35ad";
+/** In the units of these releases, `container_name` is only a name in DNS. */
+const WITHOUT_DOCKER_NAMES = ["0a7e35ad", "b23d775c"];
 const BEFORE_0_5_0 = RELEASES.slice(0, RELEASES.indexOf("4d61a1c0"));
 const LIMIT_MS = 600_000 * PATIENCE;
 
@@ -164,6 +166,9 @@ describe.runIf(hasRelease && canRunNetworkCluster && canRunIngress).each(WITH_CO
     });
 
     it("keep the names of their containers", async () => {
+      const page = await cluster.ok("exec", "local-db@1", "sh", "-c", "wget -qO- local-site:8080");
+      expect(page).toBe("page\n");
+      if (WITHOUT_DOCKER_NAMES.includes(commit)) return;
       const settings = await cluster.ok("docker", "exec", "local-site", "cat", "/etc/site.conf");
       expect(settings).toBe("site\n");
     });
