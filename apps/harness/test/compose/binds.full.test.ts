@@ -128,6 +128,29 @@ describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_00
     await app.ok("down");
   });
 
+  it("tie a service to a machine, which doctor says until its hint is followed", async () => {
+    const app = project("tied", () => cluster.machines[2].host, { "a.conf": "1" });
+    const mounts = ["./a.conf:/a.conf:ro"];
+    const doctor = async () => (await cluster.flotilla("doctor")).stdout;
+    const { name } = cluster.machines[2];
+    app.write({ services: { web: service(mounts, { "x-flotilla": { machine: name } }) } });
+    await app.ok("up");
+    expect(await doctor()).not.toContain(app.path("a.conf"));
+    writeFileSync(app.path("a.conf"), "2");
+    expect(await app.ok("up")).toContain("changed: ./a.conf");
+
+    const services = { web: service(mounts) };
+    app.write({ services });
+    await app.ok("up");
+    expect(await doctor()).toContain(`set ${app.path("a.conf")} to upload in x-flotilla.binds`);
+
+    services.web = service(mounts, { "x-flotilla": { machine: "n1" } });
+    app.write({ services, "x-flotilla": { binds: { [app.path("a.conf")]: "upload" } } });
+    await app.ok("up");
+    expect([await app.machineOf("web"), await app.sh("web", "cat /a.conf")]).toEqual(["n1", "2"]);
+    await app.ok("down");
+  });
+
   it("keep their attributes, writes and sharing if up runs on another computer", async () => {
     const files = { "config/app.ini": "1", "static/a.css": "css", "key.pem": "key" };
     const app = project("far", () => cluster.client, files);

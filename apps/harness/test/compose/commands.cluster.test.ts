@@ -82,7 +82,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
 
     const plan = await app.ok("up", "--dry-run");
     expect(plan).toMatch(
-      /upload +\.\/app\.conf .*upload +\.\/etc .*pin +\.\/data .*pin +\.\/state\.db/s,
+      /upload +\.\/app\.conf .*upload +\.\/etc .*mount +\.\/data .*mount +\.\/state\.db/s,
     );
     expect((await cluster.api.units()).filter(({ name }) => name.startsWith("files-"))).toEqual([]);
     expect(await app.ok("up", "-o", "json")).not.toContain("hunter2");

@@ -141,13 +141,13 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     expect([output, read("conf/copy")]).toEqual(["blue\n", "red\n"]);
   });
 
-  it("run does not tie the replicas of its service to a machine", async () => {
+  it("run gives a path the treatment that up would", async () => {
     const model = { services: { web: service(["./conf:/etc/app"], { scale: 2 }) } };
     const { ok } = shellProject(cluster, "spread", model, { "conf/app.conf": "red" });
     expect(await ok("flotilla compose run --rm web cat /etc/app/app.conf")).toBe("red");
-    // It is an upload, in place of which only this machine mounts the path.
-    expect(await ok("flotilla compose up --dry-run")).toMatch(/\.\/conf +used in place on n1\n/);
-    expect(await ok("flotilla volume ls")).not.toContain("spread.bind");
+    expect(await ok("flotilla compose up --dry-run")).toMatch(
+      /keep +\.\/conf .* on n1 is used in place/,
+    );
   });
 
   it("run -v shares a pinned directory, and fills the volume around a nested one", async () => {

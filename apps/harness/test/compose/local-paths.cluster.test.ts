@@ -9,13 +9,14 @@ import { shellProject } from "./project.js";
 
 let cluster: NetworkCluster;
 
-/** Its program ends at once if app.conf says "bad". */
+/** Its program ends at once if BROKEN is set. */
 const model = (name: string, binds = {}) => ({
   services: {
     web: {
       image: BUSYBOX,
       container_name: name,
-      command: ["sh", "-c", "! grep -q bad /etc/app.conf && exec sleep 1000"],
+      command: ["sh", "-c", '[ -z "$BROKEN" ] && exec sleep 1000'],
+      environment: ["BROKEN"],
       stop_signal: "SIGKILL",
       restart: "on-failure:2",
       volumes: ["./app.conf:/etc/app.conf:ro", "./rules:/etc/rules:ro", "./ui.yml:/etc/ui.yml"],
@@ -34,10 +35,10 @@ describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machi
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
 
-  it("is mounted in place, while up still updates it and earlier versions keep their copy", async () => {
+  it("is mounted in place, and no failed up or rollback brings an old copy back", async () => {
     const app = shellProject(cluster, "live", model("live"), FILES);
     expect(await app.ok("flotilla compose up")).toMatch(
-      /mount +\.\/app\.conf +used in place on n1/,
+      /mount +\.\/app\.conf .* on n1 is used in place/,
     );
     await app.ok("printf 2 >app.conf; printf b >rules/b");
     await app.ok("flotilla compose exec -T web sh -c 'printf dark >/etc/ui.yml'");
@@ -45,18 +46,46 @@ describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machi
     // These are more restarts than on-failure:2 allows.
     const restarts = await app.run("for i in 1 2 3; do flotilla docker restart live; done");
     expect(restarts).toEqual({ code: 0, stdout: "live\n".repeat(3), stderr: "" });
-    expect(await app.ok("flotilla compose up")).toMatch(/update +web/);
 
-    const failed = await app.run("printf bad >app.conf; flotilla compose up");
-    expect(failed.code).toBe(1);
-    expect([await app.ok(SEEN), app.read("app.conf")]).toEqual(["2abdark", "bad"]);
-    const { stderr } = await app.run("cd /; flotilla docker restart live");
-    expect(stderr).toContain("web does not get the local changes to ./app.conf;");
+    await app.ok("! BROKEN=1 flotilla compose up");
+    expect(await app.ok(SEEN)).toBe("2abdark");
 
-    await app.ok("printf 2 >app.conf; flotilla compose up; printf 3 >app.conf");
+    // sed renames a new file to the path, as many editors do.
+    const updated = await app.ok("sed -i s/2/3/ app.conf; flotilla compose up");
+    expect(updated).toMatch(/update +web +changed: \.\/app\.conf/);
+    await app.ok("flotilla compose rollback 1");
     expect(await app.ok(SEEN)).toBe("3abdark");
-    await app.ok("flotilla compose up; flotilla compose rollback 1");
-    expect([await app.ok(SEEN), app.read("app.conf")]).toEqual(["1alight", "3"]);
+    await app.ok("flotilla compose down");
+  });
+
+  it("may grow beyond the limit for uploads, which recreates nothing", async () => {
+    const app = shellProject(cluster, "log", model("log"), {
+      ...FILES,
+      "app.conf": "x".repeat(1e6),
+    });
+    await app.ok("flotilla compose up; head -c 9000000 /dev/urandom >>app.conf");
+    expect(await app.ok("flotilla compose up")).toContain("is up to date");
+    await app.ok("flotilla compose down");
+  });
+
+  it("moves between a pinned copy and its path with its data, and keeps what it replaces", async () => {
+    const all = (setting: string) =>
+      model("moved", { "./app.conf": setting, "./rules": setting, "./ui.yml": setting });
+    const app = shellProject(cluster, "moved", all("pin"), FILES);
+    await app.ok(
+      "flotilla compose up; flotilla compose exec -T web sh -c 'printf dark >/etc/ui.yml'",
+    );
+
+    app.write(all("in-place"));
+    const output = await app.ok("printf 2 >app.conf; rm -r rules; flotilla compose up 2>&1");
+    const [, kept] = /what it had before is in (\S+)/.exec(output);
+    expect(await app.ok(`cat ${kept} rules/a ui.yml`)).toBe("lightadark");
+    await app.ok(/flotilla volume rm \S+/.exec(output)[0]);
+    expect(await app.ok(`printf b >rules/b; ${SEEN}`)).toBe("2abdark");
+
+    app.write(all("pin"));
+    await app.ok("flotilla compose up; printf 3 | tee app.conf rules/a ui.yml");
+    expect(await app.ok(SEEN)).toBe("2abdark");
     await app.ok("flotilla compose down");
   });
 
@@ -87,8 +116,8 @@ describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machi
     app.write(model("kept", { "./app.conf": "in-place" }));
     await app.ok("printf 1 >app.conf; flotilla compose up; printf 2 >app.conf");
     expect(await app.ok(SEEN)).toBe("2alight");
-    await app.ok("rm -r app.conf rules; flotilla docker restart kept");
-    expect(await app.ok(SEEN)).toBe("1alight");
+    const { stderr } = await app.run("rm app.conf; flotilla compose up");
+    expect(stderr).toContain("cannot mount ./app.conf: the file");
     await app.ok("flotilla compose down");
   });
 
@@ -115,14 +144,6 @@ describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machi
     expect(followed).toMatchObject({ code: 0 });
     await app.ok("flotilla compose up");
     expect([await app.ok(SEEN), await app.ok("ls themes")]).toEqual(["1adark", "a\n"]);
-    await app.ok("printf blue >ui.yml; flotilla compose up");
-    const { items } = await cluster.api.backups.status();
-    expect(items.filter(({ units }) => units.includes("saved-web@1.service"))).toContainEqual(
-      expect.objectContaining({
-        name: `${app.directory}/ui.yml`,
-        reason: expect.stringContaining("it is mounted in place"),
-      }),
-    );
     await app.ok("flotilla compose down");
   });
 });

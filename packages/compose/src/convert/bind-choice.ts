@@ -1,10 +1,13 @@
 import { posix } from "node:path";
 import { relative } from "../local-path.js";
 import type { Project } from "../model/project.js";
+import type { EarlierTreatment } from "./bind-history.js";
 import { type BindKind, classifyBind, isConfigFile, isConfigTarget } from "./bind-kinds.js";
 import { type BindVolumes, OUTER } from "./bind-volumes.js";
 import { replicasOf } from "./context.js";
+import type { Deployed } from "./deployed.js";
 import { isInside, type LocalPath, type Use, viewsThrough } from "./local-paths.js";
+import { overriddenUpload } from "./overridden-upload.js";
 import type { ServiceMounts } from "./service-mounts.js";
 import type { BindPlan, ConvertOptions } from "./types.js";
 
@@ -24,6 +27,8 @@ export interface BindFacts {
   readonly options: ConvertOptions;
   readonly mounts: ServiceMounts;
   readonly volumes: BindVolumes;
+  readonly deployed: Deployed;
+  readonly earlier: EarlierTreatment;
   /** The treatment of the paths that contain this one. */
   readonly chosen: ReadonlyMap<LocalPath, Choice>;
   readonly setting: Setting | undefined;
@@ -35,61 +40,160 @@ export interface BindFacts {
   readonly isTooLarge: () => Promise<boolean>;
 }
 
-const OVERRIDDEN = "x-flotilla.binds says so";
+const BY_SETTING = "x-flotilla.binds says so";
+const AS_BEFORE = "it was deployed so";
 
-/**
- * Chooses how to mount a local path. In order of precedence: `x-flotilla.binds`, what the project
- * already uses, the volume of an enclosing directory, and what the path seems to hold.
- */
+/** Chooses how to mount a local path: as `x-flotilla.binds` says, or else as before, or else as a new one. */
 export async function chooseBind(path: LocalPath, given: BindFacts): Promise<Choice> {
-  const { options, volumes, setting } = given;
-  // With `in-place`, the machine that has the path treats it as a new one.
-  const override = setting === "in-place" ? undefined : setting;
-  const volume = volumes.nameOf(path.shown);
-  if (override === "host") return { action: "host", reason: OVERRIDDEN, volume };
-  const own = override === "upload" ? undefined : volumes.own(path);
-  const machine = override === undefined ? options.localMachine : undefined;
-  const isHere = machine !== undefined && path.uses.every(({ service }) => machine.canRun(service));
-  if (own !== undefined && options.existingVolumes?.has(own)) {
-    const inPlace = options.linkedVolumes?.has(own) ?? false;
-    return { action: "pin", reason: "its volume exists", volume: own, inPlace };
-  }
-  if (own !== undefined) {
-    return {
-      action: "pin",
-      reason: "a deployed service names its volume",
-      volume: own,
-      inPlace: isHere,
-    };
-  }
-  const isDirectory = path.facts?.kind !== "file";
-  const uses = [...path.uses, ...(isDirectory ? given.unselected : [])];
-  const isNew = setting === "in-place" && isHere;
-  const isDeployed = !isNew && path.uses.every((use) => volumes.isUploaded(use));
-  const [action, reason] = override
-    ? [override, OVERRIDDEN]
-    : classify(path, isDeployed ? path.uses : uses, given.project);
-  const isApart = path.uses.some(({ service }) => needsSeveralMachines(given.project, service));
-  if (action === "upload" && (isDeployed || isApart)) return { action, reason, volume };
-
-  const part = override === "upload" ? undefined : partOfVolume(path, action, given);
-  if (part !== undefined) return part;
-  const isShared = action === "upload" && isDirectory && needsSharing(path, uses, given);
-  const pinned = { action: "pin", volume: volume + (given.enclosesVolume ? OUTER : "") } as const;
-  const isVersioned = path.uses.some((use) =>
-    volumes.deployedAt(use)?.source.startsWith(`${volume}.v`),
+  return (
+    followSetting(path, given) ?? (await keepTreatment(path, given)) ?? chooseForNew(path, given)
   );
-  if (isNew || (isHere && !(isShared && isVersioned))) {
-    const why = action === "pin" ? reason : await whyInPlace(path, uses, isShared, given);
-    if (why !== undefined) return { ...pinned, reason: why, inPlace: true };
+}
+
+/** Returns the choice of `x-flotilla.binds`. Returns undefined if it has none that applies from here. */
+function followSetting(path: LocalPath, given: BindFacts): Choice | undefined {
+  const { setting, earlier, volumes } = given;
+  switch (setting) {
+    case undefined:
+      return undefined;
+    case "host":
+      return {
+        action: "host",
+        reason: BY_SETTING,
+        volume: volumes.own(path) ?? volumes.nameOf(path.shown),
+      };
+    case "upload":
+      return asUpload(path, BY_SETTING, given);
+    case "pin":
+      return asVolume(path, { reason: BY_SETTING, inPlace: false }, given);
+    case "in-place":
+      if (earlier.type === "override" || !canRunHere(path, given) || isApart(path, given))
+        return undefined;
+      return asVolume(path, { reason: BY_SETTING, inPlace: true }, given);
+  }
+}
+
+/** Returns the choice that continues a path's earlier treatment, or undefined if it must be chosen now. */
+async function keepTreatment(path: LocalPath, given: BindFacts): Promise<Choice | undefined> {
+  const { earlier, volumes, project } = given;
+  const volume = volumes.nameOf(path.shown);
+  switch (earlier.type) {
+    case "new":
+      return undefined;
+    case "host":
+      return { action: "host", reason: AS_BEFORE, volume };
+    case "volume":
+      return keepVolume(path, given);
+    case "override": {
+      if (!earlier.override.isInEffect || isApart(path, given)) {
+        return { action: "upload", reason: "its services run on other machines", volume };
+      }
+      // A mount that no override covers gets the same path through a linked volume.
+      const isCovered = path.uses.every((use) =>
+        overriddenUpload(given, use.service, use.mount, path),
+      );
+      if (isCovered) return { action: "upload", reason: AS_BEFORE, volume, inPlace: true };
+      return asVolume(path, { reason: AS_BEFORE, inPlace: true }, given);
+    }
+    case "upload": {
+      // An upload that gets its first writer may become data, whose writes it would lose.
+      const [action, reason] = classify(path, path.uses, project);
+      if (action === "pin" && !earlier.isWritable) return keepVolume(path, given);
+      return asUpload(path, action === "upload" ? reason : AS_BEFORE, given);
+    }
+  }
+}
+
+/** Returns a path's own volume as it is, or undefined if it has none. */
+async function keepVolume(path: LocalPath, given: BindFacts): Promise<Choice | undefined> {
+  const { options, volumes } = given;
+  const volume = volumes.own(path);
+  if (volume === undefined) return undefined;
+  if (!options.existingVolumes?.has(volume)) {
+    const reason = "a deployed service names its volume";
+    return { action: "pin", reason, volume, inPlace: canRunHere(path, given) };
+  }
+
+  // A copy of a project reads its configuration from its own folder, so that a change can be tried on it.
+  const uses = allUses(path, given);
+  const isOnlyRead = path.facts !== undefined && uses.every(({ mount }) => mount.read_only);
+  if (isOnlyRead && options.copiedVolumes?.has(volume)) {
+    const mayBeData = await whyInPlace(path, uses, false, given);
+    if (mayBeData === undefined) return asUpload(path, "it is mounted read-only", given);
+  }
+
+  const inPlace = options.linkedVolumes?.has(volume) ?? false;
+  return { action: "pin", reason: "its volume exists", volume, inPlace };
+}
+
+/** Chooses for a path that has no treatment. Its name and content matter only if it may cross machines. */
+async function chooseForNew(path: LocalPath, given: BindFacts): Promise<Choice> {
+  const machine = given.options.localMachine;
+  const uses = allUses(path, given);
+  const [action, reason] = classify(path, uses, given.project);
+  if (action === "upload" && isApart(path, given)) return asUpload(path, reason, given);
+
+  const part = partOfVolume(path, action, given);
+  if (part !== undefined) return part;
+
+  const volume = newVolumeName(path, given);
+  const isHere = canRunHere(path, given);
+  if (isHere && path.uses.every(({ service }) => machine?.isOnlyChoice?.(service))) {
+    return { action: "pin", reason: "no other machine needs it", volume, inPlace: true };
   }
   if (action === "pin") {
-    return {
-      ...pinned,
-      reason: machine ? `${reason}, and its services run on another machine` : reason,
-    };
+    const elsewhere = machine && !isHere ? ", and its services run on another machine" : "";
+    return { action, reason: reason + elsewhere, volume, inPlace: isHere };
   }
-  return { action, reason, volume, isShared };
+
+  const upload = asUpload(path, reason, given);
+  const why = isHere && (await whyInPlace(path, uses, upload.isShared ?? false, given));
+  return why ? { action: "pin", reason: why, volume, inPlace: true } : upload;
+}
+
+/** Returns the form of an upload: a copy for each container, or one that services share in a volume. */
+function asUpload(path: LocalPath, reason: string, given: BindFacts): Choice {
+  const { volumes, setting } = given;
+  const upload = { action: "upload", reason, volume: volumes.nameOf(path.shown) } as const;
+  const hasOwnCopies = path.uses.every((use) => volumes.isUploaded(use));
+  if (hasOwnCopies || isApart(path, given) || path.facts?.kind === "file") return upload;
+
+  const part = setting === "upload" ? undefined : partOfVolume(path, "upload", given);
+  if (part?.isShared) return part;
+  return { ...upload, isShared: needsSharing(path, allUses(path, given), given) };
+}
+
+/** Returns a path's own volume, or else its place in that of an enclosing directory, or else a new volume. */
+function asVolume(
+  path: LocalPath,
+  wanted: Pick<BindPlan, "reason" | "inPlace">,
+  given: BindFacts,
+): Choice {
+  const own = given.volumes.own(path);
+  // An enclosing pinned copy does not have the present files of a path that was uploaded or overridden.
+  const wasApart = given.earlier.type === "upload" || given.earlier.type === "override";
+  const part = own === undefined ? partOfVolume(path, "pin", given) : undefined;
+  if (part !== undefined && (!wasApart || part.inPlace === wanted.inPlace)) return part;
+  return { ...wanted, action: "pin", volume: own ?? newVolumeName(path, given) };
+}
+
+function newVolumeName({ shown }: LocalPath, { volumes, enclosesVolume }: BindFacts): string {
+  return volumes.nameOf(shown) + (enclosesVolume ? OUTER : "");
+}
+
+/** Returns a path's mounts. For a directory, those of services that are not selected count too. */
+function allUses({ uses, facts }: LocalPath, { unselected }: BindFacts): readonly Use[] {
+  return facts?.kind === "file" ? uses : [...uses, ...unselected];
+}
+
+/** Tells whether all services that mount a path can run on the machine that has it. */
+function canRunHere({ uses }: LocalPath, { options }: BindFacts): boolean {
+  return uses.every(({ service }) => options.localMachine?.canRun(service));
+}
+
+/** Tells whether the containers that mount a path cannot all be on one machine. */
+function isApart({ uses }: LocalPath, { project }: BindFacts): boolean {
+  return uses.some(({ service }) => needsSeveralMachines(project, service));
 }
 
 /** Tells whether a service needs several machines. It cannot have a volume then. */
@@ -138,11 +242,11 @@ function partOfVolume(
 ): Choice | undefined {
   const { chosen, volumes, mounts, options } = given;
   const hasVolume = ({ action, isShared }: Choice): boolean => action === "pin" || !!isShared;
-  const outer = path.parents.find((one) => hasVolume(chosen.get(one)!));
+  const outer = path.parents.find((parent) => hasVolume(chosen.get(parent)!));
   const isFile = path.facts?.kind === "file";
   if (outer !== undefined) {
     const { root = outer, subpath = "", ...choice } = chosen.get(outer)!;
-    const isVisible = path.parents.some((one) => viewsThrough(one, path, mounts).length > 0);
+    const isVisible = path.parents.some((parent) => viewsThrough(parent, path, mounts).length > 0);
     const belongs = choice.isShared
       ? action === "upload" && !isFile && needsSharing(path, path.uses, given)
       : choice.inPlace || action === "pin" || (!isFile && isVisible);
@@ -153,7 +257,7 @@ function partOfVolume(
   const found = volumes.enclosing(path);
   if (found === undefined) return undefined;
   const isUsed = path.uses.some((use) => volumes.deployedAt(use)?.source === found.volume);
-  if (action !== "pin" && !isUsed) return undefined;
+  if (action !== "pin" && !isUsed && given.earlier.type !== "volume") return undefined;
   const inPlace = options.linkedVolumes?.has(found.volume) ?? false;
   return { action: "pin", reason: "an enclosing directory has a volume", ...found, inPlace };
 }

@@ -1,8 +1,9 @@
 import { basename } from "node:path";
+import { labelOf } from "@flotilla/internal/node";
 import { relative } from "../local-path.js";
 import { absolute, type Deployed, type DeployedMount } from "./deployed.js";
 import { ancestorsOf, type LocalPath, type Use } from "./local-paths.js";
-import { bindVolumePrefix, labelOf } from "./names.js";
+import { bindVolumePrefix } from "./names.js";
 
 /**
  * Ends the name of a volume that was created while paths inside it had their own volumes. Those are

@@ -8,13 +8,16 @@ import {
   needsSharing,
   type Setting,
 } from "./bind-choice.js";
+import { BindHistory, withoutOverride } from "./bind-history.js";
 import { BindVolumes, OUTER } from "./bind-volumes.js";
 import type { ProjectContext } from "./context.js";
+import { absolute } from "./deployed.js";
 import { readMapping } from "./extension.js";
 import {
   inspectPaths,
   isInside,
   type LocalPath,
+  type Use,
   usesBySource,
   viewsThrough,
 } from "./local-paths.js";
@@ -31,6 +34,7 @@ export interface Binds {
 }
 
 type Overlay = readonly [mount: Mount, path: KeyPath];
+type Settings = ReadonlyMap<string, { readonly action: Setting; readonly path: KeyPath }>;
 type Inputs = Pick<
   ProjectContext,
   "project" | "options" | "mounts" | "deployed" | "uploads" | "report"
@@ -40,36 +44,116 @@ const ACTIONS = ["upload", "pin", "host", "in-place"] as const;
 
 /** Decides the treatment of each local path that is mounted. All services get the same one. */
 export async function planBinds(inputs: Inputs): Promise<Binds> {
-  const { project, options, mounts, deployed, uploads, report } = inputs;
-  const overrides = readOverrides(project, report);
-  const uses = usesBySource(mounts);
-  for (const [source, { path }] of overrides) {
-    if (uses.has(source) || options.binds || project.disabledServices.length > 0) continue;
-    report.refuse(
-      path,
-      "no service mounts this path",
-      "write it relative to the project directory",
-    );
+  const { project, options, deployed, uploads, report } = inputs;
+  const settings = readSettings(project, report);
+  const local = findLocalSources(inputs, settings);
+  const paths = await inspectPaths(project, options.files, local);
+  const volumes = new BindVolumes(project.name, paths, options.existingVolumes, deployed);
+  const history = new BindHistory(options.knownPaths, volumes, deployed);
+  const chosen = await chooseAll(paths, settings, volumes, history, inputs);
+  const { contents, overlays } = nest(chosen, inputs);
+
+  // A given path that is no longer mounted may still be the origin of a mounted one's volume.
+  const given = options.binds ?? [];
+  const plans = new Map<string, BindPlan>(
+    given.map((plan) => [plan.source, { ...plan, services: [], mounts: [] }]),
+  );
+  for (const [path, choice] of chosen) {
+    const { source, shown, facts, uses } = path;
+    const services = [...new Set(uses.map(({ service }) => service))];
+    const mounts = uses.map(({ service, mount }) => ({
+      service,
+      target: absolute(mount.target),
+      readOnly: mount.read_only ?? false,
+    }));
+    const givenPlan = plans.get(source);
+    if (givenPlan !== undefined) {
+      plans.set(source, { ...givenPlan, services, mounts });
+      continue;
+    }
+
+    const { root, subpath, inPlace = false, isShared = false, action, reason } = choice;
+    const content = contents.get(path)!;
+    let volume = plans.get(root?.source ?? "")?.volume ?? choice.volume;
+    if (isShared && root === undefined) volume += `.v${await uploads.versionOf(path, content)}`;
+
+    const isFile = isSingleFile(path, { ...choice, volume }, volumes, inputs);
+    const setting = settings.get(source)?.action;
+    const earlier = history.treatmentOf(path);
+    const override = earlier.type === "override" ? earlier.override : undefined;
+    const endsOverride =
+      history.recordedOverrides(path).length > 0 && (!override || setting === "upload");
+    const plan: BindPlan = {
+      source,
+      shown,
+      action,
+      reason,
+      treatment: inPlace ? "in-place" : action,
+      earlier: earlier.type,
+      override,
+      storedPath: endsOverride ? withoutOverride(shown) : undefined,
+      ...(setting && { setting }),
+      isFile,
+      volume,
+      subpath,
+      content,
+      hasContent: isFile || (facts !== undefined && facts.entries?.length !== 0),
+      services,
+      mounts,
+      isWritable: mounts.some(({ readOnly }) => !readOnly),
+      inPlace,
+      isShared,
+    };
+    plans.set(source, plan);
+    checkPath(path, plan, inputs);
   }
+
+  const inFileOrder = [...local.keys(), ...given.map(({ source }) => source)];
+  return { plans: new Map(inFileOrder.map((source) => [source, plans.get(source)!])), overlays };
+}
+
+/** Returns the mounts of local paths by source. Refuses a setting for a path that no service mounts. */
+function findLocalSources(
+  { project, options, mounts, report }: Inputs,
+  settings: Settings,
+): ReadonlyMap<string, readonly Use[]> {
+  const uses = usesBySource(mounts);
+  const knowsAllMounts = options.binds === undefined && project.disabledServices.length === 0;
+  for (const [source, { path }] of settings) {
+    if (uses.has(source) || !knowsAllMounts) continue;
+    const hint = "write it relative to the project directory";
+    report.refuse(path, "no service mounts this path", hint);
+  }
+
   const local = [...uses].filter(
     ([source, all]) =>
-      overrides.has(source) ||
+      settings.has(source) ||
       isWindowsPath(source) ||
       isInside(project.directory, source) ||
       all.some(({ path }) => project.isRelativePath(path)),
   );
-  const paths = await inspectPaths(project, options.files, local);
-  const volumes = new BindVolumes(project.name, paths, options.existingVolumes, deployed);
+  return new Map(local);
+}
+
+/** Chooses for each path in turn, so that a directory is decided before the paths inside it. */
+async function chooseAll(
+  paths: readonly LocalPath[],
+  settings: Settings,
+  volumes: BindVolumes,
+  history: BindHistory,
+  { project, options, mounts, deployed, uploads }: Inputs,
+): Promise<ReadonlyMap<LocalPath, Choice>> {
   const enclosing = new Set(paths.flatMap((path) => (volumes.own(path) ? path.parents : [])));
   const { wholeProject: whole } = options;
   const everyUse = whole && usesBySource(serviceMounts(whole, new Report(whole)));
-  const chosen = new Map<LocalPath, Choice>();
   const given = new Map(options.binds?.map((plan) => [plan.source, plan]));
+
+  const chosen = new Map<LocalPath, Choice>();
   for (const path of paths) {
-    const earlier = given.get(path.source);
-    if (earlier !== undefined) {
-      const root = path.parents.findLast((one) => given.get(one.source)?.volume === earlier.volume);
-      chosen.set(path, { ...earlier, ...(root && { root }) });
+    const plan = given.get(path.source);
+    if (plan !== undefined) {
+      const root = path.parents.findLast(({ source }) => given.get(source)?.volume === plan.volume);
+      chosen.set(path, { ...plan, ...(root && { root }) });
       continue;
     }
     const all = everyUse?.get(path.source) ?? [];
@@ -78,48 +162,34 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
       options,
       mounts,
       volumes,
+      deployed,
       chosen,
-      setting: overrides.get(path.source)?.action,
+      earlier: history.treatmentOf(path),
+      setting: settings.get(path.source)?.action,
       unselected: all.filter(({ service }) => !mounts.has(service)),
       enclosesVolume: enclosing.has(path),
       isTooLarge: () => uploads.isTooLarge(path.source),
     });
     chosen.set(path, choice);
   }
+  return chosen;
+}
 
-  const { contents, overlays } = nest(chosen, inputs);
-  // A path that is no longer mounted may still be the origin of a mounted one's volume.
-  const plans = new Map<string, BindPlan>(
-    [...given].map(([source, plan]) => [source, { ...plan, services: [] }]),
-  );
-  for (const [path, choice] of chosen) {
-    const { source, shown, facts, uses } = path;
-    const services = [...new Set(uses.map(({ service }) => service))];
-    if (given.has(source)) {
-      plans.set(source, { ...given.get(source)!, services });
-      continue;
-    }
-    const { root, subpath, inPlace = false, isShared = false, action, reason } = choice;
-    const content = contents.get(path)!;
-    let volume = plans.get(root?.source ?? "")?.volume ?? choice.volume;
-    if (isShared && root === undefined) volume += `.v${await uploads.versionOf(path, content)}`;
-    // Another checkout of the project may lack the file that a volume was made from.
-    const mounted = uses
-      .map((use) => volumes.deployedAt(use))
-      .find((one) => one?.source === volume);
-    const isFile =
-      subpath === undefined && mounted ? mounted.subpath !== undefined : facts?.kind === "file";
-    const hasContent = isFile || (facts !== undefined && facts.entries?.length !== 0);
-    const isWritable = uses.some(({ mount }) => !mount.read_only);
-    const plan = { source, shown, action, reason, isFile, volume, hasContent, services };
-    const setting = overrides.get(source)?.action;
-    const treatment = { isWritable, inPlace, isShared, subpath, ...(setting && { setting }) };
-    plans.set(source, { ...plan, ...treatment, content });
-    checkPath(path, plans.get(source)!, inputs);
-  }
-  // The order of the Compose file.
-  const sources = [...local.map(([source]) => source), ...given.keys()];
-  return { plans: new Map(sources.map((source) => [source, plans.get(source)!])), overlays };
+/** Tells whether a path is a file. A deployed volume decides that, because another checkout may lack it. */
+function isSingleFile(
+  { facts, uses }: LocalPath,
+  { volume, subpath }: Choice,
+  volumes: BindVolumes,
+  { options }: Inputs,
+): boolean {
+  const deployed = uses
+    .map((use) => volumes.deployedAt(use))
+    .find((mount) => mount?.source === volume);
+  if (deployed === undefined || subpath !== undefined) return facts?.kind === "file";
+
+  const isLinkedHere = options.localMachine !== undefined && options.linkedVolumes?.has(volume);
+  const hasBecomeDirectory = isLinkedHere && facts?.kind === "directory";
+  return deployed.subpath !== undefined && !hasBecomeDirectory;
 }
 
 /** Returns false if a bind mount's source must exist. */
@@ -136,7 +206,7 @@ function nest(
     [...chosen.keys()].map((path) => [path, { skip: [] as string[], create: [] as string[] }]),
   );
   const overlays = new Map<string, Overlay[]>();
-  for (const [path, { action, isShared, root, volume }] of chosen) {
+  for (const [path, { action, isShared, inPlace, root, volume }] of chosen) {
     const hasVolume = action === "pin" || isShared;
     for (const outer of action === "host" ? [] : path.parents) {
       const above = chosen.get(outer)!;
@@ -152,7 +222,7 @@ function nest(
         (above.action === "upload" || above.volume.endsWith(OUTER)) &&
         !views.some(({ service }) => needsSeveralMachines(project, service));
       if (!takesOverlay) {
-        if (views.length === 0) continue;
+        if (views.length === 0 || (inPlace && above.inPlace)) continue;
         const place = hasVolume ? `in volume ${volume}` : "uploaded";
         const message = `${path.shown} is ${place}, so ${views[0]?.service} sees another copy of it in ${outer.shown}`;
         report.warn(path.uses[0]!.path, message);
@@ -168,11 +238,20 @@ function nest(
   return { contents, overlays };
 }
 
+/** Reports a path that cannot be mounted, or whose containers will not see what the user expects. */
 function checkPath(path: LocalPath, plan: BindPlan, inputs: Inputs): void {
   const { options, report } = inputs;
   const { shown, facts, uses } = path;
   const at = uses[0]?.path ?? [];
-  if (plan.action === "host") return;
+  if (plan.setting !== undefined && plan.setting !== plan.treatment) {
+    const condition =
+      plan.subpath === undefined
+        ? "up runs on a machine that can run all containers that mount it"
+        : "the directory that contains it has the same setting";
+    report.warn(at, `x-flotilla.binds cannot make ${shown} ${plan.setting} unless ${condition}`);
+  }
+  if (plan.action === "host" || (plan.action === "upload" && plan.inPlace)) return;
+
   const exists = plan.action === "pin" && options.existingVolumes?.has(plan.volume);
   if (facts?.kind === "other") {
     const hint = `to mount the machine's own, set x-flotilla.binds: { ${shown}: host }`;
@@ -187,7 +266,8 @@ function checkPath(path: LocalPath, plan: BindPlan, inputs: Inputs): void {
       report.warn(at, `${shown} does not exist, so it is mounted as an empty directory`);
     }
   } else if (exists && !plan.inPlace && !plan.isWritable && plan.hasContent && !plan.subpath) {
-    const fix = `to send them, set x-flotilla.binds: { ${shown}: upload }`;
+    const isHere = uses.every(({ service }) => options.localMachine?.canRun(service));
+    const fix = `to send them, set x-flotilla.binds: { ${shown}: ${isHere ? "in-place" : "upload"} }`;
     report.warn(at, `containers see volume ${plan.volume}, not the files in ${shown}; ${fix}`);
   } else if (plan.action === "upload" && !plan.isShared && !plan.isFile) {
     if (!needsSharing(path, uses, inputs)) return;
@@ -199,10 +279,8 @@ function checkPath(path: LocalPath, plan: BindPlan, inputs: Inputs): void {
   }
 }
 
-function readOverrides(
-  project: Project,
-  report: Report,
-): ReadonlyMap<string, { readonly action: Setting; readonly path: KeyPath }> {
+/** Reads `x-flotilla.binds`, by absolute path. */
+function readSettings(project: Project, report: Report): Settings {
   const refuse = report.refuse.bind(report);
   const { binds } = readMapping(
     project["x-flotilla"],

@@ -18,12 +18,23 @@ export interface DeployedMount {
   readonly readOnly: boolean;
 }
 
+/** A config file of a deployed service. */
+export interface DeployedConfig {
+  readonly name: string;
+  /** Its path in the container, or the name of its credential. */
+  readonly target: string;
+  readonly uid?: string;
+  readonly gid?: string;
+  readonly mode?: string;
+}
+
 /** The parts of a deployed service that decide over the rules for new services. */
 export interface DeployedService {
   /** By absolute target. */
   readonly mounts: ReadonlyMap<string, DeployedMount>;
   /** The names of its config files. */
   readonly configs: readonly string[];
+  readonly configFiles: readonly DeployedConfig[];
   /** The targets of those, if the first converter wrote the unit. It made every file a config file. */
   readonly legacyFiles: readonly string[];
   /** The format of its dialect. */
@@ -67,6 +78,11 @@ export function readDeployed(units: ReadonlyMap<string, string> = new Map()): De
     services.set(service, {
       mounts,
       configs: file.values("X-Flotilla", "Config").map((value) => value.split(",", 1)[0] ?? ""),
+      configFiles: (unit?.flotilla.configs ?? []).map(({ name, options }) => ({
+        target: "",
+        ...options,
+        name,
+      })),
       legacyFiles: configs.map(({ options }) => absolute(`${options["target"]}`)),
       opensIpv6: unit?.container?.labels[IPV6_PORTS_LABEL] === "yes",
       format,

@@ -7,9 +7,10 @@ import { writeDeviceNodes } from "./devices.js";
 import { isPopulated, type Storage, storageOf } from "./driver-options.js";
 import { writeHome, writeHostPath } from "./host-paths.js";
 import { bindVolumePrefix } from "./names.js";
+import { overriddenUpload } from "./overridden-upload.js";
 import { refusePolicies, writeShare } from "./shares.js";
 import type { BindPlan } from "./types.js";
-import { writeUpload } from "./upload-mounts.js";
+import { writeDeployedUpload, writeUpload } from "./upload-mounts.js";
 import { writeVolume } from "./volume-line.js";
 import { type MountedData, policyLines, writePolicy } from "./volume-policy.js";
 
@@ -28,7 +29,9 @@ export async function writeMounts(context: ServiceContext): Promise<void> {
       (storage.kind === "share" ? writeShare : writeMemoryVolume)(context, storage, mount, path);
       continue;
     }
-    if (mount.type === "volume") writeNamed(context, mount, path);
+    const overridden = plan?.inPlace && overriddenUpload(context, name, mount, plan);
+    if (overridden) writeDeployedUpload(context, overridden, mount, targets, path);
+    else if (mount.type === "volume") writeNamed(context, mount, path);
     else if (mount.type === "tmpfs") writeTmpfs(context, mount, path);
     else if (mount.type !== "bind") unit.refuse(path, `the type ${mount.type} is not supported`);
     else if (plan?.action === "pin" || plan?.isShared) writeBindVolume(context, plan, mount, path);
@@ -133,7 +136,8 @@ function writeBindVolume(
 }
 
 /** Names the volumes whose data a deployed service will no longer see, although it has not left the file. */
-function warnOfLeftVolumes({ project, name, deployed, needs, unit }: ServiceContext): void {
+function warnOfLeftVolumes(context: ServiceContext): void {
+  const { project, name, options, deployed, needs, unit } = context;
   const mounts = [...(deployed.get(name)?.mounts.values() ?? [])];
   const replaced = Object.values(project.volumes).flatMap((one) =>
     storageOf(one) ? one.name : [],
@@ -142,7 +146,7 @@ function warnOfLeftVolumes({ project, name, deployed, needs, unit }: ServiceCont
     .filter(
       (source) => source.startsWith(bindVolumePrefix(project.name)) || replaced.includes(source),
     )
-    .filter((source) => !needs.volumes.has(source));
+    .filter((source) => !needs.volumes.has(source) && !options.linkedVolumes?.has(source));
   const kept = left.filter((one) => !needs.externals.some(({ name }) => name === one)).join(" ");
   if (kept === "") return;
   unit.warn(

@@ -60,8 +60,17 @@ export interface ConvertOptions {
   readonly linkedVolumes?: ReadonlySet<string> | undefined;
   /** The machine of the cluster that has the local files, if there is one. */
   readonly localMachine?:
-    | { readonly id: string; readonly canRun: (service: string) => boolean }
+    | {
+        readonly id: string;
+        readonly canRun: (service: string) => boolean;
+        /** Tells whether no other machine can run a service. All of its new paths are then in place. */
+        readonly isOnlyChoice?: (service: string) => boolean;
+      }
     | undefined;
+  /** The treatments that local paths have already. Without one, it is inferred from `deployed`. */
+  readonly knownPaths?: KnownPaths | undefined;
+  /** The existing volumes that a copy of a project is about to get from its source. */
+  readonly copiedVolumes?: ReadonlySet<string> | undefined;
   /** The project with all profiles. A service that is not selected may write to a mounted path. */
   readonly wholeProject?: Project | undefined;
   /** The treatment of local paths from an earlier conversion, which a variant of the project keeps. */
@@ -87,6 +96,25 @@ export interface ConvertOptions {
    * and with `not-allowed`, for a limited credential.
    */
   readonly subnets?: "supported" | "unsupported" | "not-allowed" | undefined;
+}
+
+/** A cluster's records of a project's local paths. */
+export interface KnownPaths {
+  readonly mounts: readonly (Pick<BindPlan, "source" | "shown" | "treatment"> & {
+    readonly readOnly: boolean;
+  })[];
+  /** The names of the config files of its services, also of those that are down. */
+  readonly configs: readonly string[];
+  readonly overrides: readonly KnownOverride[];
+}
+
+/** A record of 0.5.0, by which one machine mounts a path in place of its upload. */
+export interface KnownOverride extends UploadMount {
+  readonly service: string;
+  /** The machine's ID. */
+  readonly machine: string;
+  /** No container of the service is on another machine, where it would get the upload. */
+  readonly isInEffect: boolean;
 }
 
 /** A project as units, and everything that the units need in the cluster. */
@@ -313,6 +341,20 @@ export interface BindPlan {
   /** `upload` copies it at each `up`, `pin` keeps it in a volume, `host` mounts the machine's path. */
   readonly action: "upload" | "pin" | "host";
   readonly reason: string;
+  /** The result of `action` and `inPlace`, which the cluster stores. */
+  readonly treatment: "upload" | "pin" | "in-place" | "host";
+  /** The form in which the project has had the path so far. */
+  readonly earlier: "new" | "upload" | "override" | "volume" | "host";
+  /** Present if `earlier` is `override`. */
+  readonly override?: KnownOverride | undefined;
+  /** The path after which its upload is named, if that is not `shown`. */
+  readonly storedPath?: string | undefined;
+  /** Its mounts. Each target is absolute. */
+  readonly mounts: readonly {
+    readonly service: string;
+    readonly target: string;
+    readonly readOnly: boolean;
+  }[];
   /** Its entry in `x-flotilla.binds`, if it has one. */
   readonly setting?: "upload" | "pin" | "host" | "in-place";
   readonly isFile: boolean;
@@ -323,7 +365,7 @@ export interface BindPlan {
   readonly services: readonly string[];
   /** Some service mounts it writable. */
   readonly isWritable: boolean;
-  /** The path is or becomes the volume itself, on the machine that has it. Nothing is copied. */
+  /** Containers get the path itself, on the machine that has it: as its volume, or through an override. */
   readonly inPlace: boolean;
   /** An upload that services share through `volume`. Each version of it has its own volume. */
   readonly isShared: boolean;

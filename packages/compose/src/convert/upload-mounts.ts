@@ -1,11 +1,12 @@
 import { posix } from "node:path";
+import { labelOf } from "@flotilla/internal/node";
 import { quoteArgument, UPLOAD_SCRIPTS } from "@flotilla/units";
 import type { KeyPath } from "../model/project.js";
 import type { Mount } from "../model/service.js";
 import type { ServiceContext } from "./context.js";
 import { absolute } from "./deployed.js";
 import { fromDirectory } from "./local-paths.js";
-import { labelOf } from "./names.js";
+import type { DeployedUpload } from "./overridden-upload.js";
 import { writeFileMount } from "./secrets.js";
 import type { BindPlan } from "./types.js";
 import { VALUE_BYTES_MAX } from "./uploads.js";
@@ -38,7 +39,7 @@ export async function writeUpload(
   targets: readonly string[],
   path: KeyPath,
 ): Promise<void> {
-  const { project, name, options, deployed, uploads, legacy, unit, needs } = context;
+  const { project, name, options, deployed, uploads, legacy, needs } = context;
   const { source } = plan;
   const at = ["services", name, ...path];
   const facts = await uploads.files.inspect(source);
@@ -46,28 +47,59 @@ export async function writeUpload(
   const isWritable = isExact && !mount.read_only;
   const shown = legacy ? fromDirectory(project.directory, source) : plan.shown;
   if (facts?.kind === "other" || (facts === undefined && !isExact)) return;
-  const mounted = { source, target: absolute(mount.target), readOnly: mount.read_only ?? false };
-  if (facts?.kind === "file" && !isWritable && !facts.executable && facts.size <= VALUE_BYTES_MAX) {
-    const value = await uploads.attempt(uploads.files.read(source), at);
-    const file = uploads.store("config", `file.${shown.replace(/^\.\//, "")}`, shown, value);
-    const { uid, gid, mode } = (isExact && facts.attributes) || {};
-    const owner = mode !== undefined && { uid: `${uid}`, gid: `${gid}`, mode: mode.toString(8) };
-    needs.files.push(file);
-    needs.uploads.push({ ...mounted, storedAs: file.name });
-    writeFileMount(context, file, { target: absolute(mount.target), ...owner }, path);
-    return;
-  }
+
   // Other mounts hide these, as a volume does that is mounted on node_modules.
   const skip = targets
     .map((target) => posix.relative(mount.target, target))
     .filter((inner) => inner !== "" && !/^\.\.(\/|$)/.test(inner));
-  const upload = { source, shown, at, content: { skip, create: plan.content.create } };
+  const content = { skip, create: plan.content.create };
+  const upload = { source, shown, storedPath: plan.storedPath ?? shown, at, content };
+  const mounted = { source, target: absolute(mount.target), readOnly: mount.read_only ?? false };
+
+  if (facts?.kind === "file" && !isWritable && !facts.executable && facts.size <= VALUE_BYTES_MAX) {
+    const file = await uploads.storeFile(upload);
+    const { uid, gid, mode } = (isExact && facts.attributes) || {};
+    const owner = mode !== undefined && { uid: `${uid}`, gid: `${gid}`, mode: mode.toString(8) };
+    needs.files.push(file);
+    needs.uploads.push({ ...mounted, storedAs: file.name });
+    writeFileMount(context, file, { target: mounted.target, ...owner }, path);
+    return;
+  }
+
   const known = options.recreates?.(name) ? [] : (deployed.get(name)?.configs ?? []);
   const { names, files } = await (isExact
     ? uploads.storeExact(upload, known)
     : uploads.storePlain(upload));
   needs.files.push(...files);
   needs.uploads.push({ ...mounted, storedAs: names[0] ?? "" });
+  writeArchiveMount(context, { names, isWritable }, mount, targets, path);
+}
+
+/** Mounts an upload as the deployed unit does, without reading its path. */
+export function writeDeployedUpload(
+  context: ServiceContext,
+  upload: DeployedUpload,
+  mount: Mount,
+  targets: readonly string[],
+  path: KeyPath,
+): void {
+  if ("file" in upload) {
+    const { name, ...placement } = upload.file;
+    writeFileMount(context, { kind: "config", name }, placement, path);
+    return;
+  }
+  const isWritable = !context.legacy && !mount.read_only;
+  writeArchiveMount(context, { names: upload.parts, isWritable }, mount, targets, path);
+}
+
+/** Writes the commands that unpack the parts of an archive and delete the result, and mounts that. */
+function writeArchiveMount(
+  { unit }: ServiceContext,
+  { names, isWritable }: { readonly names: readonly string[]; readonly isWritable: boolean },
+  mount: Mount,
+  targets: readonly string[],
+  path: KeyPath,
+): void {
   const number = targets.indexOf(mount.target);
   const parts = names.map((file, index) => {
     const credential = `upload-${number}-${index}`;

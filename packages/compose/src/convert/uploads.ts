@@ -1,6 +1,7 @@
+import { archivePartLabel, labelOf, uploadedFileLabel } from "@flotilla/internal/node";
 import type { KeyPath, Project } from "../model/project.js";
 import type { LocalPath } from "./local-paths.js";
-import { labelOf, storedFilePrefix } from "./names.js";
+import { storedFilePrefix } from "./names.js";
 import type { Report } from "./report.js";
 import type { BindContent, ConvertOptions, LocalFiles, StoredFile } from "./types.js";
 
@@ -20,6 +21,8 @@ export interface StoredArchive {
 interface Upload {
   readonly source: string;
   readonly shown: string;
+  /** The path after which its config files are named. */
+  readonly storedPath: string;
   readonly content: BindContent;
   readonly at: KeyPath;
 }
@@ -46,8 +49,18 @@ export class Uploads {
 
   /** Returns a value with its name in the store. */
   store(kind: StoredFile["kind"], key: string, origin: string, value: Uint8Array): StoredFile {
+    return this.#named(kind, labelOf(key), origin, value);
+  }
+
+  /** Stores a small file as it is. */
+  async storeFile({ source, shown, storedPath, at }: Upload): Promise<StoredFile> {
+    const value = await this.attempt(this.files.read(source), at);
+    return this.#named("config", uploadedFileLabel(storedPath), shown, value);
+  }
+
+  #named(kind: StoredFile["kind"], label: string, origin: string, value: Uint8Array): StoredFile {
     const suffix = this.#fingerprint === undefined ? "" : `.${this.#fingerprint(value)}`;
-    const name = `${storedFilePrefix(this.#project.name)}${labelOf(key)}${suffix}`;
+    const name = `${storedFilePrefix(this.#project.name)}${label}${suffix}`;
     return { kind, name, value, origin };
   }
 
@@ -82,9 +95,11 @@ export class Uploads {
   }
 
   /** Stores a path without its attributes. Equal content gives equal names. */
-  async storePlain({ source, shown, content, at }: Upload): Promise<StoredArchive> {
+  async storePlain({ source, shown, storedPath, content, at }: Upload): Promise<StoredArchive> {
     const parts = split(await this.#archive(source, shown, content, "none", at));
-    const files = parts.map((part, i) => this.store("config", partKey(i, shown), shown, part));
+    const files = parts.map((part, i) =>
+      this.#named("config", archivePartLabel(storedPath, i), shown, part),
+    );
     return { names: files.map(({ name }) => name), files };
   }
 
@@ -94,13 +109,13 @@ export class Uploads {
    * files must restart nothing.
    */
   async storeExact(
-    { source, shown, content, at }: Upload,
+    { source, shown, storedPath, content, at }: Upload,
     deployed: readonly string[],
   ): Promise<StoredArchive> {
     const half = (archive: Uint8Array): string => this.#fingerprint?.(archive).slice(0, 8) ?? "";
     const identity = half(await this.#archive(source, shown, content, "owners", at));
     const stem = (i: number): string =>
-      `${storedFilePrefix(this.#project.name)}${labelOf(partKey(i, shown))}${identity && "."}${identity}`;
+      `${storedFilePrefix(this.#project.name)}${archivePartLabel(storedPath, i)}${identity && "."}${identity}`;
     const known = deployed.find((name) => name.startsWith(stem(0)))?.slice(stem(0).length);
     if (known !== undefined) {
       const names: string[] = [];
@@ -166,10 +181,6 @@ export class Uploads {
     this.#report.refuse(path, `${file} ${facts === undefined ? "does not exist" : problem}`);
     return NOTHING;
   }
-}
-
-function partKey(index: number, shown: string): string {
-  return `archive${index}.${shown.replace(/^\.\//, "")}`;
 }
 
 function split(archive: Uint8Array): Uint8Array[] {

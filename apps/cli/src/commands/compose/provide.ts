@@ -95,7 +95,9 @@ export async function provideService(
       ),
     );
   }
-  await data.createVolumes(binds, { isSubmitted: false, homes: await data.homesOf(binds) });
+  // Only `up` relocates a volume, because that stops its services.
+  const needed = binds.map(({ relocation: _relocation, ...bind }) => bind);
+  await data.createVolumes(needed, await data.homesOf(needed));
 
   const provided: ProvidedService = {
     converted: service,

@@ -18,7 +18,6 @@ import { LOCAL_PATH_KINDS, LOCAL_PATHS_CAPABILITY } from "./records.js";
 import { projectPathRoutes } from "./routes.js";
 import { uploadWriteRoutes } from "./upload-writes.js";
 
-export { mountsInEffect } from "./in-effect.js";
 export { overridesOf } from "./overrides.js";
 
 interface Needs extends Readonly<Record<string, Feature>> {

@@ -8,10 +8,11 @@ const TEMPORARY = /^(?:\/var)?\/(?:run|tmp)(?:\/|$)/;
 
 /** Tells whether a service fails over without its anonymous volumes, and has not accepted that. */
 export function mayLeaveData(service: ConvertedService, { services }: DataGroup): boolean {
-  const { mode, content, pod } = service;
+  const { mode, facts } = service;
   const staysPut =
     services.some((one) => volumesOf(one).length > 0) ||
-    /^(Sticky=|Machine=|MachineMetadata=flotilla\.machine=)/m.test(pod?.content ?? content);
+    facts.sticky !== undefined ||
+    facts.namesMachine;
   return mode === "replicated" && !staysPut;
 }
 

@@ -1,27 +1,30 @@
+import type { PostRelocation } from "@flotilla/client";
 import type { BindPlan } from "@flotilla/compose/convert";
 
 /** A local path in the plan of `up`. */
 export interface PlannedBind extends BindPlan {
-  /** Its volume is created, or linked to another path. */
+  /** Its volume is created, relocated, or linked to another path. */
   readonly isNew: boolean;
   /** The cluster fills its volume from the project that this one is a copy of. */
   readonly isCopied?: boolean;
   /** The name of the machine that has its volume, if that is known. */
   readonly machine?: string | undefined;
-  /** It is an upload, and this machine mounts the path itself. */
+  /** The name of the machine that mounts the path through an override of 0.5.0. */
   readonly mountedOn?: string;
   /** The path on that machine that backs the volume. */
   readonly linkedPath?: string | undefined;
+  /** The ID of that machine, if the link has yet to be made. */
+  readonly linksOn?: string | undefined;
+  /** The move of its data that follows from a change of `x-flotilla.binds`. */
+  readonly relocation?: PostRelocation;
 }
 
 /** Explains the treatment of a local path: verb, object, explanation. */
 export function bindRow(bind: PlannedBind, isChanged: boolean): string[] {
   const { action, shown, reason, volume, source, subpath, isNew, machine, linkedPath } = bind;
+  if (bind.relocation !== undefined) return ["move", shown, relocationText(bind, bind.relocation)];
   if (action === "host") return ["mount", shown, `${source} of the machine (${reason})`];
-  if (bind.mountedOn !== undefined) {
-    const copy = isChanged ? "; a copy is stored for rollbacks and other machines" : "";
-    return [isChanged ? "mount" : "keep", shown, `used in place on ${bind.mountedOn}${copy}`];
-  }
+  if (bind.mountedOn !== undefined) return ["keep", shown, `used in place on ${bind.mountedOn}`];
   if (action === "upload" && !bind.isShared) {
     const writes = bind.isWritable
       ? "; writes stay in each container's copy, and are not kept after a new upload or a move"
@@ -31,7 +34,8 @@ export function bindRow(bind: PlannedBind, isChanged: boolean): string[] {
       : ["keep", shown, `uploaded, unchanged${writes}`];
   }
   if (bind.isCopied) return ["copy", shown, `the source's data, to volume ${volume}`];
-  const verb = isNew ? action : "keep";
+  const verbIfNew = bind.inPlace ? "mount" : action;
+  const verb = isNew ? verbIfNew : "keep";
   const place = machine ?? "one machine";
   if (subpath !== undefined) {
     const unread = bind.inPlace || isNew ? "" : "; the local path is not read";
@@ -55,4 +59,17 @@ export function bindRow(bind: PlannedBind, isChanged: boolean): string[] {
     shown,
     `${reason}; kept on ${place} in volume ${volume}${start}; writes do not reach the local path`,
   ];
+}
+
+function relocationText(
+  { volume, machine, linkedPath }: PlannedBind,
+  relocation: PostRelocation,
+): string {
+  const path = `${linkedPath} on ${machine}`;
+  const pause = "its services stop meanwhile";
+  if (relocation.to === "volume")
+    return `${path} is copied to volume ${volume}, and no longer used; ${pause}`;
+  if (relocation.prefer === "path")
+    return `${path} replaces volume ${volume}, whose files are kept; ${pause}`;
+  return `volume ${volume} moves to ${path}, whose files are kept beside it; ${pause}`;
 }

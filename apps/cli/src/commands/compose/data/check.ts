@@ -1,6 +1,6 @@
 import type { HostPath } from "@flotilla/compose/convert";
+import type { IsEligible } from "./eligibility.js";
 import { type DataFacts, type DataGroup, type Home, machineNameOf, machinesOf } from "./groups.js";
-import type { Suits } from "./suits.js";
 
 /** A reason why a group cannot run, and the way out. */
 export interface DataProblem {
@@ -12,7 +12,7 @@ export interface DataProblem {
 export function problemOf(
   group: DataGroup,
   { machines }: DataFacts,
-  suits: Suits,
+  isEligible: IsEligible,
 ): DataProblem | undefined {
   const { services, volumes, homes } = group;
   const names = services.map(({ service }) => service).join(", ");
@@ -30,7 +30,7 @@ export function problemOf(
     };
   }
   const home = machines.find(({ id }) => id === first?.machine);
-  const allowed = machines.filter((machine) => suits(machine, services));
+  const allowed = machines.filter((machine) => isEligible(machine, services));
   if (first !== undefined && home !== undefined && !allowed.includes(home)) {
     const move = `flotilla volume move --force ${first.volume ?? "VOLUME"} ${allowed[0]?.name ?? "MACHINE"}`;
     return {
@@ -38,7 +38,9 @@ export function problemOf(
       hint: `change x-flotilla.machine, x-flotilla.metadata or deploy.placement, or run ${move}`,
     };
   }
-  const isEachAllowed = services.every((one) => machines.some((machine) => suits(machine, [one])));
+  const isEachAllowed = services.every((one) =>
+    machines.some((machine) => isEligible(machine, [one])),
+  );
   if (first === undefined && allowed.length === 0 && isEachAllowed) {
     return {
       message: `${names} share ${volumes.join(", ")}, but their placement allows no common machine`,
@@ -53,7 +55,7 @@ export function splitPathWarning(
   { path, services, isWritable }: HostPath,
   groups: readonly DataGroup[],
   facts: DataFacts,
-  suits: Suits,
+  isEligible: IsEligible,
 ): string | undefined {
   const own = groups.filter((group) =>
     group.services.some((one) => services.includes(one.service)),
@@ -68,7 +70,9 @@ export function splitPathWarning(
   const candidates = facts.machines.filter(({ id }) => used.size === 0 || used.has(id));
   const isApart =
     sharers.some(({ onePerMachine, instances }) => onePerMachine && instances.length > 1) ||
-    (sharers.length > 1 && candidates.length > 0 && !candidates.some((one) => suits(one, all)));
+    (sharers.length > 1 &&
+      candidates.length > 0 &&
+      !candidates.some((one) => isEligible(one, all)));
   if (used.size < 2 && !isApart) return undefined;
   const where =
     used.size < 2

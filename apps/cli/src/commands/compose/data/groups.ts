@@ -1,5 +1,5 @@
 import type { MachineInfo, UnitInfo, UnitStateInfo, VolumeInfo } from "@flotilla/client";
-import type { ConvertedService } from "@flotilla/compose/convert";
+import { type ConvertedService, serviceFacts } from "@flotilla/compose/convert";
 
 /** The facts about the cluster that say where a project's data is. */
 export interface DataFacts {
@@ -36,6 +36,11 @@ export interface DataGroup {
 /** Tells whether a copy of a volume is the one that units use. */
 export function isInEffect({ state }: VolumeInfo): boolean {
   return state !== "orphaned" && state !== "deleting";
+}
+
+/** Tells whether a copy of a volume is on its machine's disk, and is to stay. */
+export function hasData({ state }: VolumeInfo): boolean {
+  return state !== "pending" && state !== "deleting";
 }
 
 /** Returns the named volumes of a service, including external ones. */
@@ -95,10 +100,10 @@ function describe(services: readonly ConvertedService[], facts: DataFacts): Data
     .map(({ name, machine, machineName }) => ({ machine, machineName, volume: name }));
   const current: string[] = [];
   let anonymousHome: string | undefined;
-  for (const { service, unit, content, instances, pod } of services) {
+  for (const converted of services) {
+    const { service, instances } = converted;
     const machines = machinesOf(service, facts);
-    const texts = [pod?.content ?? content, facts.deployed.get(pod?.unit ?? unit) ?? ""];
-    const isSticky = texts.every((text) => /^Sticky=yes$/m.test(text));
+    const isSticky = converted.facts.sticky === true && isDeployedSticky(converted, facts);
     for (const machine of isSticky ? machines : []) {
       homes.push({ machine, machineName: machineNameOf(machine, facts), service });
     }
@@ -110,4 +115,10 @@ function describe(services: readonly ConvertedService[], facts: DataFacts): Data
   }
   if (anonymousHome !== undefined) current.unshift(anonymousHome);
   return { services, volumes, homes, current, anonymousHome };
+}
+
+function isDeployedSticky(service: ConvertedService, { deployed }: DataFacts): boolean {
+  const unit = service.pod?.unit ?? service.unit;
+  const content = deployed.get(unit);
+  return content !== undefined && serviceFacts({ unit, content }).sticky === true;
 }

@@ -1,4 +1,4 @@
-import type { HostPath } from "@flotilla/compose/convert";
+import { type HostPath, serviceFacts } from "@flotilla/compose/convert";
 import { type DataFacts, machineNameOf, machinesOf } from "./groups.js";
 
 /** The unit file of a service, from a conversion or from a revision. */
@@ -21,8 +21,9 @@ export function hostPathRows(
     const users = services.filter(({ service }) => one.services.includes(service));
     if (users.length === 0) return [];
     const running = one.services.flatMap((service) => machinesOf(service, facts));
-    const wanted = users.flatMap(({ content }) => /^Home=(?!any$)(.+)$/m.exec(content)?.[1] ?? []);
-    const isTied = users.every(({ content, pod }) => /^Sticky=yes$/m.test(pod?.content ?? content));
+    const settings = users.map(serviceFacts);
+    const wanted = settings.flatMap(({ home }) => home ?? []);
+    const isTied = settings.every(({ sticky }) => sticky);
     const [id, other] = isTied ? new Set(running.length > 0 ? running : wanted) : [];
     return [hostPathRow(one, id && !other ? machineNameOf(id, facts) : undefined)];
   });

@@ -15,7 +15,9 @@ export async function checkLinkedPaths(
   volumes: readonly VolumeInfo[],
 ): Promise<string | undefined> {
   const found = new Map<VolumeInfo, string>();
-  for (const { volume, source, subpath = "", shown } of binds) {
+  const changing = new Set(binds.filter(({ isNew }) => isNew).map(({ volume }) => volume));
+  for (const { action, volume, source, subpath = "", shown } of binds) {
+    if (action !== "pin" || changing.has(volume)) continue;
     const linked = volumes.find(({ name }) => name === volume);
     if (linked?.path === undefined || found.has(linked)) continue;
     const path = join(linked.path, subpath);
@@ -34,8 +36,13 @@ export async function checkLinkedPaths(
   });
 }
 
-/** Two paths can lead to the same directory, through a symbolic link or a mount. */
-function identityOf(path: string): Promise<string | undefined> {
+/** Tells whether a path is a directory or lies below it. */
+export function isWithin(directory: string, path: string): boolean {
+  return `${path}/`.startsWith(directory.endsWith("/") ? directory : `${directory}/`);
+}
+
+/** Returns a text that is equal for all paths to one file or directory, or undefined if it is missing. */
+export function identityOf(path: string): Promise<string | undefined> {
   return stat(path, { bigint: true }).then(
     ({ dev, ino }) => `${dev}:${ino}`,
     (error: NodeJS.ErrnoException) => (error.code === "ENOENT" ? undefined : path),

@@ -16,20 +16,19 @@ export async function localMachine(
   const addresses = Object.values(networkInterfaces()).flatMap((all = []) =>
     all.map(({ address }) => address),
   );
-  const able = machines.filter(({ capabilities }) => capabilities?.includes("volume-links"));
-  const near = able.filter(({ ip }) => addresses.includes(ip));
+  const near = machines.filter(({ ip }) => addresses.includes(ip));
   // Windows can share a machine's address through WSL, but not its paths.
   if (isWindowsPath(directory)) return undefined;
   if (directory === "/" || (!hasSocket && near.length === 0)) return undefined;
   // Several machines share a computer in a trial cluster.
   const { machine: responding } = await api.cluster();
-  const first = (hasSocket ? able : near).filter(({ id }) => id === responding);
+  const first = (hasSocket ? machines : near).filter(({ id }) => id === responding);
   const { dev, ino } = await stat(directory, { bigint: true });
   for (const machine of new Set([...first, ...near])) {
     const found = await api.volumes
       .identify({ machine: machine.id, path: directory })
       .catch((error: unknown) => {
-        // The manager that responds may be of an earlier release, and a limited caller gets no paths.
+        // A limited caller gets no paths, and a machine may have gone down.
         if (!ClientError.is(error) || (error.status !== 404 && error.status !== 403)) throw error;
       });
     if (found?.identity === `${dev}:${ino}`) return machine;

@@ -1,6 +1,5 @@
 import { realpath } from "node:fs/promises";
 import type { Context } from "../../../context.js";
-import { ifAbsent } from "../ownership.js";
 import type { PlannedBind } from "./bind-rows.js";
 
 /**
@@ -19,5 +18,5 @@ export async function checkOwnPaths(
   );
   if (machine === undefined || own.length === 0) return;
   const paths = await Promise.all(own.map(({ source }) => realpath(source).catch(() => source)));
-  await api.volumes.checkOwnPaths({ project, machine, paths }).catch(ifAbsent);
+  await api.volumes.checkOwnPaths({ project, machine, paths });
 }

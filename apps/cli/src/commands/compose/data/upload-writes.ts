@@ -1,66 +1,85 @@
 import { createHash } from "node:crypto";
 import { createReadStream } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
-import type { Client, LocalPaths, MachineInfo, UploadWrites } from "@flotilla/client";
-import type { Project } from "@flotilla/compose";
-import { bindMountsOf, type ConvertedService, writableUploadName } from "@flotilla/compose/convert";
+import { type Client, ClientError, type MachineInfo, type UploadWrites } from "@flotilla/client";
+import { type ConvertedService, writableUploadName } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
 import type { PlannedBind } from "./bind-rows.js";
 
-/** The facts that {@link refuseAbandonedWrites} needs. */
-export interface SwitchFacts {
-  readonly project: Project;
-  readonly services: readonly ConvertedService[];
-  readonly binds: readonly PlannedBind[];
-  /** The paths that this machine mounts in place already. */
-  readonly known: LocalPaths;
-  readonly machines: readonly MachineInfo[];
+/** A mount whose container may have written to a copy of an upload. */
+interface FormerUpload {
+  readonly service: string;
+  readonly bind: PlannedBind;
 }
 
 /**
- * Refuses `x-flotilla.binds: in-place` for a path whose upload has files that a container has written, unless
- * the path has the same files.
+ * Looks for files that containers have written to an upload, and that the local path lacks. Throws if this
+ * `up` would take such an upload away. Returns warnings for those that an override of 0.5.0 hides.
  */
-export async function refuseAbandonedWrites(api: Client, facts: SwitchFacts): Promise<void> {
-  const switching = switchingUploads(facts);
-  if (switching.size === 0) return;
-  const uploads = [...switching.keys()];
-  const details: string[] = [];
-  for (const { id, name, capabilities } of facts.machines) {
-    if (!capabilities?.includes("local-paths")) continue;
-    for (const writes of await api.volumes.uploadWrites({ machine: id, uploads })) {
-      const { service, bind } = switching.get(writes.upload)!;
+export async function checkUploadWrites(
+  api: Client,
+  machines: readonly MachineInfo[],
+  services: readonly ConvertedService[],
+  binds: readonly PlannedBind[],
+): Promise<string[]> {
+  const former = formerUploads(services, binds);
+  if (former.size === 0) return [];
+
+  const warnings: string[] = [];
+  const refusals: string[] = [];
+  for (const machine of machines) {
+    const request = { machine: machine.id, uploads: [...former.keys()] };
+    const found = await api.volumes.uploadWrites(request).catch(ifLimited);
+    for (const writes of found) {
+      const { service, bind } = former.get(writes.upload)!;
       const [first, ...more] = await filesLackedBy(bind.source, writes);
       if (first === undefined) continue;
+
+      const file = first === "" ? bind.shown : `${bind.shown}/${first}`;
       const others = more.length > 0 ? ` and ${more.length} more` : "";
+      const fact = `${service} has written ${file}${others} only to its upload on ${machine.name}`;
       const copy = `${writes.directory}/content`;
-      details.push(
-        `${service} has written ${first === "" ? bind.shown : `${bind.shown}/${first}`}${others} only to its upload on ${name}`,
-        `  hint: run flotilla compose stop ${service}; then keep the changes with cp -aT ${copy} ${bind.source}, or discard them with rm -r ${writes.directory}`,
+      if (bind.override?.machine === machine.id) {
+        warnings.push(`${fact}; that is kept in ${copy}, and flotilla doctor shows what to do`);
+        continue;
+      }
+      const keep = `keep the changes with cp -aT ${copy} ${bind.source}`;
+      const discard = `discard them with rm -r ${writes.directory}`;
+      refusals.push(
+        fact,
+        `  hint: run flotilla compose stop ${service}; then ${keep}, or ${discard}`,
       );
     }
   }
-  if (details.length === 0) return;
-  throw new CliError("cannot switch to in-place: containers would lose their changes", {
-    details: details.map(printable),
+  if (refusals.length === 0) return warnings;
+  throw new CliError("cannot stop uploading a path: containers would lose their changes", {
+    details: refusals.map(printable),
   });
 }
 
-/** Returns the mounts that this `up` switches, by the name of the upload that each may have had. */
-function switchingUploads({ project, services, binds, known }: SwitchFacts) {
-  const switches = ({ setting, source, mountedOn, isNew, linkedPath }: PlannedBind): boolean =>
-    setting === "in-place" &&
-    !known.mounts.some((one) => one.source === source) &&
-    (mountedOn !== undefined || (isNew && linkedPath !== undefined));
-  const switching = new Map<string, { readonly service: string; readonly bind: PlannedBind }>();
-  for (const { service, source, target } of bindMountsOf(project)) {
-    const bind = binds.find((one) => one.source === resolve(source) && switches(one));
-    const { unit } = services.find((one) => one.service === service) ?? {};
-    if (bind && unit) switching.set(writableUploadName(unit, target), { service, bind });
+/** Returns the mounts that have had an upload and get something else, by the name of that upload. */
+function formerUploads(
+  services: readonly ConvertedService[],
+  binds: readonly PlannedBind[],
+): Map<string, FormerUpload> {
+  const former = new Map<string, FormerUpload>();
+  for (const bind of binds) {
+    const hadUpload = bind.earlier === "upload" || (bind.earlier === "override" && bind.isWritable);
+    if (!hadUpload || bind.treatment === "upload") continue;
+    for (const { service, target } of bind.mounts) {
+      const unit = services.find((converted) => converted.service === service)?.unit;
+      if (unit !== undefined) former.set(writableUploadName(unit, target), { service, bind });
+    }
   }
-  return switching;
+  return former;
+}
+
+/** Treats the refusal that a limited credential gets as an empty list. The writes stay on their machine. */
+function ifLimited(error: unknown): UploadWrites[] {
+  if (ClientError.is(error) && error.status === 403) return [];
+  throw error;
 }
 
 async function filesLackedBy(source: string, { files }: UploadWrites): Promise<string[]> {

@@ -57,7 +57,7 @@ export async function warnOfOmittedEdits(
     yield* pinnedWarnings(context, read);
     if (omitted.length === 0) return;
 
-    yield* inPlaceWarnings(context, project.name, unselected);
+    yield* inPlaceWarnings(context, project.name, omitted);
     for (const comparison of await findEdits(invocation, omitted)) {
       yield* serviceWarnings(invocation, comparison);
       yield* pinnedWarnings(context, comparison.read);

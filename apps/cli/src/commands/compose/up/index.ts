@@ -2,7 +2,6 @@ import { isActiveDeployment, type SubmittedDeployment } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { requireUpdated } from "../../../require-updated.js";
 import { pauseWarning, withEstimate } from "../checkpoints.js";
-import { saveLocalPaths } from "../data/local-paths.js";
 import { follow } from "../deployment/follow.js";
 import { QueueTicket } from "../deployment/queue-ticket.js";
 import { isOvertaken } from "../deployment/submit.js";
@@ -108,7 +107,6 @@ async function attemptDeployment(
 
   const isUpToDate = planned.isSettled && !needsPreparation(plan);
   if (isUpToDate) {
-    await saveLocalPaths(context.api, plan.project, read.localPaths);
     if (options.start === false) await context.output.show(plan, () => "");
     else
       await printSummary(context, plan, planned.read.services, {
@@ -154,6 +152,6 @@ async function followToSummary(
   const result = { ...revised, images: printed.images, uploads: printed.uploads };
   if (onlyCreates) return output.show(result, () => "");
   if (data.conversion.hostPaths.length > 0)
-    data.warnOfSplitPaths(services, await readSnapshot(api));
+    await data.warnOfSplitPaths(services, await readSnapshot(api));
   await printSummary(context, result, services, { isLimited, containers });
 }

@@ -79,13 +79,19 @@ export function projectPlan(
     return home && bind.isNew && !bind.linkedPath ? { ...bind, machine: home.name } : bind;
   });
 
+  // The cluster knows only that a service is to be recreated, and not for which paths.
+  const rows = changes.services.map((row) => {
+    const paths = read.outdatedMounts.get(row.service);
+    return paths && row.changed.includes("--force-recreate") ? { ...row, changed: paths } : row;
+  });
+
   return {
     project: project.name,
     ...(copy && { copy: withoutFiles(copy) }),
     images: planImages(services, images, options),
     uploads: [...new Set(missingFiles.map(({ origin }) => origin))],
     binds,
-    services: changes.services.filter(({ service }) => !orphans.includes(service)),
+    services: rows.filter(({ service }) => !orphans.includes(service)),
     containers,
     ...(protection && { protection }),
     ...(checkpoint && { checkpoint }),

@@ -1,4 +1,10 @@
-import type { DeploymentInfo, ImageInfo, MachineInfo, ProjectSource } from "@flotilla/client";
+import type {
+  DeploymentInfo,
+  ImageInfo,
+  MachineInfo,
+  PathMount,
+  ProjectSource,
+} from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
@@ -6,8 +12,6 @@ import { numberOption } from "../../../number-option.js";
 import type { PlannedBind } from "../data/bind-rows.js";
 import { ProjectData } from "../data/index.js";
 import { type JobFiles, readJobFiles } from "../data/job-inputs.js";
-import { type LocalPathsPlan, withLocalPaths } from "../data/local-paths.js";
-import { refuseAbandonedWrites } from "../data/upload-writes.js";
 import { type DeployedService, deployedServices, isInOthersPod } from "../deployed.js";
 import type { Invocation } from "../invocation.js";
 import { loadComposeProject } from "../project.js";
@@ -33,7 +37,10 @@ export interface ReadProject {
   readonly data: ProjectData;
   readonly services: readonly ConvertedService[];
   readonly binds: readonly PlannedBind[];
-  readonly localPaths: LocalPathsPlan | undefined;
+  /** The treatments of the services' local paths, if the cluster can store them. */
+  readonly paths: readonly PathMount[] | undefined;
+  /** By service, the paths in place that have changed under its running containers. */
+  readonly outdatedMounts: ReadonlyMap<string, readonly string[]>;
   readonly orphans: readonly DeployedService[];
   /** Services that are not selected, and are deployed only because they share a pod, or have done so. */
   readonly inactive: readonly string[];
@@ -78,18 +85,8 @@ export async function readProject(
   const isSelected = options.deps ? (service: string): boolean => selected.has(service) : isNamed;
   const services = withPodMates(data.conversion.services, isSelected, pods);
   const inactive = services.map(({ service }) => service).filter((one) => !isSelected(one));
-  const localPaths = await data.localPaths(project, services);
-  const binds = withLocalPaths(await data.binds(services), localPaths);
-  if (localPaths) {
-    await refuseAbandonedWrites(api, {
-      project,
-      services,
-      binds,
-      machines,
-      known: localPaths.known,
-    });
-  }
-  const relinked = new Set([...data.usersOfRelinked(binds), ...(localPaths?.switched ?? [])]);
+  const binds = await data.binds(services);
+  const outdatedMounts = data.outdatedMounts(binds);
   const inputs = options.start === false ? [] : data.inPlaceHere(binds);
   const jobFiles = await readJobFiles({ project, services, binds: inputs, units });
   const defined = [...Object.keys(project.services), ...project.disabledServices];
@@ -110,8 +107,9 @@ export async function readProject(
     images,
     deployments,
     isPartial: names.length > 0,
-    recreates: (service) => isForced(service) || relinked.has(service),
-    localPaths,
+    recreates: (service) => isForced(service) || outdatedMounts.has(service),
+    paths: data.treatments(services),
+    outdatedMounts,
     jobFiles,
     snapshot: { units, states },
   };

@@ -18,6 +18,7 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
     ...(read.isPartial && { partial: true }),
     declared: declaredServices(read),
     ...(keepsSources(read.machines) && { source: read.source }),
+    ...(read.paths && { paths: read.paths }),
     until: start === false ? "created" : awaited ? "started" : "ready",
     awaited: [...(awaited ?? [])],
     checkpointPolicy: read.data.conversion.checkpoints,

@@ -36,7 +36,8 @@ export async function review(
   await data.check(changing.map(({ service }) => service));
 
   await data.warnOfAnonymousVolumes(services, (image) => digestOf(image, images) !== undefined);
-  data.warnOfSplitPaths(services);
+  await data.warnOfSplitPaths(services);
+  data.warnOfUnsentPaths(plan.binds);
   const names = services.map(({ service }) => service);
   await warnOfUnknownNetworks(context, project, names);
   if (plan.orphans.length > 0 && !options.removeOrphans) {

@@ -1,5 +1,4 @@
 import type { SubmittedDeployment } from "@flotilla/client";
-import { saveLocalPaths } from "../data/local-paths.js";
 import type { QueueTicket } from "../deployment/queue-ticket.js";
 import { reserve } from "../deployment/reservation.js";
 import { submit } from "../deployment/submit.js";
@@ -30,7 +29,6 @@ export async function submitUp(
   const { id } = ticket;
   const after = read.deployments.at(-1)?.id ?? "";
   if (!needsPreparation(plan)) {
-    await saveLocalPaths(api, project, read.localPaths);
     const submitted = await submit(api, project, id, { request, after });
     ticket.markUsed();
     return submitted;
@@ -49,13 +47,12 @@ export async function submitUp(
   }
   signal.throwIfAborted();
   await stored.store(services.flatMap((service) => service.files));
-  await saveLocalPaths(api, project, read.localPaths);
 
   // The submitted plan chooses the machine of each new volume. The deployment waits until they are filled.
   const hasNewVolumes = plan.binds.some((bind) => bind.isNew);
   const submitted = await submit(api, project, id, { request, hold: hasNewVolumes });
   if (hasNewVolumes) {
-    await data.createVolumes(plan.binds, submitted.plan);
+    await data.createVolumes(plan.binds, submitted.plan.homes);
     await api.deployments.start(project, id);
   }
   reservation.handOver();

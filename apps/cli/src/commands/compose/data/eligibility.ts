@@ -4,14 +4,14 @@ import { deploymentsOf } from "../up/pods.js";
 import type { DataFacts } from "./groups.js";
 
 /** Tells whether the placement of all these services allows a machine. */
-export type Suits = (machine: MachineInfo, services: readonly ConvertedService[]) => boolean;
+export type IsEligible = (machine: MachineInfo, services: readonly ConvertedService[]) => boolean;
 
 /** Asks the cluster where services may run. The answer is only for these, which must include whole pods. */
-export async function askWhatSuits(
+export async function fetchEligibility(
   api: Client,
   asked: readonly ConvertedService[],
   { project }: Pick<DataFacts, "project">,
-): Promise<Suits> {
+): Promise<IsEligible> {
   const services = deploymentsOf(asked).map(({ unit, content }) => ({ unit, content }));
   const allowed =
     services.length === 0 ? {} : await api.deployments.allowedMachines(project, { services });
