@@ -21,7 +21,7 @@ export function deployedPods(units: readonly UnitInfo[], project: string): strin
  * Adds the services that share a pod with a selected one, in the file or in the cluster. A pod is deployed
  * as a whole, so the pod that a service leaves needs its new file too.
  */
-export function withPodMates(
+export function withPodMembers(
   all: readonly ConvertedService[],
   isSelected: (service: string) => boolean,
   deployed: readonly (readonly string[])[],
@@ -31,7 +31,7 @@ export function withPodMates(
   const found = new Set(all.map(({ service }) => service).filter(isSelected));
   // The loop also visits the services that it adds.
   for (const service of found) {
-    for (const mate of pods.filter((pod) => pod.includes(service)).flat()) found.add(mate);
+    for (const member of pods.filter((pod) => pod.includes(service)).flat()) found.add(member);
   }
   return all.filter(({ service }) => found.has(service));
 }
@@ -50,7 +50,7 @@ export function deploymentsOf(services: readonly ConvertedService[]): Deployment
     const { pod } = owner;
     if (pod === undefined) return owner;
     if (pod.service !== owner.service) return [];
-    const members = services.filter((one) => one.pod?.unit === pod.unit);
+    const members = services.filter((service) => service.pod?.unit === pod.unit);
     const isOutside = (name: string): boolean => !members.some(({ service }) => service === name);
     return {
       ...owner,

@@ -4,6 +4,7 @@ import type {
   MachineInfo,
   PathMount,
   ProjectSource,
+  UnitInfo,
 } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
@@ -20,7 +21,7 @@ import { StoredFiles } from "../stored-files.js";
 import type { Snapshot } from "./cluster-poller.js";
 import { copyRequest, imagesOf } from "./copy.js";
 import type { UpOptions } from "./options.js";
-import { deployedPods, withPodMates } from "./pods.js";
+import { deployedPods, withPodMembers } from "./pods.js";
 
 /** The Compose files, and the services that the command names. */
 export interface Selection {
@@ -46,6 +47,7 @@ export interface ReadProject {
   readonly inactive: readonly string[];
   /** The command names only some of the services. */
   readonly isPartial: boolean;
+  /** Tells whether a service gets new containers even if its unit is unchanged. */
   readonly recreates: (service: string) => boolean;
   /** By job, the files that it mounts in place. */
   readonly jobFiles: ReadonlyMap<string, JobFiles>;
@@ -53,6 +55,7 @@ export interface ReadProject {
   readonly machines: readonly MachineInfo[];
   readonly images: readonly ImageInfo[];
   readonly snapshot: Snapshot;
+  /** The project's last deployments, oldest first. */
   readonly deployments: readonly DeploymentInfo[];
 }
 
@@ -72,35 +75,39 @@ export async function readProject(
     api.units(),
     api.states(),
   ]);
+
+  // A deployed pod keeps its members of inactive profiles. Without them, it would be replaced.
   const pods = deployedPods(units, name);
-  const mates = inactiveMates(loaded.project, pods);
-  const whole = await withServices(invocation, loaded.project, mates);
-  const project = scaled(whole, options.scale ?? []);
+  const inactiveMembers = inactivePodMembers(loaded.project, pods);
+  const extended = await withServices(invocation, loaded.project, inactiveMembers);
+  const project = scaled(extended, options.scale ?? []);
+
+  // Convert the whole project, because each service's unit depends on the others.
   const isNamed = (service: string): boolean =>
-    names.length === 0 ? !mates.includes(service) : names.includes(service);
+    names.length === 0 ? !inactiveMembers.includes(service) : names.includes(service);
   const isForced = (service: string): boolean => options.forceRecreate === true && isNamed(service);
   const { copy } = copyRequest(options);
   const state = { units, states, stored, machines, recreates: isForced, copy };
   const data = await ProjectData.open(invocation, project, state);
+
+  // Select the services to deploy. A pod is deployed as a whole.
   const isSelected = options.deps ? (service: string): boolean => selected.has(service) : isNamed;
-  const services = withPodMates(data.conversion.services, isSelected, pods);
-  const inactive = services.map(({ service }) => service).filter((one) => !isSelected(one));
+  const services = withPodMembers(data.conversion.services, isSelected, pods);
+  const inactive = services.map(({ service }) => service).filter((service) => !isSelected(service));
+
+  // Find the local paths whose edits recreate a container, or run a job again.
   const binds = await data.binds(services);
   const outdatedMounts = data.outdatedMounts(binds);
   const inputs = options.start === false ? [] : data.inPlaceHere(binds);
   const jobFiles = await readJobFiles({ project, services, binds: inputs, units });
-  const defined = [...Object.keys(project.services), ...project.disabledServices];
-  const orphans = [...deployedServices(units, name).values()].filter(
-    // The update of a pod removes the containers that its file no longer has.
-    (one) => !defined.includes(one.service) && !isInOthersPod(one),
-  );
+
   return {
     project,
     source: await readSource(project, data.wholeProject),
     data,
     services,
     binds,
-    orphans,
+    orphans: findOrphans(project, units),
     inactive,
     stored,
     machines,
@@ -115,13 +122,22 @@ export async function readProject(
   };
 }
 
-/** Without such a service, its pod would be converted to something else, and replaced. */
-function inactiveMates(
+/** Returns the deployed services that the Compose files no longer define. */
+function findOrphans(project: Project, units: readonly UnitInfo[]): DeployedService[] {
+  const defined = [...Object.keys(project.services), ...project.disabledServices];
+  const deployed = [...deployedServices(units, project.name).values()];
+  const undefinedServices = deployed.filter(({ service }) => !defined.includes(service));
+  // The update of a pod removes the containers that its file no longer has.
+  return undefinedServices.filter((service) => !isInOthersPod(service));
+}
+
+/** Returns the services of inactive profiles that share a deployed pod with an active service. */
+function inactivePodMembers(
   { services, disabledServices }: Project,
   pods: readonly (readonly string[])[],
 ): string[] {
-  const active = pods.filter((pod) => pod.some((one) => Object.hasOwn(services, one)));
-  return [...new Set(active.flat())].filter((one) => disabledServices.includes(one));
+  const active = pods.filter((pod) => pod.some((member) => Object.hasOwn(services, member)));
+  return [...new Set(active.flat())].filter((member) => disabledServices.includes(member));
 }
 
 /** Adds services of inactive profiles, unless they cannot be loaded, as for lack of an `env_file`. */

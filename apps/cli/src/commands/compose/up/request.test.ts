@@ -1,12 +1,12 @@
 import { expect, it } from "vitest";
-import { withPodMates } from "./pods.js";
+import { withPodMembers } from "./pods.js";
 import { upRequest } from "./request.js";
 
 it("deploys the pod that a selected service leaves, and those that its services join", () => {
   const all = Object.entries({ app: "", vpn: "a", other: "b", proxy: "b", db: "" }).map(
     ([service, unit]) => ({ service, ...(unit && { pod: { unit } }) }),
   );
-  const found = withPodMates(all, (one) => one === "app", [["vpn", "app", "other", "gone"]]);
+  const found = withPodMembers(all, (one) => one === "app", [["vpn", "app", "other", "gone"]]);
   expect(found.map(({ service }) => service)).toEqual(["app", "vpn", "other", "proxy"]);
 });
 

@@ -1,4 +1,5 @@
 import type { UpRequest, WantedService } from "@flotilla/client";
+import type { Service } from "@flotilla/compose";
 import { resourcesOf } from "../ownership.js";
 import { keepsSources } from "../source/recorded.js";
 import { copyRequest } from "./copy.js";
@@ -9,17 +10,17 @@ import type { ReadProject } from "./read-project.js";
 /** Returns the request that asks the cluster for these services. */
 export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
   const { project, services, orphans, inactive } = read;
-  const { awaited, start, removeOrphans } = options;
+  const { awaited, removeOrphans } = options;
   return {
     action: "up",
-    services: deploymentsOf(services).map((one) => wantedService(one, read, options)),
+    services: deploymentsOf(services).map((deployment) => wantedService(deployment, read, options)),
     remove: removeOrphans ? orphans.map(({ service }) => service) : [],
     inactive,
     ...(read.isPartial && { partial: true }),
     declared: declaredServices(read),
     ...(keepsSources(read.machines) && { source: read.source }),
     ...(read.paths && { paths: read.paths }),
-    until: start === false ? "created" : awaited ? "started" : "ready",
+    until: goalOf(options),
     awaited: [...(awaited ?? [])],
     checkpointPolicy: read.data.conversion.checkpoints,
     ...(options.checkpoint !== undefined && { checkpoint: options.checkpoint }),
@@ -29,29 +30,36 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
   };
 }
 
+/** Returns the state that the containers must reach before the deployment is done. */
+function goalOf({ start, awaited }: UpOptions): NonNullable<UpRequest["until"]> {
+  if (start === false) return "created";
+  return awaited ? "started" : "ready";
+}
+
+/** Returns the part of the request for one service, or for a pod with all of its members. */
 function wantedService(
   deployment: Deployment,
-  { project, recreates, jobFiles, snapshot }: ReadProject,
+  read: ReadProject,
   options: UpOptions,
 ): WantedService {
   const { service, unit, content, instances, timer, update, onePerMachine } = deployment;
-  const names = (deployment.members ?? [deployment]).map((one) => one.service);
-  // A file that says how long a start may take, or what follows a failure, has decided.
-  const strict = names.some((name) => {
-    const { healthcheck, deploy } = project.services[name] ?? {};
-    return (healthcheck?.start_period ?? deploy?.update_config?.failure_action) !== undefined;
-  });
+  const members = deployment.members ?? [deployment];
+  const names = members.map((member) => member.service);
+
+  // A completed job runs again if its exit is the command's result, or if its input has changed.
   const isWatched = names.some((name) => options.watched?.includes(name));
-  const files = jobFiles.get(service);
-  const rerun =
-    (isWatched || files?.haveChanged === true) &&
-    snapshot.units.some((one) => one.finished && instances.includes(one.name));
-  const isForced = names.some(recreates) && options.recreate !== false;
-  const recreate = isForced ? "always" : options.recreate === false && "never";
-  const backups = (deployment.members ?? [deployment]).flatMap(({ service, backups = [] }) =>
+  const files = read.jobFiles.get(service);
+  const hasCompleted = read.snapshot.units.some(
+    ({ name, finished }) => finished && instances.includes(name),
+  );
+  const rerun = hasCompleted && (isWatched || files?.haveChanged === true);
+
+  const recreate = recreatePolicy(names, read, options);
+  const restartTriggers = deployment.dependencies.filter((dependency) => dependency.restart);
+  const backups = members.flatMap(({ service, backups = [] }) =>
     backups.map((setting) => ({ service, ...setting })),
   );
-  const { atOnce, healthyMs, deadlineMs, revert, surge } = update;
+
   return {
     unit,
     content,
@@ -59,15 +67,15 @@ function wantedService(
     onePerMachine,
     ...(timer && { timer }),
     update: {
-      atOnce,
-      healthyMs: Math.ceil(healthyMs),
-      deadlineMs: Math.ceil(deadlineMs),
-      revert: revert && !isWatched,
-      surge,
-      strict,
+      atOnce: update.atOnce,
+      healthyMs: Math.ceil(update.healthyMs),
+      deadlineMs: Math.ceil(update.deadlineMs),
+      revert: update.revert && !isWatched,
+      surge: update.surge,
+      strict: names.some((name) => definesFailure(read.project.services[name])),
     },
-    scaled: options.scale?.some((one) => one.startsWith(`${service}=`)) === true,
-    restartsAfter: deployment.dependencies.flatMap((one) => (one.restart ? one.service : [])),
+    scaled: options.scale?.some((assignment) => assignment.startsWith(`${service}=`)) === true,
+    restartsAfter: restartTriggers.map((dependency) => dependency.service),
     ...(recreate && { recreate }),
     ...(rerun && { rerun }),
     ...(files && { files: files.digest }),
@@ -75,7 +83,24 @@ function wantedService(
   };
 }
 
-/** A rollback needs the profiles of the inactive services, which an earlier release may have deployed. */
+/** Returns whether containers are always or never recreated. By default, only those that differ are. */
+function recreatePolicy(
+  services: readonly string[],
+  read: ReadProject,
+  options: UpOptions,
+): WantedService["recreate"] {
+  if (options.recreate === false) return "never";
+  return services.some(read.recreates) ? "always" : undefined;
+}
+
+/** Tells whether a service says how long its start may take, or what follows a failure. */
+function definesFailure(service: Service | undefined): boolean {
+  const startPeriod = service?.healthcheck?.start_period;
+  const failureAction = service?.deploy?.update_config?.failure_action;
+  return startPeriod !== undefined || failureAction !== undefined;
+}
+
+/** Lists every service with its profiles and exposed ports. A rollback needs those of inactive ones too. */
 function declaredServices({ project, data }: ReadProject): NonNullable<UpRequest["declared"]> {
   const known = new Map(Object.entries({ ...data.wholeProject?.services, ...project.services }));
   return [...Object.keys(project.services), ...project.disabledServices].map((service) => {
