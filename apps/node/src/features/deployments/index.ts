@@ -1,9 +1,9 @@
 import { type DeploymentInfo, isActiveDeployment, SOURCES_CAPABILITY } from "@flotilla/client";
+import type { Engine } from "../../engine/engine.js";
 import { withOriginPin } from "../../state/origin-pin.js";
 import { hasInheritedHash, IN_PLACE_CAPABILITY } from "../../state/unit-hash.js";
 import type { UnitResolver } from "../../state/unit-resolver.js";
 import { containerStoreFeature } from "../container-store/index.js";
-import type { Contributed } from "../contributions.js";
 import { type Data, dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { IMAGE_RESERVATIONS, type Images, imagesFeature } from "../images/index.js";
@@ -110,42 +110,101 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
   open: openDeployments,
 };
 
-async function openDeployments(
-  context: FeatureContext,
-  needs: Needs,
-  contributed: Contributed,
-): Promise<Deployments> {
+async function openDeployments(context: FeatureContext, needs: Needs): Promise<Deployments> {
   const { ownership, confinement, writer, revisions, sources } = needs.projects;
-  const parts = {
-    ...context,
-    ownership,
-    confinement,
-    writer,
-    revisions,
-    sources,
-    leftovers: contributed.to(PROJECT_LEFTOVERS),
-    log: context.log.child({ part: "deployments" }),
-    coordinator: needs.data.coordinator,
-    deployments: new DeploymentLog(context),
-    reader: new ProjectReader({ ...context, ownership }),
-  };
-  const checkpoints = openCheckpoints(parts);
+  const { store, keys, view, models, planner, peers } = context;
+  const { coordinator } = needs.data;
+  const { digestOf } = needs.images;
+  const { vault } = needs.secrets;
+  const log = context.log.child({ part: "deployments" });
+
+  const deployments = new DeploymentLog(context);
+  const reader = new ProjectReader({ view, models, planner, ownership });
+  const checkpoints = openCheckpoints(context);
   const deployer: Deployments["deployer"] = (resolvers) =>
-    new Deployer({ ...parts, resolvers, digestOf: needs.images.digestOf });
+    new Deployer({
+      store,
+      keys,
+      view,
+      models,
+      ownership,
+      confinement,
+      writer,
+      revisions,
+      sources,
+      deployments,
+      reader,
+      coordinator,
+      resolvers,
+      digestOf,
+    });
+
+  function addControllers(engine: Engine, deployer: Deployer): void {
+    const copies = new CopyController({
+      store,
+      keys,
+      view,
+      models,
+      log,
+      ownership,
+      deployments,
+      deployer,
+      now: Date.now,
+    });
+    engine.addController("copies", copies);
+    engine.addController("route holds", holdController({ store, keys, view, deployments }));
+
+    const now = (): number => performance.now();
+    const effects = clusterEffects(context, { ownership, vault, coordinator });
+    const controller = new DeploymentController({
+      store,
+      keys,
+      view,
+      models,
+      planner,
+      log,
+      ownership,
+      confinement,
+      revisions,
+      sources,
+      deployments,
+      reader,
+      effects,
+      now,
+    });
+    engine.addController("deployments", controller);
+
+    const declarations = new DeclarationController({
+      store,
+      keys,
+      view,
+      models,
+      log,
+      ownership,
+      revisions,
+      deployments,
+      now,
+    });
+    engine.addController("declarations", declarations);
+  }
+
+  // The resolvers of all features are known only at the start.
   let allResolvers: readonly UnitResolver[] = [];
   return {
     checks: checkpoints.checks,
     contributions: [
       ...checkpoints.contributions,
-      WORKING_SERVICES.contribute((project) => workingGroups(project, parts, Date.now())),
+      WORKING_SERVICES.contribute((project) =>
+        workingGroups(project, { view, models, ownership, reader }, Date.now()),
+      ),
       RESTORE_CHECKS.contribute((project, revision) =>
         whyNotRestorable(deployer(allResolvers), project, revision),
       ),
-      IMAGE_RESERVATIONS.contribute(reservationsOf(parts.deployments, context.view)),
-      RESERVED_ROUTES.contribute(() => reservedRoutes(context.view)),
-      PROJECT_LEFTOVERS.contribute(copyGrants(parts)),
-      PROJECT_LEFTOVERS.contribute(lastFilesLeftovers({ ...parts, vault: needs.secrets.vault })),
-      PROJECT_LEFTOVERS.contribute(deploymentLeftovers(context, parts.deployments)),
+      IMAGE_RESERVATIONS.contribute(reservationsOf(deployments, view)),
+      RESERVED_ROUTES.contribute(() => reservedRoutes(view)),
+      PROJECT_LEFTOVERS.contribute(copyGrants({ view, writer })),
+      PROJECT_LEFTOVERS.contribute(lastFilesLeftovers(context, { ownership, vault })),
+      PROJECT_LEFTOVERS.contribute(deploymentLeftovers(context, deployments)),
     ],
     capabilities: context.member.isWorker
       ? [IN_PLACE_CAPABILITY]
@@ -158,25 +217,29 @@ async function openDeployments(
           SOURCES_CAPABILITY,
           DECLARATIONS_CAPABILITY,
         ],
-    resolver: Object.assign(withOriginPin(copyResolver(parts), context.view), {
-      fence: containerNameFence(parts),
+    resolver: Object.assign(withOriginPin(copyResolver({ view, models, ownership }), view), {
+      fence: containerNameFence({ view, models, keys, ownership }),
     }),
     list: (project) =>
-      parts.deployments.list(project).map((one) => describeDeployment(one, context)),
-    dataOf: (project) => projectData(project, parts),
+      deployments.list(project).map((stored) => describeDeployment(stored, context)),
+    dataOf: (project) => projectData(project, { view, models, ownership, revisions, reader }),
     deployer,
     start(running) {
       const { router, engine, resolvers } = running;
       allResolvers = resolvers;
       checkpoints.start(running);
-      deploymentRoutes(router, { ...parts, resolvers, digestOf: needs.images.digestOf });
-      const copies = { ...parts, deployer: deployer(resolvers), now: Date.now };
-      engine?.addController("copies", new CopyController(copies));
-      engine?.addController("route holds", holdController(parts));
-      const effects = clusterEffects({ ...parts, vault: needs.secrets.vault });
-      const now = (): number => performance.now();
-      engine?.addController("deployments", new DeploymentController({ ...parts, effects, now }));
-      engine?.addController("declarations", new DeclarationController({ ...parts, now }));
+      deploymentRoutes(router, deployer(resolvers), {
+        store,
+        keys,
+        view,
+        models,
+        peers,
+        ownership,
+        writer,
+        deployments,
+        reader,
+      });
+      if (engine) addControllers(engine, deployer(resolvers));
     },
   };
 }

@@ -8,7 +8,7 @@ import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { nameOf } from "../projects/index.js";
 import { waitUntil } from "../volumes/index.js";
-import { Deployer } from "./accept/deployer.js";
+import type { Deployer } from "./accept/deployer.js";
 import type { DeployerOptions } from "./accept/parts.js";
 import { chooseStickyHome } from "./accept/sticky-home.js";
 import { describeDeployment } from "./api/progress.js";
@@ -31,14 +31,15 @@ import { homesOfServices } from "./plan/volume-homes.js";
 import type { StoredDeployment } from "./queue/deployment-log.js";
 import { DEPLOYMENTS_CAPABILITY } from "./records.js";
 
+type RouteOptions = KillOptions & Pick<DeployerOptions, "store" | "deployments">;
+
 /** Has a manager answer, because workers do not follow the records of deployments. */
 const MANAGER = { manager: true };
 /** The longest that a request waits for its turn, or for a cancellation to take effect. */
 const LONG_POLL_MS = 5_000;
 
 /** Adds the routes that plan, submit, follow and cancel deployments. */
-export function deploymentRoutes(router: Router, options: DeployerOptions & KillOptions): void {
-  const deployer = new Deployer(options);
+export function deploymentRoutes(router: Router, deployer: Deployer, options: RouteOptions): void {
   planningRoutes(router, deployer, options);
   submissionRoutes(router, deployer, options);
   progressRoutes(router, options);
@@ -52,7 +53,7 @@ export function deploymentRoutes(router: Router, options: DeployerOptions & Kill
 }
 
 /** Adds the routes with which a client plans a deployment and places its data. */
-function planningRoutes(router: Router, deployer: Deployer, options: DeployerOptions): void {
+function planningRoutes(router: Router, deployer: Deployer, options: RouteOptions): void {
   const { view } = options;
   router
     .on("POST /flotilla/v1/deployments/:name/plan", async (call) => {
@@ -76,7 +77,7 @@ function planningRoutes(router: Router, deployer: Deployer, options: DeployerOpt
 }
 
 /** Adds the routes that reserve a project, and submit, start and cancel a deployment. */
-function submissionRoutes(router: Router, deployer: Deployer, options: DeployerOptions): void {
+function submissionRoutes(router: Router, deployer: Deployer, options: RouteOptions): void {
   const { view, deployments } = options;
   const info = (stored: StoredDeployment): DeploymentInfo => describeDeployment(stored, options);
   router
@@ -117,7 +118,7 @@ function submissionRoutes(router: Router, deployer: Deployer, options: DeployerO
 }
 
 /** Adds the routes that list, read and follow deployments. */
-function progressRoutes(router: Router, options: DeployerOptions): void {
+function progressRoutes(router: Router, options: RouteOptions): void {
   const { view, deployments } = options;
   router
     .on(
@@ -150,7 +151,7 @@ function progressRoutes(router: Router, options: DeployerOptions): void {
 }
 
 /** Adds the routes with which a client waits for another deployment of its project. */
-function queueRoutes(router: Router, options: DeployerOptions): void {
+function queueRoutes(router: Router, options: RouteOptions): void {
   const { deployments } = options;
   router
     .on("PUT /flotilla/v1/deployments/:name/:id/turn", async (call) => {
@@ -174,7 +175,7 @@ function idOf({ parameters: { id = "" } }: Pick<Call, "parameters">): string {
  * Throws if one of these machines would ignore a deployment's record. The code is `not-found`, on which
  * the CLIs up to 0.5.0 write the units themselves.
  */
-function refuseOlder(machines: readonly string[], { view }: DeployerOptions): void {
+function refuseOlder(machines: readonly string[], { view }: RouteOptions): void {
   const older = machines
     .flatMap((id) => view.machines.get(id)?.value ?? [])
     .find(({ capabilities }) => !capabilities?.includes(DEPLOYMENTS_CAPABILITY));
@@ -185,7 +186,7 @@ function refuseOlder(machines: readonly string[], { view }: DeployerOptions): vo
 }
 
 /** Takes or renews a place in the queue. A renewal responds once it is next, or after a few seconds. */
-async function awaitTurn(call: Call, ageMs: number, options: DeployerOptions): Promise<Turn> {
+async function awaitTurn(call: Call, ageMs: number, options: RouteOptions): Promise<Turn> {
   const { view, deployments } = options;
   const project = nameOf(call);
   const id = idOf(call);
@@ -210,7 +211,7 @@ async function awaitTurn(call: Call, ageMs: number, options: DeployerOptions): P
 /**
  * Returns the deployment that a request names, even if another manager has only just accepted it.
  */
-async function find(call: Call, { view, deployments }: DeployerOptions): Promise<StoredDeployment> {
+async function find(call: Call, { view, deployments }: RouteOptions): Promise<StoredDeployment> {
   const project = nameOf(call);
   const id = idOf(call);
   if (deployments.find(project, id) === undefined) await view.refresh();

@@ -1,5 +1,5 @@
 import { withRecreateMark } from "@flotilla/internal/compose";
-import { parseUnitName } from "@flotilla/units";
+import { parseUnitName, type UnitModel } from "@flotilla/units";
 import { checkUnit } from "../../../api/unit-routes.js";
 import { NodeError } from "../../../errors.js";
 import { parseUnit } from "../../../state/unit-models.js";
@@ -24,50 +24,66 @@ export interface AdmissionOptions
  * ownership of names, signatures and routes. Returns the program with pinned files.
  */
 export async function admit(
-  { id, request, state, program, caller, copy }: Candidate,
+  candidate: Candidate,
   options: AdmissionOptions,
 ): Promise<{ readonly program: Program; readonly warnings: string[] }> {
+  const { state, program, caller } = candidate;
   const { confinement, resolvers } = options;
   const { project } = state;
-  // A service that is removed need not pass, but only one that passes frees its share of the limits.
-  const runs = (caller.project === undefined ? [] : program.runs).filter(
-    (one) => one.instances !== 0 || confinement.review(project, [one]).length === 0,
+
+  // Only a limited caller is confined. A service that is removed, and so has no instances, need not
+  // pass, but only one that passes frees its share of the limits.
+  const confined = caller.project === undefined ? [] : program.runs;
+  const runs = confined.filter(
+    (file) => file.instances !== 0 || confinement.review(project, [file]).length === 0,
   );
   refuseUnconfined(confinement, project, runs);
   refuseTakenNames(program, state, options);
-  const steps = program.tasks.flatMap((task) => task.steps);
-  const alongside = new Map([
-    ...steps.flatMap((step) => (step.type === "destroy" ? step.units : [])).map(isRemoved),
-    ...Object.entries(program.files).map(
-      ([name, text]) => [name, parseUnit(name, text).model] as const,
-    ),
-  ]);
-  const recreated = (request.action === "up" ? request.services : []).flatMap((one) =>
-    one.recreate === "always" ? one.unit : [],
-  );
-  const warnings = new Set<string>();
-  const files = await Promise.all(
-    Object.entries(program.files).map(async ([name, given]) => {
-      const content = recreated.includes(name) ? withRecreateMark(given, id) : given;
-      checkUnit(parseUnitName(name), content);
-      const submitter = {
-        project: caller.project,
-        alongside,
-        copyOf: copy?.record?.from,
-        digestOf: state.digestOf,
-      };
-      const warn = (line: string): void => void warnings.add(line);
-      return [name, await resolveUnit(resolvers, name, content, warn, submitter)] as const;
-    }),
-  );
-  return {
-    program: {
-      ...program,
-      files: withInPlaceFiles(Object.fromEntries(files), program, state),
-      runs,
-    },
-    warnings: [...warnings],
+
+  const { pinned, warnings } = await pinFiles(candidate, resolvers);
+  const files = withInPlaceFiles(pinned, program, state);
+  return { program: { ...program, files, runs }, warnings };
+}
+
+/** Has the resolvers check each file, and pin its image digests and the versions of its secrets. */
+async function pinFiles(
+  { id, request, state, program, caller, copy }: Candidate,
+  resolvers: readonly UnitResolver[],
+): Promise<{ readonly pinned: Program["files"]; readonly warnings: string[] }> {
+  const submitter = {
+    project: caller.project,
+    alongside: modelsAfter(program),
+    copyOf: copy?.record?.from,
+    digestOf: state.digestOf,
   };
+  const services = request.action === "up" ? request.services : [];
+  const recreated = services
+    .filter(({ recreate }) => recreate === "always")
+    .map(({ unit }) => unit);
+
+  const warnings = new Set<string>();
+  const warn = (line: string): void => {
+    warnings.add(line);
+  };
+  const pin = async ([name, given]: [string, string]): Promise<[string, string]> => {
+    const content = recreated.includes(name) ? withRecreateMark(given, id) : given;
+    checkUnit(parseUnitName(name), content);
+    return [name, await resolveUnit(resolvers, name, content, warn, submitter)];
+  };
+  const entries = await Promise.all(Object.entries(program.files).map(pin));
+  return { pinned: Object.fromEntries(entries), warnings: [...warnings] };
+}
+
+/** Returns the model of each file that a program writes, and undefined for each unit that it destroys. */
+function modelsAfter({ tasks, files }: Program): Map<string, UnitModel | undefined> {
+  const models = new Map<string, UnitModel | undefined>();
+  const steps = tasks.flatMap((task) => task.steps);
+  const destroyed = steps.flatMap((step) => (step.type === "destroy" ? step.units : []));
+  for (const name of destroyed) models.set(name, undefined);
+  for (const [name, content] of Object.entries(files)) {
+    models.set(name, parseUnit(name, content).model);
+  }
+  return models;
 }
 
 /** Throws NodeError `not-allowed` unless a caller that is limited to the project may run these files. */
@@ -85,10 +101,9 @@ export function refuseUnconfined(
   });
 }
 
-function isRemoved(unit: string): readonly [string, undefined] {
-  return [unit, undefined];
-}
-
+/**
+ * Throws NodeError if a program would overwrite a unit that is not one of the project's services.
+ */
 function refuseTakenNames(
   { tasks, files }: Program,
   { project, units }: ProjectState,
@@ -99,7 +114,8 @@ function refuseTakenNames(
   );
   for (const name of [...Object.keys(files), ...written]) {
     refuseUnreadable(unreadableOfUnit(view, name));
-    if (!view.units.has(name) || units.some((one) => one.name === name)) continue;
+    if (!view.units.has(name) || units.some((unit) => unit.name === name)) continue;
+
     const owner = ownership.ownerOf("unit", name);
     const whose =
       owner === undefined || owner === project

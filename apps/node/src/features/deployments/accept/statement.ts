@@ -25,7 +25,7 @@ export function statementOfUp(
   const { services, declared = [], remove = [], checkpointPolicy } = request;
   const files = services.map(({ unit: name, content }) => ({ name, content }));
   return {
-    settings: Object.fromEntries(services.map((one) => [one.unit, settingsIn(one)])),
+    settings: Object.fromEntries(services.map((service) => [service.unit, settingsIn(service)])),
     profiles: withProfiles(declared),
     checkpoints: policyAfter(project, checkpointPolicy, files, declaration, source),
     ...(request.paths && { paths: request.paths }),
@@ -71,7 +71,10 @@ function withProfiles(services: NonNullable<UnattendedUp["declared"]>): Statemen
   );
 }
 
-/** An earlier client does not name the services of its file, which may have any with a profile. */
+/**
+ * Returns the project's services that the Compose file no longer has. An earlier client does not
+ * list them, so all without a profile count, unless they are deployed.
+ */
 function undeclared({ declared }: UnattendedUp, { applied }: Declaration): string[] {
   const names = new Set(declared?.map(({ service }) => service));
   return applied.services

@@ -103,6 +103,7 @@ export async function declare(
   const { id, statement } = admitted;
   const { project } = admitted.state;
   const { routes, fencing } = guard.reservation(admitted);
+
   const next = (reading: Reading): Declaration => ({
     ...withoutPending(project, reading, deployments),
     ...(statement && { pending: { ...statement, deployment: id } }),
@@ -111,6 +112,7 @@ export async function declare(
     const { compare, success } = await declarationWrite(project, next, parts);
     return { compare, success: [...success, ...holdWrites(admitted, parts.keys)] };
   };
+
   const reserve = (record: DeploymentRecord): DeploymentRecord => {
     refuseEnded({ id, record });
     return routes.length === 0 ? record : { ...record, routes };
@@ -135,13 +137,14 @@ export async function submitNewServices(
   { stored: { id, key }, program: { tasks, files } }: Admitted,
   { keys, view, writer }: Pick<Parts, "keys" | "view" | "writer">,
 ): Promise<void> {
-  // A new service may take over the name or the routes of one that is removed first.
-  const removed = tasks.flatMap(({ steps }) => steps).some(({ type }) => type === "destroy");
+  // A new service may take over the name or the routes of one that is removed first. If any is
+  // removed, only the services with mounts are submitted early.
+  const removesUnits = tasks.flatMap(({ steps }) => steps).some(({ type }) => type === "destroy");
   const writes = tasks
     .filter(({ action }) => action === "create")
     .flatMap(({ steps }) => steps.flatMap((step) => (step.type === "put" ? step : [])))
     .filter(({ file = "" }) => file.endsWith(".service"))
-    .filter(({ file = "" }) => !removed || mountsData(file, files[file] ?? ""))
+    .filter(({ file = "" }) => !removesUnits || mountsData(file, files[file] ?? ""))
     .flatMap(({ units, file = "" }) =>
       units.map((unit) => ({
         compare: [isThere(key), unchanged(keys.unit(unit), 0)],
@@ -151,10 +154,13 @@ export async function submitNewServices(
   await writer.commit(writes);
 }
 
-/** Gives the deployment its tasks, which the leader then runs unless it is held. It is the last step. */
+/**
+ * Gives the deployment its tasks, as the last step. The leader then runs them, unless the client
+ * has deferred the start.
+ */
 export function handOver(
   { stored, request, state, program, caller, warnings, existing, revision }: Accepted,
-  isHeld: boolean,
+  isDeferred: boolean,
   { deployments }: Pick<Parts, "deployments">,
 ): Promise<StoredDeployment> {
   const { project, id } = stored;
@@ -173,7 +179,7 @@ export function handOver(
   };
   return deployments.update(project, id, (record) => {
     refuseEnded({ id, record });
-    return { ...record, ...submitted, phase: isHeld ? "preparing" : "running" };
+    return { ...record, ...submitted, phase: isDeferred ? "preparing" : "running" };
   });
 }
 

@@ -21,7 +21,7 @@ const KEEPALIVE_MS = 5_000;
 export async function streamProgress(
   call: Call,
   { project, id }: StoredDeployment,
-  options: DeployerOptions,
+  options: Pick<DeployerOptions, "view" | "deployments" | "reader">,
 ): Promise<void> {
   const { response, signal } = call;
   const { view, deployments } = options;

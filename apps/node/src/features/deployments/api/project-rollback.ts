@@ -16,7 +16,7 @@ const ROLLBACK_MS = 540_000;
 export async function untilWritten(
   { stored: { project, id }, program }: Submitted,
   signal: AbortSignal,
-  { view, deployments }: DeployerOptions,
+  { view, deployments }: Pick<DeployerOptions, "view" | "deployments">,
 ): Promise<void> {
   const isWritten = (): boolean => {
     const { phase, tasks = [] } = deployments.find(project, id)?.record ?? {};

@@ -62,7 +62,7 @@ const Backup = v.pipe(
     before: command,
   }),
   v.check(
-    (one) => (one.method === "dump") === (one.command !== undefined),
+    (backup) => (backup.method === "dump") === (backup.command !== undefined),
     "the method dump and a command need each other",
   ),
 );

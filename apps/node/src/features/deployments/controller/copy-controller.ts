@@ -12,12 +12,13 @@ import { forgetProjectTags } from "../../images/index.js";
 import { type CopyRecord, ownedVolumes } from "../../projects/index.js";
 import type { Deployer } from "../accept/deployer.js";
 import { describeDeployment } from "../api/progress.js";
-import { type CopyOptions, isEmpty } from "../copies/plan-copy.js";
+import { isEmpty } from "../copies/copy-record.js";
+import type { CopySource } from "../copies/rules.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
 
 /** The parts of the daemon that {@link CopyController} uses. */
 export interface CopyControllerOptions
-  extends CopyOptions,
+  extends CopySource,
     Pick<FeatureContext, "store" | "keys" | "log"> {
   readonly deployments: DeploymentLog;
   readonly deployer: Pick<Deployer, "submit">;

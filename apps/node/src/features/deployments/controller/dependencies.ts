@@ -14,11 +14,12 @@ const GOALS = { started: "start", healthy: "be healthy", completed: "complete" }
 export function blockedStart(unit: ProjectUnit, run: StepRun): DeploymentFailure | undefined {
   const { name, model, service, containers } = unit;
   const { view } = run;
-  const isHeld = containers.some(({ state }) => state !== undefined && !state.launched);
+  const isWaiting = containers.some(({ state }) => state !== undefined && !state.launched);
   const launch = launchOf(view, name);
-  if (!isHeld || launch === undefined || hasBegun(view, name, launch)) return undefined;
+  if (!isWaiting || launch === undefined || hasBegun(view, name, launch)) return undefined;
+
   const unmet = model ? unmetConditions(model, view) : [];
-  const hopeless = unmet.filter((one) => isHopeless(one, view));
+  const hopeless = unmet.filter((condition) => isHopeless(condition, view));
   return dependencyFailure(hopeless, `cannot start ${service}`, run);
 }
 
@@ -39,12 +40,13 @@ export function dependencyFailure(
       message: `${operation}: it waits for ${describeCondition(condition, run)}, but ${service} ${reason}`,
       hint,
     });
+
     if (isHopeless(condition, view)) {
       const reason = launched.length > 0 ? "has ended" : "is not running";
       return fail(reason, `run flotilla compose -p ${project} up ${service} first`);
     }
-    const isLost = launched.every(({ containers }) => containers[0]?.status === "unplaced");
-    if (isLost && launched[0] && nowMs - memory.sinceMs > UNPLACED_MS) {
+    const hasNoMachine = launched.every(({ containers }) => containers[0]?.status === "unplaced");
+    if (hasNoMachine && launched[0] && nowMs - memory.sinceMs > UNPLACED_MS) {
       return fail("has no machine", `flotilla explain ${launched[0].name} shows why`);
     }
   }

@@ -4,7 +4,7 @@
  */
 import type { Program, Revert, Task } from "../plan/program.js";
 import type { TaskRecord } from "../records.js";
-import { rolledBack } from "./run-step.js";
+import { rolledBack } from "./await-rollout.js";
 
 /**
  * Returns a task's revert if the tasks that it waits for have begun, and not all have succeeded.

@@ -72,7 +72,10 @@ export class StepMemory {
     this.sinceMs = nowMs;
   }
 
-  /** Starts `work` once, so that no pass waits for it. Returns undefined until it has ended. */
+  /**
+   * Starts `work` in the background on the first call for a key, and returns undefined until it has
+   * ended. If it has failed, this throws its error once, and the next call starts it again.
+   */
   answer<T>(key: string, work: () => Promise<T>): { readonly value: T } | undefined {
     if (!this.#answers.has(key)) {
       this.#answers.set(key, undefined);

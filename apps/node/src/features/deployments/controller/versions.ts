@@ -12,19 +12,21 @@ export function versionsAfter(program: Program, units: readonly ProjectUnit[]): 
   const { services, containers } = program.plan;
   const replaced = containers.filter(({ action }) => action === "replace");
   const changed = new Set(
-    [...services.filter(deploysNewVersion), ...replaced].map((one) => one.service),
+    [...services.filter(deploysNewVersion), ...replaced].map((row) => row.service),
   );
+
   const byName = new Map(units.map((unit) => [unit.name, unit]));
   const versions = new Map<string, ServiceVersion>();
   for (const unit of units.filter(({ role }) => role === "container")) {
     // The file that a deployment writes is that of the pod.
-    const whole = byName.get(unit.pod ?? unit.name) ?? unit;
+    const deployed = byName.get(unit.pod ?? unit.name) ?? unit;
     // A service that was to change its shape has no new file for its old units.
-    const file = changed.has(whole.service)
-      ? (program.files[templateOf(whole.name)] ?? "")
+    const file = changed.has(deployed.service)
+      ? (program.files[templateOf(deployed.name)] ?? "")
       : undefined;
+
     for (const container of unit.containers) {
-      const { version, content } = versionOn(container, whole, file);
+      const { version, content } = versionOn(container, deployed, file);
       const entry = { service: unit.service, version, ...imageOf(unit, content) };
       const key = JSON.stringify([entry, container.status]);
       const containers = (versions.get(key)?.containers ?? 0) + 1;
@@ -34,7 +36,10 @@ export function versionsAfter(program: Program, units: readonly ProjectUnit[]): 
   return [...versions.values()];
 }
 
-/** `file` is the one that the deployment was to write. A global unit may have it on only some machines. */
+/**
+ * Tells whether a container has `file`, which the deployment was to write, and returns the file
+ * that it has. A global unit may have the new one on only some machines.
+ */
 function versionOn(
   { state }: Container,
   { global, hash, content }: ProjectUnit,
@@ -45,6 +50,7 @@ function versionOn(
   return isNew ? { version: "new", content: file } : { version: "previous", content };
 }
 
+/** Returns a container's image, and the digest that `file` pins for it. */
 function imageOf(unit: ProjectUnit, file: string): Pick<ServiceVersion, "image" | "digest"> {
   const written = unit.global ? parseUnit(unit.name, file).model : undefined;
   const image = (written?.container ?? unit.model?.container)?.image ?? "";

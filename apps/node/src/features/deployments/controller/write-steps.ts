@@ -51,6 +51,7 @@ export function awaitEarlierUpdate(run: StepRun): Outcome {
   });
 }
 
+/** Destroys units, and the instances of the templates among them. */
 function destroy({ units, keepsHomes }: StepOf<"destroy">, run: StepRun): Outcome {
   const { keys, view } = run;
   // Templates and timers go first, or they could bring an instance back.
@@ -64,7 +65,10 @@ function destroy({ units, keepsHomes }: StepOf<"destroy">, run: StepRun): Outcom
   return { type: "next", writes };
 }
 
-/** Retention leaves a checkpoint that is being read to the next deployment. `down -v` waits for it. */
+/**
+ * Deletes checkpoints. If one is being read, `down -v` waits for the reader, and any other
+ * deployment leaves it to the next.
+ */
 function dropCheckpoints({ ids }: StepOf<"drop-checkpoints">, run: StepRun): Outcome {
   const { view, origin } = run;
   const claims = claimsByName(view, "checkpoint");
@@ -72,6 +76,7 @@ function dropCheckpoints({ ids }: StepOf<"drop-checkpoints">, run: StepRun): Out
   if (reader && view.records.deployment.get(origin.deployment)?.value.action === "down") {
     return inTime(run, `${reader.what}, which reads a checkpoint`, { hint: reader.hint });
   }
+
   const unused = ids.filter((id) => !claims.has(id));
   const fence = claimFence(run);
   return {
@@ -81,6 +86,7 @@ function dropCheckpoints({ ids }: StepOf<"drop-checkpoints">, run: StepRun): Out
   };
 }
 
+/** Deletes the records of rollouts that have neither succeeded nor been reverted. */
 function endRollouts({ units }: StepOf<"end-rollouts">, { keys, view }: StepRun): Outcome {
   const open = units.filter(
     (unit) => !isOneOf(view.rollouts.get(unit)?.value.phase ?? "done", ["done", "reverted"]),
@@ -88,12 +94,17 @@ function endRollouts({ units }: StepOf<"end-rollouts">, { keys, view }: StepRun)
   return { type: "next", writes: open.map((unit) => [deleteOp(keys.rollout(unit))]) };
 }
 
+/**
+ * Starts the rollout of a unit's new file, once no earlier one is in progress. A rollback reverts
+ * the earlier one instead, if that leads to its version.
+ */
 function beginRollout({ unit, strategy, undo }: StepOf<"rollout">, run: StepRun): Outcome {
   const { keys, view, files } = run;
   const content = files[unit] ?? "";
   const last = view.rollouts.get(unit);
   refuseUnreadable(unreadableOfUnit(view, unit));
-  const back = undo && last ? undoing(unit, last.value, content, run) : undefined;
+
+  const back = undo && last ? revertTo(unit, last.value, content, run) : undefined;
   if (back === undefined && isMoving(last?.value)) return awaitEarlierUpdate(run);
   checkPodChange(unit, content, view);
   const record = back ?? newRollout(parseUnitName(unit), content, strategy, view);
@@ -104,8 +115,11 @@ function beginRollout({ unit, strategy, undo }: StepOf<"rollout">, run: StepRun)
   };
 }
 
-/** The usual reason for a rollback: an update hangs, and the user wants the version that it replaces. */
-function undoing(
+/**
+ * Returns the record that reverts an active rollout, if that restores the version of `content`.
+ * This is the usual rollback of an update that hangs.
+ */
+function revertTo(
   unit: string,
   last: RolloutRecord,
   content: string,
@@ -115,14 +129,17 @@ function undoing(
   const isActive = last.phase === "running" || last.phase === "paused";
   if (!isActive || previous === undefined || previous === last.contents[last.hash])
     return undefined;
+
   const back = newRollback(unit, last, view);
   const restored = back.contents[back.before[unit] ?? ""] ?? "";
   return versionOf(restored) === versionOf(content) ? back : undefined;
 }
 
+/** Starts a rolling restart, once no earlier one is in progress. */
 function beginRestart({ unit, units, awaitLast }: StepOf<"restart">, run: StepRun): Outcome {
   const { keys, view, task } = run;
   if (isRestarting(view, unit)) return { type: "wait" };
+
   const settings = { healthyMs: STABLE_MS, deadlineMs: task.deadlineMs, awaitLast };
   const left = units.filter((name) => view.units.has(name));
   try {

@@ -2,7 +2,8 @@ import { withPins } from "@flotilla/client";
 import { elapses, parseCalendar, parseUnitFile, withPodContainers } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
 import { parseUnit } from "../../../state/unit-models.js";
-import { type CopyRules, isolate } from "./isolate.js";
+import { isolate } from "./isolate.js";
+import type { CopyRules } from "./line-edits.js";
 
 const RULES: CopyRules = {
   project: "try",

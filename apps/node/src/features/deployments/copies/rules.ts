@@ -7,7 +7,8 @@ import { DataMap, grantCommand, mountedBy, writersBesideCopy } from "../../data/
 import type { FeatureContext } from "../../feature.js";
 import { type CopyRecord, inNamespace, type Ownership } from "../../projects/index.js";
 import { listVolumes } from "../../volumes/index.js";
-import { type CopyRules, isolate } from "./isolate.js";
+import { isolate } from "./isolate.js";
+import type { CopyRules } from "./line-edits.js";
 
 /** The cluster's state. */
 export interface CopySource extends Pick<FeatureContext, "view" | "models"> {

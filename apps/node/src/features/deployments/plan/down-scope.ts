@@ -23,32 +23,39 @@ export function volumesToDelete(
   { copyOf, exists }: DownFacts,
 ): { readonly volumes?: readonly string[]; readonly keptVolumes?: readonly KeptVolume[] } {
   if (declared === undefined || scope === undefined) return {};
+
   const { project, units } = state;
-  const stems = [...(scope.active ?? []), ...units.map(({ service }) => service)]
+  const activePrefixes = [...(scope.active ?? []), ...units.map(({ service }) => service)]
     .filter((service) => !scope.inactive?.includes(service))
     .map((service) => `${project}-${service}`);
   const isActive = (unit: string): boolean =>
-    stems.includes(unit.replace(/(@\d+)?\.service$/, "")) ||
+    activePrefixes.includes(unit.replace(/(@\d+)?\.service$/, "")) ||
     units.some(({ name, role }) => name === unit && role === "one-off");
+
   const whyKept = (name: string, users: readonly string[]): KeptVolume["reason"] | undefined => {
+    // Only an anonymous volume has users here.
     if (users.length > 0) return users.every(isActive) ? undefined : "unused";
     // The volumes of a copy may have other names than in the file, and none has data that Docker would keep.
     if (copyOf !== undefined || declared.includes(name)) return undefined;
     if (projectOfBindVolume(name) === project) return "bind";
     return externalVolumes.includes(name) ? "external" : "unused";
   };
-  const isOthers = (name: string): boolean => !state.volumes.has(name) && exists(name);
-  const all = [
-    ...[...state.volumes].map(([name, users]) => ({ name, reason: whyKept(name, users) })),
-    ...externalVolumes.filter(isOthers).map((name) => ({ name, reason: "external" as const })),
-    ...(copyOf ? [] : declared)
-      .filter(isOthers)
-      .map((name) => ({ name, reason: "foreign" as const })),
-  ];
-  return {
-    volumes: all.flatMap(({ name, reason }) => (reason ? [] : name)),
-    keptVolumes: all.flatMap(({ name, reason }) => (reason ? { name, reason } : [])),
-  };
+  const belongsToOthers = (name: string): boolean => !state.volumes.has(name) && exists(name);
+
+  const volumes: string[] = [];
+  const keptVolumes: KeptVolume[] = [];
+  for (const [name, users] of state.volumes) {
+    const reason = whyKept(name, users);
+    if (reason === undefined) volumes.push(name);
+    else keptVolumes.push({ name, reason });
+  }
+
+  // The plan also names the file's volumes that the project does not own.
+  const external = externalVolumes.filter(belongsToOthers);
+  const foreign = copyOf ? [] : declared.filter(belongsToOthers);
+  for (const name of external) keptVolumes.push({ name, reason: "external" });
+  for (const name of foreign) keptVolumes.push({ name, reason: "foreign" });
+  return { volumes, keptVolumes };
 }
 
 /** Returns the images of `--rmi`. A copy shares the names of some with its source, which may need them. */
@@ -64,7 +71,10 @@ export function imagesToRemove(
   const generated = all.filter((image) => image.startsWith(`localhost/${project}-`));
   if (which === "local") return { images: generated, warnings: [] };
   if (copyOf === undefined) return { images: all, warnings: [] };
+
   const shared = all.filter((image) => !generated.includes(image));
-  const warnings = shared.map((one) => `warning: ${one} is kept: project ${copyOf} may need it`);
+  const warnings = shared.map(
+    (image) => `warning: ${image} is kept: project ${copyOf} may need it`,
+  );
   return { images: generated, warnings };
 }

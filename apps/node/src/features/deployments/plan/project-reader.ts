@@ -77,12 +77,16 @@ export class ProjectReader {
     const { view } = this.#options;
     const version = view.versionOf("unit", "desired", "schedule", "finished", "rollout", "machine");
     if (version !== this.#known.version) this.#known = { version, units: new Map() };
+
+    // A cached unit is valid while its machine's report and its reason for having no machine are
+    // the same.
     const known = this.#known.units.get(name);
     const isCurrent =
       known?.compose?.project === project &&
       known.containers[0]?.state === view.states.get(name)?.get(known.target ?? "")?.value &&
       known.unplaced === this.#unplaced.reason(name);
     if (isCurrent) return known;
+
     const unit = this.#read(project, name);
     if (unit?.role === "container" && !unit.global) this.#known.units.set(name, unit);
     return unit;
@@ -93,6 +97,7 @@ export class ProjectReader {
     const file = view.units.get(name)?.value;
     const info = this.#reader.info(name);
     if (file === undefined || info === undefined) return undefined;
+
     const { model } = models.get(name, file);
     const unit = { ...info, content: file.content, model };
     if (info.compose?.project === project) {
@@ -101,6 +106,7 @@ export class ProjectReader {
       const containers = role === "template" ? [] : this.#containersOf(info);
       return { ...unit, service, shown: containerName(service, name), role, containers };
     }
+
     const { oneOff } = info;
     if (oneOff?.command !== "compose" || oneOff.project !== project) return undefined;
     const { service } = oneOff;
@@ -121,6 +127,8 @@ export class ProjectReader {
     const { view, planner } = this.#options;
     const { name, global, target, desired } = unit;
     if (!global) return [this.#containerOn(unit, target)];
+
+    // A global unit has a container on each machine that reports it or should run it.
     const scheduler = planner.current();
     const machines = [...view.machines.keys()].filter(
       (id) =>
@@ -135,7 +143,7 @@ export class ProjectReader {
   #containerOn(unit: UnitInfo, machine: string | undefined): Container {
     const { view } = this.#options;
     const { name } = unit;
-    const shown = this.#reader.states(name).find((one) => one.machine === machine);
+    const shown = this.#reader.states(name).find((reported) => reported.machine === machine);
     const state = view.states.get(name)?.get(machine ?? "")?.value;
     // A unit that moves may still run on its earlier machine.
     const run = runOf(view, name, machine);

@@ -69,7 +69,7 @@ export function isCompleted({ containers }: ProjectUnit): boolean {
 
 /** Tells whether a container is at rest, and has not completed. */
 export function isDown({ containers }: ProjectUnit): boolean {
-  return containers.some((one) => isAtRest(one) && !isCompletedJob(one.run));
+  return containers.some((container) => isAtRest(container) && !isCompletedJob(container.run));
 }
 
 /** Tells whether a stop has an effect on a container. A completed job keeps its result for its dependants. */

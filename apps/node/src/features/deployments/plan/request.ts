@@ -59,7 +59,10 @@ export function afterStopping(request: Request, state: ProjectState): ProjectSta
   const stopped = stoppedFirst(request, state);
   const units = state.units.map((unit): ProjectUnit => {
     if (!stopped.includes(unit)) return unit;
-    const containers = unit.containers.map((one) => ({ ...one, status: "stopped" as const }));
+    const containers = unit.containers.map((container) => ({
+      ...container,
+      status: "stopped" as const,
+    }));
     return { ...unit, desired: "loaded", containers };
   });
   return { ...state, units };

@@ -62,8 +62,11 @@ function deployedRestartRules(state: ProjectState): Record<string, readonly stri
     containers.map(({ name, service, pod, model }) => {
       const needs = conditionsOf(model).map(({ unit }) => serviceNamed(unit, state));
       const stored = settings[templateOf(pod ?? name)]?.restartsAfter ?? [];
-      const owner = pod && state.units.find((one) => one.name === pod)?.service;
-      return [service, owner ? [owner, ...stored.filter((one) => needs.includes(one))] : stored];
+      const owner = pod && state.units.find((unit) => unit.name === pod)?.service;
+      return [
+        service,
+        owner ? [owner, ...stored.filter((other) => needs.includes(other))] : stored,
+      ];
     }),
   );
 }
@@ -74,7 +77,7 @@ export function omittedWarnings(selection: ServiceSelection, { units }: State): 
     unit.role === "timer" ? unit.desired === "launched" : isContainer(unit) && isLive(unit);
   const omitted = units
     .filter(
-      (one) => !selection.services && !isSelected(selection, one.service) && keepsRunning(one),
+      (unit) => !selection.services && !isSelected(selection, unit.service) && keepsRunning(unit),
     )
     .map(({ service }) => service);
   const reason = "it is not an active service of the Compose file, and was not named";
@@ -87,8 +90,8 @@ export function reachOf(
   units: readonly ProjectUnit[],
 ): { readonly reaches?: ReachedContainer[] } {
   if (scope === undefined) return {};
-  const reaches = units.filter(isContainer).flatMap((one) => {
-    const { name: unit, shown: name, global, mayRunOn: machines = [], containers } = one;
+  const reaches = units.filter(isContainer).flatMap((container) => {
+    const { name: unit, shown: name, global, mayRunOn: machines = [], containers } = container;
     const isReported = !global && containers.every(({ state }) => state !== undefined);
     return machines.length === 0 ? [] : { name, unit, machines, isReported };
   });

@@ -30,6 +30,7 @@ export function newVolumeHomes(
     .flatMap(({ instances }) => instances)
     .map((name) => ({ name, content: files[templateOf(name)] ?? "" }));
   const homes = chooseHomes(units, (name) => known.view.units.has(name), known);
+
   // A service that joins or leaves a pod stays on its machine.
   const kept = tasks.flatMap(({ steps }) =>
     steps.flatMap((step) => (step.type === "put" ? Object.entries(step.machines ?? {}) : [])),
@@ -76,6 +77,8 @@ function chooseHomes(
     model && needsHome(name) ? volumesOf(model).filter(isNew) : [],
   );
   if (added.length === 0) return {};
+
+  // Volumes that share a unit must be on one machine, so each such group is placed at once.
   const { all, scheduler } = withComing(coming, known);
   const users = usersByVolume(all);
   const homes: Record<string, string> = {};
@@ -87,7 +90,8 @@ function chooseHomes(
       .flatMap((unit) => scheduler.explain(unit))
       .find(({ current, refusals }) => current && refusals.length === 0);
     const home = chooseHome(view, scheduler, group, all, current?.machine);
-    if (home !== undefined) for (const one of group.volumes.filter(isNew)) homes[one] = home;
+    if (home === undefined) continue;
+    for (const member of group.volumes.filter(isNew)) homes[member] = home;
   }
   return homes;
 }
@@ -111,10 +115,11 @@ function withComing(
     ...allModels(known).filter(({ name }) => !names.has(name.name)),
     ...coming.flatMap(({ model }) => model ?? []),
   ];
+
   const state = clusterState(view, models);
   const units = [
     ...state.units.filter(({ name }) => !names.has(name)),
-    ...coming.flatMap((one) => jobFrom(one.name, "launched", one, view) ?? []),
+    ...coming.flatMap((unit) => jobFrom(unit.name, "launched", unit, view) ?? []),
   ];
   return { all, scheduler: Scheduler.of({ ...state, units }) };
 }

@@ -35,6 +35,7 @@ const READINGS = [
 const EXCEPTIONS = {
   "node/src/state/unit-models.ts": "turns a file into fields",
   "node/src/features/deployments/copies/isolate.ts": "rewrites the files of a copy",
+  "node/src/features/deployments/copies/line-edits.ts": "has the rules of that rewrite",
   "node/src/features/projects/confinement/allowed-keys.ts": "checks each line that will run",
   "node/src/features/projects/revisions/changes.ts": "shows the lines that differ",
 };

@@ -46,7 +46,8 @@ export const rollbackHandler: Handler<UnattendedRollback> = {
 
   async accept(reserved, parts) {
     const { state, copy } = reserved;
-    const admitted = chooseTags(withPlanWarnings(await check(reserved, parts)), parts);
+    const checked = await check(reserved, parts);
+    const admitted = chooseTags(withPlanWarnings(checked), parts);
     if (copy) await saveCopy(state.project, copy, parts);
     await storeProgram(admitted, parts);
     const revision = await beginRevision(admitted, parts);

@@ -29,23 +29,23 @@ export const upHandler: Handler<UnattendedUp> = {
     const reading = await loadDeclaration(project, parts);
     const copy = await planCopy(project, command.given, caller, parts);
     const { request } = copy;
-    // A copy's services mount other data than those that were submitted.
+
+    // Read what the request declares. A copy's services mount other data than the submitted ones.
     const deployed = {
       ...command.given,
       ...(request.action === "up" && { services: request.services }),
     };
     const stated = statementOfUp(project, deployed, reading.declaration, parts);
     const given = { ...command.given, checkpointPolicy: stated.checkpoints };
+
+    // Plan the services, and add the tasks for a checkpoint and for a copy's data.
     const staged = { ...command.staged, ...given.keptImages, ...given.images };
     const state = await readState({ ...command, staged }, parts, copy.record);
     const warnings = sharedNameWarnings(command, request, parts);
     const steps = planDeployment(request, afterStopping(given, state));
     const options = { ...parts, seesAll: caller.project === undefined };
-    const planned = withCopy(
-      await withData(steps, { given, request }, state, options),
-      copy,
-      options,
-    );
+    const withCheckpoint = await withData(steps, { given, request }, state, options);
+    const planned = withCopy(withCheckpoint, copy, options);
 
     const { source, newFiles, editedFiles } = await planSource(
       project,
@@ -69,12 +69,16 @@ export const upHandler: Handler<UnattendedUp> = {
   },
 
   async accept(reserved, parts) {
-    const admitted = chooseTags(await check(reserved, parts), parts);
+    const checked = await check(reserved, parts);
+    const admitted = chooseTags(checked, parts);
     await takeResources(admitted, parts);
     await storeProgram(admitted, parts);
     const sourceWarnings = await storeSource(admitted, parts.sources);
+
+    // Close the present revision before anything changes.
     if (makesRevision(admitted.program)) await markRevisionSuccessful(admitted.state, parts);
     const revision = await beginRevision(admitted, parts);
+
     await declare(admitted, parts);
     await storeTags(admitted, parts);
     await submitNewServices(admitted, parts);
@@ -82,7 +86,10 @@ export const upHandler: Handler<UnattendedUp> = {
   },
 };
 
-/** Throws NodeError if another project has a name that the request defines. */
+/**
+ * Warns of names that the request defines and shares with another project. Throws NodeError if it
+ * may not use one.
+ */
 function sharedNameWarnings(
   { project, caller }: Command<UnattendedUp>,
   request: PlanRequest,
@@ -90,7 +97,7 @@ function sharedNameWarnings(
 ): string[] {
   // A limited caller gets its names one by one, and is not told who has the others.
   const defines = request.action === "up" && !caller.project ? request.defines : undefined;
-  return checkDefinitions(parts, project, defines).map((one) => `warning: ${one}`);
+  return checkDefinitions(parts, project, defines).map((text) => `warning: ${text}`);
 }
 
 interface ClientFacts {
@@ -108,13 +115,12 @@ function withClientFacts(
   parts: Parts,
 ): Program {
   const isAwaited = (given.until ?? "ready") === "ready";
+  const mustSubmit = isRestated || parts.deployments.needsSubmission(project, isAwaited);
   const homes = newVolumeHomes(program, parts);
   const plan = {
     ...program.plan,
     warnings: [...warnings, ...program.plan.warnings],
-    ...((isRestated || parts.deployments.needsSubmission(project, isAwaited)) && {
-      settled: false,
-    }),
+    ...(mustSubmit && { settled: false }),
     ...(Object.keys(homes).length > 0 && { homes }),
     ...(editedFiles.length > 0 && { editedFiles }),
   };

@@ -1,0 +1,91 @@
+import type { DeploymentFailure, RolloutFailure } from "@flotilla/client";
+import { unitHash } from "../../../state/registry.js";
+import { containerName, templateOf } from "../plan/names.js";
+import type { Step } from "../plan/program.js";
+import { isMoving } from "../plan/rollout-phase.js";
+import { inTime } from "./await-containers.js";
+import type { Outcome, StepRun } from "./step-run.js";
+
+/**
+ * Waits until the task's rollout has ended, and fails unless it has succeeded. The rollout enforces
+ * its own deadlines.
+ */
+export function awaitRollout(
+  { unit, undo, isBrief, hasData }: Extract<Step, { type: "await-rollout" }>,
+  run: StepRun,
+): Outcome {
+  const { view, files, project, task } = run;
+  const { service } = task;
+  const rollout = view.rollouts.get(unit)?.value;
+  const isOwn = rollout?.hash === unitHash(files[unit] ?? "");
+  if (rollout === undefined || (!isOwn && !undo)) {
+    const message = `cannot update ${service}: another client has changed ${unit}`;
+    const hint = `flotilla compose -p ${project} ps shows the result`;
+    return { type: "fail", failure: { code: "superseded", message, hint } };
+  }
+
+  const runsNewFile = (name: string): boolean =>
+    [...(view.states.get(name)?.values() ?? [])].some(
+      ({ value }) => value.hash === rollout.hash && value.mainPid > 0,
+    );
+  const replicas = [...rollout.units, rollout.surge?.unit ?? unit];
+  if (isBrief && rollout.phase === "running" && replicas.some(runsNewFile)) return { type: "next" };
+  if (isMoving(rollout)) return { type: "wait" };
+
+  // The extra replica of a start-first update may still be stopping.
+  const isLeaving = [...view.states.keys()].some(
+    (name) => !view.units.has(name) && templateOf(name) === unit,
+  );
+  if (isLeaving && inTime(run, unit, {}).type === "wait") return { type: "wait" };
+
+  // A rollback that undoes another rollout has succeeded once that one is reverted.
+  const { phase, reason, failure } = rollout;
+  if (phase === (isOwn ? "done" : "reverted")) return { type: "next" };
+
+  const isReverted = phase === "reverted";
+  const outcome = isReverted ? rolledBack(hasData) : "the update is stopped";
+  return {
+    type: "fail",
+    isReverted,
+    failure: {
+      code: "rollout-failed",
+      message: `cannot update ${service}: ${inWords(reason, failure, service)}; ${outcome}`,
+      hint: `flotilla compose -p ${project} logs ${service} shows more`,
+      ...placeOf(failure),
+      replaced: phase !== "failed",
+    },
+  };
+}
+
+/** Waits until the task's rolling restart has ended, and fails if it has. */
+export function awaitRestart(unit: string, { view, project, task: { service } }: StepRun): Outcome {
+  const { phase = "done", reason = "", failure } = view.records.restart.get(unit)?.value ?? {};
+  if (phase !== "failed") return { type: phase === "done" ? "next" : "wait" };
+  return {
+    type: "fail",
+    failure: {
+      code: "service-failed",
+      message: `cannot restart ${service}: ${inWords(reason, failure, service)}`,
+      hint: `the remaining replicas were left running; flotilla compose -p ${project} logs ${service} shows more`,
+      ...placeOf(failure),
+    },
+  };
+}
+
+/** Returns the end of a failure's message for a service that has its previous version again. */
+export function rolledBack(hasData: boolean): string {
+  return `it was rolled back${hasData ? ", but the data in volumes was not" : ""}`;
+}
+
+/** Replaces the unit's name in a reason by that of its container, such as `web-2`. */
+function inWords(reason: string, failure: RolloutFailure | undefined, service: string): string {
+  return failure?.unit
+    ? reason.replace(failure.unit, containerName(service, failure.unit))
+    : reason;
+}
+
+/** Returns the container and the machine at which a rollout or a restart has failed. */
+function placeOf(failure: RolloutFailure | undefined): Pick<DeploymentFailure, "unit" | "machine"> {
+  const { unit, container = unit, machine } = failure ?? {};
+  return { ...(container && { unit: container }), ...(machine && { machine }) };
+}

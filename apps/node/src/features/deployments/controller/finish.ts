@@ -1,0 +1,117 @@
+import type { ProjectRevision } from "@flotilla/client";
+import { NodeError } from "../../../errors.js";
+import type { Projects } from "../../projects/index.js";
+import type { Program } from "../plan/program.js";
+import type { ProjectReader } from "../plan/project-reader.js";
+import type { StoredDeployment } from "../queue/deployment-log.js";
+import type { DeploymentRecord, TaskRecord } from "../records.js";
+import { confirmRevision } from "../rollback/late-success.js";
+import { workingGroups } from "../rollback/working-groups.js";
+import { failureSince } from "./await-containers.js";
+import { concludeDeclaration } from "./declarations.js";
+import type { DeploymentControllerOptions } from "./options.js";
+import { ProgressWriter } from "./progress-writer.js";
+import { withReverts } from "./reverts.js";
+import { versionsAfter } from "./versions.js";
+
+/**
+ * Ends a deployment whose tasks have all ended: stores the project's declaration, then its revision,
+ * and last the deployment's outcome. If that is interrupted, the next pass repeats all of it.
+ */
+export async function finishDeployment(
+  stored: StoredDeployment,
+  program: Program,
+  endedTasks: TaskRecord[],
+  leadership: number,
+  options: DeploymentControllerOptions,
+): Promise<void> {
+  const { revisions, sources, reader, log } = options;
+  const { project, id, record } = stored;
+  const { action } = record;
+  const deploysFiles = action === "up" || action === "rollback";
+
+  let tasks = withReverts(project, program, endedTasks);
+  if (deploysFiles) tasks = withLateFailures(project, program, tasks, reader);
+  const failure = tasks.find((task) => task.failure)?.failure;
+  const outcome = failure && (failure.code === "cancelled" ? "cancelled" : "failed");
+  const phase = outcome ?? "done";
+
+  // The revision keeps the declaration, so that comes first.
+  const isConcluded = await concludeDeclaration(stored, phase === "done", leadership, options);
+  if (!isConcluded) return;
+  const warnings = await recordRevision(stored, tasks, outcome, revisions);
+  if (deploysFiles) {
+    if (record.revision === undefined) await revisions.restate(project);
+    await sources.prune(project, stored.modRevision);
+  }
+
+  // Note the versions that work, so that a rollback can return to them.
+  const working = workingGroups(project, options, Date.now(), readyContainers(program, tasks));
+  await revisions.confirm(project, working);
+  if (action === "up" && phase === "done") await confirmRevision(project, program, options);
+
+  const change: Partial<DeploymentRecord> = {
+    tasks,
+    phase,
+    warnings: [...record.warnings, ...warnings],
+  };
+  if (failure !== undefined && phase === "failed") {
+    change.failure = failure;
+    if (record.revision !== undefined) {
+      change.versions = versionsAfter(program, reader.units(project));
+    }
+  }
+
+  // The images that a cancelled deployment has built must not reach the next one.
+  const writer = new ProgressWriter(options, leadership);
+  const written =
+    phase === "cancelled"
+      ? await writer.write(stored, change)
+      : await writer.writeWithImages(stored, change);
+  if (written) log.info({ project, id, action, phase, code: failure?.code }, "deployment ended");
+}
+
+/** If no task has failed, fails those whose container was ready and has failed since. */
+function withLateFailures(
+  project: string,
+  program: Program,
+  tasks: TaskRecord[],
+  reader: ProjectReader,
+): TaskRecord[] {
+  if (tasks.some(({ failure }) => failure)) return tasks;
+  return tasks.map((task, index) => {
+    const lastStep = program.tasks[index]?.steps.at(-1);
+    const failure = failureSince(lastStep, { project, reader });
+    return failure ? { ...task, state: "failed", failure } : task;
+  });
+}
+
+/** Records the deployment's revision, if it makes one. Returns a warning if that is too large. */
+async function recordRevision(
+  { project, record }: StoredDeployment,
+  [firstTask]: readonly TaskRecord[],
+  outcome: ProjectRevision["outcome"],
+  revisions: Projects["revisions"],
+): Promise<string[]> {
+  if (record.revision === undefined) return [];
+  const withData = !!record.restores && firstTask?.role === "data" && firstTask.state === "done";
+  const result = { ...(outcome && { outcome }), ...(withData && { withData }) };
+  try {
+    await revisions.end(project, record.author, record.restores, result);
+    return [];
+  } catch (error) {
+    if (!NodeError.is(error) || error.code !== "bad-request") throw error;
+    return [`warning: cannot record the revision: ${error.message}`];
+  }
+}
+
+/**
+ * Returns the containers that the services' tasks have found ready. A checkpoint's tasks, which
+ * have no service, wait for the old versions.
+ */
+function readyContainers(program: Program, tasks: readonly TaskRecord[]): string[] {
+  return program.tasks
+    .filter(({ service }, index) => service !== "" && tasks[index]?.state === "done")
+    .flatMap(({ steps }) => steps)
+    .flatMap((step) => (step.type === "await" && step.until === "ready" ? step.units : []));
+}

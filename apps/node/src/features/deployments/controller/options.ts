@@ -1,0 +1,16 @@
+import type { FeatureContext } from "../../feature.js";
+import type { Projects } from "../../projects/index.js";
+import type { ProjectReader } from "../plan/project-reader.js";
+import type { DeploymentLog } from "../queue/deployment-log.js";
+import type { Effects } from "./step-run.js";
+
+/** The parts of the daemon that the leader uses to run deployments. */
+export interface DeploymentControllerOptions
+  extends Pick<FeatureContext, "store" | "keys" | "view" | "models" | "planner" | "log">,
+    Pick<Projects, "confinement" | "revisions" | "sources" | "ownership"> {
+  readonly deployments: DeploymentLog;
+  readonly reader: ProjectReader;
+  readonly effects: Effects;
+  /** A monotonic clock in milliseconds. */
+  readonly now: () => number;
+}

@@ -1,0 +1,226 @@
+import type { DeploymentFailure } from "@flotilla/client";
+import { isOneOf } from "@flotilla/internal";
+import { NodeError } from "../../../errors.js";
+import { unchanged } from "../../../state/registry.js";
+import { refuseUnconfined } from "../accept/admission.js";
+import { usesStaged } from "../accept/staged-images.js";
+import { isWrite, type Program, type Task } from "../plan/program.js";
+import { deploysNewVersion } from "../plan/service-change.js";
+import { isJob } from "../plan/wanted.js";
+import type { StoredDeployment } from "../queue/deployment-log.js";
+import type { TaskRecord } from "../records.js";
+import { awaitDependencies } from "./await-dependencies.js";
+import { finishDeployment } from "./finish.js";
+import type { DeploymentControllerOptions } from "./options.js";
+import { ProgressWriter } from "./progress-writer.js";
+import { dueRevert } from "./reverts.js";
+import { failureOf, runStep } from "./run-step.js";
+import { servingServices } from "./served.js";
+import { type Outcome, StepMemory, type StepRun } from "./step-run.js";
+import { afterGivingWay, afterOutcome, gateOf, hasEnded } from "./task-states.js";
+
+/** Deadlines are checked this often. */
+export const CHECK_MS = 500;
+
+/** The state of one pass over the tasks. */
+interface Pass {
+  /** The deployment as it was last written. */
+  stored: StoredDeployment;
+  /** The tasks' progress. It is the stored array for as long as nothing is unsaved. */
+  tasks: TaskRecord[];
+  /** The time until the next pass is due. */
+  waitMs: number;
+  /** The tasks that wait for a crashing container, each with its failure if it gives way. */
+  readonly crashing: Map<number, DeploymentFailure>;
+}
+
+/** A task, with the files that its steps write and those that must pass the project's limits. */
+interface Work extends Pick<Program, "files" | "runs"> {
+  readonly task: Task;
+}
+
+/**
+ * Runs the tasks of one deployment under one leader. A step's writes and the record of its completion
+ * are one fenced transaction, so a new leader neither skips nor repeats a change.
+ */
+export class TaskRunner {
+  readonly #program: Program;
+  readonly #leadership: number;
+  readonly #options: DeploymentControllerOptions;
+  readonly #writer: ProgressWriter;
+  /** The observations of the steps in progress, by `TASK.STEP`. */
+  readonly #memories = new Map<string, StepMemory>();
+  /** The indexes of the tasks that had begun under an earlier leader. */
+  #inherited: readonly number[] | undefined;
+
+  constructor(program: Program, leadership: number, options: DeploymentControllerOptions) {
+    this.#program = program;
+    this.#leadership = leadership;
+    this.#options = options;
+    this.#writer = new ProgressWriter(options, leadership);
+  }
+
+  /** Advances every task as far as possible. Returns the time until the next pass is due. */
+  async advance(stored: StoredDeployment): Promise<number> {
+    const pass: Pass = {
+      stored,
+      tasks: this.#withHealthNoted(stored),
+      waitMs: CHECK_MS,
+      crashing: new Map(),
+    };
+    for (const [index, task] of this.#program.tasks.entries()) {
+      const isCurrent = await this.#advanceTask(pass, index, this.#workOf(task, pass.tasks));
+      if (!isCurrent) return 0;
+    }
+
+    // A command in the queue may be the fix for a container that keeps crashing.
+    const { queue } = this.#options.deployments;
+    const givesWay = pass.crashing.size > 0 && queue.list(stored.project).length > 0;
+    const tasks = givesWay ? afterGivingWay(pass.tasks, pass.crashing) : pass.tasks;
+
+    if (tasks.every(hasEnded)) {
+      await finishDeployment(pass.stored, this.#program, tasks, this.#leadership, this.#options);
+    } else if (tasks !== pass.stored.record.tasks) {
+      await this.#writer.write(pass.stored, { tasks });
+    }
+    return pass.waitMs;
+  }
+
+  /** Returns a task as it was planned, or with the steps of its revert if that is due. */
+  #workOf(task: Task, tasks: readonly TaskRecord[]): Work {
+    const { files, runs } = this.#program;
+    const revert = dueRevert(task, tasks);
+    if (revert === undefined) return { task, files, runs };
+    // As with a rollout, the way back is open whatever the project's limits are now.
+    return { task: { ...task, steps: revert.steps }, files: revert.files, runs: [] };
+  }
+
+  /** Takes a task's steps until it ends or must wait. Resolves to false if a write was overtaken. */
+  async #advanceTask(pass: Pass, index: number, work: Work): Promise<boolean> {
+    const { task } = work;
+    while (mayTakeStep(pass, index, task)) {
+      const before = pass.tasks[index]!;
+      const outcome = this.#attemptStep(pass.stored, work, index, before.step);
+      const after = afterOutcome(before, task, outcome);
+      if (after !== before) pass.tasks = pass.tasks.with(index, after);
+
+      if (outcome.type === "wait") {
+        pass.waitMs = Math.min(pass.waitMs, outcome.ms ?? CHECK_MS);
+        if (outcome.ifSuperseded) pass.crashing.set(index, outcome.ifSuperseded);
+        break;
+      }
+
+      // The progress of a step without writes is saved with the next write.
+      if (outcome.type === "next" && outcome.writes !== undefined) {
+        const { stored, tasks } = pass;
+        const written = usesStaged(task.steps[before.step], this.#program, stored.record)
+          ? await this.#writer.writeWithImages(stored, { tasks }, outcome)
+          : await this.#writer.write(stored, { tasks }, outcome);
+        if (written === undefined) return false;
+        pass.stored = written;
+      }
+      this.#memories.delete(`${index}.${before.step}`);
+    }
+    return true;
+  }
+
+  /** Evaluates a step against the view. The caller commits the writes that it returns. */
+  #attemptStep(
+    stored: StoredDeployment,
+    { task, files, runs }: Work,
+    index: number,
+    position: number,
+  ): Outcome {
+    const { project, id, key, modRevision } = stored;
+    const step = task.steps[position];
+    if (step === undefined) return { type: "next" };
+
+    // Check the project's limits again before the first write. They may have changed since the
+    // submission, or other units may have used them up.
+    if (position === task.steps.findIndex(isWrite)) {
+      try {
+        refuseUnconfined(this.#options.confinement, project, runs);
+      } catch (error) {
+        if (!NodeError.is(error)) throw error;
+        return { type: "fail", failure: failureOf(error) };
+      }
+    }
+
+    const { store, keys, view, models, planner, reader, effects, now } = this.#options;
+    const nowMs = now();
+    const name = `${index}.${position}`;
+    const memory = this.#memories.get(name) ?? new StepMemory(nowMs);
+    this.#memories.set(name, memory);
+    const run: StepRun = {
+      store,
+      keys,
+      view,
+      models,
+      planner,
+      reader,
+      effects,
+      project,
+      id: `${id}.${name}`,
+      origin: { deployment: `${project}/${id}`, term: this.#leadership },
+      task,
+      files,
+      fence: [unchanged(key, modRevision)],
+      memory,
+      nowMs,
+    };
+
+    const delayed = position === 0 ? awaitDependencies(run) : undefined;
+    return delayed ?? runStep(step, run);
+  }
+
+  /**
+   * Returns the tasks, with `wasHealthy` set for each whose new version may have served requests.
+   * Automatic updates use that to decide whether restoring a checkpoint could lose writes.
+   */
+  #withHealthNoted({ project, record }: StoredDeployment): TaskRecord[] {
+    const { tasks = [] } = record;
+    this.#inherited ??= tasks.flatMap(({ state }, index) => (state === "applying" ? index : []));
+    const isUndecided = (task: TaskRecord): boolean =>
+      deploysNewVersion(task) && !task.wasHealthy && !isOneOf(task.state, ["waiting", "skipped"]);
+    if (!tasks.some(isUndecided)) return tasks;
+
+    const units = this.#options.reader.units(project);
+    const serving = servingServices(units, this.#program);
+    const servers = units
+      .filter(({ model }) => model && !isJob({ model }))
+      .map(({ service }) => service);
+    const mayHaveServed = (task: TaskRecord, index: number): boolean => {
+      // Nobody has watched the containers while the leader changed.
+      const wasUnwatched =
+        this.#inherited?.includes(index) === true && servers.includes(task.service);
+      return isUndecided(task) && (serving.has(task.service) || wasUnwatched);
+    };
+    if (!tasks.some(mayHaveServed)) return tasks;
+    return tasks.map((task, index) =>
+      mayHaveServed(task, index) ? { ...task, wasHealthy: true } : task,
+    );
+  }
+}
+
+/** Tells whether a task can take its next step now. A task that is not to run is ended instead. */
+function mayTakeStep(pass: Pass, index: number, task: Task): boolean {
+  const record = pass.tasks[index];
+  if (record === undefined || hasEnded(record)) return false;
+  const gate = gateOf(task, pass.tasks);
+  if (gate === "closed") return false;
+
+  const hasNothingToUndo = task.role === "undo" && pass.tasks[index - 1]?.state === "done";
+  if (gate === "skip" || hasNothingToUndo) {
+    const state = hasNothingToUndo ? "done" : "skipped";
+    pass.tasks = pass.tasks.with(index, { ...record, state });
+    return false;
+  }
+
+  // The record fences the cleanup, and must not change while that runs. So save its state first.
+  if (task.steps[record.step]?.type === "clean-up" && record.state === "waiting") {
+    pass.tasks = pass.tasks.with(index, { ...record, state: "applying" });
+    pass.waitMs = 0;
+    return false;
+  }
+  return true;
+}
