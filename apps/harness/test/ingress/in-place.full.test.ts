@@ -1,7 +1,7 @@
 import { rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
-import { REPOSITORY, waitFor } from "../../src/index.js";
+import { FLOTILLA, waitFor } from "../../src/index.js";
 import { hasRelease, releasedBuild } from "../compatibility/release.js";
 import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
 import { canRunStandby, SLOWLY, settled } from "../standby/support.js";
@@ -175,7 +175,7 @@ it.runIf(canRun && hasRelease)(
     const before = await processes();
 
     rmSync(bin);
-    symlinkSync(join(REPOSITORY, "bin"), bin);
+    symlinkSync(dirname(FLOTILLA), bin);
     await old.restartDaemon();
     expect(await compose("up")).toContain("is up to date");
     expect(await deploy({})).toContain("in place");

@@ -64,7 +64,7 @@ export interface RolloutInfo {
 export interface RolloutRevision {
   /** Increases with each deployed version. A version that is deployed again gets a new number. */
   readonly revision: number;
-  /** SHA-1 of `content`. */
+  /** SHA-1 of `content`, or of the file that it has replaced in place. */
   readonly hash: string;
   /** The state of its rollout; `done` for a version that was submitted without one. */
   readonly phase: RolloutInfo["phase"];

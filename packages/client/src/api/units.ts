@@ -11,7 +11,7 @@ export type DesiredState = "inactive" | "loaded" | "launched";
 /** A unit in the cluster. */
 export interface UnitInfo {
   readonly name: string;
-  /** The SHA-1 of the unit file in hex, computed as in fleet. */
+  /** The SHA-1 of the unit file in hex, computed as in fleet. A change in place keeps the earlier one. */
   readonly hash: string;
   readonly desired: DesiredState;
   /** The state that the unit has reached. Absent for global units, as in fleet. */

@@ -21,6 +21,7 @@ const SHAPES = {
 const SETTINGS = [
   ROUTE,
   `${ROUTE}\nIngress=www.test redirect=http://shop.test`,
+  `${ROUTE} cert=chain key=private`,
   "VolumePolicy=shop_data backup=stop",
   "[X-Compose]\nAutoUpdate=notify daily",
 ];
