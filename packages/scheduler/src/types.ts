@@ -78,6 +78,8 @@ export interface PortClaim {
   readonly protocol: "tcp" | "udp";
   /** All of the machine's addresses by default. */
   readonly ip?: string;
+  /** The unit has exited, so a launched unit may take these ports. It still needs them to be placed. */
+  readonly released?: boolean;
 }
 
 /** A unit and its scheduling inputs. */

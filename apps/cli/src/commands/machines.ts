@@ -251,7 +251,7 @@ async function oneByOne(
 
 /** The units that concern the drain of a machine. */
 interface DrainUnits {
-  /** Those that must leave it: all except global, completed and exited ones. */
+  /** Those that must leave it: all except global and finished ones. */
   readonly present: string[];
   /** Those that it has moved, and that are not healthy yet. An older node reports none. */
   readonly arriving: UnitInfo[];
@@ -262,12 +262,19 @@ async function unitsOf({ api }: Context, machine: string): Promise<DrainUnits> {
   // A unit that was rescheduled may still be stopping here.
   const here = new Set(states.filter((state) => state.machine === machine).map(({ name }) => name));
   const present = units
-    .filter(({ global, finished, exited }) => !global && !finished && !exited)
+    .filter((unit) => !unit.global && !staysFinished(unit))
     // A timer is shown on the leader, but belongs to no machine.
     .filter(({ name }) => !name.endsWith(".timer"))
     .filter(({ name, target }) => target === machine || here.has(name))
     .map(({ name }) => name);
   return { present, arriving: units.filter(({ arrival }) => arrival?.from === machine) };
+}
+
+/** Tells whether a unit has ended, and would not run on another machine. An older node reports no `run`. */
+function staysFinished({ run, finished, exited }: UnitInfo): boolean {
+  if (run?.type === "succeeded") return run.as !== "local";
+  if (run?.type === "failed") return run.repeats === "never";
+  return Boolean(finished || exited);
 }
 
 function whyNotUp({ name, unplaced }: UnitInfo): string {

@@ -4,7 +4,7 @@ import { withDependents } from "../state/dependencies.js";
 import { launchOf } from "../state/launch.js";
 import { type DataItem, MachineData } from "../state/machine-data.js";
 import { nameOfMachine } from "../state/roster.js";
-import { holdsNothing, runOf } from "../state/run.js";
+import { runOf, staysFinished } from "../state/run.js";
 import { modelOf, whyItStays } from "../state/ties.js";
 import type { UnitModels } from "../state/unit-models.js";
 
@@ -33,7 +33,7 @@ function stayingUnits({ moves }: Plan, machine: string, { view, models }: Cluste
   return [...view.units.keys()].sort().flatMap((unit): SideEffect[] => {
     const isGlobal =
       view.states.get(unit)?.has(machine) && modelOf(unit, view, models)?.fleet.global;
-    const isPlaced = view.scheduledOn(machine).has(unit) && !holdsNothing(runOf(view, unit));
+    const isPlaced = view.scheduledOn(machine).has(unit) && !staysFinished(runOf(view, unit));
     if (!(isGlobal || isPlaced) || leaving.has(unit)) return [];
     const model = modelOf(unit, view, models);
     if (model && view.constraints.some((rule) => rule.movesOnDrain?.(model, view))) {

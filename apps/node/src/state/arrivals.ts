@@ -6,7 +6,7 @@ import { departuresOf } from "./departures.js";
 import { heldBackBy } from "./dependencies.js";
 import { isBatch } from "./launch.js";
 import type { StateRecord } from "./records.js";
-import { isClosed, runOf } from "./run.js";
+import { isClosed, runOf, staysFinished } from "./run.js";
 import type { UnitModels } from "./unit-models.js";
 
 /** A unit that is not up after this many milliseconds no longer delays a drain. */
@@ -53,7 +53,7 @@ export function isStarting(unit: string, view: ClusterView, models: UnitModels):
   const file = view.units.get(unit)?.value;
   if (file === undefined || view.desired.get(unit)?.value.state !== "launched") return false;
   const { model } = models.get(unit, file);
-  if (model?.fleet.global) return false;
+  if (model?.fleet.global || staysFinished(runOf(view, unit))) return false;
   if ((heldBackBy(unit, view, models)?.needed.length ?? 0) > 0) return false;
   const machine = view.schedule.get(unit)?.value.machine;
   if (machine === undefined) return view.states.has(unit);

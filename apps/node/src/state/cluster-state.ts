@@ -8,7 +8,7 @@ import { isClusterTimer, launchOf, triggeredBy } from "./launch.js";
 import { withFacts } from "./machine-facts.js";
 import { portClaimsOf } from "./port-claims.js";
 import type { Desired, MachineRecord } from "./records.js";
-import { holdsNothing, runOf } from "./run.js";
+import { holdsNothing, runOf, staysFinished } from "./run.js";
 import { tieOf } from "./ties.js";
 import { rulingTimer, withTimerRules } from "./timer-rules.js";
 import type { ParsedUnit, UnitModels } from "./unit-models.js";
@@ -83,16 +83,24 @@ export function jobOf(
   const job = underTimer(own, timer ?? rulingTimer(parsed.model, view, models), view, models);
   const failure = view.failures.get(name)?.value;
   const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
-  const finished = holdsNothing(runOf(view, name));
+  const run = runOf(view, name);
+  const finished = holdsNothing(run);
+  const isOver = timer === undefined && !finished && staysFinished(run);
   const pod = parsed.model.container?.pod?.unit;
   const podFile = pod && view.units.get(pod)?.value;
   const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;
   return {
-    ...job,
+    ...(isOver ? withoutReservations(job) : job),
     ...(priority === undefined ? {} : { priority }),
     ...(failedOn.length === 0 ? {} : { failedOn }),
     ...(finished ? { finished } : {}),
   };
+}
+
+/** Frees the CPU, memory and ports of a finished container that keeps its machine. */
+function withoutReservations(job: UnitJob): UnitJob {
+  const ports = (job.ports ?? []).map((claim) => ({ ...claim, released: true }));
+  return { ...job, requests: {}, ports };
 }
 
 /**

@@ -61,6 +61,15 @@ export function holdsNothing(run: UnitRun): boolean {
   return run.type === "succeeded" && (run.as === "job" || run.as === "container");
 }
 
+/**
+ * Tells whether the cluster has recorded the end of a run, so that no reboot, move or failover repeats it.
+ * Besides the runs of {@link holdsNothing}, these are failed containers, one-offs and containers in pods.
+ * Those keep a machine for their files and logs, but must be in the way of no other unit or operation.
+ */
+export function staysFinished(run: UnitRun): boolean {
+  return run.type === "succeeded" ? run.as !== "local" : isClosed(run);
+}
+
 /** Tells whether a run is over on every machine that it may move to, and is no completed job. */
 export function isClosed(run: UnitRun): boolean {
   if (run.type === "succeeded") return run.as === "container";

@@ -18,6 +18,7 @@ function sharedPort(unit: UnitNode, other: UnitNode): string | undefined {
   // Stopping a unit frees its ports for one that is started in its place.
   if (unit.desired === "launched" && other.desired !== "launched") return undefined;
   for (const theirs of other.ports) {
+    if (theirs.released && unit.desired === "launched") continue;
     const own = unit.ports.find((each) => overlap(each, theirs));
     if (own === undefined) continue;
     return areTogether(unit, other)

@@ -1,5 +1,6 @@
 import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { runOf, staysFinished } from "../../state/run.js";
 
 /**
  * Explains why units have no machine. Planning is a pure function of the view, so any node can do
@@ -17,11 +18,17 @@ export class UnplacedReasons {
   }
 
   get size(): number {
-    return this.#planner.current().plan().waiting.length;
+    const { waiting } = this.#planner.current().plan();
+    return waiting.filter((unit) => this.#needsMachine(unit)).length;
   }
 
   reason(unit: string): string | undefined {
-    return this.#current().get(unit);
+    const reason = this.#current().get(unit);
+    return reason !== undefined && this.#needsMachine(unit) ? reason : undefined;
+  }
+
+  #needsMachine(unit: string): boolean {
+    return !staysFinished(runOf(this.#view, unit));
   }
 
   #current(): ReadonlyMap<string, string> {

@@ -2,8 +2,9 @@ import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { UnitModel } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { hasEnded, runOf } from "../../state/run.js";
+import { conditionsOf } from "../../state/start-conditions.js";
 import { parseUnit } from "../../state/unit-models.js";
-import { instanceLike } from "../deployments/index.js";
+import { instanceLike, templateOf } from "../deployments/index.js";
 import type { UnitGroup } from "../projects/index.js";
 
 /** A deployed service that has containers: an ordinary one, or one in a pod. */
@@ -21,30 +22,64 @@ export interface Member {
   readonly isStopped: boolean;
 }
 
-/** Returns the services of a project, including each one in a pod. */
+/**
+ * Returns the services of a project, including each one in a pod. A finished service counts as stopped,
+ * unless it is a job that a running one waits for: that job migrates the data for the new version.
+ */
 export function membersOf(groups: readonly UnitGroup[], view: ClusterView): Member[] {
-  return groups.flatMap((group) => {
-    const { model: whole } = parseUnit(group.name, group.content);
-    if (whole === undefined || group.name.endsWith(".timer")) return [];
-    const isLaunched = Object.values((timerOf(group, groups) ?? group).units).includes("launched");
-    const own = whole.pod?.containers ?? [{ model: whole, content: group.content }];
-    return own.map(({ model, content }): Member => {
-      const { name } = model.name;
-      const image = tryParseReference(model.container?.image ?? "");
-      const units = Object.keys(group.units).map((instance) => instanceLike(name, instance));
-      // A pod stays launched while single containers of it are stopped or have finished.
-      const isIdle = whole.pod !== undefined && units.every((unit) => isAtRest(unit, view));
-      return {
-        group,
-        model,
-        content,
-        units,
-        service: parseUnit(name, content).compose?.service ?? group.service,
-        reference: image && formatReference(image),
-        isStopped: !isLaunched || isIdle,
-      };
-    });
+  const members = groups.flatMap((group) => membersOfGroup(group, groups, view));
+  const jobs = members.filter(({ group, model }) => isLaunched(group) && !model.container?.pod);
+
+  // The loop also visits the jobs that it adds.
+  const needed = new Set(members.filter((member) => !member.isStopped));
+  for (const member of needed) {
+    for (const job of jobs) if (awaitsCompletion(member, job)) needed.add(job);
+  }
+  return members.map((member) => ({ ...member, isStopped: !needed.has(member) }));
+}
+
+function membersOfGroup(
+  group: UnitGroup,
+  groups: readonly UnitGroup[],
+  view: ClusterView,
+): Member[] {
+  const { model: whole } = parseUnit(group.name, group.content);
+  if (whole === undefined || group.name.endsWith(".timer")) return [];
+
+  const timer = timerOf(group, groups);
+  const isStopped = (units: readonly string[]): boolean => {
+    if (timer !== undefined) return !isLaunched(timer);
+    if (!isLaunched(group)) return true;
+    return units.every((unit) => isAtRest(unit, view));
+  };
+
+  const containers = whole.pod?.containers ?? [{ model: whole, content: group.content }];
+  return containers.map(({ model, content }): Member => {
+    const { name } = model.name;
+    const image = tryParseReference(model.container?.image ?? "");
+    const units = Object.keys(group.units).map((instance) => instanceLike(name, instance));
+    return {
+      group,
+      model,
+      content,
+      units,
+      service: parseUnit(name, content).compose?.service ?? group.service,
+      reference: image && formatReference(image),
+      isStopped: isStopped(units),
+    };
   });
+}
+
+/** Tells whether a service cannot start before a job has completed. */
+function awaitsCompletion(member: Member, job: Member): boolean {
+  return conditionsOf(member.model).some(
+    ({ unit, state, optional }) =>
+      state === "completed" && !optional && templateOf(unit) === job.group.name,
+  );
+}
+
+function isLaunched(group: UnitGroup): boolean {
+  return Object.values(group.units).includes("launched");
 }
 
 /** Returns the templates and global units that deploy these services, each once. */
@@ -56,7 +91,13 @@ function timerOf({ service }: UnitGroup, groups: readonly UnitGroup[]): UnitGrou
   return groups.find((one) => one.service === service && one.name.endsWith(".timer"));
 }
 
+/** Tells whether a container runs again only on a command. A global one must have ended on all machines. */
 function isAtRest(unit: string, view: ClusterView): boolean {
-  const run = runOf(view, unit);
-  return run.type === "created" || hasEnded(run);
+  const machines = [...(view.states.get(unit)?.keys() ?? [])];
+  const runs =
+    machines.length > 1 ? machines.map((id) => runOf(view, unit, id)) : [runOf(view, unit)];
+  return runs.every((run) => {
+    const isRetried = run.type === "failed" && run.repeats === "soon";
+    return run.type === "created" || (hasEnded(run) && !isRetried);
+  });
 }

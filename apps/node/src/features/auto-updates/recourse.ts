@@ -1,6 +1,7 @@
 import type { ContainerStatus } from "@flotilla/client";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { withContainers } from "../../state/pods.js";
+import { staysFinished } from "../../state/run.js";
 import type { DataRef } from "../data/index.js";
 import { isJob, type ProjectData, type ProjectUnit, templateOf } from "../deployments/index.js";
 
@@ -91,9 +92,10 @@ function hasKeys({ model }: ProjectUnit): boolean {
 }
 
 /** Tells whether a container runs, is meant to, or has ended since that time. */
-function hasRun({ role, desired, finished, containers }: ProjectUnit, sinceMs: number): boolean {
+function hasRun({ role, desired, containers }: ProjectUnit, sinceMs: number): boolean {
   if (containers.some(({ state }) => (state?.changedAt ?? 0) >= sinceMs)) return true;
-  if (role !== "one-off") return desired === "launched" && !finished;
+  if (containers.length > 0 && containers.every(({ run }) => staysFinished(run))) return false;
+  if (role !== "one-off") return desired === "launched";
   return containers.some(({ status }) => !ENDED.includes(status));
 }
 

@@ -6,7 +6,7 @@ import { isBatch, launchOf } from "../../state/launch.js";
 import { MachineData } from "../../state/machine-data.js";
 import { MANAGER_CAPABILITY } from "../../state/member-table.js";
 import type { MachineRecord } from "../../state/records.js";
-import { holdsNothing, runOf } from "../../state/run.js";
+import { runOf, staysFinished } from "../../state/run.js";
 import { isSticky, modelOf } from "../../state/ties.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { neededImages } from "../images/index.js";
@@ -168,7 +168,7 @@ class Usage {
     this.#view = view;
     this.#models = models;
     for (const [unit, { value }] of view.schedule) {
-      if (holdsNothing(runOf(view, unit))) continue;
+      if (staysFinished(runOf(view, unit))) continue;
       if (!this.placed.get(value.machine)?.push(unit)) this.placed.set(value.machine, [unit]);
       const template = modelOf(unit, view, models)?.name.template;
       if (template !== undefined && this.#isActive(unit, value.machine)) {

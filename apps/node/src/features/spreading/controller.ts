@@ -3,6 +3,7 @@ import { mayRebalance } from "../../engine/placement/rebalance.js";
 import { instancesOf } from "../../state/instances.js";
 import { launchOf } from "../../state/launch.js";
 import { isFromCompose } from "../../state/local-data.js";
+import { runOf, staysFinished } from "../../state/run.js";
 import { modelOf } from "../../state/ties.js";
 import type { FeatureContext } from "../feature.js";
 import { isRestarting } from "../restarts/index.js";
@@ -81,6 +82,7 @@ export class SpreadController implements Controller {
       const model = modelOf(unit, view, models);
       const template = model?.name.template;
       if (model === undefined || template === undefined || this.#movedAt.has(unit)) return false;
+      if (staysFinished(runOf(view, unit))) return false;
       const isCompose = isFromCompose(view.units.get(unit)?.value.content ?? "");
       const machine = view.schedule.get(unit)?.value.machine ?? "";
       const isChecked = view.states.get(unit)?.get(machine)?.value.health !== undefined;
@@ -90,13 +92,18 @@ export class SpreadController implements Controller {
     };
   }
 
-  /** Tells whether all instances serve, and no other operation is about to stop one. */
+  /** Tells whether two or more instances serve, all others have finished, and no other operation is about to stop one. */
   #isSettled(template: string): boolean {
     const { view } = this.#options;
     const phase = view.rollouts.get(template)?.value.phase;
     if (phase === "running" || phase === "reverting" || phase === "paused") return false;
     if (isRestarting(view, template)) return false;
-    return instancesOf(template, view).every((unit) => {
+
+    const unfinished = instancesOf(template, view).filter(
+      (unit) => !staysFinished(runOf(view, unit)),
+    );
+    if (unfinished.length < 2) return false;
+    return unfinished.every((unit) => {
       const machine = view.schedule.get(unit)?.value.machine ?? "";
       const state = view.states.get(unit)?.get(machine)?.value;
       const host = view.machines.get(machine)?.value;

@@ -2,7 +2,14 @@ import { posix } from "node:path";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { modelOf } from "../../state/ties.js";
 import type { UnitModels } from "../../state/unit-models.js";
-import { allModels, connectedGroup, copyKey, keptCopies, usersByVolume } from "../volumes/index.js";
+import {
+  allModels,
+  connectedGroup,
+  copyKey,
+  keptCopies,
+  moveGroups,
+  usersByVolume,
+} from "../volumes/index.js";
 import { standbyVolumes } from "./state.js";
 
 /** Standby volumes that units use together. They are captured at one instant and promoted together. */
@@ -11,6 +18,8 @@ export interface StandbyGroup {
   /** Sorted, and never empty. */
   readonly volumes: readonly string[];
   readonly units: readonly string[];
+  /** Those of `units` that have finished. Neither their rules nor their further volumes count. */
+  readonly finished: readonly string[];
   /**
    * Further volumes of these units that have data, but no standby or another machine. An anonymous one
    * counts if it is mounted inside a standby volume, which then only seems to have its files.
@@ -31,7 +40,13 @@ export class StandbyGroups {
   }
 
   current(): readonly StandbyGroup[] {
-    const version = this.#known.view.versionOf("unit", "volume", "volumeCopy");
+    const version = this.#known.view.versionOf(
+      "unit",
+      "desired",
+      "finished",
+      "volume",
+      "volumeCopy",
+    );
     if (version !== this.#version) this.#groups = this.#find();
     this.#version = version;
     return this.#groups;
@@ -49,32 +64,39 @@ export class StandbyGroups {
       return home !== undefined && copies.has(copyKey({ name, id: home.id }, home.machine));
     };
     const left = new Set(standbyVolumes(view).filter(hasData).sort());
-    const users = usersByVolume(left.size === 0 ? [] : allModels(this.#known));
+    const models = left.size === 0 ? [] : allModels(this.#known);
+    const users = usersByVolume(models);
     const groups: StandbyGroup[] = [];
     for (const first of left) {
       const primary = homes.get(first)!.value.machine;
-      const { units, volumes: all } = connectedGroup({ units: [], volumes: [first] }, users);
-      const volumes = all.filter(
+      // Finished units join standby volumes too. Otherwise each run would regroup their snapshots.
+      const connected = connectedGroup({ units: [], volumes: [first] }, users);
+      const volumes = connected.volumes.filter(
         (name) => left.has(name) && homes.get(name)?.value.machine === primary,
       );
       for (const name of volumes) left.delete(name);
-      const others = all.filter((name) => !volumes.includes(name) && homes.has(name));
+
+      const { required } = moveGroups(this.#known, { units: [], volumes }, models);
+      const others = required.volumes.filter((name) => !volumes.includes(name) && homes.has(name));
+      const unfinished = required.units.filter((unit) => !required.finished?.includes(unit));
       groups.push({
         primary,
         volumes: volumes.sort(),
-        units,
-        unprotected: [...others.filter(hasData), ...this.#hiddenIn(volumes, primary)],
+        units: required.units,
+        finished: required.finished ?? [],
+        unprotected: [...others.filter(hasData), ...this.#hiddenIn(volumes, primary, unfinished)],
         empty: others.filter((name) => !hasData(name)),
       });
     }
     return groups;
   }
 
-  /** Lists the anonymous volumes with files that units mount inside these volumes. */
-  #hiddenIn(volumes: readonly string[], primary: string): string[] {
+  /** Lists the anonymous volumes with files that these units mount inside these volumes. */
+  #hiddenIn(volumes: readonly string[], primary: string, units: readonly string[]): string[] {
     const { view, models } = this.#known;
     const hidden = keptCopies(view).filter(({ machine, unit, destination = "", empty }) => {
       if (machine !== primary || unit === undefined || empty) return false;
+      if (!units.includes(unit)) return false;
       const { volumes: mounts = [], binds = [] } = modelOf(unit, view, models)?.container ?? {};
       // A later version of the unit may have mounted something else there.
       const named = mounts.filter(({ name }) => name !== undefined);

@@ -14,6 +14,7 @@ import {
 import type { VolumeContext } from "./context.js";
 import { keptCopies } from "./copies.js";
 import type { LocalVolumes } from "./local-volumes.js";
+import { hasFinished } from "./move-group.js";
 import { activeMove } from "./placement.js";
 import { type AdviceContext, homesOf, recoveryHint } from "./recovery-hint.js";
 import { replicaFindings } from "./replica-findings.js";
@@ -83,6 +84,8 @@ function tieFindings(model: UnitModel, context: AdviceContext): KnownFinding[] {
   // Other features hold units back too, for reasons of their own.
   const homes = new Set(homesOf(context, group));
   if (activeMove(view, group) || (tie.machine === undefined && homes.size < 2)) return [];
+  // A move may have parted the data of a finished container. That matters only once it is started.
+  if (tie.machine === undefined && hasFinished(context, model)) return [];
   const hint = recoveryHint(context, group);
   if (tie.machine === undefined) {
     return [{ severity: "error", code: "data-split", where, what: tie.reason, hint }];

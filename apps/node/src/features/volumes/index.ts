@@ -22,8 +22,8 @@ import { VOLUME_KINDS } from "./records.js";
 import { dataHint, recoveryHint } from "./recovery-hint.js";
 import { volumeResolver } from "./resolver.js";
 import { LINK_CAPABILITY, linkRoutes } from "./routes/link-routes.js";
-import { relocateRoutes } from "./routes/relocate-routes.js";
 import { volumePeerRoutes } from "./routes/peer-routes.js";
+import { relocateRoutes } from "./routes/relocate-routes.js";
 import { type VolumeAnnotation, volumeRoutes } from "./routes/volume-routes.js";
 import type { VolumeSizes } from "./sizes.js";
 import type { Frozen } from "./snapshots/capture.js";
@@ -53,6 +53,7 @@ export { homeTopic } from "./followers.js";
 export { LiveCopy } from "./live-copy/live-copy.js";
 export { canCopyLive, tracksWrites } from "./live-copy/tracks-writes.js";
 export { type MountTable, readMountTable } from "./mount-table.js";
+export { moveGroups } from "./move-group.js";
 export {
   connectedGroup,
   ORPHAN_CAPABILITY,

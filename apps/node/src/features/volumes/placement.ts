@@ -16,6 +16,8 @@ export type VolumeMove = Records["volumeMove"];
 export interface DataGroup {
   readonly units: readonly string[];
   readonly volumes: readonly string[];
+  /** Those of `units` that have finished. They follow the data, whether or not they could run there. */
+  readonly finished?: readonly string[];
 }
 
 /** Keeps a unit with its data, and stops it while the data moves. */

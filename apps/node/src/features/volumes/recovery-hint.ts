@@ -3,17 +3,11 @@ import { shellWord } from "../../shell-word.js";
 import type { DataAdvice, Rescue } from "../../state/data-advice.js";
 import { nameOfMachine } from "../../state/roster.js";
 import { isSticky, modelOf, volumesOf } from "../../state/ties.js";
-import { allModels } from "./catalog.js";
 import { attempt } from "./context.js";
 import { type MoveKnown, obstaclesOn, planMove } from "./controller/plan-move.js";
 import { keptCopies, timeOfId, type VolumeCopy } from "./copies.js";
-import {
-  activeMove,
-  connectedGroup,
-  type DataGroup,
-  refuseLosingStandby,
-  usersByVolume,
-} from "./placement.js";
+import { moveGroups } from "./move-group.js";
+import { activeMove, type DataGroup, refuseLosingStandby } from "./placement.js";
 
 /** The parts that advice about data depends on. */
 export interface AdviceContext extends MoveKnown {
@@ -26,7 +20,7 @@ export interface AdviceContext extends MoveKnown {
  */
 export function recoveryHint(known: AdviceContext, start: DataGroup): string {
   const { view } = known;
-  const group = connectedGroup(start, usersByVolume(allModels(known)));
+  const group = moveGroups(known, start).required;
   const down = homesOf(known, group).filter((machine) => !view.machines.has(machine));
   const steps = attempt(() => stepsFor(known, group));
   const advice = NodeError.is(steps) ? `${steps.hint}` : steps;
@@ -103,7 +97,7 @@ function stepsFor(known: AdviceContext, group: DataGroup): string {
     commands.push(`flotilla volume move --unit --no-copy ${shellWord(stranded)} ${target}`);
     remarks.push(`${stranded} starts without the files that it kept there`);
   } else if (isApart && empty.length === 0) {
-    const [unit] = group.units;
+    const unit = group.units.find((name) => !group.finished?.includes(name));
     const isForced = group.units.some((one) => obstaclesOn(known, one, group, to).left.length > 0);
     const what = unit === undefined ? group.volumes[0] : `--unit ${shellWord(unit)}`;
     commands.push(`flotilla volume move ${isForced ? "--force " : ""}${what} ${target}`);

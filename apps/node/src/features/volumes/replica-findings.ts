@@ -1,6 +1,7 @@
 import type { KnownFinding } from "@flotilla/client";
 import type { UnitModel } from "@flotilla/units";
 import { isFromCompose } from "../../state/local-data.js";
+import { runOf, staysFinished } from "../../state/run.js";
 import { allModels } from "./catalog.js";
 import type { VolumeContext } from "./context.js";
 import { usersByVolume } from "./placement.js";
@@ -9,9 +10,9 @@ import { usersByVolume } from "./placement.js";
 export function replicaFindings(context: Pick<VolumeContext, "view" | "models">): KnownFinding[] {
   const { view } = context;
   if (view.machines.size < 2) return [];
-  const replicas = allModels(context).filter(
-    (model) => view.desired.get(model.name.name)?.value.state === "launched" && maySpread(model),
-  );
+  const runs = (unit: string): boolean =>
+    view.desired.get(unit)?.value.state === "launched" && !staysFinished(runOf(view, unit));
+  const replicas = allModels(context).filter((model) => runs(model.name.name) && maySpread(model));
   const findings = new Map<string, KnownFinding>();
   for (const [volume, users] of usersByVolume(replicas)) {
     const home = view.records.volume.get(volume)?.value;

@@ -8,6 +8,7 @@ import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
 import { deleteOp, putOp } from "../../../state/registry.js";
+import { runOf, staysFinished } from "../../../state/run.js";
 import type { UnitModels } from "../../../state/unit-models.js";
 import type { ViewChanges } from "../../../state/view-changes.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
@@ -78,8 +79,9 @@ export class NetworkController implements Controller {
       else this.#servicesOf.set(name, servicesIn(networks));
       const pooled = pooledNetworks(model, file?.content ?? "");
       const isLaunched = view.desired.get(name)?.value.state === "launched";
+      const isFinished = staysFinished(runOf(view, name));
       if (model === undefined || pooled.length === 0) this.#pooled.delete(name);
-      else this.#pooled.set(name, { model, networks: pooled, isLaunched });
+      else this.#pooled.set(name, { model, networks: pooled, isLaunched, isFinished });
     }
   }
 

@@ -19,6 +19,9 @@ function cluster({
   const view = {
     units: new Map(),
     desired: new Map(),
+    finished: new Map(),
+    states: new Map(),
+    unreadable: new Set(),
     machines: table({ m: { name: "n1", capabilities } }),
     records: {
       networkSettings: table({ cluster: { range: "10.210.0.0/16" } }),

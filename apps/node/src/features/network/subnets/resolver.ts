@@ -8,6 +8,7 @@ import {
   parsePool,
 } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
+import { runOf, staysFinished } from "../../../state/run.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import type { ResolveRequest, UnitResolver } from "../../../state/unit-resolver.js";
 import { isNetworkGranted } from "../../projects/index.js";
@@ -158,13 +159,12 @@ function addressProblem(
   if (request.model.fleet.global || hasRunningSibling(name, ip, submission)) {
     return [`several replicas cannot share the address ${ip}`, "remove it, or run one replica"];
   }
-  const isLaunched = (unit: string): boolean => view.desired.get(unit)?.value.state === "launched";
   const isThere = (one: ContainerNetwork): boolean => one.name === name && one.ip === ip;
   const coming = [...(request.alongside ?? [])].flatMap(([unit, model]) =>
     attachmentOf(model)?.networks.some(isThere) ? unit : [],
   );
   const running = others
-    .filter((one) => isThere(one) && isLaunched(one.unit))
+    .filter((one) => isThere(one) && needsAddress(one.unit, submission))
     .map(({ unit }) => unit);
   const rival = [...running, ...coming].find((unit) => familyOf(unit) !== familyOf(request.name));
   const machine = [...view.records.networkPeer.values()].some(({ value }) =>
@@ -175,8 +175,14 @@ function addressProblem(
   return [`the address ${ip} is used by ${machine ? "a machine" : unit}`, "choose another address"];
 }
 
+/** Tells whether a unit runs or is about to. */
+function needsAddress(unit: string, { view }: Submission): boolean {
+  const isLaunched = view.desired.get(unit)?.value.state === "launched";
+  return isLaunched && !staysFinished(runOf(view, unit));
+}
+
 function hasRunningSibling(network: string, ip: string, submission: Submission): boolean {
-  const { request, view } = submission;
+  const { request } = submission;
   const family = familyOf(request.name);
   return (
     family !== request.name &&
@@ -187,7 +193,7 @@ function hasRunningSibling(network: string, ip: string, submission: Submission):
         unit !== request.name &&
         familyOf(unit) === family &&
         request.alongside?.has(unit) !== true &&
-        view.desired.get(unit)?.value.state === "launched",
+        needsAddress(unit, submission),
     )
   );
 }

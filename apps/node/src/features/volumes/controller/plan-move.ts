@@ -7,10 +7,11 @@ import { nameOfMachine } from "../../../state/roster.js";
 import { workersAmong } from "../../../state/stop-order.js";
 import { isSticky, modelOf } from "../../../state/ties.js";
 import { allModels } from "../catalog.js";
-import { conflict } from "../context.js";
+import { attempt, conflict } from "../context.js";
 import { convertedBy } from "../conversion.js";
 import { keptCopies, newCopyId, type VolumeCopy } from "../copies.js";
-import { connectedGroup, type DataGroup, usersByVolume, type VolumeMove } from "../placement.js";
+import { moveGroups } from "../move-group.js";
+import type { DataGroup, VolumeMove } from "../placement.js";
 import { needsConversion } from "../policy.js";
 import { SNAPSHOT_CAPABILITY } from "../snapshots/pool.js";
 import type { VolumeControllerOptions } from "./binder.js";
@@ -33,11 +34,25 @@ export function planMove(
   known: MoveKnown,
   start: DataGroup,
   to: string,
+  options: MoveOptions,
+): VolumeMove {
+  const { required, preferred } = moveGroups(known, start);
+  if (preferred.volumes.length > required.volumes.length) {
+    const move = attempt(() => planGroupMove(known, start, preferred, to, options));
+    if (!NodeError.is(move)) return move;
+  }
+  return planGroupMove(known, start, required, to, options);
+}
+
+function planGroupMove(
+  known: MoveKnown,
+  start: DataGroup,
+  group: DataGroup,
+  to: string,
   { id: wanted, copy = wanted === undefined, force = !copy }: MoveOptions,
 ): VolumeMove {
   const { view } = known;
   const all = allModels(known);
-  const group = connectedGroup(start, usersByVolume(all));
   const members = all.filter(({ name }) => group.units.includes(name.name));
   if (!force) checkTarget(known, group, to);
   const copies = keptCopies(view);
@@ -137,7 +152,7 @@ function instantOf({ replacedAt, base }: VolumeCopy): number | string | undefine
   return replacedAt ?? base;
 }
 
-/** Throws unless all units of a group could run on a machine, with all their data. */
+/** Throws unless all unfinished units of a group could run on a machine, with all their data. */
 export function checkTarget(known: MoveKnown, group: DataGroup, to: string): void {
   const target = nameOfMachine(known.view, to);
   for (const unit of group.units) {
@@ -175,6 +190,7 @@ export function obstaclesOn(
   group: DataGroup,
   to: string,
 ): { readonly refusals: readonly string[]; readonly left: readonly string[] } {
+  if (group.finished?.includes(unit)) return { refusals: [], left: [] };
   const model = modelOf(unit, view, models);
   const verdict = planner
     .current()

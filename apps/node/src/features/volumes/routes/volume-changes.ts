@@ -17,7 +17,6 @@ import { isCompletedJob, runOf } from "../../../state/run.js";
 import { hasHome, modelOf, volumesOf } from "../../../state/ties.js";
 import { refuseUnreadable } from "../../../state/unreadable.js";
 import {
-  allModels,
   findMachine,
   findVolume,
   listVolumes,
@@ -29,14 +28,8 @@ import { moveBlockers } from "../claims.js";
 import { attempt, conflict, type VolumeContext, waitUntil } from "../context.js";
 import { type MoveOptions, planMove } from "../controller/plan-move.js";
 import { allCopies, copyKey, newCopyId, recordOf } from "../copies.js";
-import {
-  activeMove,
-  connectedGroup,
-  type DataGroup,
-  refuseLosingStandby,
-  usersByVolume,
-  type VolumeMove,
-} from "../placement.js";
+import { moveGroups } from "../move-group.js";
+import { activeMove, type DataGroup, refuseLosingStandby, type VolumeMove } from "../placement.js";
 import { type AdviceContext, homesOf, recoveryHint } from "../recovery-hint.js";
 
 /** The parts that requests about volumes depend on. */
@@ -101,7 +94,7 @@ function move(
   const plan = (): VolumeMove => {
     const planned = attempt(() => planMove(context, start, to, request));
     if (!NodeError.is(planned)) return planned;
-    const group = connectedGroup(start, usersByVolume(allModels(context)));
+    const group = moveGroups(context, start).required;
     if (
       request.copy === false ||
       homesOf(context, group).every((one) => context.view.machines.has(one))

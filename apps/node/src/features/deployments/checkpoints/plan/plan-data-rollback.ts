@@ -24,7 +24,7 @@ import { templateOf } from "../../plan/names.js";
 import { readAll, type Target } from "../../plan/plan-up.js";
 import type { DataJob, Program, Step, Task, WriteStep } from "../../plan/program.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
-import { isDown, type ProjectState } from "../../plan/project-state.js";
+import { isDown, isLive, type ProjectState } from "../../plan/project-state.js";
 import { withDataFirst, withFacts } from "./extend-program.js";
 import { matchParts } from "./match-parts.js";
 import { describeParts, requireMachines } from "./parts.js";
@@ -182,6 +182,8 @@ function switchSteps(
       unit.role === "timer" ||
       ((unit.role === "container" || unit.role === "pod") && !isDown(unit)),
   );
+  // Launching a pod would also start its finished and stopped containers.
+  const keeps = namesOf(units.filter((unit) => unit.pod !== undefined && !isLive(unit)));
   return {
     data: [
       { type: "data", job, isTrial: true },
@@ -191,7 +193,7 @@ function switchSteps(
       { type: "await", until: "stopped", units: namesOf(live) },
       { type: "data", job, units: writes },
     ],
-    undo: [{ type: "put", units: namesOf(resumed), desired: "launched" }],
+    undo: [{ type: "put", units: namesOf(resumed), desired: "launched", keeps }],
   };
 }
 
