@@ -6,6 +6,16 @@ export function toAscii(source: string): string {
   return source.replace(/[\u0080-\uffff]/g, escaped);
 }
 
+/** Inlines the programs that sources import as `./NAME.sh?raw`. Vitest does so by itself. */
+export const TEXT_LOADERS = {
+  ".awk": "text",
+  ".bash": "text",
+  ".fish": "text",
+  ".pl": "text",
+  ".sh": "text",
+  ".zsh": "text",
+} as const;
+
 /** What every package builds: ESM for Node 20 with source maps; declarations come from tsc. */
 export function esm(entry: Record<string, string>): Options {
   return {
@@ -14,6 +24,7 @@ export function esm(entry: Record<string, string>): Options {
     target: "node20",
     platform: "node",
     outDir: "dist",
+    loader: TEXT_LOADERS,
     splitting: true,
     sourcemap: true,
     // The packages contain their sources, so the maps need no second copy.

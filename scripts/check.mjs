@@ -8,7 +8,8 @@ const script = (name) => [name.endsWith(".sh") ? "/bin/sh" : process.execPath, `
 const SOURCE_CHECKS = {
   lint: {
     lint: ["biome", "check", "."],
-    "lint of the Perl helper": script("lint-perl.sh"),
+    "lint of the Perl programs": script("lint-perl.sh"),
+    "lint of the shell programs": script("lint-shell.sh"),
     "lint of the workflows": script("lint-workflows.sh"),
   },
   unused: { "unused files, exports and dependencies": ["knip"] },

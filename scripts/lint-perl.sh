@@ -1,5 +1,5 @@
 #!/bin/sh
-# Lints the Perl helpers with perlcritic, by the rules in .perlcriticrc. Only CI insists on the program.
+# Lints the Perl programs with perlcritic, by the rules in .perlcriticrc. Only CI insists on the program.
 set -eu
 cd "$(dirname "$0")/.."
 if ! command -v perlcritic >/dev/null; then
@@ -7,4 +7,4 @@ if ! command -v perlcritic >/dev/null; then
   echo "installing libperl-critic-perl"
   sh scripts/apt-install.sh libperl-critic-perl
 fi
-exec perlcritic --quiet packages/*/helper
+exec perlcritic --quiet packages/*/helper $(find apps/*/src packages/*/src -name '*.pl')

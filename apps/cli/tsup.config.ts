@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { defineConfig, type Options } from "tsup";
-import { esm, toAscii } from "../../tsup.base.js";
+import { esm, TEXT_LOADERS, toAscii } from "../../tsup.base.js";
 
 /** Third-party packages in the bundle. Their licences open it. */
 const LIBRARIES = ["commander", "valibot", "yaml"];
@@ -71,6 +71,7 @@ export default defineConfig([
     entry: { bundle: "src/main.ts" },
     format: "cjs",
     target: "node20",
+    loader: TEXT_LOADERS,
     noExternal: [BUNDLED],
     external: [/^@flotilla\//],
     minifySyntax: true,

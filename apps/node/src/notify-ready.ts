@@ -3,31 +3,12 @@ import { once } from "node:events";
 import { readdirSync, readlinkSync, writeSync } from "node:fs";
 import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
+import OPENER from "./notify-socket.pl?raw";
 
 /** The system call number of sendmsg(2). */
 const SENDMSG: { readonly [_ in NodeJS.Architecture]?: number } = { x64: 46, arm64: 211 };
 /** Timeout of the Perl helper, in seconds. */
 const OPENER_SECONDS = 10;
-
-/**
- * Opens the socket, passes it to the parent with its inode number, and waits until the parent
- * disconnects.
- */
-const OPENER = String.raw`
-use Socket;
-my ($sendmsg, $path) = @ARGV;
-alarm ${OPENER_SECONDS};
-$path =~ s/^@/\0/;
-socket(my $manager, AF_UNIX, SOCK_DGRAM, 0) or die "socket: $!\n";
-connect($manager, pack_sockaddr_un($path)) or die "$path: $!\n";
-my $text = '{"inode":' . (stat $manager)[1] . "}\n";
-my $vector = pack 'PQ', $text, length $text;
-my $rights = pack 'Q l l l x4', 20, SOL_SOCKET, 1, fileno $manager;
-my $message = pack 'Q2 P Q P Q Q', 0, 0, $vector, 1, $rights, length $rights, 0;
-syscall($sendmsg, 0 + $ENV{NODE_CHANNEL_FD}, $message, 0) >= 0 or die "sendmsg: $!\n";
-open my $parent, '<&=', $ENV{NODE_CHANNEL_FD};
-sysread $parent, my $end, 1;
-`;
 
 /** Returns systemd's socket, or "". No child may inherit it: runc and Caddy would report to it. */
 export function takeNotifySocket(): string {
@@ -54,7 +35,8 @@ export async function notifyReady(log: Logger, path: string = takeNotifySocket()
 }
 
 async function writeOwn(path: string, text: string): Promise<void> {
-  const opener = spawn("perl", ["-e", OPENER, String(SENDMSG[process.arch]), path], {
+  const args = [String(SENDMSG[process.arch]), path, String(OPENER_SECONDS)];
+  const opener = spawn("perl", ["-e", OPENER, ...args], {
     stdio: ["ignore", "ignore", "pipe", "ipc"],
   });
   let errorText = "";

@@ -38,7 +38,8 @@ async function setUp([kind, endOf], lines = "") {
   await world.unit("fixed.service", ["other"], ["[X-Fleet]\nMachineID=m1"]);
   await world.unit(TOOL, ["data"], [lines, kind]);
   for (const volume of ["data", "other", "cache"]) await world.volume(volume, "m1");
-  const finish = () => world.put("desired", TOOL, { state: "launched", ...endOf(launchOf(world.view, TOOL)) });
+  const finish = () =>
+    world.put("desired", TOOL, { state: "launched", ...endOf(launchOf(world.view, TOOL)) });
   return { ...world, finish, homeOf: (volume) => world.value("volume", volume).machine };
 }
 
@@ -116,7 +117,9 @@ describe("a move", () => {
 });
 
 it("gives a finished container's fixed address to another one that names it", () => {
-  const networks = [{ name: "home", ip: "172.20.0.2", pool: { subnet: "172.20.0.0/24", gateway: "172.20.0.1" } }];
+  const networks = [
+    { name: "home", ip: "172.20.0.2", pool: { subnet: "172.20.0.0/24", gateway: "172.20.0.1" } },
+  ];
   const view = { records: { networkPeer: new Map() } };
   const units = new Map();
   let leases = new Map();
@@ -124,7 +127,8 @@ it("gives a finished container's fixed address to another one that names it", ()
     const { model } = parseUnit(name, "[Container]\nImage=localhost/a\n");
     units.set(name, { model, networks, isLaunched: true, isFinished });
     // One pass releases an address, and the next one leases it.
-    for (let pass = 0; pass < 2; pass++) leases = planAddresses(leases, addressDemand(view, units, []));
+    for (let pass = 0; pass < 2; pass++)
+      leases = planAddresses(leases, addressDemand(view, units, []));
     return [...leases.keys()];
   }
 

@@ -3,19 +3,9 @@ import { isJoinToken, isLabelList } from "./config/cluster.js";
 import { isSshKey } from "./config/users.js";
 import { CloudError } from "./errors.js";
 import { INSTALL_PACKAGES_SCRIPT } from "./host-packages/index.js";
+import INSTALL_AND_JOIN from "./install-and-join.sh?raw";
 
 const TOKEN_FILE = "/run/flotilla-join-token";
-
-/** Values arrive as arguments, so none of them is read as shell syntax. */
-const INSTALL_AND_JOIN = `url=$1 sha256=$2 prefix=$3 token=$4
-shift 4
-archive=$(mktemp)
-trap 'rm -f "$archive" "$token"' EXIT
-curl --fail --silent --show-error --location --retry 5 --output "$archive" "$url"
-echo "$sha256  $archive" | sha256sum --check --quiet
-tar -xzf "$archive" -C "$prefix" --strip-components=1 --no-same-owner
-"$prefix/bin/flotillad" join - "$@" <"$token"
-`;
 
 /** The options of {@link generateUserData}. */
 export interface GenerateOptions {

@@ -1,4 +1,5 @@
 // Bundles the product from its sources, with its edges replaced, and the simulation itself.
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { build } from "esbuild";
 
@@ -45,6 +46,10 @@ function productPlugin(sources, edges) {
       plugin.onResolve({ filter: /^[^./#]/ }, ({ path }) =>
         /^(@flotilla\/|commander$)/.test(path) ? undefined : { external: true },
       );
+      plugin.onLoad({ filter: /\.(awk|pl|\w*sh)$/ }, ({ path }) => ({
+        contents: readFileSync(path),
+        loader: "text",
+      }));
       plugin.onLoad({ filter: /\.ts$/ }, ({ path }) => {
         const contents = edges[path.slice(sources.length + 1)]?.map(forwarder).join("\n");
         return contents && { contents, loader: "ts" };

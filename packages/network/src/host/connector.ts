@@ -1,7 +1,11 @@
 import { vethName } from "../names.js";
 import { type Connection, planConnect } from "../plan/connect.js";
 import type { Run } from "./commands.js";
-import { CONNECT_SCRIPT } from "./connect-script.js";
+import CONNECT_SCRIPT from "./connect.pl?raw";
+
+/** The numbers of unshare(2) and setns(2). All newer architectures have those of arm64. */
+const SYSTEM_CALLS = process.arch === "x64" ? ["272", "308"] : ["97", "268"];
+const CONNECT_COMMAND = ["perl", "-e", CONNECT_SCRIPT, ...SYSTEM_CALLS];
 
 /** Each container in a batch has one process at a time. */
 const BATCH_MAX = 24;
@@ -35,7 +39,7 @@ export class Connector {
       const batch = this.#waiting.splice(0, BATCH_MAX);
       try {
         await this.#run([
-          ...CONNECT_SCRIPT,
+          ...CONNECT_COMMAND,
           ...batch.flatMap((one) => planConnect(one.connection)),
         ]);
         for (const { resolve } of batch) resolve();
@@ -55,7 +59,7 @@ export class Connector {
     ];
     this.#run(["ip", "-force", "-batch", "-"], `${undo.join("\n")}\n`)
       .catch(() => undefined)
-      .then(() => this.#run([...CONNECT_SCRIPT, ...planConnect(connection)]))
+      .then(() => this.#run([...CONNECT_COMMAND, ...planConnect(connection)]))
       .then(() => resolve(), reject);
   }
 }

@@ -1,12 +1,5 @@
 import { type Run, runScript } from "./commands.js";
-
-/** Prints each of the `--orig-src ADDRESS` and `--reply-src ADDRESS` in `wanted` that some flow matches. */
-const MATCH = `BEGIN { n = split(wanted, list, ","); while (n > 0) open[list[n--]] = 1 }
-{ side = "--orig-src "
-  for (i = 3; i <= NF; i++) if ($i ~ /^src=/) {
-    key = side substr($i, 5); side = "--reply-src "
-    if (key in open) { print key; delete open[key] }
-} }`;
+import MATCH from "./match-flows.awk?raw";
 
 /**
  * Deletes the tracked connections that match any of the filters of `conntrack -D`. Each deletion scans

@@ -4,7 +4,11 @@ import { NetworkError } from "../errors.js";
 import { vethName } from "../names.js";
 import { checkPorts, type PublishedPorts } from "../state.js";
 import type { Run } from "./commands.js";
-import { RELAY_SCRIPT } from "./relay-script.js";
+import RELAY_SCRIPT from "./relay.pl?raw";
+
+/** The numbers of sendmsg(2) and recvmsg(2). All newer architectures have those of arm64. */
+const SYSTEM_CALLS = process.arch === "x64" ? ["46", "47"] : ["211", "212"];
+const RELAY_COMMAND = ["perl", "-e", RELAY_SCRIPT, ...SYSTEM_CALLS];
 
 /** Serves a connected container's ports over IPv6, until its link is removed. */
 export async function relayPorts(
@@ -18,7 +22,7 @@ export async function relayPorts(
     if (!isIPv6(ip)) throw new NetworkError("invalid-argument", `${ip} is not an IPv6 address`);
     return [protocol, ip, host, container, count].join();
   });
-  await run([...RELAY_SCRIPT, vethName(address), address, ...ranges]).catch((cause: Error) => {
+  await run([...RELAY_COMMAND, vethName(address), address, ...ranges]).catch((cause: Error) => {
     throw new NetworkError("command-failed", cause.message.replace(/^perl failed: /, ""), {
       hint: "choose another port or address, or publish on 0.0.0.0 to serve only IPv4",
       cause,

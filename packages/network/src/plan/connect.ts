@@ -39,7 +39,7 @@ const ALWAYS_NEEDED = "net.core.somaxconn";
 /** The link group that veth pairs join just before they are deleted: "flot" in ASCII. */
 const DELETION_GROUP = 0x666c6f74;
 
-/** Returns the arguments of `CONNECT_SCRIPT` that describe one container. */
+/** Returns the arguments of `host/connect.pl` that describe one container. */
 export function planConnect(connection: Connection): string[] {
   const { address, namespace, mtu, delegate, sysctls = [], publishesPorts } = connection;
   const { range, loopbackResolver } = connection;

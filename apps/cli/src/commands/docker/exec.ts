@@ -7,6 +7,7 @@ import { hasProcess, machineOf } from "../compose/containers.js";
 import { type CpOptions, cp as copy } from "../compose/cp.js";
 import { exec as execInUnit } from "../exec/index.js";
 import { assignments } from "../images/shared.js";
+import DETACH_SCRIPT from "./detach.sh?raw";
 import { type DockerContainer, getContainer, listContainers } from "./names.js";
 import type { Verb } from "./shared.js";
 
@@ -20,11 +21,6 @@ export interface ProcessOptions {
   readonly user?: string;
   readonly workdir?: string;
 }
-
-/** Nothing reads the exit code of a background command, so a missing program must fail beforehand. */
-const DETACH_SCRIPT = `case $1 in */*) [ -f "$1" ] && [ -x "$1" ] ;; *) command -v "$1" >/dev/null ;; esac ||
-{ printf 'cannot run %s: it is not an executable file\\n' "$1" >&2; exit 127; }
-"$@" </dev/null >/dev/null 2>&1 &`;
 
 /** The words before a command that is to run in the background. */
 export const DETACHED: readonly string[] = ["sh", "-c", DETACH_SCRIPT, "sh"];

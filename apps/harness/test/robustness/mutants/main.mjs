@@ -47,6 +47,7 @@ async function bundle(mutant, outDir) {
     outExtension: () => ({ js: ".mjs" }),
     noExternal: [/^@flotilla\//],
     external: ["@grpc/grpc-js", "@bufbuild/protobuf", "cbor-x", "pino"],
+    loader: { ".pl": "text" },
     esbuildPlugins: [plugin],
     esbuildOptions(options) {
       options.conditions = ["@flotilla/source"];

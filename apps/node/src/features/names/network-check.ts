@@ -17,6 +17,8 @@ import { nameOfMachine } from "../../state/roster.js";
 import { type RunTrial, withTrialContainers } from "../../trial-containers.js";
 import type { FeatureContext } from "../feature.js";
 import type { MachineNetwork } from "../network/index.js";
+import CLIENT from "./check-client.pl?raw";
+import SERVER from "./check-server.pl?raw";
 import { answersThroughCaddy } from "./trial-proxy.js";
 
 export const NETWORK_CHECK_ROUTE = "POST /flotilla/v1/local/network-check";
@@ -36,37 +38,6 @@ const CHECK_MS = 120_000;
 const IN_FIREWALL = "in this machine's firewall";
 
 type Attached = Awaited<ReturnType<MachineNetwork["attach"]>>;
-
-/**
- * Listens, looks up its own address, prints whether an answer came, and then answers HTTP requests.
- * It exits by itself if the daemon dies.
- */
-const SERVER = `use Socket; $| = 1; $SIG{PIPE} = "IGNORE"; $SIG{ALRM} = sub { exit }; alarm ${CHECK_MS / 1_000};
-my ($address, $server) = @ARGV; my ($listener, $dns);
-socket($listener, PF_INET, SOCK_STREAM, 0) && bind($listener, sockaddr_in(${PORT}, INADDR_ANY))
-  && listen($listener, 64) && socket($dns, PF_INET, SOCK_DGRAM, 0) or die "$!\\n";
-my $query = pack "n6 (C/a)6 x n2", 1, 256, 1, 0, 0, 0, reverse(split /[.]/, $address), "in-addr", "arpa", 12, 1;
-my $answered;
-for (1 .. 15) {
-  send $dns, $query, 0, sockaddr_in(53, inet_aton($server));
-  vec(my $ready, fileno $dns, 1) = 1;
-  last if $answered = select($ready, undef, undef, 1) > 0;
-}
-print $answered ? "answered\\n" : "unanswered\\n";
-while (accept my $client, $listener) {
-  vec(my $ready, fileno $client, 1) = 1;
-  select($ready, undef, undef, 1) > 0 && sysread $client, my $request, 4096 or next;
-  syswrite $client, "HTTP/1.0 200 OK\\r\\nContent-Length: 0\\r\\n\\r\\n";
-}`;
-
-/** Prints "reached" once it can connect to an address. */
-const CLIENT = `use Socket; $SIG{ALRM} = sub { exit }; alarm ${REACH_MS / 1_000};
-while (1) {
-  socket(my $socket, PF_INET, SOCK_STREAM, 0) or die "$!\\n";
-  last if connect $socket, sockaddr_in(${PORT}, inet_aton($ARGV[0]));
-  select undef, undef, undef, 0.2;
-}
-print "reached\\n"`;
 
 /** Adds the route for `flotillad check`, and the one with which another machine helps. */
 export function networkCheckRoutes(
@@ -131,11 +102,18 @@ async function checkPaths(
       const onOutput = (output: string): void => {
         if (/answered$/m.test(output)) resolve(!output.includes("unanswered"));
       };
-      const program = { program: SERVER, arguments: [address, ...dnsServers], network: server };
-      serving = run({ ...program, signal, onOutput }).then(reject, reject);
+      const serverArguments = [CHECK_MS / 1_000, PORT, address, ...dnsServers].map(String);
+      serving = run({
+        program: SERVER,
+        arguments: serverArguments,
+        network: server,
+        signal,
+        onOutput,
+      }).then(reject, reject);
     }).catch(containerFailed);
+    const clientArguments = [REACH_MS / 1_000, PORT, address].map(String);
     const [printed, ingress, remote] = await Promise.all([
-      run({ program: CLIENT, arguments: [address], network: client, signal }).catch(
+      run({ program: CLIENT, arguments: clientArguments, network: client, signal }).catch(
         containerFailed,
       ),
       checkIngress(context, address, signal),

@@ -4,20 +4,13 @@ import { environmentName } from "../../config/load-config.js";
 import { OPTIONS } from "../../config/options.js";
 import { INSTALLED_SCRIPT } from "../../installation.js";
 import { readIfPresent, writeDurably } from "../../pki/files.js";
+import READ_DATA_DIR from "./read-data-dir.sh?raw";
 
 const SHEBANG = "#!/bin/sh\n";
 const MARKER = "# Added by flotillad: after an update, run the release in the current slot.";
 const DEFAULT_DIRECTORY = OPTIONS["data-dir"].default;
 /** The set-up over SSH and cloud-config install the archive here. */
 const USUAL_ROOT = "/usr/local";
-
-const READ_DATA_DIR = `previous=
-for argument; do
-  [ "$previous" != --data-dir ] || data=$argument
-  case $argument in --data-dir=*) data=\${argument#*=} ;; esac
-  previous=$argument
-done
-`;
 
 /** The launcher chooses a slot itself, and a slot that is a link stands for the installation. */
 function followSlot(command: string): string {

@@ -19,11 +19,6 @@ export interface ServerNetwork {
   readonly routes: readonly Route[];
 }
 
-/** Prints the facts that {@link parseNetwork} reads. A bare server has no `ip` yet. */
-export const NETWORK_SCRIPT = `echo "ssh=$1"
-echo "routes=$(sed -n '2,$s/^\\([^\t]*\\)\t\\([^\t]*\\)\\(\t[^\t]*\\)\\{5\\}\t\\([^\t]*\\).*/\\1,\\2,\\4/p' /proc/net/route | tr '\\n' ' ')"
-echo "addresses=$(grep -B1 '/32 host LOCAL' /proc/net/fib_trie | sed -n 's/.*|-- //p' | tr '\\n' ' ')"`;
-
 const LOCAL_LINKS = /^(docker|br-|virbr|lx[cd]br|incusbr|podman|cni|flotilla|\*)/;
 const PRIVATE = ["10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16"];
 

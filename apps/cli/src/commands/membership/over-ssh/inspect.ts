@@ -1,9 +1,10 @@
 import { FIND_PACKAGES_SCRIPT } from "@flotilla/cloud/host-packages";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
-import { NETWORK_SCRIPT, parseNetwork, type ServerNetwork } from "./addresses.js";
+import { parseNetwork, type ServerNetwork } from "./addresses.js";
+import INSPECT from "./scripts/inspect.sh?raw";
 import { quote, type Server } from "./server.js";
-import { parseUfw, UFW_SCRIPT, type Ufw } from "./ufw.js";
+import { parseUfw, type Ufw } from "./ufw.js";
 
 /** Node's names of the CPUs for which it has official builds. */
 const ARCHITECTURES: Readonly<Record<string, string>> = { x86_64: "x64", aarch64: "arm64" };
@@ -38,40 +39,10 @@ export interface ServerFacts {
   readonly webPorts: readonly string[];
 }
 
-function script(dataDirectory: string): string {
-  return `${FIND_PACKAGES_SCRIPT}
-data=${quote(dataDirectory)}
-echo "system=$(. /etc/os-release && echo "$PRETTY_NAME")"
-if boot=$(cat /proc/sys/kernel/random/boot_id) && namespace=$(readlink /proc/self/ns/net); then
-  echo "identity=$boot $namespace"
-fi
-echo "cpu=$(uname -m)"
-echo "manager=$manager"
-echo "required=$required"
-echo "optional=$optional"
-echo "users=$(tr -s ' ' </proc/self/uid_map | head -n 1)"
-if [ -d /run/systemd/system ]; then echo systemd=yes; fi
-if has flotillad; then echo "installed=$(flotillad --data-dir "$data" --version 2>/dev/null)"; fi
-if [ -e "$data/setup.json" ]; then
-  echo "ca=$(base64 -w0 "$data/pki/ca.crt")"
-  saved() { sed -n 's/.*"'"$1"'": *"\\([^"]*\\)".*/\\1/p' "$data/setup.json"; }
-  echo "ip=$(saved public-ip)"
-  echo "cluster=$(saved cluster-id)"
-  echo "ingress=$(sed -nE 's/.*"(ingress(-https?)?)": *"([^"]*)".*/\\1=\\3/p' "$data/setup.json" | tr '\\n' ' ')"
-  echo "machine=$(cat "$data/machine-id")"
-fi
-cat /etc/systemd/system/flotillad*.service 2>/dev/null |
-  sed -n 's/%%/%/g; s|^ConditionPathExists=\\(.*\\)/setup.json$|\\1|p' |
-  while read -r path; do [ ! -e "$path/setup.json" ] || printf 'service=%s\\n' "$path"; done
-listens() { grep -qsE "^ *[0-9]+: [0-9A-F]+:$1 [0-9A-F:]+ 0A " /proc/net/tcp /proc/net/tcp6; }
-echo "web=$(! listens 0050 || echo 80) $(! listens 01BB || echo 443)"
-${NETWORK_SCRIPT}
-${UFW_SCRIPT}`;
-}
-
 /** Reads a server's state, and changes nothing. Throws if Flotilla cannot be set up there. */
 export async function inspect(server: Server, dataDirectory: string): Promise<ServerFacts> {
-  const output = await server.run("inspect the system", script(dataDirectory));
+  const script = [FIND_PACKAGES_SCRIPT, `data=${quote(dataDirectory)}`, INSPECT].join("\n");
+  const output = await server.run("inspect the system", script);
   const fact = (name: string): string =>
     printable(new RegExp(`^${name}=(.*)$`, "m").exec(output)?.[1]?.trim() ?? "");
   const words = (name: string): string[] => fact(name).split(" ").filter(Boolean);

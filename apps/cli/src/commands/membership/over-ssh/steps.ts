@@ -1,13 +1,10 @@
 // The steps that change a server. Each can be repeated after an interruption.
 import { INSTALL_PACKAGES_SCRIPT } from "@flotilla/cloud/host-packages";
 import { RELEASE_NOTE } from "../../../distribution/archive.js";
+import INSTALL from "./scripts/install.sh?raw";
+import LOCK from "./scripts/lock.sh?raw";
+import STOP_MACHINE from "./scripts/stop-machine.sh?raw";
 import { quote, type Server } from "./server.js";
-
-/** A step can outlive its connection, so a repeated one waits for it. */
-const LOCK = `exec 9>/run/flotilla-setup.lock
-if command -v flock >/dev/null && ! flock -w 600 9; then
-  echo "an earlier set-up is still running" >&2; exit 1
-fi`;
 
 /** Installs the missing system packages. */
 export async function installPackages(server: Server): Promise<void> {
@@ -23,22 +20,7 @@ export async function installFlotilla(
   archive: Buffer,
   release: string,
 ): Promise<void> {
-  const script = `mkdir -p /usr/local/bin /usr/local/lib
-rm -rf /usr/local/lib/.flotilla-upload.*
-stage=$(mktemp -d /usr/local/lib/.flotilla-upload.XXXXXX)
-trap 'rm -rf "$stage"' EXIT
-cd "$stage"
-tar --no-same-owner --strip-components=1 -xzf -
-if ! sh bin/flotillad --version >/dev/null; then
-  echo "hint: the archive must include a Node for this CPU, which needs glibc and libstdc++" >&2
-  exit 1
-fi
-echo ${quote(release)} >lib/flotilla/${RELEASE_NOTE}
-rm -rf /usr/local/lib/flotilla
-mv lib/flotilla /usr/local/lib/flotilla
-for name in flotilla flotillad; do install -m 755 bin/$name /usr/local/bin/.$name.new; done
-sync -f /usr/local/lib /usr/local/bin
-for name in flotilla flotillad; do mv /usr/local/bin/.$name.new /usr/local/bin/$name; done`;
+  const script = `release=${quote(release)} release_note=${quote(RELEASE_NOTE)}\n${INSTALL}`;
   await server.run("install Flotilla", script, [archive]);
 }
 
@@ -52,13 +34,7 @@ export interface Enrolment {
 
 /** Stops the machine once its options are known to be valid, and starts it again if the script fails. */
 function stopScript(options: string): string {
-  return `flotillad --print-config ${options} >/dev/null
-unit=flotillad-$(head -c 8 "$data/machine-id").service
-[ -e "/etc/systemd/system/$unit" ] || unit=flotillad.service
-if [ -e "/etc/systemd/system/$unit" ]; then
-  trap '[ $? = 0 ] || systemctl start "$unit"' EXIT
-  systemctl stop "$unit"
-fi`;
+  return `flotillad --print-config ${options} >/dev/null\n${STOP_MACHINE}`;
 }
 
 function enrolScript(command: string, { flags, dataDirectory, moves }: Enrolment): string {

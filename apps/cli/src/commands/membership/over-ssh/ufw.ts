@@ -2,13 +2,6 @@
 import { isOneOf } from "@flotilla/internal";
 import { isWithin } from "./addresses.js";
 
-/** Prints ufw's rules as iptables has them, which spells out the ports of application profiles. */
-export const UFW_SCRIPT = `if has ufw && LC_ALL=C ufw status verbose | grep -qE '^Default: (deny|reject) .incoming'; then
-  echo "ufw=on$(iptables -w -S ufw-user-input | tr '\\n' ';')"
-  echo "links=$(ip -o -4 address 2>/dev/null | sed 's/^[0-9]*: *\\([^ ]*\\) *inet \\([0-9.]*\\).*/\\1,\\2/' | tr '\\n' ' ')"
-  echo "uplinks=$(sed -n 's/^\\([^\t]*\\)\t00000000\t.*/\\1/p' /proc/net/route | tr '\\n' ' ')"
-fi`;
-
 /** One of a server's IPv4 addresses. */
 interface LinkAddress {
   readonly link: string;

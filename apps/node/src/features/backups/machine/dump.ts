@@ -4,16 +4,11 @@ import { StringDecoder } from "node:string_decoder";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import { openStreams } from "../../../api/exec/streams.js";
 import { NodeError } from "../../../errors.js";
+import PIPELINE_SCRIPT from "./pipeline.sh?raw";
 
 /** The name of a dump's file in its snapshot. */
 export const DUMP_FILE = "dump";
 const STDERR_LIMIT = 500;
-/** Runs the pipeline in `$0` with pipefail, which older versions of dash lack. */
-const PIPELINE_SCRIPT = `for shell in /bin/sh bash; do
-  if $shell -o pipefail -c : 2>/dev/null; then exec $shell -o pipefail -ec "$0"; fi
-done
-echo "no shell of the image can detect a failure in a pipeline; install bash, or remove the |" >&2
-exit 1`;
 
 /** Returns the arguments that run a command line, and fail if any command in it does. */
 export function dumpArguments(command: string): string[] {

@@ -1,6 +1,7 @@
 import { stat } from "node:fs/promises";
 import { NodeError } from "../../../errors.js";
 import { freeBytes, RESERVE_BYTES, runProgram } from "../../volumes/index.js";
+import PROBE_REFLINKS from "./probe-reflinks.sh?raw";
 
 /** Adds up the space that copies need on each file system. */
 export class Room {
@@ -30,9 +31,7 @@ export class Room {
   }
 
   async #hasReflinks(from: string, to: string): Promise<boolean> {
-    const script = `probe=$(mktemp -p "$1" .flotilla-XXXXXX) && trap 'rm -f "$probe"' EXIT &&
-      file=$(find "$0" -type f -size +0 -print -quit) && cp --reflink=always -- "$file" "$probe"`;
-    const probed = runProgram(["sh", "-c", script, from, to], this.#signal);
+    const probed = runProgram(["sh", "-c", PROBE_REFLINKS, from, to], this.#signal);
     return await probed.then(
       () => true,
       () => false,

@@ -3,31 +3,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { conflict } from "../context.js";
 import { runProgram, startProgram } from "../run-program.js";
-
-/**
- * Takes the cgroups, `--`, and pairs of a subvolume and its snapshot. Without pairs, it waits for the
- * end of its input instead. It is a process of its own, so that the cgroups are thawed at once even if
- * flotillad is busy or killed.
- */
-const SCRIPT = `
-set -e
-newline='
-'
-IFS=$newline; set -f; cgroups=
-while [ "$1" != -- ]; do cgroups=$cgroups$1$newline; shift; done; shift
-trap 'for one in $cgroups; do echo 0 >"$one/cgroup.freeze" || :; done' EXIT
-trap 'exit 1' HUP INT TERM PIPE
-for one in $cgroups; do echo 1 >"$one/cgroup.freeze"; done
-for one in $cgroups; do
-  tries=0
-  until grep -q '^frozen 1' "$one/cgroup.events"; do
-    [ $((tries += 1)) -lt 500 ] || { echo "cannot freeze $one" >&2; exit 1; }
-    sleep 0.01
-  done
-done
-if [ $# -eq 0 ]; then echo frozen; read -r _ || :; fi
-while [ $# -gt 0 ]; do btrfs subvolume snapshot -r "$1" "$2" >/dev/null; shift 2; done
-`;
+import SCRIPT from "./freezer.sh?raw";
 
 /** Takes read-only snapshots, given as source and destination, while the cgroups are frozen. */
 export async function snapshotFrozen(

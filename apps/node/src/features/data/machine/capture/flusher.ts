@@ -4,7 +4,8 @@ import { unitStatus } from "../../../../agent/unit-status.js";
 import { NodeError } from "../../../../errors.js";
 import { withLimit } from "../../../../limited.js";
 import type { BeforeCommand } from "../../records.js";
-import { FIRST_SAVE_MS, PROBE_SCRIPT, RULES_SCRIPT, redisPorts, SAVE_SCRIPT } from "./redis.js";
+import { FIRST_SAVE_MS, redisPorts } from "./redis.js";
+import REDIS_SCRIPT from "./redis.sh?raw";
 
 const COMMAND_MS = 10 * 60_000;
 const PROBE_MS = 30_000;
@@ -45,7 +46,8 @@ export class Flusher {
     const ports = await this.#redisPorts(unit);
     if (ports.length === 0) return false;
     if (!ports.every((port) => port !== undefined)) return true;
-    return (await this.#run(unit, [PROBE_SCRIPT, "sh", ...ports], PROBE_MS, signal)) !== undefined;
+    const probe = [REDIS_SCRIPT, "sh", "probe", ...ports];
+    return (await this.#run(unit, probe, PROBE_MS, signal)) !== undefined;
   }
 
   /** Describes the Redis that a unit runs, if it runs one. The answer may be a few minutes old. */
@@ -64,7 +66,7 @@ export class Flusher {
     if (known !== undefined) return known.facts;
 
     const mustStop = await this.mustStop(unit, [], signal);
-    const rules = [RULES_SCRIPT, "sh", ...ports.flatMap((port) => port ?? [])];
+    const rules = [REDIS_SCRIPT, "sh", "has-rules", ...ports.flatMap((port) => port ?? [])];
     // Without access to its rules, only the time shows that a server never saves.
     const keepsKeys = mustStop
       ? Date.now() - startedAt < FIRST_SAVE_MS
@@ -90,7 +92,8 @@ export class Flusher {
     if (commands.length > 0 || (await this.mustStop(unit, [], signal))) return;
     const ports = (await this.#redisPorts(unit)).flatMap((port) => port ?? []);
     if (ports.length === 0) return;
-    const failure = await this.#run(unit, [SAVE_SCRIPT, "sh", ...ports], COMMAND_MS, signal);
+    const save = [REDIS_SCRIPT, "sh", "save", ...ports];
+    const failure = await this.#run(unit, save, COMMAND_MS, signal);
     if (failure === undefined) return;
     throw new NodeError("failed", `the command that saves the keys of ${unit} ${failure}`, {
       hint: "its logs show why; x-flotilla: { backup: stop } on its volume stops it instead",

@@ -1,23 +1,17 @@
-/** The numbers of sendmsg(2) and recvmsg(2). All newer architectures have those of arm64. */
-const CALLS = process.arch === "x64" ? [46, 47] : [211, 212];
+# Serves a container's ports on the host's IPv6 addresses, which NAT cannot lead to an IPv4 address. It takes
+# the numbers of sendmsg(2) and recvmsg(2), the container's link and address, and then one
+# PROTOCOL,IP,HOST-PORT,CONTAINER-PORT,COUNT for each range. It returns once it listens, and continues in the
+# background until the link is gone, so it needs no daemon.
+#
+# It is Perl because each container with ports has one, and Node would need many times the memory.
+# Node also cannot answer a datagram from the address that it was sent to.
 
-/**
- * The command that serves a container's ports on the host's IPv6 addresses, which NAT cannot lead to an
- * IPv4 address. Its arguments are the container's link and address, and then one
- * `PROTOCOL,IP,HOST-PORT,CONTAINER-PORT,COUNT` for each range. It returns once it listens, and continues
- * in the background until the link is gone, so it needs no daemon.
- *
- * It is Perl because each container with ports has one, and Node would need many times the memory.
- * Node also cannot answer a datagram from the address that it was sent to.
- */
-export const RELAY_SCRIPT: readonly string[] = [
-  "perl",
-  "-e",
-  String.raw`
 use strict;
+use warnings;
 use Socket qw(:DEFAULT AF_INET6 IPPROTO_IPV6 IPPROTO_TCP IPV6_V6ONLY TCP_NODELAY inet_pton pack_sockaddr_in6);
 use Errno qw(EAGAIN EADDRINUSE EAFNOSUPPORT);
-my ($sendmsg, $recvmsg) = (${CALLS.join(", ")});
+
+my ($sendmsg, $recvmsg) = map { 0 + $_ } splice @ARGV, 0, 2;
 my ($NETLINK, $LINKS, $INDEX_OF, $PACKET_INFO, $NONBLOCK, $SET_FLAGS, $NOBODY) = (16, 1, 0x8933, 49, 0x800, 4, 65534);
 my ($CHUNK, $SOCKETS_MAX, $FLOWS_MAX, $FLOW_SECONDS) = (65536, 49152, 4096, 90);
 my $MESSAGE = 'P L x![P] P L! P L! i x![P]';
@@ -196,5 +190,4 @@ sub expire_flows {
   $swept = time;
   $swept - $_->{used} >= $FLOW_SECONDS and end_flow($_) for @flows_by_age;
   @flows_by_age = grep { $_->{socket} } @flows_by_age;
-}`,
-];
+}

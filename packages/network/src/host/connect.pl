@@ -1,55 +1,51 @@
-/** The numbers of unshare(2) and setns(2). All newer architectures have those of arm64. */
-const CALLS = process.arch === "x64" ? [272, 308] : [97, 268];
+# Connects containers to the network. It takes the numbers of unshare(2) and setns(2), and then the arguments
+# of `planConnect` for each container. It is Perl because Node cannot enter a namespace, and a shell would
+# execute seven programs for each container.
 
-/**
- * The command that connects containers, without the arguments of `planConnect`. It is Perl because
- * Node cannot enter a namespace, and a shell would execute seven programs for each container.
- */
-export const CONNECT_SCRIPT: readonly string[] = [
-  "perl",
-  "-e",
-  String.raw`
 use strict;
-my ($unshare, $setns) = (${CALLS.join(", ")});
+use warnings;
+no warnings 'exec';
+
+my ($unshare, $setns) = map { 0 + $_ } splice @ARGV, 0, 2;
 my ($USERS, $NETWORK) = (0x10000000, 0x40000000);
 my @containers;
 while (@ARGV) {
-  my %one;
-  @one{qw(path address gateway needed commands publishing resolver range)} = splice @ARGV, 0, 8;
-  push @containers, \%one;
+  my %container;
+  @container{qw(path address gateway needed commands publishing resolver range)} = splice @ARGV, 0, 8;
+  push @containers, \%container;
 }
 
 # A child holds each delegated namespace until it has a name, and answers if it has the needed files.
 pipe(my $wait, my $release) or die "pipe: $!\n";
-for my $one (grep { $_->{needed} } @containers) {
-  pipe($one->{answer}, my $report) or die "pipe: $!\n";
-  next if $one->{holder} = fork // die "fork: $!\n";
+for my $container (grep { $_->{needed} } @containers) {
+  pipe($container->{answer}, my $report) or die "pipe: $!\n";
+  next if $container->{holder} = fork // die "fork: $!\n";
   close $release;
-  syswrite $report, 1 if syscall($unshare, $USERS | $NETWORK) == 0 && !grep { !-e } split ' ', $one->{needed};
+  syswrite $report, 1 if syscall($unshare, $USERS | $NETWORK) == 0 && !grep { !-e } split ' ', $container->{needed};
   close $report;
   sysread $wait, my $ignored, 1;
   kill 'KILL', $$;
 }
 open(my $ip, '|-', qw(ip -batch -)) or die "ip: not found\n";
-for my $one (@containers) {
-  my $name = $one->{path} =~ s{.*/}{}r;
-  my $is_held = $one->{holder} && sysread $one->{answer}, my $ignored, 1;
-  print $ip $is_held ? "netns attach $name $one->{holder}" : "netns add $name", "\n$one->{commands}\n";
+for my $container (@containers) {
+  my $name = $container->{path} =~ s{.*/}{}r;
+  my $is_held = $container->{holder} && sysread $container->{answer}, my $ignored, 1;
+  print $ip $is_held ? "netns attach $name $container->{holder}" : "netns add $name", "\n$container->{commands}\n";
 }
 close $ip or exit 1;
 close $release;
 waitpid $_, 0 for map { $_->{holder} // () } @containers;
 route_localnet($_) for map { $_->{publishing} || () } @containers;
 
-for my $one (@containers) {
+for my $container (@containers) {
   my $namespace;
-  open($namespace, '<', $one->{path}) && syscall($setns, fileno $namespace, $NETWORK) == 0
-    or die "cannot enter $one->{path}: $!\n";
-  my ($range, $bits) = split m{/}, $one->{range} || "$one->{address}/32";
-  configure($bits, map { pack 'C4', split /\./ } @$one{qw(address gateway)}, $range);
+  open($namespace, '<', $container->{path}) && syscall($setns, fileno $namespace, $NETWORK) == 0
+    or die "cannot enter $container->{path}: $!\n";
+  my ($range, $bits) = split m{/}, $container->{range} || "$container->{address}/32";
+  configure($bits, map { pack 'C4', split /\./ } @$container{qw(address gateway)}, $range);
   route_localnet('eth0');
   next if fork // die "fork: $!\n";
-  exec 'nft', $one->{resolver} or die "nft: not found\n";
+  exec 'nft', $container->{resolver} or die "nft: not found\n";
 }
 my $status = 0;
 $status ||= $? while wait > 0;
@@ -83,5 +79,4 @@ sub configure {
   $request->('add a route', $route, pack('C2 x2 C4 x4', 2, 32, 254, 3, 253, 1), 1 => $gateway, 4 => $eth0);
   $request->('add a route', $route, pack('C2 x2 C4 x4', 2, 0, 254, 3, 0, 1), 5 => $gateway);
   $request->('add a route', $route, pack('C2 x2 C4 x4', 2, $bits, 254, 3, 0, 1), 1 => $range, 5 => $gateway) if $bits < 32;
-}`,
-];
+}
