@@ -26,7 +26,7 @@ export interface MachineAccess {
 /** Sets up the store's authorizer, and logs open listeners and misspelt variables. */
 export function machineAccess(
   config: Config,
-  context: Omit<PolicyContext, "domain">,
+  { keys, models, view }: Omit<PolicyContext, "domain">,
   log: Logger,
 ): MachineAccess {
   const misspelt = misspeltVariables(process.env);
@@ -43,7 +43,7 @@ export function machineAccess(
   const isForeign = isRemote && machineRoleOf(config["store-cert-file"]) === undefined;
   return {
     authorizer: new SnapshotWatch(
-      new StoreAuthorizer({ ...context, domain: config.domain, trustsNetwork }),
+      new StoreAuthorizer({ keys, view, models, domain: config.domain, trustsNetwork }),
     ),
     isWorker: isForeign ? machineRoleOf(config["api-cert-file"]) === "worker" : isRemote,
     isForeign,

@@ -18,7 +18,7 @@ import type { PlacementWindow } from "./placement/placement-window.js";
 export interface EngineOptions {
   readonly store: KeyValue;
   /** The store's maximum request size in bytes. Defaults to etcd's default. */
-  readonly requestBytes?: number;
+  readonly requestBytes?: number | undefined;
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
   readonly presence: Pick<MachinePresence, "lease" | "onRegistered">;
@@ -27,7 +27,7 @@ export interface EngineOptions {
   /** Pause between plans when nothing changes, milliseconds (fleet's engine_reconcile_interval). */
   readonly intervalMs: number;
   /** Writes records that the next plan depends on. If it rejects, no plan is made. */
-  readonly beforePlan?: (leadership: number) => Promise<void>;
+  readonly beforePlan?: ((leadership: number) => Promise<void>) | undefined;
   /** Runs before each step of a pass: see `parseAhead`. */
   readonly prepare?: () => Promise<void>;
   /** Decides before each plan which silent machines keep their units: see `FailoverBrake`. */

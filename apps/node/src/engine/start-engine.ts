@@ -22,21 +22,55 @@ export interface StartEngineOptions extends EngineOptions {
 /** Starts an engine with the core's controllers. Features add theirs afterwards. */
 export function startEngine(options: StartEngineOptions): Engine {
   const { view, planner, models, store, keys, gates, log } = options;
+  const { requestBytes, presence, machineId, intervalMs, beforePlan, brake } = options;
   const window = new PlacementWindow(view, () => performance.now());
   const prepare = parseAhead(view, models);
-  const engine = new Engine({ ...options, window, prepare, log: log.child({ part: "engine" }) });
+  const engine = new Engine({
+    store,
+    keys,
+    view,
+    planner,
+    machineId,
+    requestBytes,
+    presence,
+    intervalMs,
+    beforePlan,
+    brake,
+    window,
+    prepare,
+    log: log.child({ part: "engine" }),
+  });
   const carryOut: Engine["carryOut"] = (...decided) => engine.carryOut(...decided);
-  const known = { store, keys, view, models, planner };
   const logOf = (part: string) => log.child({ part });
+
   // First, so that a drain never moves a run that has just ended.
-  engine.addController("exits", new ExitController({ ...known, log: logOf("exits") }));
+  const exits = new ExitController({ store, keys, view, models, log: logOf("exits") });
+  engine.addController("exits", exits);
   engine.addController("drains", new DrainController({ view, planner, models, carryOut }));
-  const rollouts = new RolloutController({ ...known, gates, log: logOf("rollout") });
+  const rollouts = new RolloutController({
+    store,
+    keys,
+    view,
+    models,
+    planner,
+    gates,
+    log: logOf("rollout"),
+  });
   engine.addController("rollouts", rollouts);
-  engine.addController("retries", new RetryController({ ...known, log: logOf("retries") }));
-  engine.addController("timers", new TimerController({ ...known, log: logOf("timers") }));
-  engine.addController("roster", new RosterController(known));
-  const silentMachines = (): string[] => options.brake?.silentMachines() ?? [];
-  engine.addController("leftovers", new LeftoverStates({ ...known, silentMachines }));
+  const retries = new RetryController({
+    store,
+    keys,
+    view,
+    models,
+    planner,
+    log: logOf("retries"),
+  });
+  engine.addController("retries", retries);
+  const timers = new TimerController({ store, keys, view, models, planner, log: logOf("timers") });
+  engine.addController("timers", timers);
+  engine.addController("roster", new RosterController({ store, keys, view }));
+  const silentMachines = (): string[] => brake?.silentMachines() ?? [];
+  const leftovers = new LeftoverStates({ store, keys, view, models, silentMachines });
+  engine.addController("leftovers", leftovers);
   return engine;
 }

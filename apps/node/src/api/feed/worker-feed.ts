@@ -26,7 +26,7 @@ const STORE_MS = 5_000;
 
 /** Returns the feed of a worker that has joined a cluster. Workers spread over the managers at random. */
 export function workerFeed(options: WorkerFeedOptions): FeedClient {
-  const { store, keys } = options;
+  const { store, keys, machineId, ttlMs, log } = options;
 
   async function storedMembers(signal: AbortSignal): Promise<Members> {
     const prefix = keys.of("member", "");
@@ -60,7 +60,10 @@ export function workerFeed(options: WorkerFeedOptions): FeedClient {
   }
 
   return new FeedClient({
-    ...options,
+    keys,
+    machineId,
+    ttlMs,
+    log,
     managers,
     probeStore: (signal) => store.get(keys.cluster, { signal: limited(signal, STORE_MS) }),
   });

@@ -33,13 +33,12 @@ export const alertsFeature: FeatureDefinition<Feature, Needs> = {
 };
 
 async function openAlerts(context: FeatureContext, { secrets }: Needs): Promise<Feature> {
-  const { config, member, store, keys, view, machineId } = context;
+  const { config, directory, member, store, keys, view, machineId } = context;
   const closing = new AbortController();
   const { signal } = closing;
   const log = context.log.child({ part: "alerts" });
   const receivers = new Receivers(context, secrets.sealer);
-  const parts = { ...context, log, receivers, signal };
-  const outages = new OutageWatch(parts);
+  const outages = new OutageWatch({ directory, receivers, signal, log });
   let running: RunningParts | undefined;
   let sender: Sender | undefined;
   let loaded: { readonly version: number; readonly all: readonly SealedReceiver[] } | undefined;
@@ -92,7 +91,17 @@ async function openAlerts(context: FeatureContext, { secrets }: Needs): Promise<
     checks: { cluster: () => alertFindings(view) },
     start(started) {
       running = started;
-      sender = new Sender({ ...parts, diagnose: started.diagnose, hasLease });
+      sender = new Sender({
+        store,
+        keys,
+        view,
+        machineId,
+        receivers,
+        signal,
+        log,
+        diagnose: started.diagnose,
+        hasLease,
+      });
       alertRoutes(started.router, receivers);
     },
     async close() {

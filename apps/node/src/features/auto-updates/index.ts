@@ -40,8 +40,12 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
       resolver: autoUpdateResolver,
       checks: { cluster: () => autoUpdateFindings(context.view) },
       start({ engine, resolvers }) {
-        const parts = {
-          ...context,
+        const { store, keys, view, models } = context;
+        const controller = autoUpdateController({
+          store,
+          keys,
+          view,
+          models,
           ownership,
           revisions,
           tags,
@@ -51,8 +55,8 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
           deployer: deployments.deployer(resolvers),
           deploymentsOf: deployments.list,
           dataOf: deployments.dataOf,
-        };
-        engine?.addController("auto-updates", autoUpdateController(parts));
+        });
+        engine?.addController("auto-updates", controller);
       },
       close: async () => closing.abort(),
     };

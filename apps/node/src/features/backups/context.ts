@@ -16,7 +16,9 @@ export interface BackupNeeds {
 }
 
 /** The parts of the daemon that backups depend on. */
-export interface BackupContext extends FeatureContext, BackupNeeds {
+export interface BackupContext
+  extends Omit<FeatureContext, "adapted" | "registry" | "snapshots">,
+    BackupNeeds {
   /** Aborts when the daemon ends. */
   readonly closing: AbortSignal;
 }

@@ -50,11 +50,30 @@ export const backupsFeature: FeatureDefinition<Feature, BackupNeeds> = {
 };
 
 async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<Feature> {
-  const { view } = given;
+  const { config, directory, member, store, keys, view, models, planner, peers, machineId } = given;
+  const { data, secrets, volumes, images, projects } = needs;
   const log = given.log.child({ part: "backups" });
   const closing = new AbortController();
-  const context = { ...given, ...needs, log, closing: closing.signal };
-  const { holds } = needs.data;
+  const context = {
+    config,
+    directory,
+    member,
+    store,
+    keys,
+    view,
+    models,
+    planner,
+    peers,
+    machineId,
+    data,
+    secrets,
+    volumes,
+    images,
+    projects,
+    log,
+    closing: closing.signal,
+  };
+  const { holds } = data;
   let loop: PassLoop | undefined;
   const credentialsOf = (machine: string): string[] =>
     [...view.records.backupOperation.values()]
@@ -89,7 +108,7 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
       loop = new PassLoop({ pass, intervalMs: SCHEDULE_MS, log });
     },
     async close() {
-      closing.abort(new NodeError("failed", `flotillad on ${given.config.name} is stopping`));
+      closing.abort(new NodeError("failed", `flotillad on ${config.name} is stopping`));
       await loop?.[Symbol.asyncDispose]();
     },
   };

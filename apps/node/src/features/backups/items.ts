@@ -110,12 +110,13 @@ export function listOmitted(known: Known): Omitted[] {
 
 /** Lists the paths of the units that have no machine, as they would be on the given one. */
 export function unplacedPaths(known: Known, machine: string): Item[] {
-  const { view, projects } = known;
+  const { view, models, projects } = known;
+  const { ownership } = projects;
   const uses = allModels(known)
     .filter(({ name, fleet }) => !fleet.global && !machineOfData(view, name.name))
     .flatMap((model) => {
-      const project = projects.ownership.ownerOf("unit", model.name.name);
-      return usesOfUnit({ ...known, ...projects }, model, machine, project);
+      const project = ownership.ownerOf("unit", model.name.name);
+      return usesOfUnit({ view, models, ownership }, model, machine, project);
     });
   return survey(known, uses).items.filter(({ type }) => type === "path");
 }

@@ -1,3 +1,4 @@
+import type { Logger } from "pino";
 import { NodeError } from "../../errors.js";
 import { withLimit } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
@@ -25,12 +26,12 @@ export const containerStoreFeature: FeatureDefinition<Feature, Needs> = {
   open: openContainerStore,
 };
 
-async function openContainerStore(parts: FeatureContext, { network }: Needs): Promise<Feature> {
-  const context = { ...parts, log: parts.log.child({ part: "container-store" }) };
+async function openContainerStore(context: FeatureContext, { network }: Needs): Promise<Feature> {
+  const log = context.log.child({ part: "container-store" });
   const { config, member, adapted, keys } = context;
   const limiter = member.member?.limits;
   const isUsable = network.machine !== undefined && !adapted.isForeign;
-  const endpoint = isUsable ? new MachineEndpoint(context, network.machine) : undefined;
+  const endpoint = isUsable ? new MachineEndpoint(context, network.machine, log) : undefined;
   let closeQuotas: (() => Promise<void>) | undefined;
   return {
     capabilities: endpoint ? [CAPABILITY] : [],
@@ -49,7 +50,7 @@ async function openContainerStore(parts: FeatureContext, { network }: Needs): Pr
     start({ router, units }) {
       storeRoutes(router, context);
       endpoint?.start(units.supervisor);
-      closeQuotas = maintainQuotas(context);
+      closeQuotas = maintainQuotas(context, log);
     },
     async close() {
       await Promise.all([endpoint?.close(), closeQuotas?.()]);
@@ -58,7 +59,7 @@ async function openContainerStore(parts: FeatureContext, { network }: Needs): Pr
 }
 
 /** Every manager does this, because the engine's leader may be an older version. */
-function maintainQuotas({ member, view, models, keys, log }: FeatureContext) {
+function maintainQuotas({ member, view, models, keys }: FeatureContext, log: Logger) {
   const limiter = member.member?.limits;
   if (limiter === undefined) return undefined;
   const stores = new ContainerStores(models);

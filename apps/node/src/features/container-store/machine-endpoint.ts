@@ -5,6 +5,7 @@ import { messageOf } from "@flotilla/internal";
 import { tenantPassword } from "@flotilla/kv";
 import { STORE_PORT } from "@flotilla/network";
 import type { PreparationHook, Supervisor } from "@flotilla/supervisor";
+import type { Logger } from "pino";
 import { unitStatus } from "../../agent/unit-status.js";
 import { NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
@@ -32,12 +33,12 @@ export class MachineEndpoint {
   #supervisor: Supervisor | undefined;
   #process: ProxyProcess | undefined;
 
-  constructor(context: FeatureContext, network: MachineNetwork) {
+  constructor(context: FeatureContext, network: MachineNetwork, log: Logger) {
     this.#context = context;
     this.#loop = new PassLoop({
       pass: () => this.#update(),
       intervalMs: PASS_MS,
-      log: context.log,
+      log,
     });
     network.onGateway(async (gateway) => {
       const url = `http://${gateway}:${STORE_PORT}`;

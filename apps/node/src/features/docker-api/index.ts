@@ -48,10 +48,13 @@ export const dockerApiFeature: FeatureDefinition<Feature, Needs> = {
   open: openDockerApi,
 };
 
-async function openDockerApi(parts: FeatureContext, { images, projects }: Needs): Promise<Feature> {
+async function openDockerApi(
+  context: FeatureContext,
+  { images, projects }: Needs,
+): Promise<Feature> {
   const { ownership } = projects;
-  const context = { ...parts, ownership, log: parts.log.child({ part: "docker-api" }) };
-  const { config, directory, log } = context;
+  const { config, directory, store, keys, view, models, peers, machineId } = context;
+  const log = context.log.child({ part: "docker-api" });
   let markStarted: (running: RunningParts) => void = () => undefined;
   const started = new Promise<RunningParts>((resolve) => {
     markStarted = resolve;
@@ -61,7 +64,16 @@ async function openDockerApi(parts: FeatureContext, { images, projects }: Needs)
   async function loadApi(): Promise<DockerApi> {
     const { units, presence } = await started;
     const { DockerApi } = await import("./endpoints/docker-api.js");
-    return new DockerApi({ ...context, images, units, presence });
+    return new DockerApi(context, {
+      view,
+      models,
+      machineId,
+      ownership,
+      images,
+      units,
+      presence,
+      log,
+    });
   }
   const serverFor = (caller: () => DockerClient): Server =>
     dockerServer((exchange) => {
@@ -76,12 +88,16 @@ async function openDockerApi(parts: FeatureContext, { images, projects }: Needs)
     serverFor(() => MACHINE_CLIENT),
   );
   const hook = new SocketHook({
-    ...context,
+    directory,
+    view,
+    machineId,
+    log,
     serverFor,
     isDockerAt: (path) => own.isDockerAt(path),
-    ownerOf: (unit, file) => ownerOf(unit, file, context),
+    ownerOf: (unit, file) => ownerOf(unit, file, { models, ownership }),
   });
-  const choice = { ...context, runsDocker: () => own.isDockerAt("/var/run/docker.sock") };
+  const runsDocker = () => own.isDockerAt("/var/run/docker.sock");
+  const choice = { view, models, peers, machineId, runsDocker };
   let drainOf: ProxyDrain | undefined;
   return {
     capabilities: [CAPABILITY],
@@ -91,8 +107,17 @@ async function openDockerApi(parts: FeatureContext, { images, projects }: Needs)
     checks: { machine: () => socketFindings(config.name, requested ? own : undefined, hook) },
     start(running) {
       const { router, units } = running;
-      router.deputize(containerDeputy(context));
-      socketRoutes(router, { ...choice, supervisor: units.supervisor });
+      router.deputize(containerDeputy({ view, models, machineId, ownership }));
+      socketRoutes(router, {
+        store,
+        keys,
+        view,
+        models,
+        peers,
+        machineId,
+        runsDocker,
+        supervisor: units.supervisor,
+      });
       drainOf = proxyDrain(context, units.supervisor);
       hook.start(units.supervisor).catch((error: unknown) => {
         log.warn({ reason: messageOf(error) }, "cannot delete the sockets of earlier containers");

@@ -29,7 +29,8 @@ import {
 import { SETTINGS_NAME, settingOf, USES } from "./records.js";
 import { readUsage, USAGE_ROUTE } from "./view/usage.js";
 
-type Parts = FeatureContext & ChoiceOptions & { readonly supervisor: Supervisor };
+type Parts = Pick<FeatureContext, "store" | "keys"> &
+  ChoiceOptions & { readonly supervisor: Supervisor };
 
 const Settings = v.strictObject({ use: v.picklist(USES) });
 const Plan = v.strictObject({

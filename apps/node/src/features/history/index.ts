@@ -23,14 +23,21 @@ export const historyFeature: FeatureDefinition<Feature, Needs> = {
 };
 
 async function openHistory(context: FeatureContext, needs: Needs): Promise<Feature> {
-  const { config, directory, view, models } = context;
+  const { config, directory, view, models, peers, machineId } = context;
   const { local, sizes } = needs.volumes;
   const files = new HistoryFiles(join(directory.path, "history"));
   const intervalMs = 1_000 * config["history-interval"];
   const closing = new AbortController();
   return {
     start({ router, units: { supervisor } }) {
-      historyRoutes(router, { ...context, files, ownership: needs.projects.ownership });
+      historyRoutes(router, {
+        config,
+        view,
+        peers,
+        machineId,
+        files,
+        ownership: needs.projects.ownership,
+      });
       if (intervalMs === 0) return;
       const units = new UnitMeter({
         supervisor,

@@ -139,7 +139,7 @@ async function openImages(
   contributed: Contributed,
 ): Promise<Images> {
   const { ownership } = projects;
-  const { view, machineId, member } = context;
+  const { member, store, keys, view, models, planner, registry, peers, machineId } = context;
   const { commands } = context.directory;
   const log = context.log.child({ part: "images" });
   const expectedUnits = contributed.to(EXPECTED_UNITS);
@@ -153,17 +153,27 @@ async function openImages(
   const settings = serviceSettings(context, missing);
   const service = new ImageService(settings, log);
   const catalog = new Catalog(view, machineId);
-  const base = { ...context, log, service, catalog };
-  const writer = new CatalogWriter(base);
+  const writer = new CatalogWriter({ store, keys, view, catalog });
   const imagesOf: ImagesOf = ({ project }) =>
     project === undefined
       ? undefined
       : new ProjectImages({ view, catalog, writer, ownership }, project);
-  const logins = new Logins({ ...base, sealer: member.isWorker ? undefined : secrets.sealer });
-  const trust = createTrust({ ...base, writer, logins });
-  const { verifier } = trust;
+  const logins = new Logins({
+    store,
+    keys,
+    view,
+    log,
+    sealer: member.isWorker ? undefined : secrets.sealer,
+  });
+  const trust = createTrust({ store, keys, view, service, writer, logins });
+  const { verifier, signatures, signing, policy } = trust;
   const local = new LocalImages({
-    ...base,
+    store,
+    keys,
+    view,
+    machineId,
+    catalog,
+    service,
     logins,
     directory: settings.directory,
     askManager: member.isWorker ? (...request) => askLeaderToPull(context, ...request) : undefined,
@@ -173,10 +183,12 @@ async function openImages(
     markStarted = resolve;
   });
   const directory = settings.containers;
-  const engine = await openEngineImages({ ...base, local });
+  const engine = await openEngineImages(context, { service, local, log });
   const inEngine = engine !== undefined;
   const containers = new Containers({
-    ...base,
+    view,
+    machineId,
+    service,
     local,
     verifier,
     directory,
@@ -283,23 +295,96 @@ async function openImages(
       });
       const attach: MachineHandlers["attach"] = (request, job) =>
         attached.during(request.unit, () => attachments.attach(request, job));
-      const parts = { ...base, ...trust, writer, logins, local, containers, sweep, attach, signal };
-      const peer = { ...parts, handlers: machineHandlers({ ...parts, network, names }) };
+
+      // Run jobs on this machine, and on others.
+      const handlers = machineHandlers({
+        view,
+        catalog,
+        service,
+        local,
+        containers,
+        logins,
+        attach,
+        sweep,
+        network,
+        names,
+      });
+      const peer = { view, peers, machineId, local, handlers };
       const runOn = machineRunner(peer);
       const buildSettings = () => readBuildSettings(context);
-      cluster = new ClusterImages({ ...parts, runOn, buildSettings });
+      cluster = new ClusterImages({
+        view,
+        machineId,
+        catalog,
+        writer,
+        service,
+        local,
+        logins,
+        signatures,
+        signing,
+        verifier,
+        runOn,
+        buildSettings,
+      });
+
+      // Serve the API.
       buildSettingsRoutes(router, context);
       imagePeerRoutes(router, peer);
-      imageReadRoutes(router, { ...parts, cluster, imagesOf });
-      imageWriteRoutes(router, { ...parts, cluster, imagesOf, reservations });
-      containerRoutes(router, { ...parts, cluster });
-      controlRoutes(router, { ...base, supervisor, attachments, inEngine });
-      trustRoutes(router, parts);
-      runRoute(router, { ...parts, cluster, runOn, resolvers, imagesOf, attached });
+      imageReadRoutes(router, { catalog, writer, local, service, logins, cluster, imagesOf });
+      imageWriteRoutes(router, {
+        view,
+        catalog,
+        writer,
+        local,
+        service,
+        logins,
+        cluster,
+        imagesOf,
+        reservations,
+      });
+      containerRoutes(router, { view, models, peers, machineId, containers, cluster });
+      controlRoutes(router, { view, models, peers, machineId, supervisor, attachments, inEngine });
+      trustRoutes(router, { view, policy, signing });
+      runRoute(router, {
+        view,
+        planner,
+        registry,
+        catalog,
+        writer,
+        verifier,
+        log,
+        cluster,
+        runOn,
+        resolvers,
+        imagesOf,
+        attached,
+      });
+
+      // Fetch the images that this machine needs, and delete the others.
       const expected = (): string[] => expectedUnits.flatMap((list) => list());
-      const collector = new Collector({ ...parts, disk, presence, expected });
-      startUpkeep({ ...parts, replicator: new Replicator({ ...parts, expected }), collector });
-      leader?.addController("images", new UnusedImages(parts));
+      const collector = new Collector({
+        view,
+        machineId,
+        catalog,
+        local,
+        signal,
+        log,
+        disk,
+        presence,
+        expected,
+      });
+      const replicator = new Replicator({
+        view,
+        models,
+        machineId,
+        catalog,
+        local,
+        signal,
+        log,
+        expected,
+      });
+      startUpkeep({ view, local, sweep, signal, log, replicator, collector });
+      leader?.addController("images", new UnusedImages({ view, catalog, writer, signatures, log }));
       markStarted();
     },
     async close() {
@@ -310,13 +395,14 @@ async function openImages(
 }
 
 async function openEngineImages(
-  parts: FeatureContext & Omit<EngineImagesOptions, "engine">,
+  { config, machineId }: FeatureContext,
+  { service, local, log }: Omit<EngineImagesOptions, "engine">,
 ): Promise<EngineImages | undefined> {
-  const socket = parts.config["docker-engine"];
+  const socket = config["docker-engine"];
   if (socket === "off") return undefined;
-  const engine = await openDockerEngine({ socket, owner: parts.machineId });
+  const engine = await openDockerEngine({ socket, owner: machineId });
   const { EngineImages } = await import("./engine-images.js");
-  return new EngineImages({ ...parts, engine });
+  return new EngineImages({ service, local, log, engine });
 }
 
 function serviceSettings(

@@ -90,12 +90,11 @@ async function openIngress(
     network,
     projects: { ownership, confinement },
   } = needs;
-  const { config, view, models } = context;
+  const { config, store, keys, view, models, peers, machineId } = context;
   const log = context.log.child({ part: "ingress" });
   const routes = new ClusterRoutes(view, models);
   const projectOf = (unit: string): string | undefined => ownership.ownerOf("unit", unit);
   const projectOfSecret = (name: string): string | undefined => ownership.ownerOf("secret", name);
-  const parts = { ...context, routes, log, projectOf, projectOfSecret };
   const closing = new AbortController();
   const { delivery } = secrets;
   const proxySecrets = SECRET_CONSUMERS.contribute((machine) => {
@@ -128,7 +127,12 @@ async function openIngress(
     program === undefined
       ? undefined
       : new MachineProxy({
-          ...parts,
+          store,
+          keys,
+          view,
+          machineId,
+          routes,
+          log,
           network: network.machine,
           program: resolve(program),
           http: config["ingress-http"],
@@ -140,7 +144,12 @@ async function openIngress(
   const metrics = proxy && new RequestMetrics({ routes, directory, log });
   let addresses: MachineAddresses | undefined;
   const reservations = contributed.to(RESERVED_ROUTES);
-  const fence = unitFence({ ...parts, reserved: () => reservations.flatMap((list) => list()) });
+  const fence = unitFence({
+    keys,
+    view,
+    routes,
+    reserved: () => reservations.flatMap((list) => list()),
+  });
 
   return {
     contributions: [proxySecrets, keepAcmeSecrets],
@@ -154,24 +163,49 @@ async function openIngress(
     events: addressEvents,
     start({ router, engine, presence, units }) {
       const tmpfs = findTmpfs();
-      const lego = new Lego(tmpfs && join(tmpfs, `flotilla-lego-${context.machineId}`));
-      ingressRoutes(router, { ...parts, lego });
-      logRoutes(router, { ...parts, directory, ownedSince: (...id) => ownership.since(...id) });
+      const lego = new Lego(tmpfs && join(tmpfs, `flotilla-lego-${machineId}`));
+      ingressRoutes(router, { store, keys, view, routes, projectOfSecret, lego });
+      logRoutes(router, {
+        view,
+        peers,
+        machineId,
+        routes,
+        projectOf,
+        directory,
+        ownedSince: (...id) => ownership.since(...id),
+      });
       addressRoutes(router, context);
       if (proxy !== undefined) {
         const lease = (): bigint | undefined => presence.lease;
         proxy.start(units.supervisor, lease);
-        addresses = new MachineAddresses({ ...parts, lease, proxyProblem: () => proxy.problem });
+        addresses = new MachineAddresses({
+          config,
+          store,
+          keys,
+          view,
+          machineId,
+          log,
+          lease,
+          proxyProblem: () => proxy.problem,
+        });
       }
       if (engine === undefined) return;
-      const certificates = new CertificateStore({ ...parts, sealer: secrets.sealer, read });
-      const issuer = new Issuer({ ...parts, certificates, read, lego });
-      const controller = new CertificateController({ ...parts, certificates, issuer });
+      const certificates = new CertificateStore({
+        store,
+        keys,
+        view,
+        sealer: secrets.sealer,
+        read,
+      });
+      const issuer = new Issuer({ view, projectOfSecret, certificates, read, lego });
+      const controller = new CertificateController({ view, routes, log, certificates, issuer });
       closing.signal.addEventListener("abort", () => controller.close());
-      engine.addController("ingress guard", guardUnit(parts));
-      engine.addController("ingress logins", loginController({ ...parts, read, mayUse }));
-      engine.addController("ingress revocations", revocationController({ ...parts, hasLost }));
-      engine.addController("ingress proxy", new ProxyUnitController(parts));
+      engine.addController("ingress guard", guardUnit({ store, keys, view, routes }));
+      const logins = loginController({ store, keys, view, routes, read, mayUse });
+      engine.addController("ingress logins", logins);
+      const revocations = revocationController({ store, keys, view, routes, hasLost });
+      engine.addController("ingress revocations", revocations);
+      engine.addController("ingress proxy", new ProxyUnitController({ store, keys, view, routes }));
       engine.addController("ingress certificates", controller);
       engine.addController("ingress key stamps", keyStamps(context));
     },

@@ -30,6 +30,7 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
   kinds: LOCAL_PATH_KINDS,
   needs: { projects: projectsFeature, volumes: volumesFeature },
   async open(context, { projects }) {
+    const { store, keys, view, models } = context;
     const tracker = new EditTracker(join(context.directory.path, "mounted-paths"));
     return {
       contributions: [PROJECT_LEFTOVERS.contribute(leftoversOf(context))],
@@ -41,7 +42,7 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
       },
       start({ router }) {
         projectPathRoutes(router, context, projects.ownership, tracker);
-        overrideRoutes(router, { ...context, ownership: projects.ownership });
+        overrideRoutes(router, { store, keys, view, models, ownership: projects.ownership });
         uploadWriteRoutes(router, context);
       },
     };

@@ -29,7 +29,7 @@ const LocalPathsSchema = v.strictObject({
 /** Adds the routes that the CLI of 0.5.0 uses for a project's overrides on one machine. */
 export function overrideRoutes(
   router: Router,
-  context: FeatureContext & Pick<Projects, "ownership">,
+  context: Pick<FeatureContext, "store" | "keys" | "view" | "models"> & Pick<Projects, "ownership">,
 ): void {
   const { view, store, keys } = context;
   async function keyOf(call: Call): Promise<string> {

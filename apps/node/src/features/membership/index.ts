@@ -15,7 +15,6 @@ import { backUpAuthority } from "./controller/authority-backup.js";
 import { VoterController } from "./controller/voter-controller.js";
 import { credentialFindings } from "./findings.js";
 import { certificateRoutes } from "./routes/certificate-routes.js";
-import type { MembershipContext } from "./routes/context.js";
 import { enrollmentRoutes } from "./routes/enrollment-routes.js";
 import { joinTokenRoutes } from "./routes/join-token-routes.js";
 import { memberRoutes } from "./routes/member-routes.js";
@@ -43,7 +42,7 @@ export const membershipFeature: FeatureDefinition<Feature, Needs> = {
 };
 
 async function openMembership(context: FeatureContext, { secrets }: Needs): Promise<Feature> {
-  const { config, directory, store, keys, view } = context;
+  const { config, directory, store, keys, view, models, peers, machineId } = context;
   const log = context.log.child({ part: "membership" });
   const enrollment = new Enrollment(directory.path);
   const isEnrolled = config["api-cert-file"] === enrollment.certFile;
@@ -79,7 +78,7 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
           await store.put(key, value, { signal });
         }
         clearPendingRecords(enrollment);
-        const own = { id: context.machineId, addresses: enrollment.state.addresses };
+        const own = { id: machineId, addresses: enrollment.state.addresses };
         return await recordOwnAddresses(member, table, own, signal);
       } catch (error) {
         if (signal.aborted) return;
@@ -102,8 +101,19 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
     },
     start({ router }) {
       const storeMembers = context.member.isForeign ? undefined : context.member.members;
-      const parts: MembershipContext = {
-        ...context,
+      const { sealer } = secrets;
+      const { signal } = closing;
+      const membership = {
+        config,
+        directory,
+        store,
+        keys,
+        view,
+        models,
+        peers,
+        machineId,
+        sealer,
+        signal,
         storeMembers,
         table,
         enrollment,
@@ -111,11 +121,9 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
         authority,
       };
       for (const add of [enrollmentRoutes, memberRoutes, joinTokenRoutes, certificateRoutes]) {
-        add(router, parts);
+        add(router, membership);
       }
-      const { sealer } = secrets;
-      const { signal } = closing;
-      rotation = startCaRotation(router, { ...context, ...parts, sealer, signal }, isEnrolled);
+      rotation = startCaRotation(router, membership, isEnrolled);
       if (!isManager) return;
       written = writePendingRecords();
       voters = member && new VoterController({ member, table, view, log });

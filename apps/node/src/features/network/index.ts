@@ -58,7 +58,7 @@ export const networkFeature: FeatureDefinition<Network> = {
 };
 
 async function openNetwork(context: FeatureContext): Promise<Network> {
-  const { config, directory, view } = context;
+  const { config, directory, store, keys, view, models, machineId } = context;
   const log = context.log.child({ part: "network" });
   let lock: Disposable | undefined;
   let unavailable: unknown;
@@ -70,7 +70,8 @@ async function openNetwork(context: FeatureContext): Promise<Network> {
     log.warn(messageOf(unavailable));
   }
   const stateDirectory = join(directory.path, "network");
-  const network = lock && new MachineNetwork({ ...context, stateDirectory, log });
+  const network =
+    lock && new MachineNetwork({ config, store, keys, view, machineId, stateDirectory, log });
   const tables = network && new FullTables(commandRunner());
 
   return {
@@ -89,7 +90,10 @@ async function openNetwork(context: FeatureContext): Promise<Network> {
     start(parts) {
       networkRoutes(parts.router, context, network?.unreachable ?? new Set());
       subnetRoutes(parts.router, context);
-      parts.engine?.addController("network", new NetworkController({ ...context, log }));
+      if (parts.engine) {
+        const controller = new NetworkController({ store, keys, view, models, log });
+        parts.engine.addController("network", controller);
+      }
       network?.onChange(() => advertise(context, parts, network));
       network?.up({ apiPort: parts.api.address.port, isUp: (unit) => isUp(parts, unit) });
     },

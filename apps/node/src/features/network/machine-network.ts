@@ -41,12 +41,19 @@ export class MachineNetwork {
   #isUp: (unit: string) => boolean = () => true;
 
   constructor(options: MachineNetworkOptions) {
-    const attachments = new LocalAttachments(options.stateDirectory);
+    const { config, store, keys, view, machineId, stateDirectory, log } = options;
+    const attachments = new LocalAttachments(stateDirectory);
     this.#options = options;
     this.#attachments = attachments;
-    this.#reservations = new Reservations({ ...options, attachments });
+    this.#reservations = new Reservations({ view, machineId, attachments });
     this.#sync = new NetworkSync({
-      ...options,
+      config,
+      store,
+      keys,
+      view,
+      machineId,
+      stateDirectory,
+      log,
       attachments,
       onChange: () => this.#notify(),
       onGateway: async (gateway) => {

@@ -69,9 +69,12 @@ export class NetworkSync {
   #needsSubnet = false;
 
   constructor(options: NetworkSyncOptions) {
+    const { view, machineId, log } = options;
     this.#options = options;
     this.tunnel = new TunnelHealth({
-      ...options,
+      view,
+      machineId,
+      log,
       tunnelMtu: () => this.#host?.mtu,
       onChange: () => {
         this.wake();

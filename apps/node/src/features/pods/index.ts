@@ -15,8 +15,10 @@ export const podsFeature: FeatureDefinition = {
       afterWrite: (name) => untilContainersFollow(name, context),
     },
     start({ engine }) {
+      if (engine === undefined) return;
+      const { store, keys, view, models } = context;
       const log = context.log.child({ part: "pods" });
-      engine?.addController("pods", new PodController({ ...context, log }));
+      engine.addController("pods", new PodController({ store, keys, view, models, log }));
     },
   }),
 };

@@ -31,7 +31,7 @@ export const poolsFeature: FeatureDefinition<Feature, Needs> = {
 };
 
 async function openPools(context: FeatureContext, { secrets }: Needs): Promise<Feature> {
-  const { config, directory, view, member } = context;
+  const { config, directory, member, store, keys, view, models, planner } = context;
   const enrollment = new Enrollment(directory.path);
   const isEnrolled = config["api-cert-file"] === enrollment.certFile;
   const closing = new AbortController();
@@ -44,7 +44,7 @@ async function openPools(context: FeatureContext, { secrets }: Needs): Promise<F
       });
     }
   });
-  const parts = { ...context, log: context.log.child({ part: "pools" }), vault, fingerprint };
+  const log = context.log.child({ part: "pools" });
   let controller: PoolController | undefined;
 
   function fingerprint(): string {
@@ -56,14 +56,29 @@ async function openPools(context: FeatureContext, { secrets }: Needs): Promise<F
 
   async function loadApi(): Promise<PoolApi> {
     const { PoolApi } = await import("./routes/pool-api.js");
-    return new PoolApi({ ...parts, clusterId: config["cluster-id"] });
+    return new PoolApi({
+      store,
+      keys,
+      view,
+      models,
+      planner,
+      vault,
+      fingerprint,
+      clusterId: config["cluster-id"],
+    });
   }
 
   async function loadController(): Promise<PoolController> {
     const { PoolController } = await import("./controller/pool-controller.js");
     const { openProvider } = await import("./providers.js");
     return new PoolController({
-      ...parts,
+      store,
+      keys,
+      view,
+      models,
+      planner,
+      fingerprint,
+      log,
       openProvider: (pool) => openProvider(pool, view, vault),
       now: Date.now,
       signal: closing.signal,

@@ -78,11 +78,15 @@ async function openProjects(
   { secrets }: Needs,
   contributed: Contributed,
 ): Promise<Projects> {
+  const { store, keys, view, models } = context;
   const ownership = new Ownership(context);
-  const confinement = new Confinement({ ...context, ownership });
-  const writer = new ProjectWriter({ ...context, ownership });
+  const confinement = new Confinement({ view, models, ownership });
+  const writer = new ProjectWriter({ store, keys, view, models, ownership });
   const revisions = new RevisionLog({
-    ...context,
+    store,
+    keys,
+    view,
+    models,
     ownership,
     writer,
     checkpoints: contributed.to(REVISION_CHECKPOINTS),
@@ -90,7 +94,7 @@ async function openProjects(
     workingServices: contributed.to(WORKING_SERVICES),
   });
   const sources = new SourceStore(context, secrets.sealer, revisions);
-  const revocations = new Revocations({ ...context, ownership, confinement, writer });
+  const revocations = new Revocations({ keys, view, ownership, confinement, writer });
   const leftovers = contributed.to(PROJECT_LEFTOVERS);
   return {
     beforePlan: (leadership) => revocations.stopUnits(leadership),
@@ -104,15 +108,32 @@ async function openProjects(
     resolver: confinement.resolver,
     start({ router, engine }) {
       checkRoute(router, confinement);
-      const parts = { ...context, ownership, writer, revisions };
-      router.limit(projectGate({ ...parts, confinement }));
-      projectRoutes(router, { ...parts, revocations, leftovers });
-      sourceRoute(router, context.view, revisions, sources);
-      resourceRoutes(router, parts);
-      engine?.addController(
-        "projects",
-        new ProjectController({ ...parts, now: () => performance.now() }),
-      );
+      router.limit(projectGate({ view, models, writer, ownership, confinement }));
+      projectRoutes(router, {
+        store,
+        keys,
+        view,
+        models,
+        revisions,
+        writer,
+        ownership,
+        revocations,
+        leftovers,
+      });
+      sourceRoute(router, view, revisions, sources);
+      resourceRoutes(router, { view, models, ownership, writer });
+
+      if (engine === undefined) return;
+      const controller = new ProjectController({
+        keys,
+        view,
+        models,
+        writer,
+        revisions,
+        ownership,
+        now: () => performance.now(),
+      });
+      engine.addController("projects", controller);
     },
   };
 }

@@ -2,7 +2,6 @@ import type { PostDeployment } from "@flotilla/client";
 import { checked } from "../../api/checked.js";
 import { sendJson } from "../../api/http-errors.js";
 import { type Call, type Router, readJson } from "../../api/router.js";
-import type { FeatureContext } from "../feature.js";
 import type { AdoptionSource } from "./adoption.js";
 import { checkDefinitions } from "./conflicts.js";
 import type { ProjectWriter } from "./project-writer.js";
@@ -11,7 +10,7 @@ import { DeploymentSchema, nameOf } from "./routes.js";
 /** Adds the routes that check and take a project's resources outside a deployment. */
 export function resourceRoutes(
   router: Router,
-  options: FeatureContext & AdoptionSource & { readonly writer: ProjectWriter },
+  options: AdoptionSource & { readonly writer: ProjectWriter },
 ): void {
   // A limited caller gets its names one by one, and is not told who has the others.
   const declared = async ({ request, caller }: Call): Promise<PostDeployment> =>

@@ -29,8 +29,20 @@ export const restartsFeature: FeatureDefinition = {
         const response = await context.peers.open(machine, { route, timeoutMs: ANSWER_MS });
         return (JSON.parse(await readText(response)) as RestartResult).result;
       };
+
+      if (engine === undefined) return;
+      const { store, keys, view, models, planner } = context;
       const log = context.log.child({ part: "restarts" });
-      engine?.addController("restarts", new RestartController({ ...context, restart, log }));
+      const controller = new RestartController({
+        store,
+        keys,
+        view,
+        models,
+        planner,
+        restart,
+        log,
+      });
+      engine.addController("restarts", controller);
     },
   }),
 };

@@ -25,7 +25,8 @@ export function autoscaleMax({ records }: FeatureContext["view"], template: stri
 }
 
 async function openScaling(context: FeatureContext): Promise<Feature> {
-  const policies = new Policies(context.view, context.models);
+  const { store, keys, view, models, peers, machineId } = context;
+  const policies = new Policies(view, models);
   return {
     events: scalingEvents,
     async resolver({ name, model, content }) {
@@ -39,15 +40,27 @@ async function openScaling(context: FeatureContext): Promise<Feature> {
         return resolveUnit(resolvers, name, content);
       };
       const fence = (template: NamedFile) => fenceFor(resolvers, [template])();
-      const parts = { ...context, policies, scaler: new Scaler({ ...context, admit, fence }) };
+      const scaler = new Scaler({ store, keys, view, admit, fence });
       const controller = new AutoscaleController({
-        ...parts,
-        usage: usageRoute(router, { ...context, supervisor: units.supervisor }),
+        store,
+        keys,
+        view,
+        models,
+        policies,
+        scaler,
+        usage: usageRoute(router, { peers, machineId, supervisor: units.supervisor }),
         log: context.log.child({ part: "autoscale" }),
         now: () => performance.now(),
       });
-      scaleRoutes(router, parts);
-      autoscalerRoutes(router, { ...parts, statuses: () => controller.statuses() });
+      scaleRoutes(router, { view, policies, scaler });
+      autoscalerRoutes(router, {
+        view,
+        peers,
+        machineId,
+        policies,
+        scaler,
+        statuses: () => controller.statuses(),
+      });
       engine?.addController("autoscaling", controller);
     },
   };

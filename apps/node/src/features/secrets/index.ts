@@ -64,7 +64,7 @@ async function openSecrets(
   _needs: unknown,
   contributed: Contributed,
 ): Promise<Secrets> {
-  const { view, peers, machineId } = context;
+  const { store, keys, view, models, planner, peers, machineId } = context;
   const log = context.log.child({ part: "secrets" });
   let running: RunningParts | undefined;
   let pruning: PassLoop | undefined;
@@ -73,9 +73,14 @@ async function openSecrets(
   const ring = createRing(context);
   const removalGuards = contributed.to(SECRET_REMOVAL_GUARDS);
   const consumers = contributed.to(SECRET_CONSUMERS);
-  const vault = new Vault({ ...context, sealer: ring, removalGuards });
+  const vault = new Vault({ store, keys, view, sealer: ring, removalGuards });
   const delivery = new Delivery({
-    ...context,
+    store,
+    keys,
+    view,
+    models,
+    planner,
+    machineId,
     ring,
     vault,
     ask: askThrough(peers),
@@ -119,10 +124,10 @@ async function openSecrets(
       running = parts;
       const { engine, resolvers } = parts;
       ring.start(lease);
-      rotation = new KeyRotation({ ...context, ring, log });
+      rotation = new KeyRotation({ store, keys, view, machineId, ring, log });
       secretRoutes(parts.router, { view, vault, ring, rotation, resolvers });
       secretPeerRoutes(parts.router, { view, ring, delivery });
-      engine?.addController("secrets", new SecretController({ ...context, resolvers, log }));
+      engine?.addController("secrets", new SecretController({ store, keys, view, resolvers, log }));
       pruning = new PassLoop({ pass: prune, intervalMs: PRUNE_MS, log });
     },
     async close() {
@@ -135,10 +140,13 @@ async function openSecrets(
 }
 
 function createRing(context: FeatureContext): KeyRing {
-  const { config, directory, member, peers, log } = context;
+  const { config, directory, member, store, keys, view, peers, machineId, log } = context;
   const external = config.engine && !member.isWorker ? "engine" : "worker";
   return new KeyRing({
-    ...context,
+    store,
+    keys,
+    view,
+    machineId,
     file: clusterKeyPath(directory.path),
     role: config.store === "embedded" ? "member" : external,
     memberCount: () => member.describe().members.length,

@@ -8,8 +8,11 @@ export const spreadingFeature: FeatureDefinition = {
   needs: { restarts: restartsFeature },
   open: async (context) => ({
     start({ engine }) {
+      if (engine === undefined) return;
+      const { view, models, planner } = context;
       const stableMs = context.config["rebalance-after"] * 1_000;
-      engine?.addController("spreading", new SpreadController({ ...context, engine, stableMs }));
+      const controller = new SpreadController({ view, models, planner, engine, stableMs });
+      engine.addController("spreading", controller);
     },
   }),
 };

@@ -57,9 +57,21 @@ export const standbyFeature: FeatureDefinition<Feature, Needs> = {
 };
 
 async function openStandby(given: FeatureContext, { volumes }: Needs): Promise<Feature> {
-  const { view, models, config, machineId } = given;
+  const { config, member, store, keys, view, models, planner, peers, machineId } = given;
   const log = given.log.child({ part: "standby" });
-  const context: StandbyContext = { ...given, log, volumes, groups: new StandbyGroups(given) };
+  const context: StandbyContext = {
+    member,
+    store,
+    keys,
+    view,
+    models,
+    planner,
+    peers,
+    machineId,
+    log,
+    volumes,
+    groups: new StandbyGroups(given),
+  };
   let canFence = (): boolean => false;
   let isRegistered = (): boolean => false;
   const hook: LeaseHook = new LeaseHook(context, (name) => lease.deadlineOf(name));

@@ -4,6 +4,7 @@ import type { KnownFinding } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import { ociArchitecture } from "@flotilla/update";
 import type { ChannelSource } from "@flotilla/update/channels";
+import type { Logger } from "pino";
 import { PassLoop } from "../../pass-loop.js";
 import type { Records } from "../../state/records.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
@@ -38,10 +39,11 @@ export const updatesFeature: FeatureDefinition<Feature, Needs> = {
 };
 
 async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Feature> {
-  const { view, directory, peers, member } = given;
-  const context = { ...given, log: given.log.child({ part: "updates" }) };
+  const { directory, member, store, keys, view, models, peers, machineId } = given;
+  const log = given.log.child({ part: "updates" });
+  const context = { store, keys, view, machineId, log };
   const slots = launchedSlots(directory.path) ?? (await bootedSlots(directory.path));
-  if (slots?.kind === "directory") redirectCommands(context);
+  if (slots?.kind === "directory") redirectCommands(directory.path, log);
   const releases = new ReleaseStore(
     context,
     resolve(directory.path, "releases"),
@@ -61,18 +63,36 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
     start({ router, engine, presence, units, capabilityUsers }) {
       updateRoutes(router, context, releases, capabilityUsers);
       const pass = (): Promise<void> => releases.collect();
-      tasks.push(new PassLoop({ pass, intervalMs: COLLECT_MS, log: context.log }));
+      tasks.push(new PassLoop({ pass, intervalMs: COLLECT_MS, log }));
       if (slots !== undefined) {
         const isJoined = (): boolean => presence.validMs > 0;
         const statuses = () => units.supervisor.list();
-        const report = view.records.updateReport.get(given.machineId)?.value;
+        const report = view.records.updateReport.get(machineId)?.value;
         const predecessor = predecessorOf(report, presence.replaced);
-        const machine = { isJoined, statuses, attachedUnits: images.attachedUnits };
-        tasks.push(new UpdateAgent({ ...context, ...machine, slots, releases, predecessor }));
+        const { attachedUnits } = images;
+        const agent = new UpdateAgent({
+          store,
+          keys,
+          view,
+          models,
+          machineId,
+          isJoined,
+          statuses,
+          attachedUnits,
+          log,
+          slots,
+          releases,
+          predecessor,
+        });
+        tasks.push(agent);
       }
       engine?.addController("updates", new UpdateController(context, () => member.describe()));
       const channels = new ChannelController({
-        ...context,
+        store,
+        keys,
+        view,
+        machineId,
+        log,
         releases,
         connect: (name, { source }, signal) => connect(given, images, name, source, signal),
         signal: closing.signal,
@@ -86,9 +106,9 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
   };
 }
 
-function redirectCommands({ directory, log }: FeatureContext): void {
+function redirectCommands(dataDirectory: string, log: Logger): void {
   try {
-    redirectInstalledCommands(directory.path);
+    redirectInstalledCommands(dataDirectory);
   } catch (error) {
     log.warn({ reason: messageOf(error) }, "the installed commands will not follow updates");
   }

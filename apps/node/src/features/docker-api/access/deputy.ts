@@ -114,7 +114,12 @@ function seesUnit(client: DockerClient, unit: string, options: DeputyOptions): b
 export function apiFor(
   { container }: DockerClient,
   isLocal: boolean,
-  { view, peers, member, directory }: FeatureContext,
+  {
+    view,
+    peers,
+    member,
+    directory,
+  }: Pick<FeatureContext, "view" | "peers" | "member" | "directory">,
 ): Client {
   const own = { endpoints: [`unix://${directory.socket}`] };
   if (container === undefined) return new Client(own);

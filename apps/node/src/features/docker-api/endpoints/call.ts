@@ -15,7 +15,11 @@ import type { Execs } from "./execs.js";
 export const API_VERSION = "1.51";
 
 /** The parts of the daemon that the endpoints use. */
-export interface Backend extends FeatureContext {
+export interface Backend
+  extends Pick<
+    FeatureContext,
+    "config" | "directory" | "member" | "view" | "models" | "peers" | "machineId"
+  > {
   readonly ownership: Pick<Ownership, "ownerOf">;
   readonly sampler: UsageSampler;
 }

@@ -22,6 +22,8 @@ const HEADERS = new Map([
   ["Server", "Flotilla"],
 ]);
 
+type DockerApiOptions = CatalogOptions & Pick<FeatureContext, "log">;
+
 /** A request as a server has received it. */
 export interface Exchange {
   readonly request: IncomingMessage;
@@ -35,7 +37,7 @@ export interface Exchange {
 
 /** Answers the requests of all of a machine's Docker sockets. */
 export class DockerApi {
-  readonly #options: FeatureContext & CatalogOptions;
+  readonly #options: DockerApiOptions;
   readonly #backend: Backend;
   readonly #execs = new WeakMap<Exchange["caller"], Execs>();
   /** The requests of each socket that are in progress. A change outlives its connection. */
@@ -44,9 +46,23 @@ export class DockerApi {
   #requests = 0;
   #idle: NodeJS.Timeout | undefined;
 
-  constructor(options: FeatureContext & CatalogOptions) {
+  constructor(context: FeatureContext, options: DockerApiOptions) {
     this.#options = options;
-    this.#backend = { ...options, sampler: new UsageSampler(options, options.units.supervisor) };
+
+    const { config, directory, member, view, models, peers, machineId } = context;
+    const { ownership, units } = options;
+    const sampler = new UsageSampler(context, units.supervisor);
+    this.#backend = {
+      config,
+      directory,
+      member,
+      view,
+      models,
+      peers,
+      machineId,
+      ownership,
+      sampler,
+    };
   }
 
   /** Never rejects. */

@@ -48,14 +48,16 @@ export class Catalog {
   #isAnnouncing = false;
 
   constructor(options: CatalogOptions) {
-    const { view, models, units, images } = options;
+    const { view, models, ownership, units, images } = options;
     const changed = (): void => {
       this.#pending ??= setImmediate(() => this.#update());
     };
     this.#options = options;
     this.#images = new ImageConfigs(images, changed);
     this.#source = {
-      ...options,
+      view,
+      models,
+      ownership,
       reader: new UnitReader(view, models, { reason: () => undefined }),
       images: this.#images,
       volumes: () => this.#anonymousVolumes(),

@@ -15,7 +15,7 @@ export interface Trust {
 export function createTrust(
   parts: SignatureStoreOptions & Omit<SigningOptions, "signatures">,
 ): Trust {
-  const { view, service, logins } = parts;
+  const { store, keys, view, writer, service, logins } = parts;
   const signatures = new SignatureStore(parts);
   const verifier = new Verifier({
     view,
@@ -25,6 +25,7 @@ export function createTrust(
       return service.run("findSignatures", { reference, digest, credentials }, { signal });
     },
   });
-  const policy = new PolicyWriter({ ...parts, signatures, verifier });
-  return { signatures, verifier, policy, signing: new Signing({ ...parts, signatures }) };
+  const policy = new PolicyWriter({ store, keys, view, signatures, verifier });
+  const signing = new Signing({ view, writer, service, logins, signatures });
+  return { signatures, verifier, policy, signing };
 }

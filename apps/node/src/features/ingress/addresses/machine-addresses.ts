@@ -175,9 +175,11 @@ export class MachineAddresses {
       FLOTILLA_MACHINE_NAME: config.name,
       FLOTILLA_MACHINE_IP: config["public-ip"],
     };
+    const { store, keys, log } = this.#options;
     const wake = (): void => this.#loop.wake();
     const lease =
-      this.#leases.get(address) ?? new AddressLease({ ...this.#options, address, variables, wake });
+      this.#leases.get(address) ??
+      new AddressLease({ store, keys, machineId, log, address, variables, wake });
     this.#leases.set(address, lease);
     return lease;
   }

@@ -86,7 +86,7 @@ export class KeyRotation implements AsyncDisposable {
   }
 
   async #pass(): Promise<void> {
-    const { view, ring, machineId, log } = this.#options;
+    const { store, keys, view, ring, machineId, log } = this.#options;
     const known = view.records.secretKey.get(CURRENT_KEY);
     if (known?.value.rotation === undefined || !view.connected) return;
     const holders = keyHolders(view).map(({ id }) => id);
@@ -102,7 +102,7 @@ export class KeyRotation implements AsyncDisposable {
     } else if (step.type === "reencrypt") {
       const { signal } = this.#closing;
       const { retired = [] } = record;
-      const result = await reencrypt({ ...this.#options, sealer: ring, retired, signal });
+      const result = await reencrypt({ store, keys, sealer: ring, retired, signal });
       // Only a pass that finds nothing shows that no write with the old key has overtaken it.
       if (result.found > 0) return this.#loop.wake();
       const unreadable = result.unreadable.slice(0, UNREADABLE_MAX);
