@@ -316,6 +316,48 @@ describe("automatic updates", () => {
   });
 });
 
+describe("an automatic update beside a finished service", () => {
+  const started = ({ events }) => events.filter((event) => event.startsWith("start"));
+
+  it.each([
+    ["has exited", app("seed", undefined, { act: "exit" })],
+    ["has failed", app("seed", undefined, { act: "fail" })],
+    ["is a job that nothing waits for", app("seed", undefined, { job: true })],
+    ["restarts after the updated one", service("seed", { act: "exit", restartsAfter: ["web"] })],
+  ])("does not start one that %s", async (_, seed) => {
+    const world = await startWatching([app("web", "hourly")]);
+    await world.up([seed]);
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect([started(world), world.findings()]).toEqual([["start web@1 v1"], []]);
+  });
+
+  it("runs the jobs that a running service waits for, also through another job", async () => {
+    const world = await startWatching([
+      app("web", "hourly", { needs: { migrate: "completed" } }),
+      app("migrate", undefined, { job: true, needs: { prepare: "completed" } }),
+      app("prepare", undefined, { job: true }),
+    ]);
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect(started(world)).toEqual(["start prepare@1 v1", "start migrate@1 v1", "start web@1 v1"]);
+  });
+
+  it("does not start a failed one when it restores the data", async () => {
+    const lines = "HealthCmd=true\nVolume=shop_uploads:/uploads";
+    const world = await startWatching([app("web", "hourly", { lines })]);
+    await world.up([service("seed", { lines, act: "fail" })]);
+    const seed = "shop-seed@1.service";
+    const lastRun = { launch: launchOf(world.view, seed), exit: { code: 1, failed: true } };
+    await world.put("desired", seed, { ...world.view.desired.get(seed).value, lastRun });
+
+    world.registry.digest = SECOND;
+    await world.nextHour(world.failing(SECOND));
+    expect(world.digests()).toEqual(new Set([IMAGE]));
+    expect(started(world)).toEqual(["start web@1 v1", "start web@1 v1"]);
+  });
+});
+
 describe("an automatic update of a pod", () => {
   const DATA = "HealthCmd=true\nVolume=shop_uploads:/uploads";
   const started = ({ events }) => events.filter((one) => /^start (?!.*-pod)/.test(one));

@@ -81,3 +81,21 @@ it("leaves a replica with the data of its anonymous volume", async () => {
   await put("volumeCopy", key(2), { unit: "web@2.service", destination: "/data", empty: true });
   expect(await movedAfter(STABLE_MS)).toEqual(["web@2.service"]);
 });
+
+it.each([
+  ["a third replica", "web@3.service", 1],
+  ["one of the two", "web@2.service", 0],
+])("counts only the running replicas if %s has finished", async (_, unit, moves) => {
+  const { movedAfter, put, report } = await setUp(COMPOSE);
+  await put("unit", unit, { content: COMPOSE, hash: "h" });
+  await put("desired", unit, {
+    state: "launched",
+    lastRun: { launch: "h", exit: { code: 1, failed: true } },
+  });
+  await put("schedule", unit, { machine: "m1", reason: "" });
+  await report(unit, { active: "failed", ended: "h" });
+
+  const moved = await movedAfter(STABLE_MS);
+  expect(moved).toHaveLength(moves);
+  expect(moved).not.toContain(unit);
+});

@@ -33,6 +33,8 @@ export interface Target extends Omit<UpRequest, "action"> {
   readonly services: readonly RestoredService[];
   /** The services that a rollback leaves as they are, unless it has to deploy their pod. */
   readonly unselected?: readonly string[];
+  /** The services that a rollback with data restores only because it restores the whole project. */
+  readonly bystanders?: readonly string[];
   /** The number of the revision that a rollback restores. */
   readonly restores?: number;
   readonly warnings?: readonly string[];

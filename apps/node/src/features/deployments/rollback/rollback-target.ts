@@ -96,7 +96,7 @@ export function rollbackTarget(
   const remove = deployed
     .map(({ service }) => service)
     .filter((service) => !skipped.includes(service));
-  return { services, remove, unselected, restores, images, warnings };
+  return { services, remove, unselected, bystanders: inactive, restores, images, warnings };
 }
 
 /** Warns of each service that will not be as the restored revision has it. */

@@ -2,7 +2,7 @@ import type { UnitModel } from "@flotilla/units";
 import { isBatch, launchOf } from "../../../../state/launch.js";
 import { withContainers } from "../../../../state/pods.js";
 import type { Desired } from "../../../../state/records.js";
-import { holdsNothing, runOf } from "../../../../state/run.js";
+import { holdsNothing, isFinished, runOf } from "../../../../state/run.js";
 import { parseUnit } from "../../../../state/unit-models.js";
 import type { Checkpoint } from "../../../data/index.js";
 import type { StoredRevision } from "../../../projects/index.js";
@@ -51,7 +51,7 @@ export function restoredUnits(
   revision: StoredRevision | undefined,
   state: ProjectState,
 ): RestoredUnits {
-  const fresh = planFromScratch(target, checkpoint.units ?? {}, state);
+  const fresh = planFromScratch(target, checkpoint, state);
   const { writes, completed } = withJobResults(fresh, checkpoint, revision, state);
 
   // The tasks keep only their waits, and do not wait for the jobs that count as completed.
@@ -83,14 +83,18 @@ export function restoredUnits(
 }
 
 /** Plans an `up` of an empty project. A unit stays stopped if it is so now, and was at the checkpoint too. */
-function planFromScratch(target: Target, results: UnitResults, state: ProjectState): Program {
+function planFromScratch(target: Target, checkpoint: JobHistory, state: ProjectState): Program {
+  const { units: results = {} } = checkpoint;
+  const finished = finishedBystanders(target, checkpoint, state);
+
   // `stop` records no revision. If nothing at all ran, the project was stopped only for the upgrade.
   const wasRunning = Object.keys(results).length > 0;
   const staysStopped = (name: string): boolean =>
-    wasRunning && results[name] === undefined && desiredNow(name, state) === "loaded";
+    finished.includes(name) ||
+    (wasRunning && results[name] === undefined && desiredNow(name, state) === "loaded");
   const desiredOf = (name: string, stored: Desired): Desired => {
-    if (isOrWasLaunched(name, results, state)) return "launched";
-    return staysStopped(name) ? "loaded" : stored;
+    if (staysStopped(name)) return "loaded";
+    return isOrWasLaunched(name, results, state) ? "launched" : stored;
   };
   const services = target.services.map((service) => {
     const stored = Object.entries(service.desired ?? {});
@@ -109,6 +113,26 @@ function planFromScratch(target: Target, results: UnitResults, state: ProjectSta
     )
     .map(({ service }) => service);
   return planUp({ ...target, services, remove: [], inactive }, empty);
+}
+
+/**
+ * Lists the finished containers of bystanders that did not run at the checkpoint, such as a tool that had
+ * failed before it. Those that had completed by then are left out, because they get their result back.
+ */
+function finishedBystanders(
+  { bystanders = [] }: Target,
+  { units: results = {}, at }: JobHistory,
+  state: ProjectState,
+): string[] {
+  const wasIdle = ({ name, containers }: ProjectUnit): boolean => {
+    if (results[name] === undefined) return true;
+    if (results[name] === "completed") return false;
+    return containers.every((container) => (container.state?.changedAt ?? 0) <= at);
+  };
+  return state.units
+    .filter((unit) => unit.role === "container" && bystanders.includes(unit.service))
+    .filter((unit) => unit.containers.every(({ run }) => isFinished(run)) && wasIdle(unit))
+    .map((unit) => unit.name);
 }
 
 /**
