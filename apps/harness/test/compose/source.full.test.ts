@@ -61,7 +61,7 @@ describe.runIf(canRunNetworkCluster)("the source of a project", () => {
     expect(unknown.stderr).toMatch(/no files for revision 7.*--revision 1 /s);
     await expect
       .poll(() => admin.ok("flotilla audit"), { timeout: 30_000 })
-      .toMatch(/checkout +lost/);
+      .toMatch(/checkout\s+lost\s+ok/);
     const listings = [
       await cluster.api.projects.list(),
       await cluster.api.projects.revisions("lost"),

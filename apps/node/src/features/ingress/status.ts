@@ -99,7 +99,7 @@ export function whyClosed(
   const name = owner === project ? service : `${service} of project ${owner}`;
   return {
     what: `the authentication service ${name} has no healthy container`,
-    hint: `run flotilla compose -p ${owner} up -d ${service}, ${correct}`,
+    hint: `in the directory of project ${owner}, run flotilla compose -p ${owner} up -d ${service}, ${correct}`,
   };
 }
 

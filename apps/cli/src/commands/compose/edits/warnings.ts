@@ -5,7 +5,6 @@ import type { Context } from "../../../context.js";
 import { printable } from "../../../output/printable.js";
 import { deployedServices } from "../deployed.js";
 import type { Invocation } from "../invocation.js";
-import { ifAbsent } from "../ownership.js";
 import type { ComposeOptions } from "../project.js";
 import { pathInProject, portablePath } from "../source/paths.js";
 import type { UpOptions } from "../up/options.js";
@@ -23,12 +22,11 @@ export async function warnOfUnappliedEdits(
 ): Promise<void> {
   const { context } = invocation;
   await printWarnings(context, async function* () {
-    if (action === "start") yield* inPlaceWarnings(context, project, services);
-
     const located = await locateFiles(invocation, project);
     if (located === undefined) return;
     const comparisons = await findEdits(located, services);
     for (const comparison of comparisons) {
+      if (action === "start") yield* inPlaceWarnings(located, comparison);
       yield* serviceWarnings(located, comparison);
       yield* pinnedWarnings(context, comparison.read);
       yield* fileWarnings(located, comparison);
@@ -57,8 +55,8 @@ export async function warnOfOmittedEdits(
     yield* pinnedWarnings(context, read);
     if (omitted.length === 0) return;
 
-    yield* inPlaceWarnings(context, project.name, omitted);
     for (const comparison of await findEdits(invocation, omitted)) {
+      yield* inPlaceWarnings(invocation, comparison);
       yield* serviceWarnings(invocation, comparison);
       yield* pinnedWarnings(context, comparison.read);
     }
@@ -111,16 +109,12 @@ async function* pinnedWarnings({ api }: Context, read: ReadProject): AsyncIterab
 }
 
 /** Names the paths in place that were edited after a container that keeps running had started. */
-async function* inPlaceWarnings(
-  { api }: Context,
-  project: string,
-  services: readonly string[],
-): AsyncIterable<string> {
-  const paths = await api.volumes.projectPaths(project).catch(ifAbsent);
-  for (const { service, source } of paths?.edits ?? []) {
-    if (!services.includes(service)) continue;
-    const restart = `flotilla compose -p ${project} restart ${service}`;
-    yield `${service} started before ${source} was edited; ${restart} applies the edit`;
+function* inPlaceWarnings(invocation: Invocation, { read }: Comparison): Iterable<string> {
+  for (const { service } of read.services) {
+    const up = `${commandFor(invocation, read)} up ${service}`;
+    for (const path of read.outdatedMounts.get(service) ?? []) {
+      yield `${service} started before ${path} was edited; ${up} applies the edit`;
+    }
   }
 }
 

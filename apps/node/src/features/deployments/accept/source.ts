@@ -86,7 +86,8 @@ export async function storeSource(
   }
 }
 
-function changesDefinition({ action, changed }: ServicePlan): boolean {
+function changesDefinition({ action, changed, inPlace }: ServicePlan): boolean {
+  if (inPlace) return true;
   return !isOneOf(action, ["none", "start", "restart"]) && changed[0] !== FORCED;
 }
 

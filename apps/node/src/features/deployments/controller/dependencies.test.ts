@@ -34,7 +34,7 @@ it("fails at once for a dependency that is stopped, which a rollback starts", as
   await world.tick();
   expect(failureOf(world.info(id))).toMatchObject({
     message: "cannot update web: it waits for db to start, but db is not running",
-    hint: "run flotilla compose -p shop up db first",
+    hint: "in the project's directory, run flotilla compose -p shop up db first",
   });
   await world.deploy({ action: "rollback", revision: 1 });
   expect(world.events).toEqual(expect.arrayContaining(["up db@1 v1", "up web@1 v1"]));

@@ -43,7 +43,10 @@ export function dependencyFailure(
 
     if (isHopeless(condition, view)) {
       const reason = launched.length > 0 ? "has ended" : "is not running";
-      return fail(reason, `run flotilla compose -p ${project} up ${service} first`);
+      return fail(
+        reason,
+        `in the project's directory, run flotilla compose -p ${project} up ${service} first`,
+      );
     }
     const hasNoMachine = launched.every(({ containers }) => containers[0]?.status === "unplaced");
     if (hasNoMachine && launched[0] && nowMs - memory.sinceMs > UNPLACED_MS) {
