@@ -6,7 +6,6 @@ import { withLimit } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
 import type { FeatureContext, RunningParts } from "../feature.js";
 import { PlaceReporter, type ReporterContext } from "./machine/place-reporter.js";
-import { MAP_CAPABILITY } from "./records.js";
 
 const ROUTE = "POST /flotilla/v1/local/data-places";
 const INTERVAL_MS = 15_000;
@@ -61,7 +60,7 @@ export class PlaceReports implements AsyncDisposable {
     if (machine === machineId) {
       const aborted = new Promise((resolve) => signal.addEventListener("abort", resolve));
       await Promise.race([this.#reporter?.report(), aborted]);
-    } else if (view.machines.get(machine)?.value.capabilities?.includes(MAP_CAPABILITY)) {
+    } else if (view.machines.has(machine)) {
       const answer = await json(await peers.open(machine, { route: ROUTE, body: {}, signal }));
       await view.reaches(v.parse(v.object({ revision: v.number() }), answer).revision, signal);
     }
