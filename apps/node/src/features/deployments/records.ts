@@ -88,6 +88,8 @@ const DeploymentSchema = fields({
   intent: v.exactOptional(IntentSchema),
   /** The failures that were open when it began, by service. See queue/open-failures.ts. */
   failuresBefore: v.exactOptional(v.record(v.string(), FailureKindSchema)),
+  /** The services among those that had come up after all, when it was submitted. */
+  recovered: v.exactOptional(v.array(v.string())),
   /** The progress of each task of its program. Absent until it is submitted. */
   tasks: v.exactOptional(v.array(TaskSchema)),
   failure: v.exactOptional(FailureSchema),

@@ -159,7 +159,17 @@ export async function submitNewServices(
  * has deferred the start.
  */
 export function handOver(
-  { stored, request, state, program, caller, warnings, existing, revision }: Accepted,
+  {
+    stored,
+    request,
+    state,
+    program,
+    caller,
+    warnings,
+    existing,
+    revision,
+    recovered = [],
+  }: Accepted,
   isDeferred: boolean,
   { deployments }: Pick<Parts, "deployments">,
 ): Promise<StoredDeployment> {
@@ -173,6 +183,7 @@ export function handOver(
     warnings: [...warnings],
     claims: claimsOfProgram(request.action, program, state, existing),
     ...(request.action === "up" && { intent: intentOf(request, program, state) }),
+    ...(recovered.length > 0 && { recovered }),
     ...(restores && { restores }),
     ...(checkpoint?.revision && { checkpointOf: checkpoint.revision }),
     ...(revision && { revision }),

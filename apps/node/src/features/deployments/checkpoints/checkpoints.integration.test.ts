@@ -116,7 +116,8 @@ describe("a checkpoint", () => {
     const world = await upgraded();
     for (let version = 3; version < 14; version++)
       await world.up([service("note", { version })], { until: "created" });
-    expect((await world.history()).slice(0, 2)).toEqual(["1 checkpoint", "4"]);
+    // Revision 2 stays too, because it is the last one that has worked.
+    expect((await world.history()).slice(0, 3)).toEqual(["1 checkpoint", "2", "4"]);
     expect((await world.deploy({ action: "down" })).plan.dropsCheckpoints).toBeUndefined();
     expect([...retainedReferences(world.view)]).toEqual([[`image:${IMAGE}`, "shop"]]);
     await world.deploy({ ...ROLLBACK, revision: 1 });

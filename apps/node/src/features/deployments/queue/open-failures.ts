@@ -2,7 +2,8 @@
  * Tracks the failed `up`s that the user has not dealt with yet.
  *
  * An `up` that does not succeed opens a failure for each service that it did not bring up. The
- * failure stays open until the user deploys that service, changes the whole project, or rolls back.
+ * failure stays open until the user deploys that service, changes the whole project or rolls back,
+ * or a later `up` finds that the service has come up after all.
  * Meanwhile a plain rollback undoes only the failed `up`s: see rollback/choose-revision.ts.
  *
  * Only a few deployments are kept, so each record has the failures that were open when it began.
@@ -53,7 +54,8 @@ function afterSuccessfulUp(before: OpenFailures, record: DeploymentRecord): Open
   for (const [service, kind] of before) {
     // An automatic update must not change what the user's next rollback means.
     const mayClose = !record.isUnattended || kind === "auto-update";
-    if (mayClose && supersedes(intent, service)) failures.delete(service);
+    const isOver = supersedes(intent, service) || record.recovered?.includes(service);
+    if (mayClose && isOver) failures.delete(service);
   }
   for (const service of intent.unawaited) {
     if (!failures.has(service)) failures.set(service, "unawaited");

@@ -2,6 +2,8 @@
  * A deployment that has failed, timed out or was cancelled may reach its goal later. These
  * functions then mark its revision as successful, so that a rollback can return to it.
  */
+
+import { isOneOf } from "@flotilla/internal";
 import type { FeatureContext } from "../../feature.js";
 import type { Projects } from "../../projects/index.js";
 import {
@@ -13,6 +15,7 @@ import {
 import type { Program } from "../plan/program.js";
 import { hasStatus, type ProjectState } from "../plan/project-state.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
+import { isChange, servicesOfTasks } from "../queue/open-failures.js";
 
 interface Source
   extends Pick<FeatureContext, "view" | "models">,
@@ -47,20 +50,21 @@ export async function confirmRevision(
 
 /**
  * Runs before an `up` replaces the newest revision. Marks that revision as successful if all the
- * files of its deployment are in place by now, and its changed services are up.
+ * files of its deployment are in place by now, and its changed services are up. Returns the
+ * services whose failure is thereby over.
  */
 export async function markRevisionSuccessful(
   { project, units }: ProjectState,
   options: Source,
-): Promise<void> {
+): Promise<string[]> {
   const { revisions, deployments } = options;
   const last = (await revisions.confirm(project)).at(-1);
-  if (last?.outcome === undefined) return;
+  if (last?.outcome === undefined) return [];
   const origin = deployments.list(project).find(({ record }) => record.revision === last.revision);
   const program = origin && (await deployments.program(origin));
-  if (program === undefined) return;
+  if (program === undefined) return [];
   // The containers that are up may still be those that its rollout is about to replace.
-  if (last.unconfirmed?.some((service) => last.changed.includes(service))) return;
+  if (last.unconfirmed?.some((service) => last.changed.includes(service))) return [];
 
   const deployed = deployedGroups(project, options);
   const hasFiles = hasAllFiles(deployed, program) && hasAllFiles(last.groups, program);
@@ -72,7 +76,16 @@ export async function markRevisionSuccessful(
     .filter(({ service }) => last.changed.includes(service))
     .filter(({ role, service }) => role === "container" && !isScheduled(service))
     .every((unit) => hasStatus(unit, "healthy", "running", "completed", "exited"));
-  if (hasFiles && isUp) await revisions.markSuccessful(project, last);
+  if (!hasFiles || !isUp) return [];
+  await revisions.markSuccessful(project, last);
+
+  // The open failures may be those of a later `up`, which has reverted to this revision.
+  const lastFailedUp = deployments
+    .list(project)
+    .findLast(
+      ({ record }) => record.action === "up" && isOneOf(record.phase, ["failed", "cancelled"]),
+    );
+  return lastFailedUp?.id === origin?.id ? servicesOfTasks(program.tasks.filter(isChange)) : [];
 }
 
 function hasAllFiles(groups: readonly UnitGroup[], { files }: Program): boolean {

@@ -33,6 +33,8 @@ export interface Admitted extends Reserved {
 export interface Accepted extends Admitted {
   /** The revision that it records at its end. */
   readonly revision?: number | undefined;
+  /** The services of a failed `up` that have come up after all. */
+  readonly recovered?: string[];
 }
 
 /** The way of one action from a request to a deployment that the leader can run. */

@@ -76,13 +76,20 @@ export const upHandler: Handler<UnattendedUp> = {
     const sourceWarnings = await storeSource(admitted, parts.sources);
 
     // Close the present revision before anything changes.
-    if (makesRevision(admitted.program)) await markRevisionSuccessful(admitted.state, parts);
+    const recovered = makesRevision(admitted.program)
+      ? await markRevisionSuccessful(admitted.state, parts)
+      : [];
     const revision = await beginRevision(admitted, parts);
 
     await declare(admitted, parts);
     await storeTags(admitted, parts);
     await submitNewServices(admitted, parts);
-    return { ...admitted, revision, warnings: [...admitted.warnings, ...sourceWarnings] };
+    return {
+      ...admitted,
+      revision,
+      recovered,
+      warnings: [...admitted.warnings, ...sourceWarnings],
+    };
   },
 };
 
