@@ -1,4 +1,5 @@
 import type { ServicePlan } from "@flotilla/client";
+import type { ProjectSpec } from "../../projects/index.js";
 import { FORCED } from "../plan/compare-service.js";
 import type { Target } from "../plan/plan-up.js";
 import type { Program } from "../plan/program.js";
@@ -7,7 +8,12 @@ import { isChange, servicesOfTasks } from "../queue/open-failures.js";
 import type { Intent } from "../records.js";
 
 /** Summarises what an `up` asks for. That decides which failures its outcome opens or closes. */
-export function intentOf(request: Target, program: Program, state: ProjectState): Intent {
+export function intentOf(
+  request: Target,
+  program: Program,
+  state: ProjectState,
+  applied: ProjectSpec,
+): Intent {
   const changes = program.plan.services.filter(
     (plan) => isChange(plan) && plan.changed[0] !== FORCED,
   );
@@ -17,7 +23,8 @@ export function intentOf(request: Target, program: Program, state: ProjectState)
   // With --no-recreate, an `up` succeeds without trying the version in the files.
   const keepsVersions = request.services.some(({ recreate }) => recreate === "never");
   const services = keepsVersions ? newVersions : servicesOfTasks(program.tasks);
-  const hasDefaults = defaultServices(request, state).every((name) => services.includes(name));
+  const defaults = defaultServices(request, state, applied);
+  const hasDefaults = defaults.every((name) => services.includes(name));
 
   return {
     change: greatestChange(changes),
@@ -36,10 +43,21 @@ function greatestChange(changes: readonly ServicePlan[]): Intent["change"] {
   return changes.some(isNewVersion) ? "versions" : "replicas";
 }
 
-/** Returns the services without a profile or, if the client does not list them, the launched ones. */
-function defaultServices({ declared }: Target, { units }: ProjectState): string[] {
-  const defaults =
-    declared?.filter(({ profiles }) => profiles?.length === 0) ??
-    units.filter((unit) => unit.role === "container" && unit.desired === "launched");
-  return defaults.map(({ service }) => service);
+/** Returns the services that an `up` deploys if it names none. */
+function defaultServices(
+  { declared }: Target,
+  { units }: ProjectState,
+  applied: ProjectSpec,
+): string[] {
+  if (declared !== undefined) {
+    return declared.filter(({ profiles }) => profiles?.length === 0).map(({ service }) => service);
+  }
+
+  // The client does not list its services. Take the launched ones that have no known profile.
+  const launched = units
+    .filter(({ role, desired }) => role === "container" && desired === "launched")
+    .map(({ service }) => service);
+  return applied.services
+    .filter(({ service, profiles = [] }) => profiles.length === 0 && launched.includes(service))
+    .map(({ service }) => service);
 }

@@ -8,7 +8,12 @@ import type { GuardedWrite } from "../../../state/guarded-writes.js";
 import { isThere, unchanged } from "../../../state/registry.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { setProjectTags, type TagDigests } from "../../images/index.js";
-import { type Declaration, declarationWrite, type Reading } from "../../projects/index.js";
+import {
+  type Declaration,
+  declarationOf,
+  declarationWrite,
+  type Reading,
+} from "../../projects/index.js";
 import type { Program, Task } from "../plan/program.js";
 import { putOps } from "../plan/put-ops.js";
 import { holdWrites } from "../protection/holds.js";
@@ -171,9 +176,15 @@ export function handOver(
     recovered = [],
   }: Accepted,
   isDeferred: boolean,
-  { deployments }: Pick<Parts, "deployments">,
+  {
+    deployments,
+    view,
+    models,
+    ownership,
+  }: Pick<Parts, "deployments" | "view" | "models" | "ownership">,
 ): Promise<StoredDeployment> {
   const { project, id } = stored;
+  const { applied } = declarationOf(project, { view, models, ownership });
   const { restores, checkpoint } = program.plan;
   const tasks = program.tasks.map(newTaskRecord);
   const submitted = {
@@ -182,7 +193,7 @@ export function handOver(
     tasks,
     warnings: [...warnings],
     claims: claimsOfProgram(request.action, program, state, existing),
-    ...(request.action === "up" && { intent: intentOf(request, program, state) }),
+    ...(request.action === "up" && { intent: intentOf(request, program, state, applied) }),
     ...(recovered.length > 0 && { recovered }),
     ...(restores && { restores }),
     ...(checkpoint?.revision && { checkpointOf: checkpoint.revision }),
