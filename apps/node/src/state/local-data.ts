@@ -80,5 +80,3 @@ export function standbyWarnings({ name, flotilla }: UnitModel, content: string):
       : `${name.name}: note: a failover of volume ${volume} can lose up to ${standby.maxLossMs / 1_000} s of writes`,
   );
 }
-
-export { isFromCompose };

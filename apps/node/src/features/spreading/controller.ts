@@ -2,9 +2,9 @@ import type { Controller, Engine } from "../../engine/engine.js";
 import { mayRebalance } from "../../engine/placement/rebalance.js";
 import { instancesOf } from "../../state/instances.js";
 import { launchOf } from "../../state/launch.js";
-import { isFromCompose } from "../../state/local-data.js";
 import { runOf, staysFinished } from "../../state/run.js";
 import { modelOf } from "../../state/ties.js";
+import { isFromCompose } from "../../state/unit-models.js";
 import type { FeatureContext } from "../feature.js";
 import { isRestarting } from "../restarts/index.js";
 

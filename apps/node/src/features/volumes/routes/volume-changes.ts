@@ -9,12 +9,12 @@ import type {
 import type { Compare, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../../errors.js";
 import { claimFence, claimsOn } from "../../../state/claims.js";
-import { isFromCompose } from "../../../state/local-data.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, noneUnder, putOp, unchanged, unknownUnit } from "../../../state/registry.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import { isCompletedJob, runOf } from "../../../state/run.js";
 import { hasHome, modelOf, volumesOf } from "../../../state/ties.js";
+import { isFromCompose } from "../../../state/unit-models.js";
 import { refuseUnreadable } from "../../../state/unreadable.js";
 import {
   findMachine,
