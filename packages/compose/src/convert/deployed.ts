@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { isUploadSource } from "@flotilla/internal/compose";
 import {
   IPV6_PORTS_LABEL,
   loadUnit,
@@ -7,7 +8,6 @@ import {
   readComposeSection,
   type VolumePolicy,
 } from "@flotilla/units";
-import { UPLOAD_DIRECTORY } from "./volume-line.js";
 
 /** A mount of a deployed service. */
 export interface DeployedMount {
@@ -72,7 +72,7 @@ export function readDeployed(units: ReadonlyMap<string, string> = new Map()): De
       if (source) mounts.set(absolute(destination), { kind: "volume", source, subpath, readOnly });
     }
     for (const { source, destination, readOnly } of binds) {
-      const kind = source.includes(`/${UPLOAD_DIRECTORY}/`) ? "upload" : "host";
+      const kind = isUploadSource(source) ? "upload" : "host";
       mounts.set(absolute(destination), { kind, source, readOnly });
     }
     services.set(service, {

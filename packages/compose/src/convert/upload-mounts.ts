@@ -1,4 +1,5 @@
 import { posix } from "node:path";
+import { UPLOAD_DIRECTORY } from "@flotilla/internal/compose";
 import { labelOf } from "@flotilla/internal/node";
 import { quoteArgument, UPLOAD_SCRIPTS } from "@flotilla/units";
 import type { KeyPath } from "../model/project.js";
@@ -10,7 +11,7 @@ import type { DeployedUpload } from "./overridden-upload.js";
 import { writeFileMount } from "./secrets.js";
 import type { BindPlan } from "./types.js";
 import { VALUE_BYTES_MAX } from "./uploads.js";
-import { UPLOAD_DIRECTORY, writeVolume } from "./volume-line.js";
+import { writeVolume } from "./volume-line.js";
 
 /** The directory of a unit's uploads that are unpacked again for each start. */
 const UPLOADS = `%C/${UPLOAD_DIRECTORY}/%n`;

@@ -4,9 +4,6 @@ import type { Mount } from "../model/service.js";
 import { quotePath } from "./quoting.js";
 import type { UnitWriter } from "./unit-writer.js";
 
-/** The directory on a machine, below /var/cache, that holds unpacked uploads. */
-export const UPLOAD_DIRECTORY = "flotilla-compose";
-
 /** A host path, a volume's name, an upload's directory, or undefined for an anonymous volume. */
 type Source = string | { readonly upload: string } | undefined;
 
