@@ -145,6 +145,25 @@ describe.runIf(canRunNetworkCluster)("the outcome of a command", { timeout: 300_
     expect(output).not.toContain("seed");
   });
 
+  it("is the working version after a failed up, an up of another service and a rollback", async () => {
+    const model = (V: string) => ({
+      services: {
+        web: script(V === "bad" ? "exit 1" : "exec sleep 1000", { environment: { V } }),
+        worker: idle(),
+      },
+    });
+    const app = shellProject(cluster, "partial", model("1"));
+    await app.ok("flotilla compose up");
+    app.write(model("2"));
+    await app.ok("flotilla compose up");
+    app.write(model("bad"));
+    expect((await app.run("flotilla compose up")).code).not.toBe(0);
+
+    await app.ok("flotilla compose up worker");
+    expect(await app.ok("flotilla compose rollback")).toContain("already runs revision 2");
+    expect(await app.ok("flotilla compose exec -T web sh -c 'echo $V'")).toBe("2\n");
+  });
+
   it("names what rm has removed, and what down -v keeps", async () => {
     const model = (volumes: object) => ({
       services: { web: idle({ volumes: Object.keys(volumes).map((one) => `${one}:/${one}`) }) },
