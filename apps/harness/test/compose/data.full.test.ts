@@ -130,6 +130,32 @@ describe.runIf(canRunNetworkCluster).concurrent("the data of Compose projects", 
     expect(await ok(`ls data; echo; ls ${copy}/data`)).toBe("\nsecond\n");
   });
 
+  it("a project's copy and a new checkout get their own read-only files", async () => {
+    const model = { services: { web: service(["./app.conf:/app.conf:ro"]) } };
+    const { ok, directory } = shellProject(cluster, "conf", model, { "app.conf": "1" });
+    const seen = (name: string) => ok(`flotilla compose -p ${name} exec -T web cat /app.conf`);
+    await ok(`flotilla compose up; cp -a . ${directory}-2; printf 2 >${directory}-2/app.conf`);
+    await ok(`cd ${directory}-2; flotilla compose -p conf-try up --from conf`);
+    expect([await seen("conf"), await seen("conf-try")]).toEqual(["1", "2"]);
+
+    await ok(`cd ${directory}-2; flotilla compose up; printf 3 >app.conf`);
+    expect([await seen("conf"), await seen("conf-try")]).toEqual(["3", "2"]);
+  });
+
+  it("a pinned directory takes its data along when it becomes a path of the machine", async () => {
+    const model = (treatment: string) => ({
+      services: { web: service(["./data:/data"]) },
+      "x-flotilla": { binds: { "./data": treatment } },
+    });
+    const { ok, write } = shellProject(cluster, "hosted", model("pin"), { "data/a": "old" });
+    await ok("flotilla compose up; flotilla compose exec -T web sh -c 'printf new >/data/a'");
+    write(model("host"));
+    await ok("flotilla compose up");
+    expect(await ok("cat data.before-*/a; flotilla compose exec -T web cat /data/a")).toBe(
+      "oldnew",
+    );
+  });
+
   it("run -v from another computer leaves an uploaded directory an upload", async () => {
     const model = { services: { web: service(["./conf:/etc/app"]) } };
     const files = { "conf/app.conf": "red\n" };

@@ -1,6 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { appendFileSync, chownSync, mkdirSync, statSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { canBackUp, passwordFile } from "../backups/support.js";
 import { BUSYBOX, type NetworkCluster, startNetworkCluster } from "../network/cluster.js";
@@ -128,6 +129,7 @@ describe.runIf(canBackUp)(
       await app.ok("flotilla backup run");
       await mark();
       await app.ok("flotilla backup restore --project all");
+      await waitFor("the container to start again", () => inApp("echo started"));
       await expectMarks({ ro: saved, rw: saved });
 
       const later = await mark();
