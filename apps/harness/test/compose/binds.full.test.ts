@@ -129,10 +129,10 @@ describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_00
   });
 
   it("tie a service to a machine, which doctor says until its hint is followed", async () => {
-    const app = project("tied", () => cluster.machines[2].host, { "a.conf": "1" });
+    const app = project("tied", () => cluster.machines[1].host, { "a.conf": "1" });
     const mounts = ["./a.conf:/a.conf:ro"];
     const doctor = async () => (await cluster.flotilla("doctor")).stdout;
-    const { name } = cluster.machines[2];
+    const { name } = cluster.machines[1];
     app.write({ services: { web: service(mounts, { "x-flotilla": { machine: name } }) } });
     await app.ok("up");
     expect(await doctor()).not.toContain(app.path("a.conf"));
