@@ -41,6 +41,8 @@ async function movingLater(
       }),
     ),
     rollouts: new Map(),
+    finished: new Map(),
+    unreadable: new Set(),
     scheduledOn: () => new Set(["next.service"]),
   };
   const counts: number[] = [];
