@@ -1,5 +1,6 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import * as client from "@flotilla/client";
 import { expect, it } from "vitest";
 import { startImageState } from "../../../test/support/image-state.js";
 import { capabilityUsers } from "../../daemon/features.js";
@@ -14,7 +15,10 @@ it("knows the users of every capability that has a constant", async () => {
       ...readFileSync(join(source, file), "utf8").matchAll(/const \w*CAPABILITY = "([a-z-]+)"/g),
     ])
     .map(([, name]) => name);
-  expect(declared).toContain("route-holds");
+  for (const [name, value] of Object.entries(client)) {
+    if (name.endsWith("_CAPABILITY")) declared.push(value);
+  }
+  expect(declared).toEqual(expect.arrayContaining(["route-holds", "sources"]));
   expect(
     declared.filter((name) => usersOf(name, { id: "m1" }, view, capabilityUsers) === undefined),
     "add it to its feature's capabilityUsers, or to a list in capability-users.ts",

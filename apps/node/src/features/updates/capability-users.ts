@@ -34,6 +34,7 @@ const WITHOUT_USERS = [
   "partial-contexts",
   "path-treatments",
   "selection",
+  "sources",
   "updates",
   // An earlier release reads the settings in the project's record, and mounts the uploads.
   "declarations",
