@@ -99,7 +99,12 @@ export class Lockstep implements Disposable {
     return this.untilNoJobs(listJobs, onChange);
   }
 
-  /** Like {@link Lockstep.awaitJobs}, but only for the jobs that `list` returns. It needs no session. */
+  /**
+   * Like {@link Lockstep.awaitJobs}, but only for the jobs that `list` returns. It needs no session.
+   *
+   * An abort does not end this wait: it only cuts the sleep between polls short. If the attempt can be
+   * aborted meanwhile, `list` must reject then, as {@link Lockstep.all} does.
+   */
   async untilNoJobs(
     list: () => Promise<readonly string[]>,
     onChange: (jobs: string[]) => Promise<void> = async () => {},

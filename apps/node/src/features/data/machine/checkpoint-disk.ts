@@ -24,6 +24,18 @@ type Staged = CheckpointRecord["staged"];
 /** Bytes, by the name of a part. */
 type Sizes = Record<string, number>;
 
+/** The state that the steps of one check share. */
+interface SpaceCheck {
+  /** Adds up the planned copies, and throws once one does not fit. */
+  readonly room: Room;
+  /** Measures a part's live files in bytes, at most once. */
+  readonly sizeOf: (part: Part) => Promise<number>;
+  /** The directory that gets new volume copies. */
+  readonly volumes: string;
+  /** The directory that gets captured files. */
+  readonly checkpoints: string;
+}
+
 const GROUP = "checkpoint";
 /** A snapshot needs only metadata. */
 const SNAPSHOT_BYTES = 16 << 20;
@@ -34,7 +46,10 @@ const OPT_OUT = "leave it out with x-flotilla: { checkpoint: false } on its volu
  * The data of attempts on this machine's disk. A part is a snapshot in the pool, or files in
  * `checkpoints/ID`. A target is a new volume copy, or files that wait near the ones they replace.
  *
- * `id` is the ID of the attempt's record. No method pauses a unit: that is the caller's job.
+ * A part's `id` names the volume copy with its live files, and a host path has none. Its `path` is set only
+ * if those files are outside the directories that Flotilla manages.
+ *
+ * The parameter `id` is the ID of the attempt's record. No method pauses a unit: that is the caller's job.
  */
 export class CheckpointDisk {
   readonly #local: LocalVolumes;
@@ -59,42 +74,68 @@ export class CheckpointDisk {
     await mkdir(volumes, { recursive: true });
     await mkdir(checkpoints, { recursive: true, mode: 0o700 });
 
-    // The checkpoint itself.
+    const space = { room, sizeOf, volumes, checkpoints };
+    await this.#checkCapture(parts, staged?.targets ?? [], space);
+    if (staged === undefined) await this.#checkLaterRollback(parts, space);
+    else await this.#checkTargets(staged, space);
+    return sizes;
+  }
+
+  /** Throws unless the parts can be captured. Snapshots and hard links need no room for the files. */
+  async #checkCapture(
+    parts: readonly Part[],
+    targets: readonly Target[],
+    { room, sizeOf, checkpoints }: SpaceCheck,
+  ): Promise<void> {
     for (const part of parts) {
-      const { path } = await this.#placeOf(part);
+      const { path } = await this.#liveFilesOf(part);
       await this.#checkPlace(part, path);
       if (part.method !== "copy") continue;
-      const isLinked = isReplaced(part, staged?.targets ?? []) && (await this.#canLink(path));
+      const isLinked = isReplaced(part, targets) && (await this.#canLink(path));
       if (!isLinked) await room.add(path, checkpoints, await sizeOf(part));
     }
+  }
 
-    // A later rollback keeps the data of its time, and stages that of the checkpoint.
-    if (staged === undefined) {
-      for (const part of parts.filter(({ method }) => method === "copy")) {
-        const { path } = await this.#placeOf(part);
-        const bytes = await sizeOf(part);
-        if (!(await this.#canLink(path))) await room.add(path, checkpoints, bytes, ROLLBACK);
-        await room.add(path, part.path === undefined ? volumes : path, bytes, ROLLBACK);
-      }
-      return sizes;
+  /** Throws unless a rollback to these parts would fit too, at their present sizes. */
+  async #checkLaterRollback(
+    parts: readonly Part[],
+    { room, sizeOf, volumes, checkpoints }: SpaceCheck,
+  ): Promise<void> {
+    for (const part of parts.filter(({ method }) => method === "copy")) {
+      const { path } = await this.#liveFilesOf(part);
+      const bytes = await sizeOf(part);
+
+      // The rollback first captures the data that it replaces.
+      if (!(await this.#canLink(path))) await room.add(path, checkpoints, bytes, ROLLBACK);
+
+      // It then stages the checkpoint's data, as a new volume copy or at the path.
+      const destination = part.path === undefined ? volumes : path;
+      await room.add(path, destination, bytes, ROLLBACK);
     }
+  }
 
-    // The targets that are staged now.
+  /** Throws unless each target's source exists, and a copy of it fits. */
+  async #checkTargets(
+    staged: NonNullable<Staged>,
+    { room, sizeOf, volumes, checkpoints }: SpaceCheck,
+  ): Promise<void> {
+    // A target with `link` only points to a path, whose files belong to another target.
     for (const { source, inPlace } of staged.targets.filter(({ link }) => link === undefined)) {
       // A part that is yet to be taken has no size.
       const isTaken = source.sizeBytes !== undefined;
-      const path = isTaken ? this.#pathOf(staged.from, source) : checkpoints;
+      const path = isTaken ? this.#capturedPathOf(staged.from, source) : checkpoints;
       if (!(await stat(path).catch(ifMissing(undefined)))) {
         throw new NodeError(
           "not-found",
           `the checkpoint of ${source.name} is missing from ${path}`,
         );
       }
+
+      // A new volume copy shares the blocks of its snapshot.
       if (source.method === "snapshot" && !inPlace) continue;
-      const to = inPlace ? (await this.#placeOf(inPlace)).path : volumes;
+      const to = inPlace ? (await this.#liveFilesOf(inPlace)).path : volumes;
       await room.add(path, to, source.sizeBytes ?? (await sizeOf(source)));
     }
-    return sizes;
   }
 
   /** Like {@link CheckpointDisk.check}, but returns the size of every part. */
@@ -116,14 +157,14 @@ export class CheckpointDisk {
   async snapshot(id: string, part: Part): Promise<void> {
     const { pool } = this.#local.disk;
     const live = pool.subvolumeOf({ name: part.name, id: part.id ?? "" });
-    await pool.btrfs("subvolume", "snapshot", "-r", live, this.#pathOf(id, part));
+    await pool.btrfs("subvolume", "snapshot", "-r", live, this.#capturedPathOf(id, part));
   }
 
   /** Estimates how long the writers of these parts pause, in milliseconds. */
   async estimatePause(parts: readonly Part[], signal: AbortSignal): Promise<number> {
     const copied = parts.filter(({ method }) => method === "copy");
     const estimates = await Promise.all(
-      copied.map(async (part) => estimatePause((await this.#placeOf(part)).path, signal)),
+      copied.map(async (part) => estimatePause((await this.#liveFilesOf(part)).path, signal)),
     );
     return estimates.reduce((sum, ms) => sum + ms, 0);
   }
@@ -135,10 +176,10 @@ export class CheckpointDisk {
     signal: AbortSignal,
     targets: readonly Target[] = [],
   ): Promise<Copy | undefined> {
-    const { path } = await this.#placeOf(part);
+    const { path } = await this.#liveFilesOf(part);
     if (isReplaced(part, targets) || !(await canCopyLive(path))) return undefined;
     const excluded = (part.excluded ?? []).map((inner) => join(path, inner));
-    return openCopy(path, this.#pathOf(id, part), excluded, signal);
+    return openCopy(path, this.#capturedPathOf(id, part), excluded, signal);
   }
 
   /**
@@ -154,8 +195,8 @@ export class CheckpointDisk {
     signal: AbortSignal,
     targets: readonly Target[] = [],
   ): Promise<void> {
-    const { path, isFile } = await this.#placeOf(part);
-    const directory = this.#pathOf(id, part);
+    const { path, isFile } = await this.#liveFilesOf(part);
+    const directory = this.#capturedPathOf(id, part);
     const to = isFile ? join(directory, FILE_ENTRY) : directory;
     await mkdir(directory, { recursive: true });
     if (isReplaced(part, targets) && (await this.#canLink(path))) {
@@ -193,15 +234,15 @@ export class CheckpointDisk {
     const { disk } = this.#local;
     const { source, name, inPlace, link, subpath } = target;
     if (link !== undefined) return disk.link({ name, id }, link);
-    const path = this.#pathOf(from, source);
+    const path = this.#capturedPathOf(from, source);
     if (inPlace) {
-      const { isFile } = await this.#placeOf(inPlace);
+      const { isFile } = await this.#liveFilesOf(inPlace);
       const fill: Source["fill"] = (directory) => copyFiles(path, directory, signal);
-      return (await this.#inPlace(id, inPlace, undefined, signal, target)).stage({
-        isFile,
-        fill,
-      });
+      const replacement = await this.#openReplacement(id, inPlace, undefined, signal, target);
+      return replacement.stage({ isFile, fill });
     }
+
+    // The target is a new volume copy.
     if (source.method === "snapshot") return disk.clone(path, { name, id });
     await disk.create({ name, id }, async (directory) => {
       if (isWithin(directory, disk.pool.directory)) await disk.pool.reserve(source.sizeBytes ?? 0);
@@ -221,7 +262,9 @@ export class CheckpointDisk {
   ): Promise<void> {
     const { name, inPlace } = target;
     if (inPlace === undefined) return this.#local.disk.create({ name, id }, source.fill);
-    await (await this.#inPlace(id, inPlace, restore, signal, target)).stage(source);
+
+    const replacement = await this.#openReplacement(id, inPlace, restore, signal, target);
+    await replacement.stage(source);
   }
 
   /**
@@ -244,18 +287,22 @@ export class CheckpointDisk {
       // The volume was removed since.
       if (record === undefined || record.discard) return [];
     }
-    return (await this.#inPlace(id, inPlace, restore, signal, target)).install();
+
+    const replacement = await this.#openReplacement(id, inPlace, restore, signal, target);
+    return replacement.install();
   }
 
   /** Deletes a target that was not committed, however far it was staged. It can be repeated. */
   async drop(id: string, target: Target, signal: AbortSignal, restore?: Restore): Promise<void> {
     const { name, inPlace } = target;
     if (inPlace === undefined) return this.#local.abandon({ name, id });
-    await (await this.#inPlace(id, inPlace, restore, signal, target)).drop();
+
+    const replacement = await this.#openReplacement(id, inPlace, restore, signal, target);
+    await replacement.drop();
   }
 
   /** Opens the replacement of a place. A rollback deletes the earlier files, because its checkpoint has them. */
-  async #inPlace(
+  async #openReplacement(
     id: string,
     place: Part,
     restore: Restore,
@@ -266,6 +313,8 @@ export class CheckpointDisk {
     const copy = place.id === undefined ? undefined : { name: place.name, id: place.id };
     if (copy && (await disk.isInPool(copy))) await disk.pool.open();
     const path = await resolvePath(copy ? disk.pathOf(copy) : place.name);
+
+    // Find the paths that stay as they are. The daemon's own directory is always one of them.
     const absolute = [this.#dataDirectory, ...inner, ...(restore?.spared ?? [])].filter(isAbsolute);
     const spared = [
       ...(await Promise.all(absolute.map(resolvePath))),
@@ -289,7 +338,7 @@ export class CheckpointDisk {
   }
 
   async #sizeOf(part: Part, signal: AbortSignal): Promise<number> {
-    return diskUsage((await this.#placeOf(part)).path, signal);
+    return diskUsage((await this.#liveFilesOf(part)).path, signal);
   }
 
   /** Throws if a part could not be captured whole, or could not be rolled back. */
@@ -311,7 +360,7 @@ export class CheckpointDisk {
   }
 
   /** Finds the live files of a part. Throws if they are missing. */
-  async #placeOf({ name, id }: Part): Promise<{ path: string; isFile: boolean }> {
+  async #liveFilesOf({ name, id }: Part): Promise<{ path: string; isFile: boolean }> {
     const given = id === undefined ? name : await this.#local.expect({ name, id });
     const path = await realpath(given).catch(ifMissing(undefined));
     if (path !== undefined) return { path, isFile: !(await stat(path)).isDirectory() };
@@ -319,7 +368,7 @@ export class CheckpointDisk {
   }
 
   /** Returns where a checkpoint keeps a part. */
-  #pathOf(id: string, part: Part): string {
+  #capturedPathOf(id: string, part: Part): string {
     const { name, method } = part;
     if (method === "snapshot") return this.#local.disk.pool.pathOf(snapshotOf(id, part));
     const hash = createHash("sha256").update(name).digest("hex").slice(0, 16);

@@ -6,8 +6,9 @@ import type { AwaitStep } from "../plan/program.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
 /**
- * Ends the wait for a job, and records what it ran on. A new volume has no ID before that. Inputs that are
- * recorded already stay, because the job has not run again since.
+ * Returns the outcome of an `await` step whose wait is over. Its writes record the inputs of each completed
+ * job: the digest of its files, and the IDs of its volumes' data. The next `up` runs the job again if they
+ * differ. The IDs are read now, because a new volume has none when the deployment is planned.
  */
 export function recordInputs({ units, inputs }: AwaitStep, run: StepRun): Outcome {
   const { view, keys } = run;
@@ -16,11 +17,16 @@ export function recordInputs({ units, inputs }: AwaitStep, run: StepRun): Outcom
   const volumes = Object.fromEntries(inputs.volumes.map((name) => [name, dataIdOf(view, name)]));
   const due = units.flatMap((job) => {
     const result = runOf(view, job);
-    if (!isCompletedJob(result) || result.inputs?.volumes) return [];
-    return { job, added: { ...inputs, ...result.inputs, volumes } };
+    if (!isCompletedJob(result)) return [];
+
+    // Recorded inputs take precedence over the planned ones, because the job has not run again since.
+    const recorded = result.inputs;
+    if (recorded?.volumes) return [];
+    return { job, added: { ...inputs, ...recorded, volumes } };
   });
   if (due.length === 0) return { type: "next" };
 
+  // Write only if no result has changed meanwhile.
   return {
     type: "next",
     compare: due.map(({ job }) =>

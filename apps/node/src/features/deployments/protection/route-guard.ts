@@ -34,7 +34,16 @@ interface KeptProtection {
 
 const REVERT = "--revert-protection";
 
-/** Keeps deployments from opening a protected path without saying so. */
+/**
+ * Keeps deployments from opening a protected path without saying so. `keep` runs before a rollback is
+ * planned, unless that has `--revert-protection`. `review` and `reservation` take a finished plan.
+ *
+ * - A *claim* is one `Ingress=` line of a unit. The present routes are built from the claims.
+ * - A *hold* keeps a path protected while no unit declares that protection. It covers a route that a
+ *   deployment is adding, moving or removing, or whose service `rm` has removed.
+ * - A *former route* is a project's last route for an address that now has none, as after `down`. A
+ *   protected route that has become an open redirect is one too.
+ */
 export class RouteGuard {
   readonly #options: RouteGuardOptions;
   readonly #routes: ClusterRoutes;
@@ -47,6 +56,8 @@ export class RouteGuard {
   /** Gives a rollback's target the project's present protections. Throws NodeError if they cannot work. */
   async keep(project: string, target: Target): Promise<Target & KeptProtection> {
     const revisions = await this.#options.revisions.known(project);
+
+    // Copy the protections of the present and the former routes into the revision's files.
     const present = this.#routes.table().routes.filter((route) => route.project === project);
     const former = await this.#formerRoutes(project, present);
     const services = keepProtection(target.services, [...former, ...present].sort(byMatchingOrder));
@@ -106,7 +117,8 @@ export class RouteGuard {
     const kept =
       request.action === "rollback" ? (request as KeptProtection).keptProtection : undefined;
     const opened = changes.filter(({ loses }) => loses.length > 0);
-    if (kept !== undefined && opened.length > 0) {
+    const mustKeepProtection = kept !== undefined;
+    if (mustKeepProtection && opened.length > 0) {
       throw cannotKeep(project, program.plan.restores, opened.map(changeText));
     }
 
@@ -142,7 +154,7 @@ export class RouteGuard {
     return reservationFor(planned, { keys, view, routes: this.#routes });
   }
 
-  /** Reads a project's declaration and holds for {@link formerRoutes}. */
+  /** Returns a project's former routes, from its declaration and its holds. */
   async #formerRoutes(project: string, present: readonly Route[]): Promise<readonly Route[]> {
     const { view, deployments } = this.#options;
     const { declaration } = await loadDeclaration(project, this.#options);

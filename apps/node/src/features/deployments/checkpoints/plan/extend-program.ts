@@ -1,8 +1,13 @@
+// Adds the work on data to a program that is already planned. Tasks refer to each other by index.
 import { createHash } from "node:crypto";
 import type { DeploymentPlan } from "@flotilla/client";
 import type { Checkpoint } from "../../../data/index.js";
 import type { Program, Step, Task } from "../../plan/program.js";
 import { STOP_MS } from "../../plan/program-builder.js";
+
+/** The indexes of two of the tasks that {@link withDataFirst} adds. The undo task lies between them. */
+const DATA_TASK = 0;
+const NEXT_TASK = 2;
 
 /** Returns a task that belongs to no service. */
 function plainTask(steps: readonly Step[], more: Partial<Task> = {}): Task {
@@ -19,8 +24,8 @@ export function withFacts(program: Program, facts: Partial<DeploymentPlan>): Pro
 }
 
 /**
- * Puts a task with a data step before all others. If it fails, `undo` runs instead of them. Otherwise
- * `next` runs first.
+ * Puts three tasks before those of a program. `data` runs first. If it succeeds, `next` runs, and then the
+ * program's own tasks. If it fails, only `undo` runs.
  */
 export function withDataFirst(
   program: Program,
@@ -31,20 +36,27 @@ export function withDataFirst(
   },
 ): Program {
   const stopsServices = steps.data.some(({ type }) => type === "put");
-  const first = [
-    plainTask(steps.data, { role: "data", ...(stopsServices && { stopsServices }) }),
-    plainTask(steps.undo, { role: "undo", after: [{ task: 0, required: false }] }),
-    plainTask(steps.next ?? [], { after: [{ task: 0, required: true }] }),
-  ];
-  const shifted = program.tasks.map(({ after, unless = [], ...task }) => ({
+  const data = plainTask(steps.data, { role: "data", ...(stopsServices && { stopsServices }) });
+  // The runner marks an `undo` task as done, without running it, if the task just before it has succeeded.
+  const undo = plainTask(steps.undo, {
+    role: "undo",
+    after: [{ task: DATA_TASK, required: false }],
+  });
+  const next = plainTask(steps.next ?? [], { after: [{ task: DATA_TASK, required: true }] });
+
+  const tasks = [data, undo, next, ...program.tasks.map(afterNextTask)];
+  return { ...program, plan: { ...program.plan, settled: false }, tasks };
+}
+
+/** Makes one of a program's own tasks wait for `next`, and renumbers the tasks that it refers to. */
+function afterNextTask({ after, unless = [], ...task }: Task): Task {
+  const offset = NEXT_TASK + 1;
+  const gates = after.map((gate) => ({ ...gate, task: gate.task + offset }));
+  return {
     ...task,
-    after: [
-      ...after.map((gate) => ({ ...gate, task: gate.task + first.length })),
-      { task: first.length - 1, required: true },
-    ],
-    unless: unless.map((index) => index + first.length),
-  }));
-  return { ...program, plan: { ...program.plan, settled: false }, tasks: [...first, ...shifted] };
+    after: [...gates, { task: NEXT_TASK, required: true }],
+    unless: unless.map((index) => index + offset),
+  };
 }
 
 /** Returns the step that removes the services that a program has submitted ahead of its tasks. */
@@ -58,14 +70,17 @@ export function removalOfNew({ tasks }: Program): Step[] {
 /** Deletes checkpoints once all services have succeeded. The cleanup then deletes their secrets. */
 export function withDrops(program: Program, dropped: readonly Checkpoint[]): Program {
   if (dropped.length === 0) return program;
+
+  // Use the cleanup task, or else a new last task. Either runs only if all others have succeeded.
   const tasks = [...program.tasks];
-  const cleanup = tasks.at(-1)?.steps[0]?.type === "clean-up" ? tasks.pop() : undefined;
-  const after = tasks.map((_, task) => ({ task, required: true }));
-  const drop = { type: "drop-checkpoints", ids: dropped.map(({ id }) => id) } as const;
-  tasks.push({
-    ...(cleanup ?? plainTask([], { after })),
-    steps: [drop, ...(cleanup?.steps ?? [])],
-  });
+  const endsWithCleanup = tasks.at(-1)?.steps[0]?.type === "clean-up";
+  const cleanup = endsWithCleanup ? tasks.pop() : undefined;
+  const afterAll = tasks.map((_, index) => ({ task: index, required: true }));
+  const last = cleanup ?? plainTask([], { after: afterAll });
+
+  const drop: Step = { type: "drop-checkpoints", ids: dropped.map(({ id }) => id) };
+  tasks.push({ ...last, steps: [drop, ...last.steps] });
+
   const dropsCheckpoints = dropped.map(({ revision }) => revision);
   return withFacts({ ...program, tasks }, { dropsCheckpoints, settled: false });
 }
