@@ -82,6 +82,30 @@ it("drain reports each unit that moves", async () => {
   ]);
 });
 
+it.each([
+  [{ run: { type: "succeeded", as: "command" } }, "is drained"],
+  [{ run: { type: "failed", repeats: "never" } }, "is drained"],
+  [{ exited: true }, "is drained"],
+  [{ run: { type: "succeeded", as: "local" } }, "gave up waiting"],
+  [{ run: { type: "failed", repeats: "if-moved" } }, "gave up waiting"],
+])("drain of a machine that keeps a unit with %j: %s", async (facts, outcome) => {
+  const { context, printed } = contextOf({
+    machines: async () => MACHINES,
+    setAvailability: async () => {},
+    plan: async () => ({ moves: [] }),
+    explain: async () => ({ machines: [] }),
+    volumes: { list: async () => [] },
+    units: async () => [{ name: "tool.service", desired: "launched", target: "a", ...facts }],
+    states: async () => [{ name: "tool.service", machine: "a" }],
+  });
+  const program = new Command();
+  addAvailability(program, () => context);
+  await program
+    .parseAsync(["drain", "n-a", "--block-attempts", "2"], { from: "user" })
+    .catch((error: Error) => printed.push(error.message));
+  expect(printed.at(-1)).toContain(outcome);
+});
+
 it("drain waits until the volume of a stopped unit has left", async () => {
   const [printed, looks] = await run("drain n-a", "table", 4);
   expect(looks).toBe(5);

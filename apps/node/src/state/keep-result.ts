@@ -18,6 +18,20 @@ export function keepFinished(source: Source, name: string, content: string): Wri
   return stopFinishedContainers(source, name, content) ?? rewriteFinished(source, name, content);
 }
 
+/**
+ * Tells whether a unit is a global Compose service that has finished on all of its machines. Only they
+ * know its results, so no write can keep those for a new file.
+ */
+export function isFinishedGlobal(view: ClusterView, name: string, content: string): boolean {
+  const { compose, model } = parseUnit(name, content);
+  if (!compose || !model?.fleet.global) return false;
+
+  const machines = [...(view.states.get(name)?.keys() ?? [])];
+  const runs = machines.map((machine) => runOf(view, name, machine));
+  const isRetried = runs.some((run) => run.type === "failed" && run.repeats === "soon");
+  return runs.length > 0 && runs.every(isFinished) && !isRetried;
+}
+
 /** A new file replaces a pod with all of its containers that are launched. */
 function stopFinishedContainers(source: Source, pod: string, content: string): Write | undefined {
   const { keys, view } = source;

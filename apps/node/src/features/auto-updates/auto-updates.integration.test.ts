@@ -89,8 +89,17 @@ async function startWatching(services, more = {}) {
     const ended = launchOf(world.view, "shop-web@1.service");
     await world.put("state", "shop-web@1.service/m1", { ...state, active: "failed", ended });
   };
+  /** Records that a container has exited by itself. */
+  async function exit(unit: string, code: number) {
+    const lastRun = { launch: launchOf(world.view, unit), exit: { code, failed: code !== 0 } };
+    await world.put("desired", unit, { ...world.view.desired.get(unit).value, lastRun });
+    const state = world.view.states.get(unit).get("m1").value;
+    const active = code === 0 ? "inactive" : "failed";
+    await world.put("state", `${unit}/m1`, { ...state, active, ended: lastRun.launch });
+  }
   return {
     ...world,
+    exit,
     registry,
     nextHour,
     digests,
@@ -358,6 +367,48 @@ describe("an automatic update beside a finished service", () => {
   });
 });
 
+describe("an automatic update beside a finished replica", () => {
+  const started = ({ events }) => events.filter((event) => event.startsWith("start"));
+
+  it.each([0, 1])("leaves one that has exited with %i to the next up", async (code) => {
+    const web = app("web", "hourly", { replicas: 2 });
+    const world = await startWatching([web]);
+    await world.exit("shop-web@2.service", code);
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect([started(world), world.findings()]).toEqual([["start web@1 v1"], []]);
+    expect(world.digests()).toEqual(new Set([SECOND]));
+
+    await world.up([web]);
+    expect(started(world)).toEqual(["start web@2 v1"]);
+  });
+
+  it("restarts only the running replicas of a dependant", async () => {
+    const proxy = service("proxy", {
+      replicas: 2,
+      needs: { web: "started" },
+      restartsAfter: ["web"],
+    });
+    const world = await startWatching([app("web", "hourly"), proxy]);
+    await world.exit("shop-proxy@2.service", 0);
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect([started(world), world.findings()]).toEqual([
+      ["start web@1 v1", "start proxy@1 v1"],
+      [],
+    ]);
+  });
+
+  it("does not start it when it rolls back", async () => {
+    const world = await startWatching([app("web", "hourly", { replicas: 2 })]);
+    await world.exit("shop-web@2.service", 0);
+    world.registry.digest = SECOND;
+    await world.nextHour(world.failing(SECOND));
+    expect(started(world)).toEqual(["start web@1 v1", "start web@1 v1"]);
+    expect(world.digests()).toEqual(new Set([IMAGE]));
+  });
+});
+
 describe("an automatic update of a pod", () => {
   const DATA = "HealthCmd=true\nVolume=shop_uploads:/uploads";
   const started = ({ events }) => events.filter((one) => /^start (?!.*-pod)/.test(one));
@@ -385,6 +436,16 @@ describe("an automatic update of a pod", () => {
     const world = await withStopped("side", [podOf({ web: {}, side: {}, seed: { act: "exit" } })]);
     await world.nextHour();
     expect([started(world), world.digests()]).toEqual([["start web@1 v1"], new Set([SECOND])]);
+  });
+
+  it("does not start a container that has finished in only one replica", async () => {
+    const instances = ["shop-web-pod@1.service", "shop-web-pod@2.service"];
+    const world = await startWatching([{ ...podOf({ web: {}, side: {} }), instances }]);
+    await world.exit("shop-side@2.service", 0);
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect(started(world).sort()).toEqual(["start side@1 v1", "start web@1 v1", "start web@2 v1"]);
+    expect(world.findings()).toEqual([]);
   });
 
   it("does not happen for a service that is stopped", async () => {

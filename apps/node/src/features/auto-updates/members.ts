@@ -20,6 +20,8 @@ export interface Member {
   readonly units: readonly string[];
   /** An update must not start it. */
   readonly isStopped: boolean;
+  /** Those of `units` that are stopped or have finished while others run. An update starts none of them. */
+  readonly idle: readonly string[];
 }
 
 /**
@@ -35,7 +37,10 @@ export function membersOf(groups: readonly UnitGroup[], view: ClusterView): Memb
   for (const member of needed) {
     for (const job of jobs) if (awaitsCompletion(member, job)) needed.add(job);
   }
-  return members.map((member) => ({ ...member, isStopped: !needed.has(member) }));
+  return members.map((member) => {
+    const isAwaited = [...needed].some((dependant) => awaitsCompletion(dependant, member));
+    return { ...member, isStopped: !needed.has(member), idle: isAwaited ? [] : member.idle };
+  });
 }
 
 function membersOfGroup(
@@ -58,6 +63,7 @@ function membersOfGroup(
     const { name } = model.name;
     const image = tryParseReference(model.container?.image ?? "");
     const units = Object.keys(group.units).map((instance) => instanceLike(name, instance));
+    const atRest = units.filter((unit) => isAtRest(unit, view));
     return {
       group,
       model,
@@ -66,6 +72,7 @@ function membersOfGroup(
       service: parseUnit(name, content).compose?.service ?? group.service,
       reference: image && formatReference(image),
       isStopped: isStopped(units),
+      idle: atRest.length < units.length ? atRest : [],
     };
   });
 }

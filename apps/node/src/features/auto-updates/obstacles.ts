@@ -12,8 +12,10 @@ import type { Watch } from "./watches.js";
 export function obstacleOf({ watchers, replaced }: Watch, view: ClusterView): string | undefined {
   // The update of a pod waits for all of its running services.
   const groups = groupsOf(watchers);
-  const units = replaced.flatMap(({ group, units }) => (groups.includes(group) ? units : []));
-  const unhealthy = units.find((unit) => !isHealthy(unit, view));
+  const running = replaced
+    .filter(({ group }) => groups.includes(group))
+    .flatMap(({ units, idle }) => units.filter((unit) => !idle.includes(unit)));
+  const unhealthy = running.find((unit) => !isHealthy(unit, view));
   if (unhealthy !== undefined) return `${unhealthy} is not healthy`;
   // It also waits for the conditions of the pod's stopped services.
   const models = groupsOf(replaced)

@@ -6,7 +6,8 @@ import type { Caller } from "../../api/auth/caller.js";
 import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, putOp } from "../../state/registry.js";
+import { deleteOp, desireOp, putOp, unchanged } from "../../state/registry.js";
+import { isFinished, runOf } from "../../state/run.js";
 import type { Deployer, ProjectData } from "../deployments/index.js";
 import type { FeatureContext } from "../feature.js";
 import { type ImageTags, pinnedImages } from "../images/index.js";
@@ -174,6 +175,7 @@ export class Updater {
     try {
       const caller = this.#caller(attempt);
       await tags.pull(reference, digest, caller, signal);
+      for (const unit of services.stopped) await this.#markStopped(unit);
       const at = this.#options.now();
       const recourse = recourseOf(updated, dataOf(project), at);
       await this.#write({ ...record, attempt: { ...attempt, at, recourse } });
@@ -181,6 +183,7 @@ export class Updater {
         action: "up",
         services: [...services.updated, ...services.dependants],
         inactive: services.inactive,
+        stopped: services.stopped,
         checkpoint: true,
         isUnattended: true,
         images: { [reference]: digest },
@@ -197,6 +200,17 @@ export class Updater {
       if (deploymentsOf(project).some(({ id }) => id === attempt.id)) return;
       await this.#finish(record, attempt, { type: "unchanged", cause: messageOf(error) });
     }
+  }
+
+  /** Marks a finished replica as stopped, so that neither its new file nor a rollback runs it again. */
+  async #markStopped(unit: string): Promise<void> {
+    const { view, keys } = this.#options;
+    if (!isFinished(runOf(view, unit))) return;
+
+    const compare = [unchanged(keys.desired(unit), view.desired.get(unit)?.modRevision ?? 0)];
+    const success = [desireOp(this.#options, unit, "loaded")];
+    const { succeeded } = await commit(this.#options, this.#leadership, { compare, success });
+    if (!succeeded) throw new Error(`${unit} has changed meanwhile`);
   }
 
   async #follow(record: AutoUpdateRecord, attempt: Attempt): Promise<void> {

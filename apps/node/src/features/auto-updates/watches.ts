@@ -100,6 +100,8 @@ export interface UpdateServices {
   readonly dependants: WantedService[];
   /** The services that stay stopped, even if their pod is deployed. */
   readonly inactive: string[];
+  /** The replicas of its running services that stay stopped. */
+  readonly stopped: string[];
 }
 
 /** Returns the services that an update of a tag deploys, with the settings of the last `up`. */
@@ -138,6 +140,7 @@ export function servicesToUpdate(
     inactive: members.flatMap((one) =>
       one.isStopped && affected.has(one.group) ? one.service : [],
     ),
+    stopped: running.filter(({ group }) => affected.has(group)).flatMap(({ idle }) => idle),
   };
 }
 

@@ -114,10 +114,11 @@ function needsStart(
 ): boolean {
   // The states are given, as by a checkpoint, which knows the containers that ran with its data.
   if (wanted.desired !== undefined) return false;
+  if (wanted.stopped.includes(replica.name)) return false;
 
-  const activeMembers = state.units.filter(
-    ({ pod, service }) => pod === replica.name && !inactive.includes(service),
-  );
+  const activeMembers = state.units
+    .filter(({ pod, service }) => pod === replica.name && !inactive.includes(service))
+    .filter(({ name }) => !wanted.stopped.includes(name));
   const runsAgain = wanted.rerun === true && hasStatus(replica, "completed");
   return isDown(replica) || activeMembers.some(isDown) || runsAgain;
 }

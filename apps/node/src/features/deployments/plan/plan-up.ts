@@ -35,6 +35,8 @@ export interface Target extends Omit<UpRequest, "action"> {
   readonly unselected?: readonly string[];
   /** The services that a rollback with data restores only because it restores the whole project. */
   readonly bystanders?: readonly string[];
+  /** The stopped containers that an automatic update, or its rollback, does not start. */
+  readonly stopped?: readonly string[];
   /** The number of the revision that a rollback restores. */
   readonly restores?: number;
   readonly warnings?: readonly string[];
@@ -91,7 +93,7 @@ export function planUp(target: Target, state: ProjectState): Program {
 
 /** Reads the wanted services, and sorts them so that each comes after those that it waits for. */
 export function readAll(target: Target, state: ProjectState): Wanted[] {
-  const given = target.services.map((service) => readWanted(service, state));
+  const given = target.services.map((service) => readWanted(service, state, target.stopped));
 
   const names = serviceNames(given);
   const duplicate = names.find((name, index) => names.indexOf(name) !== index);

@@ -23,6 +23,8 @@ export interface UnattendedUp extends UpRequest {
    * new files. Restoring the checkpoint then discards no write of their old containers.
    */
   readonly stopFirst?: readonly string[];
+  /** The stopped containers that get their service's new file, but do not start. */
+  readonly stopped?: readonly string[];
 }
 
 /** A rollback of the cluster's own. */

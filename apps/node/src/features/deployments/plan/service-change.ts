@@ -27,7 +27,7 @@ export interface ServiceChange {
   readonly unawaited: readonly string[];
   /** See {@link UpOptions.inactive}. */
   readonly inactive: readonly string[];
-  /** The containers of inactive members that do not run, and so must not start with their pod. */
+  /** The containers that must not start with their pod: those that stay stopped, and inactive ones at rest. */
   readonly idle: readonly string[];
 }
 
@@ -50,7 +50,7 @@ export function serviceChange(
     patient: hasData && deploysNewVersion(plan) && wanted.update.strict !== true,
     unawaited: unawaited.map(({ service }) => service),
     inactive,
-    idle: idleContainers(wanted, inactive, state),
+    idle: [...idleContainers(wanted, inactive, state), ...wanted.stopped],
   };
 }
 

@@ -72,8 +72,10 @@ export function createSteps(
 }
 
 /** Returns the desired state of a new instance. Only its timer starts a scheduled job. */
-export function desiredOf({ timer, desired }: Wanted, instance: string): Desired {
-  return timer ? "inactive" : (desired?.[instance] ?? "launched");
+export function desiredOf({ timer, desired, stopped }: Wanted, instance: string): Desired {
+  if (timer) return "inactive";
+  if (stopped.includes(instance)) return "loaded";
+  return desired?.[instance] ?? "launched";
 }
 
 /** Returns the steps that give the existing units their new file, if that leaves the containers alone. */
@@ -145,10 +147,11 @@ function rolloutSteps({ wanted, deadlineMs, hasData, patient, unawaited }: Servi
   ];
 }
 
-/** Returns the steps that restart all replicas except those that start anyway. */
+/** Returns the steps that restart all replicas except those that start anyway, or stay stopped. */
 function restartSteps({ wanted, plan }: ServiceChange): Step[] {
   const { unit, instances } = wanted;
-  const units = instances.filter((name) => !plan.add.includes(name) && !plan.start.includes(name));
+  const skipped = [...plan.add, ...plan.start, ...wanted.stopped];
+  const units = instances.filter((name) => !skipped.includes(name));
   if (isJob(wanted)) return [{ type: "put", units, desired: "launched", again: true }];
   return [
     { type: "restart", unit, units, awaitLast: false },
@@ -158,7 +161,7 @@ function restartSteps({ wanted, plan }: ServiceChange): Step[] {
 
 /** Returns the instance itself or, if it is a running pod, those of its containers that are down. */
 function unitsToStart(instance: string, change: ServiceChange, { units }: ProjectState): string[] {
-  const { inactive, plan } = change;
+  const { wanted, inactive, plan } = change;
   const stored = units.find(({ name }) => name === instance);
   if (stored === undefined || isDown(stored) || isCompleted(stored)) return [instance];
 
@@ -166,6 +169,7 @@ function unitsToStart(instance: string, change: ServiceChange, { units }: Projec
   const isRolledOut = plan.action === "update" && plan.replace.includes(instance);
   return units
     .filter((unit) => unit.pod === instance && isDown(unit) && !inactive.includes(unit.service))
+    .filter(({ name }) => !wanted.stopped.includes(name))
     .filter(({ desired }) => !isRolledOut || desired !== "launched")
     .map(({ name }) => name);
 }

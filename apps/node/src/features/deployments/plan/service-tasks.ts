@@ -130,7 +130,7 @@ function readinessStep(member: Member, change: ServiceChange, state: ProjectStat
   return {
     type: "await",
     until: unawaited.includes(member.service) ? "started" : "ready",
-    units: launched.map(containerIn),
+    units: launched.map(containerIn).filter((name) => !wanted.stopped.includes(name)),
     known: stable.map(containerIn),
     pods: wanted.model.pod ? instances : [],
     mayVanish: wanted.isAutoscaled,

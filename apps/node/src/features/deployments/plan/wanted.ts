@@ -33,12 +33,18 @@ export interface Wanted extends RestoredService {
   readonly isAutoscaled: boolean;
   /** The services in its pod, or else the service itself. */
   readonly members: readonly Member[];
+  /** The containers of its members that stay stopped, although other replicas run. */
+  readonly stopped: readonly string[];
   /** Present for a job without a schedule: the volumes that it can change. */
   readonly jobVolumes?: readonly string[];
 }
 
 /** Reads a service's file. Throws NodeError if it is invalid, or not one of the project's. */
-export function readWanted(given: RestoredService, state: ProjectState): Wanted {
+export function readWanted(
+  given: RestoredService,
+  state: ProjectState,
+  keptStopped: readonly string[] = [],
+): Wanted {
   const { unit, content, timer, update = DEFAULT_UPDATE } = given;
   const { model, service } = readFile(unit, content, state);
   checkUnitNames(given);
@@ -61,7 +67,13 @@ export function readWanted(given: RestoredService, state: ProjectState): Wanted 
       instances: instances.map((instance) => instanceLike(name, instance)),
     };
   });
-  return { ...given, service, model, update, instances, isAutoscaled, members };
+
+  // A client may have started one of them since the request was made.
+  const stopped = members
+    .flatMap((member) => member.instances)
+    .filter((name) => keptStopped.includes(name))
+    .filter((name) => state.units.find((stored) => stored.name === name)?.desired !== "launched");
+  return { ...given, service, model, update, instances, isAutoscaled, members, stopped };
 }
 
 /** Throws NodeError unless the service is a template with numbered instances, or a single unit. */

@@ -96,7 +96,29 @@ export function rollbackTarget(
   const remove = deployed
     .map(({ service }) => service)
     .filter((service) => !skipped.includes(service));
-  return { services, remove, unselected, bystanders: inactive, restores, images, warnings };
+  // With data, the checkpoint knows which containers ran.
+  const stopped = scope.isUnattended && !scope.data ? stoppedContainers(units) : [];
+  return {
+    services,
+    remove,
+    unselected,
+    bystanders: inactive,
+    stopped,
+    restores,
+    images,
+    warnings,
+  };
+}
+
+/** Lists the stopped containers, except those that the failed update has stopped. */
+function stoppedContainers(units: Project["units"]): string[] {
+  return units
+    .filter(({ role, desired }) => role === "container" && desired === "loaded")
+    .filter(
+      ({ containers }) =>
+        !containers.some(({ run }) => run.type === "stopped" && run.by === "update"),
+    )
+    .map(({ name }) => name);
 }
 
 /** Warns of each service that will not be as the restored revision has it. */

@@ -101,6 +101,49 @@ it("gives a completed Compose job the new version without running it again", asy
   expect(isCompletedJob(runOf(view, job))).toBe(true);
 });
 
+const SERVICE = "[X-Compose]\nProject=shop\nService=agent\n";
+const EXITED = { active: "inactive", done: true };
+const FAILED = { active: "failed" };
+
+it.each([
+  ["waits for the start of a global service that has finished", SERVICE, [EXITED, FAILED], false],
+  [
+    "rolls a global service that runs somewhere",
+    SERVICE,
+    [FAILED, { active: "active", ended: undefined }],
+    true,
+  ],
+  ["rolls a global service whose start is retried", SERVICE, [{ ...FAILED, gaveUp: true }], true],
+  ["rolls a finished global unit that is not from Compose", "", [EXITED], true],
+])("%s", async (_, section, states, isRolled) => {
+  const cluster = await startCluster();
+  const { store, view, registry } = cluster;
+  const unit = "shop-agent.service";
+  await cluster.submit(unit, `${file("true")}[X-Fleet]\nGlobal=true\n${section}`);
+  const { content, hash } = view.units.get(unit).value;
+  const start = () => registry.putUnit(unit, content, "launched", { replace: true });
+  await start();
+  const base = { hash, load: "loaded", sub: "dead", mainPid: 0, restarts: 0, changedAt: 0 };
+  for (const [index, state] of states.entries()) {
+    const record = JSON.stringify({
+      ...base,
+      launched: true,
+      ended: launchOf(view, unit),
+      ...state,
+    });
+    await view.reaches((await store.put(keys.of("state", `${unit}/m${index}`), record)).revision);
+  }
+
+  await cluster.set("db", "two");
+  await cluster.control();
+  expect(view.rollouts.has(unit)).toBe(isRolled);
+  if (isRolled) return;
+
+  await start();
+  await cluster.control();
+  expect(view.rollouts.has(unit)).toBe(true);
+});
+
 it("does not retry a version that was rolled back until something changes", async () => {
   const cluster = await startCluster();
   await cluster.set("key", "first");

@@ -7,7 +7,7 @@ import type { Controller } from "../../../engine/engine.js";
 import { claimFence, claimsByName } from "../../../state/claims.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { instancesOf } from "../../../state/instances.js";
-import { keepFinished } from "../../../state/keep-result.js";
+import { isFinishedGlobal, keepFinished } from "../../../state/keep-result.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { newRollout } from "../../../state/new-rollout.js";
 import { podOf } from "../../../state/pods.js";
@@ -92,6 +92,8 @@ export class SecretController implements Controller {
       revoked.includes(reference) ? undefined : currentVersion(view, reference);
     const update = nextUpdate(units, current);
     if (update === undefined) return;
+    // A finished global service is updated once it starts again.
+    if (isFinishedGlobal(view, update.name, update.content)) return;
     // A rollout would run a finished container again. This write starts the next pass.
     for (const [unit, file] of units.files) {
       const next = repin(file, current);
