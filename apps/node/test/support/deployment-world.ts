@@ -80,6 +80,7 @@ export async function startWorld() {
     restoreChecks: [],
     workingServices: [(project) => workingGroups(project, parts, clock.ms)],
   };
+  const missingPaths = new Set();
   const parts = {
     ...state,
     ownership,
@@ -93,6 +94,8 @@ export async function startWorld() {
     resolvers: [withOriginPin(pin, view), confinement.resolver],
     digestOf: (...request) => tags.digestOf(...request),
     coordinator: { check: async (_job) => {}, estimatePause: async (_job) => undefined },
+    missingPaths,
+    isPathMissing: async ({ path }) => missingPaths.has(path),
     log: pino({ level: "silent" }),
     now: () => clock.ms,
   };

@@ -8,6 +8,7 @@ import { type Data, dataFeature } from "../data/index.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { IMAGE_RESERVATIONS, type Images, imagesFeature } from "../images/index.js";
 import { ingressFeature, RESERVED_ROUTES } from "../ingress/index.js";
+import { localPathsFeature } from "../local-paths/index.js";
 import { podsFeature } from "../pods/index.js";
 import {
   DECLARATIONS_CAPABILITY,
@@ -20,7 +21,7 @@ import {
 import { restartsFeature } from "../restarts/index.js";
 import { scalingFeature } from "../scaling/index.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
-import { type Volumes, volumesFeature } from "../volumes/index.js";
+import { isPathMissing, type Volumes, volumesFeature } from "../volumes/index.js";
 import { deploymentClaims } from "./accept/claims.js";
 import { containerNameFence } from "./accept/container-names.js";
 import { Deployer } from "./accept/deployer.js";
@@ -80,6 +81,7 @@ export const deploymentsFeature: FeatureDefinition<Deployments, Needs> = {
     data: dataFeature,
     images: imagesFeature,
     ingress: ingressFeature,
+    localPaths: localPathsFeature,
     pods: podsFeature,
     projects: projectsFeature,
     restarts: restartsFeature,
@@ -137,6 +139,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       coordinator,
       resolvers,
       digestOf,
+      isPathMissing: (place) => isPathMissing(context, place),
     });
 
   function addControllers(engine: Engine, deployer: Deployer): void {

@@ -10,6 +10,7 @@ const LAYERS = [
   "api",
   "accept",
   "protection",
+  "paths",
   "copies",
   "checkpoints",
   "rollback",

@@ -22,6 +22,7 @@ import { projectRoutes } from "./routes.js";
 import { sourceRoute } from "./sources/route.js";
 import { SourceStore } from "./sources/source-store.js";
 
+export { withWritablePaths } from "./confinement/linked-paths.js";
 export { checkDefinitions } from "./conflicts.js";
 export * from "./declaration/index.js";
 export { isNetworkGranted, readHost } from "./grants.js";

@@ -42,6 +42,8 @@ const project = fields({
   limits: fields({ cpu: v.exactOptional(v.number()), memory: v.exactOptional(v.number()) }),
   /** The external resources and revoked host names, as `KIND/NAME`. They are not adopted. */
   external: v.exactOptional(names),
+  /** By volume: the subpaths that a limited caller may write to if it is linked. See confinement/linked-paths.ts. */
+  writablePaths: v.exactOptional(v.record(v.string(), names)),
   copy: v.exactOptional(copy),
   /** These two are for earlier releases. See declaration/older-records.ts. */
   checkpointPolicy: v.exactOptional(PolicySchema),

@@ -10,6 +10,7 @@ import type {
 } from "@flotilla/supervisor";
 import type { ContainerVolume, PodSection, UnitModel } from "@flotilla/units";
 import { claimsOn } from "../../state/claims.js";
+import { isConfined } from "../../state/confined.js";
 import { ONE_OFF_LABEL } from "../../state/launch.js";
 import { isSticky, modelOf, tieOf, volumesOf } from "../../state/ties.js";
 import { isFromCompose } from "../../state/unit-models.js";
@@ -88,7 +89,8 @@ export class VolumeHook implements PreparationHook {
       this.#checkSubpaths(unit, uses);
       this.#local.uses.set(unit, uses);
       this.#memory.use(unit, wanted);
-      return { volumes: await Promise.all(wanted.map((one, i) => this.#mount(one, uses[i]!))) };
+      const mounts = wanted.map((volume, i) => this.#mount(volume, uses[i]!, request.content));
+      return { volumes: await Promise.all(mounts) };
     }
   }
 
@@ -224,7 +226,7 @@ export class VolumeHook implements PreparationHook {
     }
   }
 
-  async #mount(volume: ContainerVolume, copy: Use): Promise<PreparedVolume> {
+  async #mount(volume: ContainerVolume, copy: Use, content: string): Promise<PreparedVolume> {
     const { destination, readOnly, subpath, tmpfs } = volume;
     const root = await realpath(
       tmpfs === undefined
@@ -233,9 +235,13 @@ export class VolumeHook implements PreparationHook {
     );
     const isLinkedFile = subpath === FILE_ENTRY && !(await stat(root)).isDirectory();
     const source = isLinkedFile ? root : join(root, subpath ?? "");
+    // A limited caller's read-only mount must add nothing to a path of the machine.
+    const isLinked = this.#local.recordOf(copy)?.path !== undefined;
+    const mayWrite = !(isLinked && readOnly && isConfined(content));
     // Docker creates the missing source of a bind mount.
     const isBind = copy.mayNest === true && projectOfBindVolume(copy.name) !== undefined;
-    if (isBind && subpath !== undefined && !isLinkedFile) await createSubpath(root, subpath);
+    if (mayWrite && isBind && subpath !== undefined && !isLinkedFile)
+      await createSubpath(root, subpath);
     if ((await realpath(source).catch(() => undefined)) !== source) {
       throw conflict(
         `cannot mount ${subpath} of volume ${copy.name}: it does not exist or is a symbolic link`,
@@ -244,7 +250,12 @@ export class VolumeHook implements PreparationHook {
     }
     if (subpath !== undefined)
       return { source, destination, readOnly, populate: false, noLinks: true };
-    return { source, destination, readOnly, populate: volume.copy && tmpfs === undefined };
+    return {
+      source,
+      destination,
+      readOnly,
+      populate: mayWrite && volume.copy && tmpfs === undefined,
+    };
   }
 }
 

@@ -50,6 +50,7 @@ export {
 export { hasEmptyCopy } from "./empty-copies.js";
 export { entriesOf, ifMissing } from "./files.js";
 export { homeTopic } from "./followers.js";
+export { isPathMissing, linkOf } from "./links.js";
 export { LiveCopy } from "./live-copy/live-copy.js";
 export { canCopyLive, tracksWrites } from "./live-copy/tracks-writes.js";
 export { type MountTable, readMountTable } from "./mount-table.js";

@@ -38,6 +38,7 @@ export async function admit(
     (file) => file.instances !== 0 || confinement.review(project, [file]).length === 0,
   );
   refuseUnconfined(confinement, project, runs);
+  if (caller.project !== undefined) refuseReadOnlyTargets(project, program, options);
   refuseTakenNames(program, state, options);
 
   const { pinned, warnings } = await pinFiles(candidate, resolvers);
@@ -99,6 +100,31 @@ export function refuseUnconfined(
       ({ file, line, key, reason, hint }) => `${file}:${line}: ${key}: ${reason}\n  hint: ${hint}`,
     ),
   });
+}
+
+/**
+ * Throws NodeError if a limited caller would restore a checkpoint to a path that an admin has made read-only
+ * since. The check of the mounts misses that once the path's volume is removed.
+ */
+function refuseReadOnlyTargets(
+  project: string,
+  { tasks }: Program,
+  { ownership }: AdmissionOptions,
+): void {
+  const { writablePaths, grants } = ownership.project(project) ?? {};
+  const steps = tasks.flatMap((task) => task.steps);
+  const targets = steps.flatMap((step) => (step.type === "data" ? (step.job.targets ?? []) : []));
+  for (const { name, link } of targets) {
+    const isReadOnly = writablePaths?.[name]?.length === 0 && !grants?.volumes.includes(name);
+    if (link === undefined || !isReadOnly) continue;
+    throw new NodeError(
+      "not-allowed",
+      `cannot restore volume ${name}: its path is read-only for project ${project}`,
+      {
+        hint: "ask an admin to run this rollback",
+      },
+    );
+  }
 }
 
 /**

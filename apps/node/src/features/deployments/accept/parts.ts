@@ -2,6 +2,7 @@ import type { Coordinator } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Images } from "../../images/index.js";
 import type { Projects } from "../../projects/index.js";
+import type { PathOptions } from "../paths/missing-paths.js";
 import type { ProjectReader } from "../plan/project-reader.js";
 import type { RouteGuard } from "../protection/route-guard.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
@@ -10,6 +11,7 @@ import type { AdmissionOptions } from "./admission.js";
 /** The parts of the daemon that accepting a deployment uses. */
 export interface DeployerOptions
   extends AdmissionOptions,
+    PathOptions,
     Pick<FeatureContext, "store" | "keys" | "models">,
     Pick<Projects, "writer" | "revisions" | "sources">,
     Pick<Images, "digestOf"> {

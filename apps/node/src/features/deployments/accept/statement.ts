@@ -2,6 +2,8 @@
 import type { WantedService } from "@flotilla/client";
 import {
   type Declaration,
+  importServices,
+  inPlaceByData,
   policyAfter,
   type ServiceSettings,
   type Statement,
@@ -28,7 +30,10 @@ export function statementOfUp(
     settings: Object.fromEntries(services.map((service) => [service.unit, settingsIn(service)])),
     profiles: withProfiles(declared),
     checkpoints: policyAfter(project, checkpointPolicy, files, declaration, source),
-    ...(request.paths && { paths: request.paths }),
+    ...(request.paths && {
+      paths: request.paths,
+      inPlace: inPlaceByData(request.paths, importServices(project, files)),
+    }),
     leaving: [...remove, ...(request.partial ? [] : undeclared(request, declaration))],
   };
 }

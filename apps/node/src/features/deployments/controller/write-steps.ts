@@ -6,7 +6,7 @@ import { instancesOf } from "../../../state/instances.js";
 import { newRollout } from "../../../state/new-rollout.js";
 import { checkPodChange } from "../../../state/pods.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
-import { deleteOp, destroyOps, putOp, unchanged } from "../../../state/registry.js";
+import { deleteOp, destroyOps, putOp, unchanged, unitHash } from "../../../state/registry.js";
 import { newRollback } from "../../../state/rollback.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
 import { dropWrites } from "../../data/index.js";
@@ -98,7 +98,10 @@ function endRollouts({ units }: StepOf<"end-rollouts">, { keys, view }: StepRun)
  * Starts the rollout of a unit's new file, once no earlier one is in progress. A rollback reverts
  * the earlier one instead, if that leads to its version.
  */
-function beginRollout({ unit, strategy, undo }: StepOf<"rollout">, run: StepRun): Outcome {
+function beginRollout(
+  { unit, strategy, undo, revertsTo = {} }: StepOf<"rollout">,
+  run: StepRun,
+): Outcome {
   const { keys, view, files } = run;
   const content = files[unit] ?? "";
   const last = view.rollouts.get(unit);
@@ -107,12 +110,27 @@ function beginRollout({ unit, strategy, undo }: StepOf<"rollout">, run: StepRun)
   const back = undo && last ? revertTo(unit, last.value, content, run) : undefined;
   if (back === undefined && isMoving(last?.value)) return awaitEarlierUpdate(run);
   checkPodChange(unit, content, view);
-  const record = back ?? newRollout(parseUnitName(unit), content, strategy, view);
+  const record =
+    back ?? withRevertFiles(newRollout(parseUnitName(unit), content, strategy, view), revertsTo);
   return {
     type: "next",
     compare: [unchanged(keys.rollout(unit), last?.modRevision ?? 0)],
     writes: [[putOp(keys.rollout(unit), encodeRecord("rollout", record))]],
   };
+}
+
+/** Makes a new rollout revert to `files`, which are keyed by the hashes of the files that they stand in for. */
+function withRevertFiles(
+  record: RolloutRecord,
+  files: Readonly<Record<string, string>>,
+): RolloutRecord {
+  const contents = { ...record.contents };
+  for (const content of Object.values(files)) contents[unitHash(content)] = content;
+
+  const standIn = (hash: string): string => (files[hash] ? unitHash(files[hash]) : hash);
+  const before = Object.entries(record.before).map(([unit, hash]) => [unit, standIn(hash)]);
+  const adapted = { ...record, contents, before: Object.fromEntries(before) };
+  return record.previous ? { ...adapted, previous: standIn(record.previous) } : adapted;
 }
 
 /**

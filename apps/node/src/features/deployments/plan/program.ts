@@ -56,6 +56,8 @@ export type WriteStep =
       readonly strategy: RolloutRecord["strategy"];
       /** Reverts a rollout in progress instead, if that leads to the same version. */
       readonly undo: boolean;
+      /** The files that a revert restores in place of the present ones, by the hashes of those. */
+      readonly revertsTo?: Readonly<Record<string, string>>;
     }
   | {
       readonly type: "restart";

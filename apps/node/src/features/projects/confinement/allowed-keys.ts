@@ -16,7 +16,13 @@ export type Problem = readonly [reason: string, hint: string];
 
 /** Something outside the unit that a line names. */
 export type Reference =
-  | { readonly kind: ProjectResourceKind; readonly name: string; readonly mustOwn?: boolean }
+  | {
+      readonly kind: ProjectResourceKind;
+      readonly name: string;
+      readonly mustOwn?: boolean;
+      /** The subpath of a volume that is mounted writable. It is empty for the whole volume. */
+      readonly writes?: string | undefined;
+    }
   | {
       readonly kind: "port";
       readonly protocol: string;
@@ -72,7 +78,10 @@ const mounts: Rule = (line) => {
     if (binds.some(({ source }) => source !== own && !isServed(source))) {
       return ["a path of the machine cannot be mounted", "use a named volume, or a relative path"];
     }
-    for (const { name } of volumes) if (name !== undefined) refer({ kind: "volume", name });
+    for (const { name, readOnly, subpath = "" } of volumes) {
+      if (name !== undefined)
+        refer({ kind: "volume", name, writes: readOnly ? undefined : subpath });
+    }
     return undefined;
   })(isUpload ? { ...line, value: rest } : line);
 };

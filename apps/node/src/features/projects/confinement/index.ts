@@ -16,6 +16,7 @@ import type { Ownership } from "../ownership.js";
 import { inNamespace, ownedName } from "../resources.js";
 import type { Problem, Reference } from "./allowed-keys.js";
 import { type CheckedFile, checkFile } from "./check-file.js";
+import { whyNotWritable } from "./linked-paths.js";
 import {
   type Change,
   containersOf,
@@ -168,8 +169,8 @@ export class Confinement {
         hint: "try again once its new version runs",
       });
     }
-    const { refusals } = checkFile(project, unit, content);
-    refuseAny(project, unit, refusals);
+    const { refusals, references } = checkFile(project, unit, content);
+    refuseAny(project, unit, [...refusals, ...this.#refusedWrites(project, references)]);
     // The unit may take a while to stop.
     this.#refuseRevoked(
       unit,
@@ -245,8 +246,22 @@ export class Confinement {
       const [reason, hint] = this.#whyNot(project, reference) ?? [];
       if (reason !== undefined && hint !== undefined) refusals.push({ ...place, reason, hint });
     }
+    refusals.push(...this.#refusedWrites(project, references));
     if (model !== undefined) refusals.push(...this.#unlimited(project, model));
     return { ...checked, refusals, references };
+  }
+
+  /** Refuses the writable mounts of a machine's paths that the project may only read. */
+  #refusedWrites(project: string, references: CheckedFile["references"]): ProjectRefusal[] {
+    return references.flatMap(({ reference, place }) => {
+      if (reference.kind !== "volume" || reference.writes === undefined) return [];
+      // A foreign volume is refused anyway, and the caller must learn nothing about it.
+      if (this.#whyNot(project, reference) !== undefined) return [];
+
+      const part = { volume: reference.name, subpath: reference.writes };
+      const [reason, hint] = whyNotWritable(project, part, this.#options) ?? [];
+      return reason && hint ? { ...place, reason, hint } : [];
+    });
   }
 
   #whyNot(project: string, reference: Reference): Problem | undefined {

@@ -30,5 +30,5 @@ export {
 export { type RouteEntry, routesOf } from "./routes.js";
 export { type ProjectSettings, settingsOf } from "./settings.js";
 export { concluded } from "./transitions.js";
-export { treatedMounts } from "./treatments.js";
+export { inPlaceByData, treatedMounts } from "./treatments.js";
 export { declarationWrite, type WriteSource } from "./write.js";

@@ -147,6 +147,8 @@ export interface Pending {
   })[];
   readonly checkpoints: CheckpointPolicy;
   readonly paths?: readonly PathMount[];
+  /** The paths that are in place, by their data. They stay so even if the deployment fails. */
+  readonly inPlace?: Readonly<Record<DataId, TreatedPath>>;
   /** The services that leave the declaration if they have no unit once it has succeeded. */
   readonly leaving: readonly string[];
   /** The project's next source, or `null` for none. Absent if the present one stays. */
@@ -281,6 +283,7 @@ export const DeclarationSchema: v.GenericSchema<DeclarationRecord> = fields({
       profiles: v.array(fields({ service: v.string(), profiles: names, exposed: optional(names) })),
       checkpoints: PolicySchema,
       paths: optional(v.array(PathMountSchema)),
+      inPlace: optional(v.record(v.string(), fields(treatedPath))),
       leaving: names,
       source: optional(v.nullable(SourceRecordSchema)),
     }),

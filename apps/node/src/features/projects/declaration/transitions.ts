@@ -13,7 +13,7 @@ import {
   type ProjectSpec,
   type ServiceSpec,
 } from "./records.js";
-import { withoutUploadTreatments, withTreatments } from "./treatments.js";
+import { withoutUploadTreatments, withPathsOfFailed, withTreatments } from "./treatments.js";
 
 /** The declaration of a project that was never deployed. */
 export const NOTHING_DECLARED: Declaration = {
@@ -95,7 +95,9 @@ export function concluded(
   hasSucceeded: boolean,
   deployed: ReadonlySet<string>,
 ): Declaration {
-  if (pending === undefined || !hasSucceeded) return known;
+  if (pending === undefined) return known;
+  if (!hasSucceeded) return withPathsOfFailed(known, pending);
+
   const leaving = new Set(pending.leaving);
   const services = known.applied.services
     .filter(({ service }) => deployed.has(service) || !leaving.has(service))

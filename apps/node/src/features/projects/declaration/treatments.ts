@@ -1,7 +1,7 @@
 /** Keeps the treatments of local paths on a declaration's data. The functions are pure. */
-import type { PathMount } from "@flotilla/client";
-import { containerData } from "./from-units.js";
-import type { DataEntry, Declaration } from "./records.js";
+import type { PathMount, TreatedPath } from "@flotilla/client";
+import { containerData, type ImportedService } from "./from-units.js";
+import type { DataEntry, DataId, Declaration, Pending } from "./records.js";
 
 /** Stores the treatments that a successful deployment has submitted. */
 export function withTreatments(known: Declaration, submitted: readonly PathMount[]): Declaration {
@@ -15,6 +15,29 @@ export function withTreatments(known: Declaration, submitted: readonly PathMount
     entries.set(entry.id, { ...entry, local: { source, shown, treatment } });
   }
   return { ...known, data: [...entries.values()] };
+}
+
+/** Returns the submitted paths that are in place, by the data that these services mount for them. */
+export function inPlaceByData(
+  submitted: readonly PathMount[],
+  services: readonly ImportedService[],
+): Record<DataId, TreatedPath> {
+  const paths: Record<DataId, TreatedPath> = {};
+  for (const { service, target, source, shown, treatment } of submitted) {
+    const spec = services.find((candidate) => candidate.spec.service === service)?.spec;
+    const mount = spec?.mounts.find((candidate) => candidate.target === target);
+    if (mount && treatment === "in-place") paths[mount.data] = { source, shown, treatment };
+  }
+  return paths;
+}
+
+/** Stores the treatments of the new paths that a deployment has put in place before it failed. */
+export function withPathsOfFailed(known: Declaration, { inPlace = {} }: Pending): Declaration {
+  const data = known.data.map((entry) => {
+    const local = entry.local ?? inPlace[entry.id];
+    return local && entry.source.type === "local" ? { ...entry, local } : entry;
+  });
+  return { ...known, data };
 }
 
 /**

@@ -141,7 +141,8 @@ function linkingMachine(context: LinkContext, given: string): string {
   throw conflict(message, "upgrade its flotillad");
 }
 
-async function identify(path: string): Promise<PathIdentity> {
+/** Identifies a path of this machine. */
+export async function identify(path: string): Promise<PathIdentity> {
   const stats = await stat(path, { bigint: true }).catch(() => undefined);
   return stats === undefined ? {} : { identity: `${stats.dev}:${stats.ino}` };
 }

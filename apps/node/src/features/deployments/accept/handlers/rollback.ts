@@ -1,6 +1,11 @@
-import { loadDeclaration, type StoredRevision } from "../../../projects/index.js";
+import { type Declaration, loadDeclaration, type StoredRevision } from "../../../projects/index.js";
 import { chooseCheckpoint, withData } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
+import {
+  type AdaptedRevision,
+  reviewRestoredPaths,
+  withPathsInPlace,
+} from "../../paths/rollback.js";
 import { planDeployment } from "../../plan/index.js";
 import type { Target } from "../../plan/plan-up.js";
 import type { UnattendedRollback } from "../../plan/request.js";
@@ -27,7 +32,8 @@ import type { Command, Handler } from "./handler.js";
 export const rollbackHandler: Handler<UnattendedRollback> = {
   async plan(command, parts) {
     const { project, given, caller } = command;
-    const { revision, target } = await readTarget(command, parts);
+    const { declaration } = await loadDeclaration(project, parts);
+    const { revision, target } = await readTarget(command, declaration, parts);
     const copy = await planCopy(project, { ...target, action: "rollback" }, caller, parts);
     const { request } = copy;
     const state = await readState(command, parts, copy.record);
@@ -36,9 +42,13 @@ export const rollbackHandler: Handler<UnattendedRollback> = {
       ...parts,
       seesAll: caller.project === undefined,
     });
-    const program = withCopy(steps, copy, parts);
+    const program = await reviewRestoredPaths(
+      project,
+      withCopy(steps, copy, parts),
+      revision,
+      parts,
+    );
 
-    const { declaration } = await loadDeclaration(project, parts);
     const { remove = [] } = request.action === "rollback" ? request : {};
     const statement = statementOfRevision(project, revision, remove, declaration, parts);
     return parts.guard.review({ request, state, caller, copy, program, statement });
@@ -61,8 +71,9 @@ export const rollbackHandler: Handler<UnattendedRollback> = {
 /** Chooses the revision to restore, and reads it as the `up` that would deploy it. */
 async function readTarget(
   { project, given, caller }: Command<UnattendedRollback>,
+  declaration: Declaration,
   parts: Parts,
-): Promise<{ readonly revision: StoredRevision; readonly target: Target }> {
+): Promise<{ readonly revision: AdaptedRevision; readonly target: Target }> {
   const units = parts.reader.units(project, { isLimited: caller.project !== undefined });
   const state = { project, units };
   const scope = { ...given, attempted: attemptedServices(project, given, parts.deployments) };
@@ -72,11 +83,12 @@ async function readTarget(
     : given;
   const leftAloneBy = (candidate: StoredRevision): string[] =>
     leftAlone(state, candidate, scope, parts);
-  const revision =
+  const stored =
     number === undefined
       ? await defaultRevision(project, leftAloneBy, parts)
       : await findRevision(project, number, parts);
 
+  const revision = withPathsInPlace(project, stored, declaration, parts);
   const target = rollbackTarget(state, revision, scope, parts);
   if (given.revertProtection) return { revision, target };
   // By default, each route keeps its present protection.

@@ -1,6 +1,12 @@
-import { changesDeclaration, checkDefinitions, loadDeclaration } from "../../../projects/index.js";
+import {
+  changesDeclaration,
+  checkDefinitions,
+  loadDeclaration,
+  withWritablePaths,
+} from "../../../projects/index.js";
 import { withData } from "../../checkpoints/plan/index.js";
 import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
+import { prepareReverts } from "../../paths/revert.js";
 import { type PlanRequest, planDeployment } from "../../plan/index.js";
 import type { Program } from "../../plan/program.js";
 import { afterStopping, type UnattendedUp } from "../../plan/request.js";
@@ -45,7 +51,13 @@ export const upHandler: Handler<UnattendedUp> = {
     const steps = planDeployment(request, afterStopping(given, state));
     const options = { ...parts, seesAll: caller.project === undefined };
     const withCheckpoint = await withData(steps, { given, request }, state, options);
-    const planned = withCopy(withCheckpoint, copy, options);
+    const complete = withCopy(withCheckpoint, copy, options);
+    const isLimited = caller.project !== undefined;
+    const planned = await prepareReverts(
+      { program: complete, state, statement: stated, isLimited },
+      reading,
+      parts,
+    );
 
     const { source, newFiles, editedFiles } = await planSource(
       project,
@@ -72,6 +84,7 @@ export const upHandler: Handler<UnattendedUp> = {
     const checked = await check(reserved, parts);
     const admitted = chooseTags(checked, parts);
     await takeResources(admitted, parts);
+    await recordWritablePaths(admitted, parts);
     await storeProgram(admitted, parts);
     const sourceWarnings = await storeSource(admitted, parts.sources);
 
@@ -143,4 +156,19 @@ async function takeResources(
   if (request.action === "up" && caller.project === undefined && makesRevision(program)) {
     await parts.writer.declare(project, request);
   }
+}
+
+/** Records the local paths that an unlimited caller mounts writable. A limited one may write to no others. */
+async function recordWritablePaths(
+  { request, state: { project }, caller, stored }: Admitted,
+  parts: Parts,
+): Promise<void> {
+  // An automatic update submits files again that a limited caller may have written.
+  if (request.action !== "up" || stored.record.isUnattended || caller.project !== undefined) return;
+  if (parts.ownership.project(project) === undefined) return;
+
+  const files = request.services.map(({ unit, content }) => ({ name: unit, content }));
+  await parts.writer.update(project, (known) => ({
+    record: withWritablePaths(project, known, files, parts),
+  }));
 }

@@ -1,0 +1,51 @@
+import { posix } from "node:path";
+import type { MachinePath } from "@flotilla/client";
+import type { ContainerVolume } from "@flotilla/units";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { isConfined } from "../../../state/confined.js";
+import { withContainers } from "../../../state/pods.js";
+import { nameOfMachine } from "../../../state/roster.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import { FILE_ENTRY, linkOf } from "../../volumes/index.js";
+
+/** The parts of the daemon that look for paths on machines. */
+export interface PathOptions {
+  readonly view: ClusterView;
+  /** Resolves to true only if the path's machine reports that it is missing. */
+  readonly isPathMissing: (place: MachinePath) => Promise<boolean>;
+}
+
+/** A unit file and its name. */
+export interface NamedFile {
+  readonly name: string;
+  readonly content: string;
+}
+
+/** Lists the volumes that the containers of a file mount. */
+export function volumeMountsOf({ name, content }: NamedFile): ContainerVolume[] {
+  const { model } = parseUnit(name, content);
+  const models = model ? withContainers(model) : [];
+  return models.flatMap(({ container }) => container?.volumes ?? []);
+}
+
+/** Describes each path in place that a file mounts and that is gone. `isProvided` names mounts to skip. */
+export async function missingPaths(
+  file: NamedFile,
+  isProvided: (mount: ContainerVolume) => boolean,
+  { view, isPathMissing }: PathOptions,
+): Promise<string[]> {
+  async function describe(mount: ContainerVolume): Promise<string[]> {
+    const { name = "", subpath = "" } = mount;
+    const link = linkOf(view, name);
+    if (link === undefined || isProvided(mount)) return [];
+
+    // A limited caller's subpath could lead through a symbolic link to any path of the machine.
+    const skipsSubpath = subpath === FILE_ENTRY || isConfined(file.content);
+    const path = skipsSubpath ? link.path : posix.join(link.path, subpath);
+    const isMissing = await isPathMissing({ machine: link.machine, path });
+    return isMissing ? [`${path} no longer exists on ${nameOfMachine(view, link.machine)}`] : [];
+  }
+
+  const problems = await Promise.all(volumeMountsOf(file).map(describe));
+  return [...new Set(problems.flat())];
+}
