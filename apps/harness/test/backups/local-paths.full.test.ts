@@ -117,6 +117,23 @@ describe.runIf(canBackUp && hasRelease)("paths in place", { timeout: 400_000 * P
     expect(await seen()).toBe("edited edited edited edited");
   });
 
+  it("return in a folder with its owner and mode, without a file that was renamed", async () => {
+    const { app, cluster, backUp, restoreOnNewServer } = await deploy({});
+    await app.ok(`mkdir -m 750 private; chown 1234 private; mv app.conf private
+      sed -i 's,[.]/app.conf,./private/app.conf,' compose.yaml; flotilla compose up -d`);
+    await backUp();
+
+    const output = await restoreOnNewServer();
+    const { uid, mode } = statSync(join(app.directory, "private"));
+    expect([uid, mode & 0o777]).toEqual([1234, 0o750]);
+    expect(output).toContain(`checkout ${app.directory}`);
+    expect(output).not.toContain("was not restored");
+    expect(await cluster.ok("volume", "ls")).not.toMatch(/\sn1\b/);
+
+    await cluster.ok("compose", "-p", "shop", "checkout", join(app.directory, "private"));
+    expect(statSync(join(app.directory, "private/compose.yaml")).uid).toBe(1234);
+  });
+
   it("return from a backup of 0.5.0, which has only the uploads of overrides", async () => {
     const server = await deploy({ oldDaemon: true, oldCli: true });
     const { app, cluster, writeAll, seen } = server;

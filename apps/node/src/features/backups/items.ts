@@ -62,6 +62,8 @@ export interface Item
   readonly sharedBy?: readonly string[];
   /** Its project only reads it. */
   readonly isReadOnly?: boolean;
+  /** It is a linked volume that nothing mounts or declares any more. */
+  readonly isRetiredLink?: boolean;
   /** It is a local path that its machine mounts in place of an upload. */
   readonly isOverride?: boolean;
   /** A deployment has stated the `path` of this volume, so it is not only its machine's word. */
@@ -271,6 +273,7 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
     ...(project !== undefined && { project }),
     ...(project === undefined && projects.length > 0 && { sharedBy: projects }),
     ...(isReadOnly && { isReadOnly }),
+    ...(path && entry.isRetired && { isRetiredLink: true }),
     ...(entry.isOverride && { isOverride: true }),
     ...(isPathDeclared(known, entry) && { isPathDeclared: true }),
   };

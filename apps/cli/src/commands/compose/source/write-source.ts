@@ -41,6 +41,8 @@ export async function writeSource(source: ProjectSource, folder: string): Promis
   // The original directory may have been all that protected its files.
   await mkdir(dirname(folder), { recursive: true });
   await mkdir(folder, { recursive: true, mode: 0o700 });
+  // After a restore, root writes into a user's folder. That user must be able to edit the files.
+  const owner = process.getuid?.() === 0 ? await stat(folder) : undefined;
 
   const written: WrittenFile[] = [];
   for (const { path: origin, mode, content } of source.files) {
@@ -52,7 +54,7 @@ export async function writeSource(source: ProjectSource, folder: string): Promis
       written.push({ path, origin, result: "unchanged" });
     } else {
       const keptAs = await moveAside(folder, path);
-      await createFile(join(folder, path), bytes, mode);
+      await createFile(join(folder, path), bytes, mode, owner);
       written.push({ path, origin, result: "written", ...(keptAs && { keptAs }) });
     }
   }
@@ -98,9 +100,11 @@ async function moveAside(folder: string, path: string): Promise<string | undefin
 }
 
 /** Creates and syncs a file. It fails if the name exists, so it follows no link. */
-async function createFile(file: string, bytes: Buffer, mode: number): Promise<void> {
+async function createFile(file: string, bytes: Buffer, mode: number, owner?: Stats): Promise<void> {
   await mkdir(dirname(file), { recursive: true });
   await using handle = await open(file, "wx", mode);
+  // A file server may not let root give files away.
+  if (owner) await handle.chown(owner.uid, owner.gid).catch(() => undefined);
   await handle.writeFile(bytes);
   await handle.sync();
 }

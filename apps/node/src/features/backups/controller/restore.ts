@@ -187,7 +187,9 @@ async function replaceAll(
     report: (text) => void operation.report({ type: "status", text }),
     async stage(target, record) {
       const step = targets.get(target)!;
-      const task = { id, record, target, layers: step.layers };
+      const { volume, path, parents } = step.snapshot;
+      const isSamePlace = (volume ?? path) === step.name;
+      const task = { id, record, target, layers: step.layers, ...(isSamePlace && { parents }) };
       await download(director, step, operation, () =>
         director.runTask(step.machine, "stage", task, operation),
       );

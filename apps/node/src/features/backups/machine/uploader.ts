@@ -19,6 +19,7 @@ import {
 import { DUMP_FILE, writeDump } from "./dump.js";
 import { mountsTag } from "./host-paths.js";
 import { hostPathOf, livePathOf } from "./item-files.js";
+import { parentsTag } from "./parent-directories.js";
 import type { ItemOutcome, Method, SaverParts, SaveTask } from "./save-task.js";
 
 type Overrides = Partial<Pick<SaveOptions, "signal" | "parent" | "isUrgent">>;
@@ -74,7 +75,10 @@ export class Uploader {
   ): Promise<void> {
     const livePath = await livePathOf(this.#machine, item);
     let tags = this.#tagsOf(item, method);
-    if (hostPathOf(item)) tags = { ...tags, mounts: await mountsTag(livePath) };
+    const hostPath = hostPathOf(item);
+    if (hostPath) {
+      tags = { ...tags, mounts: await mountsTag(livePath), parents: await parentsTag(hostPath) };
+    }
     const saved = await this.#upload(item, localCopy ?? livePath, tags, overrides);
 
     // The files may have been deleted or replaced while they were read.

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { workDirectory } from "../credentials.js";
+import { createParents, parentsTag } from "../machine/parent-directories.js";
 import { PathRestorer } from "./path-restorer.js";
 import { Progress } from "./progress.js";
 
@@ -28,7 +29,7 @@ function setUp() {
       return obstacle ?? restorer.restore(item, path, progress.begin(snapshot.id, "path"), source);
     };
   }
-  return { sh, begin };
+  return { root, sh, begin };
 }
 
 describe("a path of a restored cluster", { timeout: 120_000 }, () => {
@@ -53,6 +54,21 @@ describe("a path of a restored cluster", { timeout: 120_000 }, () => {
     expect(await begin({ isTrial: true })("app")).toBe("this machine has files there");
     expect(await begin()("app", { type: "path" })).toBe("this machine has files there");
     expect(sh("cat app/file")).toBe("found\n");
+  });
+
+  it("gets its missing parents back as they were, or else private ones", async () => {
+    const { root, sh } = setUp();
+    const path = join(root, "app/db/file");
+    sh("chmod 750 app; chmod 711 app/db; chown 1234:1235 app 2>/dev/null || :");
+    const describeParents = () => sh("stat -c '%u:%g %a' app app/db");
+    const [before, tag] = [describeParents(), await parentsTag(path)];
+    sh("rm -r app");
+    await createParents(path, tag);
+    expect(describeParents()).toBe(before);
+
+    sh("rm -r app/db");
+    await createParents(path);
+    expect(sh("stat -c %a app app/db")).toBe("750\n700\n");
   });
 
   it("goes to only one of two machines that had it", async () => {

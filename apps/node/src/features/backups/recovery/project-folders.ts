@@ -50,11 +50,13 @@ export async function sourceNotes(
     if (source === undefined) {
       return `The Compose and env files of project ${project} are in no backup. Put your own copy into its earlier folder.`;
     }
-    // Without a path in place, the folder may be another computer's, or one that a limited caller has made up.
-    const ranInFolder = items.some(
-      (item) => item.project === project && (item.path || item.isOverride),
-    );
-    const folder = ranInFolder ? source.directory : `./${project}`;
+    // The last deployer has stated the folder, which may be a laptop's or a limited caller's invention.
+    const { directory } = source;
+    const localPaths = items
+      .filter((item) => item.project === project)
+      .flatMap((item) => (item.isOverride ? item.name : (item.path ?? [])));
+    const isConfirmed = directory !== "/" && localPaths.some((path) => isWithin(path, directory));
+    const folder = isConfirmed ? directory : `./${project}`;
     const command = `flotilla compose -p ${project} checkout ${shellWord(folder)}`;
     return `To write the Compose and env files of project ${project}: ${command}`;
   });

@@ -17,7 +17,7 @@ import {
 } from "../restic/snapshots.js";
 import { readStream, restoreFiles } from "../restic/transfer.js";
 import { type RecoveryOptions, rethrowFor } from "./options.js";
-import { editRecords, listWorkers } from "./rehome.js";
+import { editRecords, forgetLinks, listWorkers } from "./rehome.js";
 import { restoreItems } from "./restore-items.js";
 import { editSnapshot } from "./saved-store.js";
 
@@ -53,11 +53,15 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     const images = await restoreImages(restic, manifest, all, options, notes);
     const newest = newestByItem(good, { ...state, time });
 
-    // No unit waits for an override without a backup, because its upload serves.
-    const items = manifest.items.filter((item) => !item.isOverride || newest.has(item.key));
+    // Nothing waits for these if they have no backup. An override has its upload, and a retired link no user.
+    const unsaved = manifest.items.filter((item) => !newest.has(item.key));
+    const staleLinks = skipData ? [] : unsaved.filter((item) => item.isRetiredLink);
+    const ignored = [...staleLinks, ...unsaved.filter((item) => item.isOverride)];
+    const items = manifest.items.filter((item) => !ignored.includes(item));
 
     const store = join(directory, "restored.db");
     await editSnapshot(join(directory, STORE_FILE), store, dataDirectory, async (savedStore) => {
+      await forgetLinks(savedStore, manifest, staleLinks);
       const workers = await listWorkers(savedStore, manifest);
       const data = await restoreItems(restic, { items, newest, workers }, options);
       notes.push(...data.notes);

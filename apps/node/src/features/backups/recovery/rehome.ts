@@ -5,7 +5,7 @@ import { TRIAL } from "../../../state/trial.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { splitName } from "../../data/index.js";
 import type { Manifest } from "../cluster-state.js";
-import { CLUSTER, pathKey, volumeKey } from "../items.js";
+import { CLUSTER, type Item, pathKey, volumeKey } from "../items.js";
 import type { Snapshot } from "../restic/snapshots.js";
 import { resultOf } from "../schedule.js";
 import { moveOverrides, sourceNotes } from "./project-folders.js";
@@ -45,6 +45,19 @@ export async function listWorkers(store: KeyValue, manifest: Manifest): Promise<
   const members = await new RecordEditor(store, manifest.keyPrefix).list("member");
   const workers = [...members].filter(([, member]) => member.role === "worker");
   return new Set(workers.map(([id]) => id));
+}
+
+/** Removes linked volumes from a saved store, so that they keep no lost machine in the cluster. */
+export async function forgetLinks(
+  store: KeyValue,
+  manifest: Manifest,
+  links: readonly Item[],
+): Promise<void> {
+  const records = new RecordEditor(store, manifest.keyPrefix);
+  for (const { name, id, machine } of links) {
+    await records.delete("volume", name);
+    await records.delete("volumeCopy", `${name}@${id}/${machine}`);
+  }
 }
 
 /**

@@ -7,6 +7,7 @@ import { type Item, volumeKey } from "../items.js";
 import { hasFiles } from "../layers.js";
 import { fillFromLayers } from "../machine/fill.js";
 import { hostPathOf } from "../machine/item-files.js";
+import { createParents } from "../machine/parent-directories.js";
 import type { Restic } from "../restic/restic.js";
 import type { Snapshot } from "../restic/snapshots.js";
 import { layersOfItem } from "./item-layers.js";
@@ -120,6 +121,7 @@ class ItemRestorer implements RestoredItems {
     const id = this.#progress.begin(snapshot.id, "path");
     const source = { isFile: snapshot.file !== undefined, fill: this.#fillerOf(item) };
     const excluded = this.#pathsLeftOut(item);
+    await createParents(path, snapshot.parents);
     const kept = await this.#paths.restore({ ...item, excluded }, path, id, source);
     if (kept.length > 0) {
       this.notes.push(`The files that were at ${path} are kept as ${kept.join(" and ")}.`);

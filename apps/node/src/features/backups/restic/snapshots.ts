@@ -29,6 +29,8 @@ export interface Tags {
   readonly rejects?: string;
   /** For a path of a machine: the mount points that had its files, URL-encoded and separated by spaces. */
   readonly mounts?: string;
+  /** For such a path: `UID:GID:MODE` of each directory above it, outermost first and separated by spaces. */
+  readonly parents?: string;
   /** The relative paths that it leaves to other items, URL-encoded and separated by spaces. */
   readonly excludes?: string;
   /** Present if the item is a single file. */

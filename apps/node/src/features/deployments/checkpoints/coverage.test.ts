@@ -287,6 +287,17 @@ describe("the volumes of a copy", () => {
     ]);
   });
 
+  it("do not include a path that the source no longer mounts", async () => {
+    const world = await startWorld();
+    for (const name of ["old", "new"]) {
+      await world.addVolume(`shop.bind.${name}`, "m1", { path: `/srv/shop/${name}` });
+      await world.up([service("web", { lines: `Volume=shop.bind.${name}:/conf:ro` })]);
+    }
+    const plan = await planCopy(world, "Volume=shop.bind.new:/conf:ro");
+    expect(namesIn(plan.checkpoint.data)).toContain("shop.bind.new");
+    expect(JSON.stringify(plan)).not.toContain("bind.old");
+  });
+
   it("include a directory that the source only reads in place", async () => {
     const world = await startWorld();
     await world.addVolume("shop.bind.media", "m1", { path: "/srv/shop/media" });

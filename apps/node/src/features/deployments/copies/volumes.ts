@@ -17,9 +17,10 @@ export async function fillOf(
   { from, checkpointOf }: CopyRecord,
   options: CopyOptions,
 ): Promise<Fill> {
-  const volumes = listData(from, options).flatMap((datum) =>
-    datum.isExternal ? [] : datum.volumes,
-  );
+  const volumes = listData(from, options).flatMap((datum) => {
+    const isRetiredLink = datum.state === "retired" && datum.volumes.every((copy) => copy.path);
+    return datum.isExternal || isRetiredLink ? [] : datum.volumes;
+  });
   const owned = volumes.flatMap(({ name, anonymous }) => (anonymous ? [] : name));
   // A checkpoint may have volumes that the source has removed since.
   const checkpoint =

@@ -235,6 +235,8 @@ function whyNotKept(
   const { type, owner, projects, path, isWritten, reason } = entry;
   if (!isOwn || (type === "volume" && !owner && !projects.includes(project)))
     return "it is external";
+  // The user may have renamed or deleted such a path.
+  if (path !== undefined && entry.isRetired) return "no service mounts it any more";
   // A restore would undo the user's own changes to such a path.
   const isReadOnly = !isWritten && (type === "path" || (path !== undefined && !isForCopy));
   return reason ?? (isReadOnly ? "no container writes to it" : undefined);
