@@ -1,3 +1,11 @@
+/**
+ * Lists the items of a backup. An item is a volume, a part of one or a path that is saved with one method.
+ * `survey` takes the entries of the data layer, merges nested ones that can be saved together, and gives
+ * each of the rest its method and its writers.
+ *
+ * Excluded data is still an item, with the method `none`. Transient data, such as an upload or the
+ * anonymous volume of a one-off container, is no item, and is listed as omitted.
+ */
 import { isDeepStrictEqual } from "node:util";
 import type { BackupMethod } from "@flotilla/client";
 import { parseUnitName } from "@flotilla/units";
@@ -134,7 +142,10 @@ export function deletedVolumes(known: Known): (key: string) => boolean {
   return (key) => key.startsWith(volumeKey("")) && !names.has(key.split(":")[1] ?? "");
 }
 
-/** A declaration that was imported while its project was down lacks the machines of its paths. */
+/**
+ * Lists the uses of data, and adds a retired one for each recorded path whose units are gone. A declaration
+ * that was imported while its project was down lacks the machines of its paths, so only the record has them.
+ */
 function allUses({ view, models, projects: { ownership } }: Known): Use[] {
   const recorded = [...view.records.backupItem.values()].flatMap(({ value }): Use[] => {
     if (value.path === undefined || value.path.units.some((unit) => view.units.has(unit)))
@@ -146,42 +157,51 @@ function allUses({ view, models, projects: { ownership } }: Known): Use[] {
   return [...listUses({ view, models, ownership }), ...recorded];
 }
 
+/** Divides the volumes, and the other data that `uses` name, into items and omitted data. */
 function survey(known: Known, uses: readonly Use[]): { items: Item[]; omitted: Omitted[] } {
   const { view, models, projects } = known;
   const map = new DataMap(known);
   const entries = entriesOf({ view, models, ownership: projects.ownership }, uses)
-    .filter((entry) => !isEmpty(known, entry))
-    .map((entry) => withReason(known, entry));
+    .filter((entry) => !isEmptyAnonymousVolume(known, entry))
+    .map((entry) => markIfTransient(known, entry));
   const nested = nest(entries, map, {
     merges: (outer, inner) => merges(known, outer, inner),
-    // A part of a volume has settings of its own even if it is only read.
-    takes: (_, { name, isWritten, isRetired, reason }) =>
-      reason === undefined && (splitName(name)[1] !== "" || (isWritten && !isRetired)),
+    takes: (_outer, inner) => isLeftOutOfOuter(inner),
   });
-  const omitted = nested.flatMap(
-    ({ entry: { type, name, machine, users, reason, isTransient } }) =>
-      isTransient && reason
-        ? {
-            type: type === "volume" ? type : ("path" as const),
-            name,
-            users,
-            reason,
-            machineName: machine && nameOfMachine(view, machine),
-          }
-        : [],
-  );
-  const lasting = nested.filter(({ entry }) => !entry.isTransient);
-  return { items: lasting.map((one) => describe(known, map, one)), omitted };
+
+  const items = nested
+    .filter(({ entry }) => !entry.isTransient)
+    .map((lasting) => toItem(known, map, lasting));
+  const omitted = nested.flatMap(({ entry }) => toOmitted(known, entry) ?? []);
+  return { items, omitted };
 }
 
-/** Images declare many volumes that stay empty. Others are empty only until their container is asked to save. */
-function isEmpty({ view }: Known, { name, id = "", machine, owner, backup }: Entry): boolean {
+/** Describes a transient entry, if it has a reason to show. */
+function toOmitted({ view }: Known, entry: Entry): Omitted | undefined {
+  const { name, machine, users, reason, isTransient } = entry;
+  if (!isTransient || !reason) return undefined;
+
+  const type = entry.type === "volume" ? "volume" : "path";
+  return { type, name, users, reason, machineName: machine && nameOfMachine(view, machine) };
+}
+
+/**
+ * Tells whether an entry is an anonymous volume with nothing to save. Images declare many of those.
+ * It does not count as empty if a `before` command or a Redis may fill it during the backup.
+ */
+function isEmptyAnonymousVolume(
+  { view }: Known,
+  { name, id = "", machine, owner, backup }: Entry,
+): boolean {
   if (!owner || backup.before || redisOf(view, machine, owner.unit)?.keepsKeys) return false;
   return view.records.volumeCopy.get(copyKey({ name, id }, machine))?.value.empty === true;
 }
 
-/** An anonymous volume can be restored only for its unit, and a backup would wait for a one-off to end. */
-function withReason({ view, models }: Known, entry: Entry): Entry {
+/**
+ * Marks an anonymous volume as transient if its container is gone or is a one-off. Such a volume can be
+ * restored only for its unit, and a backup would have to wait for a one-off to end.
+ */
+function markIfTransient({ view, models }: Known, entry: Entry): Entry {
   if (entry.owner === undefined || entry.reason !== undefined) return entry;
   const model = modelOf(entry.owner.unit, view, models);
   if (model !== undefined && !(ONE_OFF_LABEL in (model.container?.labels ?? {}))) return entry;
@@ -189,25 +209,43 @@ function withReason({ view, models }: Known, entry: Entry): Entry {
   return { ...entry, reason, isTransient: true };
 }
 
-/** A volume keeps its own item, and so does a path that leads elsewhere: a restored cluster needs both. */
+/**
+ * Tells whether `inner` is saved in the item of `outer`. That requires its name to lie below the other's,
+ * as with `data/www` and `data`, or `/srv/www` and `/srv`. So a whole volume never merges, nor does a path
+ * that is inside only through a link: a restored cluster needs each under its own name.
+ */
 function merges(known: Known, outer: Entry, inner: Entry): boolean {
   if (outer.type !== inner.type || outer.reason !== undefined) return false;
   if (outer.name === inner.name || !isWithin(inner.name, outer.name)) return false;
-  const method = methodOf(known, outer);
+
+  // A path that is no longer used becomes ordinary files of the path around it.
+  const method = preferredMethod(known, outer);
   const savesFiles = method !== "none" && method !== "dump";
   if (savesFiles && inner.isRetired && inner.type === "path") return true;
+
+  // Other data must belong to the same projects, and have no settings that differ.
   if (!isDeepStrictEqual(outer.projects, inner.projects)) return false;
   if (savesFiles && !hasChoice(inner.backup)) return true;
   return (
-    method === methodOf(known, inner) &&
+    method === preferredMethod(known, inner) &&
     isDeepStrictEqual(choiceOf(outer.backup), choiceOf(inner.backup))
   );
+}
+
+/** Tells whether the items around an entry that has not merged leave its files out. */
+function isLeftOutOfOuter({ name, isWritten, isRetired, reason }: Entry): boolean {
+  if (reason !== undefined) return false;
+
+  // A part of a volume has settings of its own even if it is only read.
+  const [, subpath] = splitName(name);
+  return subpath !== "" || (isWritten && !isRetired);
 }
 
 function keyOf({ type, name, machine }: Entry): string {
   return type === "volume" ? volumeKey(name) : pathKey(machine, name);
 }
 
+/** Returns why an entry is not saved, if it is not. An exclusion outlasts the units that set it. */
 function whyExcluded({ view, projects }: Known, entry: Entry): string | undefined {
   const source = projects.ownership.copy(entry.project ?? "")?.from;
   if (source !== undefined) return `it is a copy of project ${source}`;
@@ -217,7 +255,8 @@ function whyExcluded({ view, projects }: Known, entry: Entry): string | undefine
   return entry.reason ?? (isExcluded ? "its unit excludes it" : undefined);
 }
 
-function methodOf(known: Known, entry: Entry, merged: readonly Entry[] = []): BackupMethod {
+/** Returns the method that an entry's settings ask for. {@link toItem} adjusts it to the writers. */
+function preferredMethod(known: Known, entry: Entry, merged: readonly Entry[] = []): BackupMethod {
   const { method, snapshots } = entry.backup;
   if (whyExcluded(known, entry) !== undefined) return "none";
   if (method === undefined && snapshots) return "snapshot";
@@ -225,26 +264,34 @@ function methodOf(known: Known, entry: Entry, merged: readonly Entry[] = []): Ba
   return isFrozenForCopy(known.view, entry, merged) ? "freeze" : "stop";
 }
 
-function describe(known: Known, map: DataMap, { entry, merged, excluded }: Nested<Entry>): Item {
+/** Builds the item of an entry and of those that have merged into it. */
+function toItem(known: Known, map: DataMap, { entry, merged, excluded }: Nested<Entry>): Item {
   const { name, machine, id, path, owner, project, projects, backup } = entry;
-  const users = [...new Set([entry, ...merged].flatMap((one) => one.users))];
+  const members = [entry, ...merged];
   const data = { name, machine, ...(path && { path }), ...(excluded.length > 0 && { excluded }) };
-  const writing = map.overlapping(data).filter(({ writable }) => writable);
-  const writers = new Set(writing.flatMap((one) => (one.relation === "around" ? [] : one.unit)));
-  const outerWriters = new Set(writing.flatMap(({ unit }) => (writers.has(unit) ? [] : unit)));
-  const reason = whyExcluded(known, entry);
-  const { command, unit: file } = (reason === undefined && backup.dump) || {};
-  const commands = beforeCommands([entry, ...merged]);
-  const chosen = methodOf(known, entry, merged);
+
+  // Find the units that mount it, and those that can change it.
+  const users = [...new Set(members.flatMap((member) => member.users))];
+  const writableMounts = map.overlapping(data).filter(({ writable }) => writable);
+  const innerMounts = writableMounts.filter(({ relation }) => relation !== "around");
+  const writers = new Set(innerMounts.map(({ unit }) => unit));
+  const outerMounts = writableMounts.filter(({ unit }) => !writers.has(unit));
+  const outerWriters = new Set(outerMounts.map(({ unit }) => unit));
+
+  // Stop the writers if a freeze could miss data: that of a database file, or the keys of a Redis.
+  const commands = beforeCommands(members);
   const mustStop =
     databaseFileWriters(known, data).length > 0 ||
     stopsToSave(known, { ...data, ...(owner && { owner }), ...commands });
-  const isReadOnly = ![entry, ...merged].some((part) => part.isWritten);
+  let method = preferredMethod(known, entry, merged);
+  if (method === "freeze" && mustStop) method = "stop";
+
+  // Save a local path live if it has no writer, so that it need not wait for jobs or deployments.
+  const isReadOnly = !members.some((member) => member.isWritten);
   const isLocalPath = path !== undefined || entry.isOverride;
-  // With no writer to pause, the backup of a configuration file need not wait for jobs or deployments.
-  const needsNoPause = isLocalPath && isReadOnly && writing.length === 0 && !backup.method;
-  let method = chosen === "freeze" && mustStop ? "stop" : chosen;
+  const needsNoPause = isLocalPath && isReadOnly && writableMounts.length === 0 && !backup.method;
   if (needsNoPause && (method === "freeze" || method === "stop")) method = "live";
+
   const couldFreeze =
     method === "stop" &&
     !mustStop &&
@@ -252,8 +299,9 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
     !!project &&
     !owner &&
     canFreeze(known.view, machine);
-  // A declaration names the template. Without a container, the files are saved.
-  const unit = users.find((one) => one === file || parseUnitName(one).template === file) ?? file;
+  const reason = whyExcluded(known, entry);
+  const dump = reason === undefined ? dumpOf(entry, users) : undefined;
+
   return {
     ...data,
     key: keyOf(entry),
@@ -267,7 +315,7 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
     ...(id !== undefined && { id }),
     ...(owner && { owner }),
     ...(reason !== undefined && { reason }),
-    ...(unit && command && { dump: { unit, command } }),
+    ...(dump && { dump }),
     ...(backup.schedule !== undefined && { schedule: backup.schedule }),
     ...(outerWriters.size > 0 && { outerWriters: [...outerWriters] }),
     ...(project !== undefined && { project }),
@@ -277,6 +325,19 @@ function describe(known: Known, map: DataMap, { entry, merged, excluded }: Neste
     ...(entry.isOverride && { isOverride: true }),
     ...(isPathDeclared(known, entry) && { isPathDeclared: true }),
   };
+}
+
+/** Returns an entry's dump command, and the unit that runs it. */
+function dumpOf({ backup }: Entry, users: readonly string[]): Item["dump"] {
+  if (backup.dump === undefined) return undefined;
+  const { command, unit: declared } = backup.dump;
+
+  // A declaration names the template, so look for an instance. Without one, the files are saved.
+  const container = users.find(
+    (user) => user === declared || parseUnitName(user).template === declared,
+  );
+  const unit = container ?? declared;
+  return unit && command ? { unit, command } : undefined;
 }
 
 function isPathDeclared(
