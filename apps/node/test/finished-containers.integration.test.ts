@@ -79,6 +79,30 @@ describe.each(Object.entries(KINDS))("%s", (_, kind) => {
     expect(isStarting(TOOL, world.view, world.models)).toBe(false);
   });
 
+  it.each([
+    ["started", { run: "again" }, [TOOL]],
+    ["stopped", { state: "loaded" }, []],
+  ])("leaves its memory to its successor when it is %s", async (_, request, expected) => {
+    const memory = "[Service]\nMemoryMax=3G";
+    const world = await setUp(kind, memory);
+    const capacity = { memory: 4 * 1024 ** 3 };
+    await world.put("machine", "m1", { ...world.value("machine", "m1"), capacity });
+    await world.finish();
+    await world.unit("web.service", ["data"], [memory]);
+    for (const unit of [TOOL, "web.service"])
+      await world.put("schedule", unit, { machine: "m1", reason: "" });
+    const evicted = () =>
+      world.planner
+        .current()
+        .plan()
+        .actions.filter(({ type }) => type === "unschedule")
+        .map(({ unit }) => unit);
+    expect(evicted()).toEqual([]);
+
+    await world.put("desired", TOOL, { ...world.value("desired", TOOL), ...request });
+    expect(evicted()).toEqual(expected);
+  });
+
   it("keeps its volumes from being removed or pruned", async () => {
     const world = await setUp(kind, "[Container]\nVolume=cache:/cache");
     await world.finish();

@@ -93,6 +93,11 @@ export interface UnitJob {
    * 0 to 100, default 50. Higher priorities are placed first and preempt lower ones if necessary.
    */
   readonly priority?: number;
+  /**
+   * When the unit last asked for its `requests`, on any increasing scale. Default: 0. If a machine's
+   * capacity is exceeded, the latest among the units with the lowest priority is evicted.
+   */
+  readonly requestedAt?: number;
   readonly affinity?: readonly Affinity[];
   /**
    * Metadata keys: the units of one `group` are spread evenly over the values of the first, then

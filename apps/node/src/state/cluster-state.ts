@@ -8,7 +8,7 @@ import { isClusterTimer, launchOf, triggeredBy } from "./launch.js";
 import { withFacts } from "./machine-facts.js";
 import { portClaimsOf } from "./port-claims.js";
 import type { Desired, MachineRecord } from "./records.js";
-import { holdsNothing, runOf, staysFinished } from "./run.js";
+import { holdsNothing, isStoppedAfterExit, runOf, staysFinished } from "./run.js";
 import { tieOf } from "./ties.js";
 import { rulingTimer, withTimerRules } from "./timer-rules.js";
 import type { ParsedUnit, UnitModels } from "./unit-models.js";
@@ -85,16 +85,28 @@ export function jobOf(
   const failedOn = failure?.launch === launchOf(view, name) ? (failure?.on ?? []) : [];
   const run = runOf(view, name);
   const finished = holdsNothing(run);
-  const isOver = timer === undefined && !finished && staysFinished(run);
+  const hasExited = staysFinished(run) || isStoppedAfterExit(view, name);
+  const isOver = timer === undefined && !finished && hasExited;
   const pod = parsed.model.container?.pod?.unit;
   const podFile = pod && view.units.get(pod)?.value;
   const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;
   return {
-    ...(isOver ? withoutReservations(job) : job),
+    ...(isOver ? withoutReservations(job) : withRequestTime(job, view)),
     ...(priority === undefined ? {} : { priority }),
     ...(failedOn.length === 0 ? {} : { failedOn }),
     ...(finished ? { finished } : {}),
   };
+}
+
+/**
+ * Dates a job's requests by the last change of its file or desired state. A finished container that
+ * starts again then yields to the units that have taken its room.
+ */
+function withRequestTime(job: UnitJob, { units, desired }: ClusterView): UnitJob {
+  const { name, requests = {} } = job;
+  if (Object.keys(requests).length === 0) return job;
+  const revisions = [units, desired].map((records) => records.get(name)?.modRevision ?? 0);
+  return { ...job, requestedAt: Math.max(...revisions) };
 }
 
 /** Frees the CPU, memory and ports of a finished container that keeps its machine. */

@@ -24,6 +24,11 @@ export function hashOfLaunch(launch: string): string {
   return launch.split("/", 1)[0] ?? "";
 }
 
+/** Returns the ID of a launch's run. The first release names no runs. */
+export function runOfLaunch(launch: string): string | undefined {
+  return launch.slice(hashOfLaunch(launch).length + 1) || undefined;
+}
+
 /** Whether two launches follow from one request to start, even if the unit's file changed since. */
 export function isSameRun(a: string, b: string): boolean {
   const run = a.slice(hashOfLaunch(a).length);

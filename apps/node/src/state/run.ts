@@ -4,7 +4,7 @@ import type { UnitRun } from "@flotilla/client";
 import type { ClusterView } from "./cluster-view.js";
 import { fileOn } from "./file-on.js";
 import type { Run } from "./kinds/core.js";
-import { isSameRun, launchOf, timedRunOf } from "./launch.js";
+import { isSameRun, launchOf, runOfLaunch, timedRunOf } from "./launch.js";
 import type { Records, StateRecord } from "./records.js";
 
 export type { UnitRun };
@@ -68,6 +68,15 @@ export function holdsNothing(run: UnitRun): boolean {
  */
 export function staysFinished(run: UnitRun): boolean {
   return run.type === "succeeded" ? run.as !== "local" : isClosed(run);
+}
+
+/** Tells whether a unit was asked to stop after its container had exited. */
+export function isStoppedAfterExit(view: ClusterView, unit: string): boolean {
+  const { state, run, exited, lastRun } = view.desired.get(unit)?.value ?? {};
+  if (state !== "loaded") return false;
+
+  const endedLaunches = [exited, lastRun?.exit && lastRun.launch];
+  return endedLaunches.some((launch) => launch !== undefined && runOfLaunch(launch) === run);
 }
 
 /** Tells whether a run is over on every machine that it may move to, and is no completed job. */

@@ -4,7 +4,7 @@ import { templateOf } from "./templates.js";
 const NONE: readonly never[] = [];
 
 /** A job with all defaults filled in. */
-export type NormalizedJob = Required<UnitJob>;
+export type NormalizedJob = Required<Omit<UnitJob, "requestedAt">>;
 
 const DEFAULTS: NormalizedJob = {
   name: "",

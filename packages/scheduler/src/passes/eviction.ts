@@ -32,7 +32,7 @@ export function evictionReason(unit: UnitNode, machine: MachineNode, cluster: Cl
  *
  * - the victims of Replaces=
  * - those with the most conflicts
- * - if capacity is exceeded, those with the lowest priority
+ * - if capacity is exceeded, those with the lowest priority, and of those the latest to ask for room
  *
  * On a tie, the last by name leaves. The result depends only on this machine's units. Returns the
  * evicted units, each with the reason.
@@ -103,10 +103,16 @@ function lowestOverCapacity({ used, capacity, placed }: MachineNode): UnitNode |
     const shares =
       (cpu && requests.cpu > 0) || (memory && requests.memory > 0) || (tasks && requests.tasks > 0);
     if (!shares) continue;
-    if (least === undefined || unit.priority < least.priority) least = unit;
-    else if (unit.priority === least.priority && byName(unit, least) > 0) least = unit;
+    if (least === undefined || yieldsTo(unit, least)) least = unit;
   }
   return least;
+}
+
+/** Tells whether `unit` leaves an overcommitted machine before `other` does. */
+function yieldsTo(unit: UnitNode, other: UnitNode): boolean {
+  if (unit.priority !== other.priority) return unit.priority < other.priority;
+  const laterBy = (unit.job.requestedAt ?? 0) - (other.job.requestedAt ?? 0);
+  return laterBy === 0 ? byName(unit, other) > 0 : laterBy > 0;
 }
 
 /** Restores the evicted units that are compatible with all units that stayed. */
