@@ -45,3 +45,11 @@ export const DIALECTS: readonly Dialect[] = [
   { format: 2, lacks: [...SINCE_0_5, "container-name"] },
   { format: 1, lacks: [...SINCE_0_5, "container-name"] },
 ];
+
+/** The additions that affect only managed keys, so that a unit gets them without a restart. */
+const MANAGED: readonly Addition[] = ["policy-per-mount"];
+
+/** Returns the dialect that a unit has after a change in place: its managed keys have the current form. */
+export function withCurrentManagedKeys({ format, lacks }: Dialect): Dialect {
+  return { format, lacks: lacks.filter((addition) => !MANAGED.includes(addition)) };
+}

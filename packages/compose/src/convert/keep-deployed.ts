@@ -1,7 +1,13 @@
 import { parseUnitFile, podContainerFiles, withoutManagedKeys } from "@flotilla/units";
 import type { ProjectContext } from "./context.js";
 import { convertServices, type WrittenService } from "./convert-services.js";
-import { type Addition, CURRENT_DIALECT, DIALECTS } from "./dialects.js";
+import {
+  type Addition,
+  CURRENT_DIALECT,
+  DIALECTS,
+  type Dialect,
+  withCurrentManagedKeys,
+} from "./dialects.js";
 import { Report } from "./report.js";
 
 const UNTIL = "until the service changes or up --force-recreate";
@@ -101,15 +107,18 @@ async function reproduce(
   // The conversion in the current dialect has reported the file's problems.
   const report = new Report(project);
 
-  const attempts: WrittenService[][] = [];
+  const convertIn = (dialect: Dialect): Promise<WrittenService[]> =>
+    convertServices(names, { ...context, dialect, hidesVariables, report });
+
+  let ofContainers: Dialect | undefined;
   for (const dialect of candidates) {
-    const attempt = await convertServices(names, { ...context, dialect, hidesVariables, report });
+    const attempt = await convertIn(dialect);
     if (matches(attempt, deployedFile, asWritten)) return attempt;
-    attempts.push(attempt);
+    if (matches(attempt, deployedFile, withoutManagedKeys)) ofContainers ??= dialect;
   }
 
   // A new route or policy applies in place, but only if the rest of the file stays as it is.
-  return attempts.find((attempt) => matches(attempt, deployedFile, withoutManagedKeys));
+  return ofContainers && convertIn(withCurrentManagedKeys(ofContainers));
 }
 
 /** Tells whether a deployed file and these services agree in the part that `select` returns. */

@@ -1,3 +1,4 @@
+import { withoutManagedKeys } from "@flotilla/units";
 import { expect, it } from "vitest";
 import { convert, web } from "./support.js";
 
@@ -41,4 +42,24 @@ it("refuses snapshots of a part of a volume, unless that mount is deployed", asy
   const { content } = (await convert(withInner(""), {}, { deployed: new Map() })).of("web");
   const { notices } = await convert(text, {}, { deployed: deployed(content) });
   expect(JSON.stringify(notices)).toContain("this mount is only its cache");
+});
+
+it.each([2, 3])("limits a new setting to its mount in a kept unit of format %i", async (format) => {
+  const convertWith = (settings, units) =>
+    convert(
+      `${withInner(settings)}    logging: { options: { max-size: 10m } }`,
+      {},
+      { deployed: units },
+    );
+  const { content } = (await convertWith("", new Map())).of("web");
+  const earlier = content
+    .replace(/^Label=flotilla.log.*\n/gm, "")
+    .replace("Format=3", `Format=${format}`);
+
+  const changed = await convertWith("backup: false", deployed(earlier));
+  const file = changed.of("web").content;
+  expect(changed.model("web").flotilla.volumePolicies).toHaveLength(2);
+  expect(withoutManagedKeys(file)).toBe(withoutManagedKeys(earlier));
+  expect(JSON.stringify(changed.notices)).not.toContain("applies to all of its volume");
+  expect((await convertWith("backup: false", deployed(file))).of("web").content).toBe(file);
 });
