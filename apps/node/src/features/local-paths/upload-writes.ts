@@ -8,15 +8,12 @@ import { type Call, type Router, readJson } from "../../api/router.js";
 import type { FeatureContext } from "../feature.js";
 import { UPLOADS_DIRECTORY } from "../projects/index.js";
 import { entriesOf, runProgram } from "../volumes/index.js";
+import HASH_WRITTEN from "./hash-written.sh?raw";
 
 const LOCAL_ROUTE = "POST /flotilla/v1/local/upload-writes";
 const FILES_MAX = 1_000;
 /** Hashing a large cache takes a while. */
 const RESPONSE_MS = 120_000;
-
-/** `version` is written after the upload is unpacked: see `UPLOAD_SCRIPTS`. Files may vanish meanwhile. */
-const HASH_WRITTEN = `cd "$0" && [ -s version ] || exit 0
-find content -type f -cnewer version -print0 | head -zn ${FILES_MAX} | xargs -0r sha256sum -z -- || :`;
 
 const RequestSchema = v.strictObject({
   machine: v.string(),
@@ -51,7 +48,7 @@ async function findWrites(
     const upload = name.replace(/@[^.]+\./, "@.");
     if (!uploads.includes(upload)) continue;
     const directory = join(UPLOADS_DIRECTORY, name);
-    const output = await runProgram(["sh", "-c", HASH_WRITTEN, directory], signal);
+    const output = await runProgram(["sh", "-c", HASH_WRITTEN, directory, `${FILES_MAX}`], signal);
     const files = [...output.matchAll(/([0-9a-f]{64}) {2}content\/?([^\0]*)/g)].map(
       ([, sha256 = "", path = ""]) => ({ path, sha256 }),
     );
