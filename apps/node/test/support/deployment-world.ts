@@ -115,6 +115,7 @@ export async function startWorld() {
     view.reaches((await store.delete(keys.of(kind, name))).revision);
   const effects = {
     areRoutesLoading: () => false,
+    outdatedProxies: () => [],
     exitCode: async () => 1,
     setStopTimeout: async (unit, _, ms) => void events.push(`timeout ${short(unit)} ${ms}`),
     cleanUp: async (_, step) => void cleanups.push(step),

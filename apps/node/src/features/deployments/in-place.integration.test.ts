@@ -2,8 +2,10 @@ import { splitPins } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { IMAGE, pod, service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
 import { rosterChanges } from "../../engine/roster/roster-controller.js";
+import { revisionsOf } from "../../state/rollout-history.js";
 import { unitHash } from "../../state/unit-hash.js";
 import { resolveUnit } from "../../state/unit-resolver.js";
+import { clusterEffects } from "./controller/effects.js";
 
 const TEMPLATE = "shop-web@.service";
 const ROUTE = "Ingress=shop.test 80";
@@ -139,3 +141,49 @@ it("lets no other file that is submitted directly have the inherited hash", asyn
     expect(unitHash(await submit(content))).not.toBe(hash);
   }
 });
+
+it.each(["serve", "fail"])(
+  "keeps a change in the unit's history after an update to %s",
+  async (act) => {
+    const world = await startWorld();
+    await world.up([web()]);
+    await world.up([web("", { version: 2, act })]);
+    await world.up([web(ROUTE, { version: act === "fail" ? 1 : 2 })]);
+    const file = world.files()[TEMPLATE];
+    const history = () =>
+      revisionsOf(TEMPLATE, world.view.rollouts.get(TEMPLATE).value).map(({ content }) => content);
+    expect(history()).toContain(file);
+
+    await world.up([web(ROUTE, { version: 3 })]);
+    expect(history()).toContain(file);
+  },
+);
+
+const problem = (code) => ({ code, message: "it is broken", hint: "" });
+const PROTECTED = `${ROUTE} allow=10.0.0.0/8`;
+
+it.each([
+  [PROTECTED, { routes: "earlier" }, "failed"],
+  [`${ROUTE} basic-auth=users`, { routes: "earlier" }, "failed"],
+  [PROTECTED, { routes: "earlier", problem: problem("ingress-config-failed") }, "failed"],
+  [PROTECTED, { routes: "", problem: problem("ingress-port-taken") }, "done"],
+  ["Ingress=other.test 80", { routes: "earlier" }, "done"],
+])(
+  "ends a change to %s with the proxy %j as %s, also if repeated",
+  async (route, proxy, expected) => {
+    const world = await startWorld();
+    const { areRoutesLoading, outdatedProxies } = clusterEffects(world, world);
+    Object.assign(world.effects, { areRoutesLoading, outdatedProxies });
+    await world.up([web(ROUTE)]);
+    await world.put("ingressProxy", "m1", { http: ":80", https: ":443", ...proxy });
+
+    for (let attempt = 0; attempt < 2; attempt++) {
+      expect((await world.up([web(route)])).phase).toBe(expected);
+      const { settled } = await world.plan({ action: "up", services: [web(route)] });
+      expect(settled).toBe(expected === "done");
+    }
+
+    await world.remove("ingressProxy", "m1");
+    expect([(await world.up([web(route)])).phase, world.events]).toEqual(["done", []]);
+  },
+);

@@ -58,7 +58,7 @@ export {
   routeFor,
   routeName,
 } from "./route-table.js";
-export { areRoutesLoading } from "./status.js";
+export { areRoutesLoading, outdatedProxies } from "./status.js";
 export { ClusterRoutes };
 
 /** The routes that no unit has yet, and that no other may take. */

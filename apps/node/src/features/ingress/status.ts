@@ -58,6 +58,21 @@ export function areRoutesLoading(view: ClusterView, routes: ClusterRoutes): bool
   return lacksUsers || info.proxies.some(({ loading }) => loading);
 }
 
+/** Returns the IDs of the machines whose proxy may be serving earlier routes, with or without a problem. */
+export function outdatedProxies(view: ClusterView, routes: ClusterRoutes): string[] {
+  // Without routes, the proxies are about to be removed, and load nothing.
+  const all = routes.table().routes;
+  if (all.length === 0) return [];
+
+  const digest = routesDigest(view, all);
+  const outdated = [...view.records.ingressProxy].filter(([, { value }]) => {
+    const { routes: loaded = digest, problem } = value;
+    const hasNeverListened = loaded === "" && problem?.code === "ingress-port-taken";
+    return loaded !== digest && !hasNeverListened;
+  });
+  return outdated.map(([machine]) => machine);
+}
+
 function isChecked(view: ClusterView, rule: IngressRule, secret: string): boolean {
   const login = view.records.ingressLogin.get(routeId(routeName(rule)))?.value;
   return login !== undefined && login.id === currentValueId(view, secret);

@@ -4,7 +4,7 @@ import { NodeError } from "../../../errors.js";
 import { removeStoreKeys } from "../../container-store/index.js";
 import { type Coordinator, holderOfDeployment } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
-import { areRoutesLoading, ClusterRoutes } from "../../ingress/index.js";
+import { areRoutesLoading, ClusterRoutes, outdatedProxies } from "../../ingress/index.js";
 import {
   fingerprintKeyOf,
   importVolume,
@@ -33,6 +33,7 @@ export function clusterEffects(context: FeatureContext, options: EffectsOptions)
   const routes = new ClusterRoutes(view, models);
   return {
     areRoutesLoading: () => areRoutesLoading(view, routes),
+    outdatedProxies: () => outdatedProxies(view, routes),
     prepareData: (...request) => options.coordinator.prepare(...request),
 
     async exitCode(unit, machine) {

@@ -5,16 +5,19 @@ import { nested } from "../../../state/guarded-writes.js";
 import { instancesOf } from "../../../state/instances.js";
 import { encodeRecord, type UnitRecord } from "../../../state/records.js";
 import { isThere, noneUnder, putOp, unchanged } from "../../../state/registry.js";
+import { withEditedFile } from "../../../state/rollout-history.js";
 import { unitHash } from "../../../state/unit-hash.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
 import { containerChanges } from "../../pods/index.js";
-import { findOutdatedMachine } from "../plan/in-place.js";
+import { findOutdatedMachine, hasProtectedRoute } from "../plan/in-place.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import { inTime } from "./await-containers.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
 /** How long a deployment waits for a proxy that neither loads the routes nor reports a problem. */
 const PROXIES_MS = 10_000;
+/** After this long, a deployment fails if a proxy has not loaded a protected route. */
+const PROTECTION_MS = 30_000;
 
 /**
  * Gives a template and its instances, or a global unit, the program's file. It fails rather than replace a
@@ -42,7 +45,7 @@ export function reconfigure(unit: string, run: StepRun): Outcome {
     const put = putOp(key, encodeRecord("unit", { ...stored, content }));
     writes.push(nested([{ compare: [isThere(key)], success: [put] }]));
   }
-  writes.push(failedRolloutOps(unit, file, run));
+  writes.push(rolloutOps(unit, file, run));
 
   const sameRollout = unchanged(keys.rollout(unit), rollout?.modRevision ?? 0);
   return { type: "next", compare: [sameRollout, noneWrittenSinceView(unit, run)], writes };
@@ -54,8 +57,23 @@ export function awaitReconfigured(unit: string, run: StepRun): Outcome {
   const pending = withInstances(unit, view).flatMap((pod) => containerChanges(pod, view, models));
   if (pending.length > 0) return inTime(run, `the containers of ${run.task.service}`, {});
 
+  const file = view.units.get(unit)?.value;
+  const model = file && models.get(unit, file).model;
+  const outdated = model && hasProtectedRoute(model) ? effects.outdatedProxies() : [];
+  if (outdated.length > 0) {
+    const isOverdue = nowMs - memory.sinceMs > PROTECTION_MS;
+    return isOverdue ? protectionNotLoaded(outdated, run) : { type: "wait" };
+  }
+
   const leftMs = memory.sinceMs + PROXIES_MS - nowMs;
   return leftMs > 0 && effects.areRoutesLoading() ? { type: "wait", ms: leftMs } : { type: "next" };
+}
+
+function protectionNotLoaded(machines: readonly string[], { view, task }: StepRun): Outcome {
+  const names = machines.map((id) => view.machines.get(id)?.value.name ?? id).join(", ");
+  const message = `cannot confirm the protection of ${task.service}: the ingress of ${names} has not loaded the current routes`;
+  const hint = "see flotilla doctor, then run the command again; the new routes stay deployed";
+  return { type: "fail", failure: { code: "timeout", message, hint } };
 }
 
 function withInstances(unit: string, view: ClusterView): string[] {
@@ -69,13 +87,11 @@ function noneWrittenSinceView(unit: string, { keys, view }: StepRun): Compare {
   return { ...range, target: "mod", result: "less", revision: view.revision + 1 };
 }
 
-/** Updates the copy of the file in a failed rollout's record, from which revisions read the service. */
-function failedRolloutOps(unit: string, file: UnitRecord, { keys, view }: StepRun): RequestOp[] {
+/** Updates the copies of the file in the last rollout's record, from which histories and revisions read it. */
+function rolloutOps(unit: string, file: UnitRecord, { keys, view }: StepRun): RequestOp[] {
   const rollout = view.rollouts.get(unit)?.value;
-  if (rollout?.phase !== "failed" || rollout.contents[file.hash] === undefined) return [];
-
-  const contents = { ...rollout.contents, [file.hash]: file.content };
-  return [putOp(keys.rollout(unit), encodeRecord("rollout", { ...rollout, contents }))];
+  if (rollout === undefined) return [];
+  return [putOp(keys.rollout(unit), encodeRecord("rollout", withEditedFile(rollout, file)))];
 }
 
 function superseded(cause: string, { task }: StepRun): Outcome {

@@ -29,6 +29,8 @@ export type Outcome =
 export interface Effects {
   /** Tells whether a proxy has yet to load the current routes. */
   areRoutesLoading(): boolean;
+  /** Returns the IDs of the machines whose proxy may be serving earlier routes. */
+  outdatedProxies(): readonly string[];
   /** Asks a machine for the last exit code of a unit. */
   exitCode(unit: string, machine: string): Promise<number | undefined>;
   setStopTimeout(unit: string, machine: string, timeoutMs: number): Promise<void>;

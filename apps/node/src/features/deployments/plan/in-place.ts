@@ -8,6 +8,7 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import { isConfined } from "../../../state/confined.js";
 import { withContainers } from "../../../state/pods.js";
 import { downMachines } from "../../../state/roster.js";
+import { isProtected } from "../../../state/route-matching.js";
 import { IN_PLACE_CAPABILITY, inheritHash } from "../../../state/unit-hash.js";
 import { referenceOf, referencesOf } from "../../secrets/index.js";
 import { copyKey, policiesOf } from "../../volumes/index.js";
@@ -54,6 +55,11 @@ export function whyNotInPlace(
 function volumesWithSnapshots({ model }: ServiceFile): string[] {
   const policies = model ? policiesOf(model) : [];
   return policies.filter(({ snapshots }) => snapshots).map(({ volume }) => volume);
+}
+
+/** Tells whether a service, or any container of a pod, has a route with a protection. */
+export function hasProtectedRoute(model: UnitModel): boolean {
+  return withContainers(model).some(({ flotilla }) => flotilla.ingress?.some(isProtected));
 }
 
 /** Reads the facts that {@link whyNotInPlace} needs. */

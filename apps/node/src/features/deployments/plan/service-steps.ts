@@ -1,5 +1,6 @@
 /** Turns the plan of one service into the steps that change its units. */
 import type { Desired } from "../../../state/records.js";
+import { hasProtectedRoute } from "./in-place.js";
 import { isTimer } from "./names.js";
 import type { Step } from "./program.js";
 import { isCompleted, isDown, type ProjectState } from "./project-state.js";
@@ -30,6 +31,7 @@ export function launchSteps(
     ...replicaSteps(change, state),
     ...timerSteps(change, state),
     ...removalSteps(removedLast, state),
+    ...protectionCheckSteps(change, state),
   ];
   const adjusted = steps.map((step) => onMachines(keepingIdle(step, change.idle), machines));
   return [...stopIdleSteps(change, state), ...adjusted];
@@ -86,6 +88,19 @@ function inPlaceSteps({ wanted: { unit }, plan }: ServiceChange): Step[] {
     { type: "reconfigure", unit },
     { type: "await-reconfigured", unit },
   ];
+}
+
+/**
+ * Returns the step that checks the proxies of an unchanged service with a protected route. A change in place
+ * keeps its file if a proxy has not loaded it, and repeating the command must not turn that into a success.
+ */
+function protectionCheckSteps({ wanted, plan }: ServiceChange, { inPlace }: ProjectState): Step[] {
+  const keepsFile = !plan.inPlace && !deploysNewVersion(plan);
+  if (!keepsFile || !hasProtectedRoute(wanted.model)) return [];
+
+  // A leader of an earlier release does not know the step.
+  const isSupported = inPlace !== undefined && inPlace.outdatedMachine() === undefined;
+  return isSupported ? [{ type: "await-reconfigured", unit: wanted.unit }] : [];
 }
 
 /** Returns the steps that create, update, restart and start the wanted replicas. */
