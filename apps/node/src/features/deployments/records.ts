@@ -72,10 +72,17 @@ const IntentSchema = fields({
  * Why a service has an open failure:
  * - `failed`: an `up` was cancelled, or could not make the change that it asked for.
  * - `auto-update`: the same, for an automatic update.
+ * - `unsubmitted`: an `up` has ended before it could change anything, such as in its build.
  * - `broken`: an `up` that asked for no change has failed on the version that was deployed already.
  * - `unawaited`: an `up` did not wait for the new version, which may have failed afterwards.
  */
-const FailureKindSchema = v.picklist(["failed", "auto-update", "broken", "unawaited"]);
+const FailureKindSchema = v.picklist([
+  "failed",
+  "auto-update",
+  "unsubmitted",
+  "broken",
+  "unawaited",
+]);
 
 const DeploymentSchema = fields({
   action: v.string() as v.GenericSchema<DeploymentRequest["action"]>,
@@ -86,6 +93,8 @@ const DeploymentSchema = fields({
   isUnattended: v.exactOptional(v.boolean()),
   /** The request of an `up`. Absent until it is submitted, and in the records of earlier releases. */
   intent: v.exactOptional(IntentSchema),
+  /** The services that its client was working on before the submission, if it has named them. */
+  prepares: v.exactOptional(v.array(v.string())),
   /** The failures that were open when it began, by service. See queue/open-failures.ts. */
   failuresBefore: v.exactOptional(v.record(v.string(), FailureKindSchema)),
   /** The services among those that had come up after all, when it was submitted. */

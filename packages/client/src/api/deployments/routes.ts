@@ -70,6 +70,11 @@ export interface PostPreparation {
    */
   readonly failed?: boolean;
   /**
+   * The services that count as failed if the `up` is never submitted. A later `up` of them ends that
+   * failure. By default only an `up` of the whole project does.
+   */
+  readonly services?: readonly string[];
+  /**
    * Make a new project a copy at once, so that it stays one if the `up` fails before it is submitted. It has
    * no effect on a project that is a copy already.
    */

@@ -1,4 +1,10 @@
-import { type Client, isActiveDeployment, type PostPreparation } from "@flotilla/client";
+import {
+  type CallOptions,
+  type Client,
+  ClientError,
+  isActiveDeployment,
+  type PostPreparation,
+} from "@flotilla/client";
 import { CliError } from "../../../errors.js";
 import { onInterrupt } from "../../../on-interrupt.js";
 
@@ -13,14 +19,33 @@ export interface Reservation extends AsyncDisposable {
   handOver(): void;
 }
 
+/** Sends a preparation. It is repeated without `services` for a manager of 0.5.0, which refuses them. */
+export async function prepare(
+  api: Client,
+  project: string,
+  id: string,
+  { services = [], ...body }: PostPreparation,
+  options?: CallOptions,
+): Promise<void> {
+  if (services.length > 0) {
+    try {
+      await api.deployments.prepare(project, id, { ...body, services }, options);
+      return;
+    } catch (error) {
+      if (!ClientError.is(error) || error.code !== "bad-request") throw error;
+    }
+  }
+  await api.deployments.prepare(project, id, body, options);
+}
+
 /** Reserves a project. Rejects with `deployment-in-progress` unless `after` is its newest deployment. */
 export async function reserve(
   api: Client,
   project: string,
   id: string,
-  body: Pick<PostPreparation, "after" | "copy">,
+  body: Pick<PostPreparation, "after" | "copy" | "services">,
 ): Promise<Reservation> {
-  await api.deployments.prepare(project, id, body);
+  await prepare(api, project, id, body);
   // If a renewal or the cancellation fails, the reservation expires, which the submission reports.
   const quietly = (call: Promise<unknown>): Promise<unknown> => call.catch(() => undefined);
   const lost = new AbortController();

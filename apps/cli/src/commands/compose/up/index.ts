@@ -51,7 +51,7 @@ async function loadSelection(
     const loaded = await loadWithSelection(invocation, names);
     return { ...loaded, names };
   } catch (error) {
-    await reportFailure(invocation, options, error);
+    await reportFailure(invocation, names, options, error);
     throw error;
   }
 }
@@ -78,7 +78,8 @@ async function deployInTurn(
       await ticket.wait();
     }
   } catch (error) {
-    if (!ticket.isUsed) await reportFailure(invocation, options, error, { project, id: ticket.id });
+    if (!ticket.isUsed)
+      await reportFailure(invocation, selection.names, options, error, { project, id: ticket.id });
     throw error;
   }
 }

@@ -10,7 +10,7 @@ import { up } from "./index.js";
 const VALID = "services: { web: { image: localhost/app } }";
 
 /** Runs an `up` whose first read of the cluster fails. Returns its error and its reports. */
-async function failedUp(text: string, code: string, options = {}) {
+async function failedUp(text: string, code: string, options = {}, names = []) {
   const directory = mkdtempSync(join(tmpdir(), "flotilla-up-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const file = join(directory, "compose.yaml");
@@ -33,7 +33,9 @@ async function failedUp(text: string, code: string, options = {}) {
   });
   const environment = { COMPOSE_FILE: file, COMPOSE_PROJECT_NAME: "shop" };
   const invocation = { context, command: new Command(), environment };
-  const { message } = await up(invocation, [], { deps: true, ...options }).catch((error) => error);
+  const { message } = await up(invocation, names, { deps: true, ...options }).catch(
+    (error) => error,
+  );
   return { message, reports };
 }
 
@@ -50,4 +52,12 @@ it("reports no dry run, and does not try an unreachable cluster again", async ()
   const silent = { message: "refused", reports: [] };
   expect(await failedUp(VALID, "not-allowed", { dryRun: true })).toEqual(silent);
   expect(await failedUp(VALID, "unreachable")).toEqual(silent);
+});
+
+it("names the services, unless the manager refuses that", async () => {
+  const { reports } = await failedUp(VALID, "not-allowed", {}, ["web"]);
+  expect(reports).toEqual([
+    ["shop", { failed: true, services: ["web"] }],
+    ["shop", { failed: true }],
+  ]);
 });

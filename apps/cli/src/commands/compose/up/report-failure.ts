@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { ClientError } from "@flotilla/client";
+import { prepare } from "../deployment/reservation.js";
 import { type Invocation, projectNameOf } from "../invocation.js";
 import type { UpOptions } from "./options.js";
 
@@ -12,6 +13,7 @@ const REPORT_MS = 5_000;
  */
 export async function reportFailure(
   invocation: Invocation,
+  services: readonly string[],
   { dryRun }: UpOptions,
   error: unknown,
   known: { readonly project?: string; readonly id?: string } = {},
@@ -21,7 +23,7 @@ export async function reportFailure(
     // If the files do not even give a name, `rollback` fails on them too.
     const { project = await projectNameOf(invocation), id = randomUUID() } = known;
     const signal = AbortSignal.timeout(REPORT_MS);
-    await invocation.context.api.deployments.prepare(project, id, { failed: true }, { signal });
+    await prepare(invocation.context.api, project, id, { failed: true, services }, { signal });
   } catch {
     // The project is new or has another deployment.
   }

@@ -36,7 +36,8 @@ export async function submitUp(
 
   // Reserve the project, so that no other deployment retags or deletes what is sent.
   const { copy } = request;
-  await using reservation = await reserve(api, project, id, { after, ...(copy && { copy }) });
+  const preparation = { after, services: changingServices(plan), ...(copy && { copy }) };
+  await using reservation = await reserve(api, project, id, preparation);
   const { signal } = reservation;
   ticket.markUsed();
 
@@ -57,4 +58,11 @@ export async function submitUp(
   }
   reservation.handOver();
   return submitted;
+}
+
+/** Returns the services that get a new file, or whose image is built or pulled. */
+function changingServices({ services, images }: ProjectPlan): string[] {
+  const planned = services.filter(({ action }) => action === "create" || action === "update");
+  const imageUsers = images.flatMap((image) => image.services);
+  return [...new Set([...planned.map(({ service }) => service), ...imageUsers])];
 }

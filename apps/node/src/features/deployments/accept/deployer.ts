@@ -73,12 +73,13 @@ export class Deployer {
   async prepare(
     project: string,
     id: string,
-    { failed, copy, ...reservation }: PostPreparation,
+    { failed, copy, services = [], ...reservation }: PostPreparation,
     caller: Caller,
   ): Promise<StoredDeployment> {
     const { deployments, ownership, view } = this.#parts;
     await view.refresh();
-    if (failed) return this.#recordFailure(project, id, reservation, caller);
+    const prepares = [...services];
+    if (failed) return this.#recordFailure(project, id, prepares, reservation, caller);
 
     // Writing the record again renews the reservation.
     if (deployments.find(project, id)) {
@@ -86,14 +87,20 @@ export class Deployer {
         known.phase === "preparing" ? known : undefined,
       );
     }
+
     // Record a new copy as one at once. If its build fails, a plain `up` would otherwise deploy
     // the project on its source's directories.
-
     const isNewCopy = copy !== undefined && ownership.copy(project) === undefined;
     const change =
       isNewCopy &&
       (await planCopy(project, { action: "up", services: [], copy }, caller, this.#parts));
-    const stored = await this.#reserve(project, id, { action: "up" }, caller, reservation);
+    const stored = await this.#reserve(
+      project,
+      id,
+      { action: "up", prepares },
+      caller,
+      reservation,
+    );
     if (change) await saveCopy(project, change, this.#parts);
     return stored;
   }
@@ -184,6 +191,7 @@ export class Deployer {
   async #recordFailure(
     project: string,
     id: string,
+    prepares: string[],
     reservation: Reservation,
     { name: author }: Caller,
   ): Promise<StoredDeployment> {
@@ -196,7 +204,7 @@ export class Deployer {
       code: "not-submitted",
       message: "the up failed in its client, and changed nothing",
     };
-    const record = { author, at: Date.now(), failure, warnings: [] };
+    const record = { author, at: Date.now(), failure, prepares, warnings: [] };
     return deployments.reserve(
       project,
       id,
@@ -217,7 +225,11 @@ export class Deployer {
   async #reserve(
     project: string,
     id: string,
-    { action, isUnattended }: Pick<DeploymentRecord, "action" | "isUnattended">,
+    {
+      action,
+      isUnattended,
+      prepares,
+    }: Pick<DeploymentRecord, "action" | "isUnattended" | "prepares">,
     { name: author }: Caller,
     reservation: Reservation,
   ): Promise<StoredDeployment> {
@@ -230,6 +242,7 @@ export class Deployer {
       phase: "preparing" as const,
       warnings: [],
       ...(isUnattended && { isUnattended }),
+      ...(prepares && { prepares }),
     };
     return deployments.reserve(project, id, record, reservation);
   }

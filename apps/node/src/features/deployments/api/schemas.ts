@@ -204,6 +204,7 @@ export const TurnSchema: v.GenericSchema<unknown, PutTurn> = v.strictObject({ ag
 export const PreparationSchema: v.GenericSchema<unknown, PostPreparation> = v.strictObject({
   after: optional(v.string()),
   failed: flag,
+  services: optional(v.pipe(names, v.maxLength(SERVICES_MAX))),
   copy,
 });
 

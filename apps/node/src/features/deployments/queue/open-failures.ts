@@ -3,7 +3,8 @@
  *
  * An `up` that does not succeed opens a failure for each service that it did not bring up. The
  * failure stays open until the user deploys that service, changes the whole project or rolls back,
- * or a later `up` finds that the service has come up after all.
+ * or a later `up` finds that the service has come up after all. An automatic update that undoes
+ * itself leaves no failure.
  * Meanwhile a plain rollback undoes only the failed `up`s: see rollback/choose-revision.ts.
  *
  * Only a few deployments are kept, so each record has the failures that were open when it began.
@@ -14,15 +15,26 @@ import type { DeploymentRecord, FailureKind, Intent, TaskRecord } from "../recor
 /** The open failures of a project, by service. */
 export type OpenFailures = ReadonlyMap<string, FailureKind>;
 
-/** Stands for the services of an `up` that failed before it reached any, such as in its build. */
-const UNKNOWN_SERVICES = "*";
+/** Stands for the services of an `up` that failed before it reached or named any. */
+export const UNKNOWN_SERVICES = "*";
 
 /** Returns the failures that are open after these deployments. An active `up` counts as cancelled. */
 export function openFailures(oldestFirst: readonly DeploymentRecord[]): OpenFailures {
   let failures: OpenFailures = new Map();
+  let beforeLastUp = failures;
   for (const record of oldestFirst) {
     if (record.failuresBefore) failures = new Map(Object.entries(record.failuresBefore));
-    failures = afterDeployment(failures, record);
+
+    const hasSucceeded = record.phase === "done";
+    if (record.action === "up") {
+      beforeLastUp = failures;
+      failures = hasSucceeded
+        ? afterSuccessfulUp(failures, record)
+        : afterFailedUp(failures, record);
+    } else if (record.action === "rollback" && hasSucceeded) {
+      // An unattended rollback directly follows its automatic update, and undoes only that.
+      failures = record.isUnattended ? beforeLastUp : new Map();
+    }
   }
   return failures;
 }
@@ -37,15 +49,6 @@ export function servicesOfTasks(tasks: readonly Pick<TaskRecord, "service" | "un
 /** Tells whether a planned action changes a service, and does not only start or restart it. */
 export function isChange({ action }: Pick<TaskRecord, "action">): boolean {
   return !isOneOf(action, ["none", "start", "restart"]);
-}
-
-function afterDeployment(before: OpenFailures, record: DeploymentRecord): OpenFailures {
-  const hasSucceeded = record.phase === "done";
-  if (record.action === "up") {
-    return hasSucceeded ? afterSuccessfulUp(before, record) : afterFailedUp(before, record);
-  }
-  const isUndone = record.action === "rollback" && hasSucceeded && !record.isUnattended;
-  return isUndone ? new Map() : before;
 }
 
 function afterSuccessfulUp(before: OpenFailures, record: DeploymentRecord): OpenFailures {
@@ -65,16 +68,19 @@ function afterSuccessfulUp(before: OpenFailures, record: DeploymentRecord): Open
 
 /** Tells whether a successful `up` takes the place of the one that has failed for a service. */
 function supersedes({ change, services, isWholeProject }: Intent, service: string): boolean {
-  if (service === UNKNOWN_SERVICES) return isWholeProject || change === "versions";
+  if (service === UNKNOWN_SERVICES) return isWholeProject;
   return services.includes(service) || (isWholeProject && change !== "none");
 }
 
 function afterFailedUp(before: OpenFailures, record: DeploymentRecord): OpenFailures {
-  const { tasks = [] } = record;
+  const { tasks = [], prepares = [] } = record;
+  const hasBegun = tasks.some(({ service, state }) => service !== "" && state !== "skipped");
+  if (record.isUnattended && record.phase === "failed" && !hasBegun) return before;
+
   const unfinished = tasks.filter(
     (task) => task.failure !== undefined || (task.state !== "done" && isChange(task)),
   );
-  const services = servicesOfTasks(unfinished);
+  const services = record.tasks ? servicesOfTasks(unfinished) : [...prepares];
   if (services.length === 0) services.push(UNKNOWN_SERVICES);
 
   const kind = failureKindOf(record);
@@ -87,7 +93,8 @@ function afterFailedUp(before: OpenFailures, record: DeploymentRecord): OpenFail
 
 function failureKindOf(record: DeploymentRecord): FailureKind {
   if (record.isUnattended) return "auto-update";
-  const isRepetition = record.tasks !== undefined && intentIn(record).change === "none";
+  if (record.tasks === undefined) return "unsubmitted";
+  const isRepetition = intentIn(record).change === "none";
   return isRepetition && record.phase === "failed" ? "broken" : "failed";
 }
 

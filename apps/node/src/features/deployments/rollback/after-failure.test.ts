@@ -87,9 +87,45 @@ it.for([
 
 it("undoes the up that has repaired a failure", async () => {
   const world = await atVersion2();
-  await world.deployer.prepare("shop", randomUUID(), { failed: true }, ADMIN);
+  await world.deployer.prepare("shop", randomUUID(), { failed: true, services: ["web"] }, ADMIN);
   await world.up([web(3, { act: "fail" }), worker(1)]);
   await world.up([web(4)]);
   await rollback(world);
   expect(versions(world).web).toBe(2);
 });
+
+it("forgets an automatic update that has undone itself", async () => {
+  const world = await atVersion2();
+  await world.up([worker(2, { act: "fail" })], { isUnattended: true });
+  await world.deploy({ action: "rollback", revision: 2, isUnattended: true });
+  await world.up([web(3)]);
+  await rollback(world);
+  expect(versions(world)).toEqual({ web: 2, worker: 1 });
+});
+
+it("names the failure that leaves a rollback nothing to do, and the way further back", async () => {
+  const world = await atVersion2();
+  await world.up([web(3, { act: "fail" })]);
+  const { warnings } = await rollback(world);
+  expect(warnings).toEqual([
+    expect.stringMatching(/failed up of web.*flotilla compose -p shop rollback 1$/),
+  ]);
+  expect((await rollback(world)).warnings).toEqual([]);
+});
+
+it.for([
+  [{ services: ["web"] }, "worker", { web: 2, worker: 3 }],
+  [{ services: ["web"] }, "web", { web: 2, worker: 1 }],
+  [{}, "worker", { web: 2, worker: 3 }],
+])(
+  "after a failed build of %j and an up of %s, rolls back to %j",
+  async ([body, name, expected]) => {
+    const world = await atVersion2();
+    const id = randomUUID();
+    await world.deployer.prepare("shop", id, body, ADMIN);
+    await world.deployer.cancel("shop", id);
+    await world.up([service(name, { version: 3 })]);
+    await rollback(world);
+    expect(versions(world)).toEqual(expected);
+  },
+);

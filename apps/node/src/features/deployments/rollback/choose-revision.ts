@@ -12,12 +12,19 @@ import {
   type UnitGroup,
 } from "../../projects/index.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
-import type { OpenFailures } from "../queue/open-failures.js";
+import { type OpenFailures, UNKNOWN_SERVICES } from "../queue/open-failures.js";
 import type { FailureKind } from "../records.js";
+import { refuseMissing } from "./missing-parts.js";
 import { type WorkingGroupsOptions, workingGroups } from "./working-groups.js";
 
 interface Source extends WorkingGroupsOptions, Pick<Projects, "revisions"> {
   readonly deployments: DeploymentLog;
+}
+
+/** The state that a rollback restores. */
+export interface ChosenRevision extends AmendedRevision {
+  /** The warning to give if the project has this state already. */
+  readonly ifUnchanged?: string;
 }
 
 /** Lists the services that the rollback to a revision would not change. */
@@ -44,7 +51,7 @@ export async function defaultRevision(
   project: string,
   leftAlone: LeftAlone,
   source: Source,
-): Promise<AmendedRevision> {
+): Promise<ChosenRevision> {
   const known = await source.revisions.known(project);
   const deployed = deployedGroups(project, source);
   const differing = differingRevisions(known, deployed, leftAlone);
@@ -57,17 +64,42 @@ export async function defaultRevision(
     failures.every(([, kind]) => kind === "broken") &&
     failures.some(([service]) => repaired.includes(service));
 
-  const chosen =
-    failures.length === 0 || isDeployedVersionBad
-      ? previous
-      : lastGoodState(project, finishedRevisions(project, known, source.deployments));
-  if (chosen !== undefined) return chosen;
+  if (failures.length > 0 && !isDeployedVersionBad) {
+    const lastGood = lastGoodState(project, finishedRevisions(project, known, source.deployments));
+    const failed = failures.map(([service]) => service);
+    const further = previous && hasAllParts(project, previous, source) ? previous : undefined;
+    if (lastGood) return { ...lastGood, ifUnchanged: nothingToUndo(project, failed, further) };
+  } else if (previous !== undefined) return previous;
 
   if (differing.length === 0) throw noRevision(project, "no earlier revision");
   const message = `project ${project} has no earlier revision that is known to have worked`;
   throw new NodeError("project-conflict", message, {
     hint: "flotilla compose history lists the revisions, and rollback REVISION restores any of them",
   });
+}
+
+/** Tells whether the images, secrets and volumes of a revision still exist. */
+function hasAllParts(project: string, revision: StoredRevision, source: Source): boolean {
+  try {
+    refuseMissing(project, revision, revision.groups, false, source);
+    return true;
+  } catch (error) {
+    if (!NodeError.is(error)) throw error;
+    return false;
+  }
+}
+
+/** Explains why a rollback changes nothing, and how to restore the previous revision. */
+function nothingToUndo(
+  project: string,
+  failed: readonly string[],
+  previous: StoredRevision | undefined,
+): string {
+  const named = failed.filter((service) => service !== UNKNOWN_SERVICES);
+  const failure = named.length > 0 ? `the failed up of ${named.join(", ")}` : "a failed up";
+  const warning = `warning: this rollback undoes only ${failure}, which has left no change`;
+  if (previous === undefined) return warning;
+  return `${warning}; to go further back, run flotilla compose -p ${project} rollback ${previous.revision}`;
 }
 
 /** Lists the open failures, without those of unawaited versions that have come up. */

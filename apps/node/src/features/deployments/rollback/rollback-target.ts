@@ -21,6 +21,7 @@ import { tagsIn } from "../plan/pinned-tags.js";
 import type { Target } from "../plan/plan-up.js";
 import { isDown, type ProjectState } from "../plan/project-state.js";
 import type { RestoredService } from "../plan/wanted.js";
+import type { ChosenRevision } from "./choose-revision.js";
 import { declaredService } from "./declared-service.js";
 import { refuseMissing } from "./missing-parts.js";
 import {
@@ -48,7 +49,7 @@ type Project = Pick<ProjectState, "project" | "units">;
 /** Reads a revision as the `up` of its declaration. Throws NodeError if it cannot be restored. */
 export function rollbackTarget(
   state: Project,
-  revision: AmendedRevision,
+  revision: ChosenRevision,
   scope: RollbackScope,
   options: RollbackOptions,
 ): Target & { readonly images: TagDigests } {
@@ -68,6 +69,7 @@ export function rollbackTarget(
   const changed = differing.filter((service) => !skipped.includes(service));
   const notRestored = differing.filter((service) => skipped.includes(service));
   const warnings = scope.isUnattended ? [] : deviationWarnings(revision, notRestored);
+  if (changed.length === 0 && revision.ifUnchanged) warnings.push(revision.ifUnchanged);
 
   const selected = spec.services.filter(({ service }) => !unselected.includes(service));
   const hasStopped = selected.some((service) => isStopped(service, units));

@@ -101,9 +101,11 @@ function attemptedServices(
   { isUnattended }: UnattendedRollback,
   deployments: DeploymentLog,
 ): string[] {
-  const failures = [...deployments.openFailures(project)];
-  const failed = failures.filter(([, kind]) => kind !== "unawaited").map(([service]) => service);
-  if (failed.length === 0) return [];
+  const failures = [...deployments.openFailures(project)].filter(
+    ([, kind]) => kind !== "unawaited",
+  );
+  if (failures.length === 0) return [];
+  const failed = failures.filter(([, kind]) => kind !== "unsubmitted").map(([service]) => service);
 
   const lastUp = deployments.list(project).findLast(({ record }) => record.action === "up")?.record;
   const ofLastUp = lastUp?.phase === "done" ? [] : servicesOfTasks(lastUp?.tasks ?? []);
