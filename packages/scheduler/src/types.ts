@@ -95,7 +95,8 @@ export interface UnitJob {
   readonly priority?: number;
   /**
    * When the unit last asked for its `requests`, on any increasing scale. Default: 0. If a machine's
-   * capacity is exceeded, the latest among the units with the lowest priority is evicted.
+   * capacity is exceeded, the latest among the units with the lowest priority is evicted. So is the
+   * latest among those with the most conflicts.
    */
   readonly requestedAt?: number;
   readonly affinity?: readonly Affinity[];
@@ -121,6 +122,11 @@ export interface UnitJob {
    * rescheduled.
    */
   readonly finished?: boolean;
+  /**
+   * The unit no longer runs, but still needs a machine. Its Conflicts= does not apply, and no other
+   * unit's Conflicts= or Replaces= matches it.
+   */
+  readonly exited?: boolean;
   /** Applies in addition to MachineID=. It has no effect on a global unit. */
   readonly tie?: Tie | undefined;
   /**

@@ -87,11 +87,14 @@ export function jobOf(
   const finished = holdsNothing(run);
   const hasExited = staysFinished(run) || isStoppedAfterExit(view, name);
   const isOver = timer === undefined && !finished && hasExited;
+  // With `max_replicas_per_node: 1`, a replica's room is its machine.
+  const excludesSiblings = parsed.compose !== undefined && job.fleet.conflicts.length > 0;
   const pod = parsed.model.container?.pod?.unit;
   const podFile = pod && view.units.get(pod)?.value;
   const priority = podFile ? models.get(pod, podFile).placement.priority : undefined;
   return {
-    ...(isOver ? withoutReservations(job) : withRequestTime(job, view)),
+    ...(isOver ? withoutReservations(job) : withRequestTime(job, excludesSiblings, view)),
+    ...(isOver && excludesSiblings && { exited: true }),
     ...(priority === undefined ? {} : { priority }),
     ...(failedOn.length === 0 ? {} : { failedOn }),
     ...(finished ? { finished } : {}),
@@ -102,9 +105,13 @@ export function jobOf(
  * Dates a job's requests by the last change of its file or desired state. A finished container that
  * starts again then yields to the units that have taken its room.
  */
-function withRequestTime(job: UnitJob, { units, desired }: ClusterView): UnitJob {
+function withRequestTime(
+  job: UnitJob,
+  excludesSiblings: boolean,
+  { units, desired }: ClusterView,
+): UnitJob {
   const { name, requests = {} } = job;
-  if (Object.keys(requests).length === 0) return job;
+  if (Object.keys(requests).length === 0 && !excludesSiblings) return job;
   const revisions = [units, desired].map((records) => records.get(name)?.modRevision ?? 0);
   return { ...job, requestedAt: Math.max(...revisions) };
 }

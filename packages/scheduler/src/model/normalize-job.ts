@@ -18,6 +18,7 @@ const DEFAULTS: NormalizedJob = {
   machine: undefined,
   failedOn: NONE,
   finished: false,
+  exited: false,
   tie: undefined,
   ports: NONE,
 };
@@ -38,6 +39,7 @@ export function normalizeJob(job: Job): NormalizedJob {
     spread = DEFAULTS.spread,
     failedOn = DEFAULTS.failedOn,
     finished = DEFAULTS.finished,
+    exited = DEFAULTS.exited,
     ports = DEFAULTS.ports,
   } = copy;
   const { name, fleet, group, machine, tie } = copy;
@@ -54,6 +56,7 @@ export function normalizeJob(job: Job): NormalizedJob {
     machine: typeof machine === "string" ? machine : undefined,
     failedOn,
     finished,
+    exited,
     tie,
     ports,
   };

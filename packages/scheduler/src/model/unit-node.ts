@@ -40,6 +40,7 @@ export interface UnitRules {
   readonly desired: DesiredState;
   readonly global: boolean;
   readonly finished: boolean;
+  readonly exited: boolean;
   readonly priority: number;
   readonly failedOn: readonly string[];
   readonly machineId: string | undefined;
@@ -101,6 +102,11 @@ export class UnitNode {
   /** True for a completed batch unit, which has no constraints and is never scheduled. */
   get finished(): boolean {
     return this.#rules.finished;
+  }
+
+  /** False if it no longer runs, so that no Conflicts= or Replaces= matches it. */
+  get matchable(): boolean {
+    return !this.#rules.finished && !this.#rules.exited;
   }
 
   get priority(): number {

@@ -111,12 +111,13 @@ export class Units {
       desired,
       global: fleet.global,
       finished: false,
+      exited: normalized.exited,
       priority: normalized.priority,
       failedOn: normalized.failedOn,
       machineId: onlyMachine(normalized),
       isExactId: isExactId(normalized),
       peers: fleet.global ? NONE : this.#peersOf(fleet.machineOf),
-      conflicts: this.#declareAll(fleet.conflicts, fresh),
+      conflicts: normalized.exited ? NONE : this.#declareAll(fleet.conflicts, fresh),
       replaces:
         fleet.replaces === undefined || fleet.global
           ? undefined
@@ -178,7 +179,7 @@ export class Units {
 
   #index(unit: UnitNode): void {
     this.byName.add(unit);
-    if (!unit.finished) unit.matches = this.#globs.matching(unit.name);
+    if (unit.matchable) unit.matches = this.#globs.matching(unit.name);
     if (!unit.global || !unit.wanted) return;
     this.#wantedGlobals.add(unit);
     this.#globals = undefined;
@@ -192,7 +193,7 @@ export class Units {
   #matchExact(added: readonly UnitNode[]): void {
     const { exact } = this.#globs;
     const learn = (unit: UnitNode | undefined, glob: Glob | undefined): void => {
-      if (unit === undefined || glob === undefined || unit.finished) return;
+      if (unit === undefined || glob === undefined || !unit.matchable) return;
       if (unit.matches.length === 0) unit.matches = glob.alone;
       else if (!unit.matches.includes(glob)) unit.matches = [...unit.matches, glob];
     };
@@ -217,7 +218,7 @@ export class Units {
   #matchExisting(fresh: readonly Glob[]): void {
     for (const glob of fresh) {
       for (const unit of this.#candidates(glob)) {
-        if (!unit.finished && glob.matches(unit.name)) this.#learn(unit, glob, 1);
+        if (unit.matchable && glob.matches(unit.name)) this.#learn(unit, glob, 1);
       }
     }
   }
@@ -253,6 +254,7 @@ function haveSameRules(a: NormalizedJob, b: NormalizedJob): boolean {
   return (
     a.desired === b.desired &&
     a.finished === b.finished &&
+    a.exited === b.exited &&
     a.priority === b.priority &&
     sameList(a.failedOn, b.failedOn) &&
     one.global === other.global &&

@@ -31,7 +31,7 @@ export function evictionReason(unit: UnitNode, machine: MachineNode, cluster: Cl
  * placements to be valid. Units are evicted in this order:
  *
  * - the victims of Replaces=
- * - those with the most conflicts
+ * - those with the most conflicts, and of those the latest to ask for room
  * - if capacity is exceeded, those with the lowest priority, and of those the latest to ask for room
  *
  * On a tie, the last by name leaves. The result depends only on this machine's units. Returns the
@@ -82,7 +82,7 @@ function mostConflicts(machine: MachineNode, cluster: Cluster): UnitNode | undef
   for (const unit of machine.placed) {
     if (!cluster.hasConflict(unit, machine)) continue;
     const count = cluster.conflictsOf(unit, machine).length;
-    if (worst !== undefined && (count < most || (count === most && byName(unit, worst) < 0))) {
+    if (worst !== undefined && (count < most || (count === most && isLater(worst, unit)))) {
       continue;
     }
     worst = unit;
@@ -111,6 +111,11 @@ function lowestOverCapacity({ used, capacity, placed }: MachineNode): UnitNode |
 /** Tells whether `unit` leaves an overcommitted machine before `other` does. */
 function yieldsTo(unit: UnitNode, other: UnitNode): boolean {
   if (unit.priority !== other.priority) return unit.priority < other.priority;
+  return isLater(unit, other);
+}
+
+/** Tells whether `unit` asked for room after `other` did. On a tie, their names decide. */
+function isLater(unit: UnitNode, other: UnitNode): boolean {
   const laterBy = (unit.job.requestedAt ?? 0) - (other.job.requestedAt ?? 0);
   return laterBy === 0 ? byName(unit, other) > 0 : laterBy > 0;
 }

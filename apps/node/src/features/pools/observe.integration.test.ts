@@ -1,0 +1,25 @@
+import { expect, it } from "vitest";
+import { startLostDataWorld } from "../../../test/support/lost-data-world.js";
+import { launchOf } from "../../state/launch.js";
+import { observeMachines } from "./observe.js";
+
+const TOOL = "tool.service";
+
+it.each([0, 1])("counts a machine as idle once its container has exited with %i", async (code) => {
+  const world = await startLostDataWorld();
+  await world.reset("m1");
+  const request = { pool: "p", request: "", generation: "", token: "", requestedAt: 0 };
+  await world.put("poolMachine", "p-1", { ...request, state: "ready", reason: "", since: 0 });
+  await world.put("member", "m1", { ...world.value("member", "m1"), poolMachine: "p-1" });
+  await world.unit(TOOL, [], ["[Container]\nLabel=flotilla.one-off=yes"]);
+  await world.put("schedule", TOOL, { machine: "m1", reason: "" });
+  const observe = () => observeMachines("p", world.view, world.models)[0];
+  expect(observe()).toMatchObject({ placed: 1, busy: expect.stringContaining(TOOL) });
+
+  const lastRun = { launch: launchOf(world.view, TOOL), exit: { code, failed: code !== 0 } };
+  await world.put("desired", TOOL, { state: "launched", lastRun });
+  expect(observe()).toMatchObject({ placed: 0, busy: undefined, protection: undefined });
+
+  await world.volume("data", "m1");
+  expect(observe().protection).toBe("it holds the volume data");
+});
