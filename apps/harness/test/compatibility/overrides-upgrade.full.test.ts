@@ -64,11 +64,20 @@ it.runIf(hasRelease && canRunNetworkCluster)(
     );
     expect(await pid()).toBe(before);
 
+    await app.ok("mv users.txt away");
+    expect((await cluster.flotilla("doctor")).stdout).toMatch(
+      /users\.txt is gone .* an old upload/,
+    );
+    await app.ok("mv away users.txt");
+
     await app.ok("! VERSION=broken flotilla compose up");
     expect(await app.ok(SEEN)).toBe("anna dark 1");
     expect(await app.ok("sed -i s/anna/bob/ users.txt; flotilla compose up")).toMatch(
       /update +web/,
     );
+    // The new container has linked volumes, and so no upload to fall back on.
+    expect((await cluster.api.unit("site-web@.service")).content).not.toContain("Config=");
+    expect(await app.ok("flotilla compose up")).toContain("is up to date");
     await app.ok(
       "printf 2 >conf/a.conf; VERSION=2 flotilla compose up; flotilla compose rollback 1",
     );

@@ -117,7 +117,7 @@ describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_00
     );
     await waitFor("the links to be deleted", async () =>
       (await cluster.api.volumes.list()).every(
-        ({ name, path }) => !(name.startsWith("here.") && path),
+        ({ name, path }) => !(name.startsWith("here.") && path?.startsWith(app.directory)),
       ),
     );
     expect(await app.machineOf("writer")).toBe("n1");

@@ -38,6 +38,7 @@ export const FINDING_CODES = {
     "data-shared": "Two projects keep their data in one directory.",
     "copy-shares-data": "A copy of a project mounts data that others write to.",
     "path-ties-service": "A path that is used in place keeps a service on one machine.",
+    "old-upload-mounted": "A container gets an old upload of a path that was used in place.",
     "writes-in-hidden-copy": "A container has written to a copy of a path that is used in place.",
     "volume-missing": "A volume's directory is gone.",
     "volume-orphaned": "No unit uses a volume.",

@@ -13,7 +13,9 @@ import type { BindPlan, ConvertOptions } from "./types.js";
 
 /** The treatment of one local path. The volume of a shared upload still lacks its version. */
 export type Choice = Pick<BindPlan, "action" | "reason" | "volume" | "subpath"> &
-  Partial<Pick<BindPlan, "inPlace" | "isShared">> & {
+  Partial<
+    Pick<BindPlan, "inPlace" | "isShared" | "isConfiguration" | "linkTarget" | "replaces">
+  > & {
     /** The mounted path whose volume it is a part of. */
     readonly root?: LocalPath;
   };
@@ -34,6 +36,8 @@ export interface BindFacts {
   readonly setting: Setting | undefined;
   /** The mounts of the path by services that are not selected. */
   readonly unselected: readonly Use[];
+  /** A service of any profile mounts a path inside this one writable. */
+  readonly enclosesWritten: boolean;
   /** A mounted path inside this one has its own volume. */
   readonly enclosesVolume: boolean;
   /** Tells whether the path exceeds the limit for uploads. */
@@ -85,7 +89,9 @@ async function keepTreatment(path: LocalPath, given: BindFacts): Promise<Choice 
     case "volume":
       return keepVolume(path, given);
     case "override": {
-      if (!earlier.override.isInEffect || isApart(path, given)) {
+      const { isInEffect, machine } = earlier.override;
+      const mustLeave = machine === given.options.localMachine?.id && !canRunHere(path, given);
+      if (!isInEffect || mustLeave || isApart(path, given)) {
         return { action: "upload", reason: "its services run on other machines", volume };
       }
       // A mount that no override covers gets the same path through a linked volume.
@@ -182,7 +188,7 @@ function newVolumeName({ shown }: LocalPath, { volumes, enclosesVolume }: BindFa
 }
 
 /** Returns a path's mounts. For a directory, those of services that are not selected count too. */
-function allUses({ uses, facts }: LocalPath, { unselected }: BindFacts): readonly Use[] {
+export function allUses({ uses, facts }: LocalPath, { unselected }: BindFacts): readonly Use[] {
   return facts?.kind === "file" ? uses : [...uses, ...unselected];
 }
 
@@ -267,9 +273,31 @@ async function whyInPlace(
   path: LocalPath,
   uses: readonly Use[],
   isShared: boolean,
-  { project, enclosesVolume, isTooLarge }: BindFacts,
+  given: BindFacts,
 ): Promise<string | undefined> {
   if (isShared) return "services share it";
+  const reason = whyData(path, uses, given);
+  if (reason !== undefined) return reason;
+  return (await given.isTooLarge()) ? "it is too large to upload" : undefined;
+}
+
+/** Tells whether a path with these mounts looks like files that only the user edits. It reads no content. */
+export function looksLikeConfiguration(
+  path: LocalPath,
+  uses: readonly Use[],
+  given: BindFacts,
+): boolean {
+  const [action] = classify(path, uses, given.project);
+  const isShared = path.facts?.kind !== "file" && needsSharing(path, uses, given);
+  return action === "upload" && !isShared && whyData(path, uses, given) === undefined;
+}
+
+/** Returns why programs may keep data in a path that another computer would upload, if they may. */
+function whyData(
+  path: LocalPath,
+  uses: readonly Use[],
+  { project, enclosesVolume }: BindFacts,
+): string | undefined {
   const isSpread = path.uses.some(({ service: name }) => {
     const service = project.services[name]!;
     const { autoscale } = (service["x-flotilla"] ?? {}) as { autoscale?: unknown };
@@ -286,5 +314,5 @@ async function whyInPlace(
     const [action] = classify(path, uses, project, () => true);
     if (action === "pin" || enclosesVolume) return "other programs may put files in it";
   }
-  return (await isTooLarge()) ? "it is too large to upload" : undefined;
+  return undefined;
 }

@@ -1,4 +1,5 @@
 import { basename } from "node:path";
+import { withoutCheckout } from "@flotilla/internal/compose";
 import { labelOf } from "@flotilla/internal/node";
 import { relative } from "../local-path.js";
 import { absolute, type Deployed, type DeployedMount } from "./deployed.js";
@@ -18,7 +19,8 @@ const DEPTH_MAX = 16;
 export class BindVolumes {
   readonly #prefix: string;
   readonly #deployed: Deployed;
-  readonly #known: ReadonlySet<string>;
+  /** The known volumes by their name without a checkout, the most recent first. */
+  readonly #known = new Map<string, string[]>();
   /** The names that mounted paths have by the present rule. */
   readonly #claimed: ReadonlySet<string>;
 
@@ -32,13 +34,20 @@ export class BindVolumes {
     this.#deployed = deployed;
     const mounted = [...deployed.values()].flatMap(({ mounts }) => [...mounts.values()]);
     const volumes = mounted.filter(({ kind }) => kind === "volume").map(({ source }) => source);
-    this.#known = new Set([...(existing ?? []), ...volumes]);
+    for (const volume of new Set([...(existing ?? []), ...volumes])) {
+      this.#known.set(withoutCheckout(volume), [volume, ...this.inAllCheckouts(volume)]);
+    }
     this.#claimed = new Set(paths.map(({ shown }) => this.nameOf(shown)));
   }
 
   /** Returns the name of a new volume for a path as it is shown. */
   nameOf(shown: string): string {
     return this.#prefix + labelOf(shown.replace(/^\.(\/|$)/, ""));
+  }
+
+  /** Lists the known volumes that stand for the same local path as this one, the most recent first. */
+  inAllCheckouts(volume: string): readonly string[] {
+    return this.#known.get(withoutCheckout(volume)) ?? [];
   }
 
   /** Returns the mount that a deployed service has in place of this one. */
@@ -71,16 +80,22 @@ export class BindVolumes {
       );
       names.push(...unclaimed);
     }
-    const known = names.filter((one) => this.#known.has(one));
-    return known.find((one) => mounted.has(one)) ?? known[0];
+    return this.#current(names, uses);
+  }
+
+  /** Returns the volume with one of these names that is deployed at these mounts, or else a known one. */
+  #current(names: readonly string[], uses: readonly Use[]): string | undefined {
+    const mounted = new Set(uses.map((use) => this.deployedAt(use)?.source));
+    const known = names.flatMap((name) => this.inAllCheckouts(name));
+    return known.find((volume) => mounted.has(volume)) ?? known[0];
   }
 
   /** Returns the volume of a directory above the path, and the path's place in it. */
-  enclosing({ shown }: LocalPath): { volume: string; subpath: string } | undefined {
+  enclosing({ shown, uses }: LocalPath): { volume: string; subpath: string } | undefined {
     for (let end = shown.lastIndexOf("/"); end > 0; end = shown.lastIndexOf("/", end - 1)) {
       const above = shown.slice(0, end);
       const name = this.nameOf(above === "~" ? "~/" : above);
-      const volume = [name, name + OUTER].find((one) => this.#known.has(one));
+      const volume = this.#current([name, name + OUTER], uses);
       const subpath = shown.slice(end + 1);
       if (basename(subpath) === ".." || subpath.startsWith("../")) return undefined;
       if (volume !== undefined && subpath !== "") return { volume, subpath };

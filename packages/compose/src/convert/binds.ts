@@ -1,9 +1,14 @@
+import { withoutCheckout } from "@flotilla/internal/compose";
 import { isWindowsPath, relative, resolve } from "../local-path.js";
 import type { KeyPath, Project } from "../model/project.js";
 import type { Mount } from "../model/service.js";
+import { followCheckout } from "./bind-checkout.js";
 import {
+  allUses,
+  type BindFacts,
   type Choice,
   chooseBind,
+  looksLikeConfiguration,
   needsSeveralMachines,
   needsSharing,
   type Setting,
@@ -14,6 +19,7 @@ import type { ProjectContext } from "./context.js";
 import { absolute } from "./deployed.js";
 import { readMapping } from "./extension.js";
 import {
+  ancestorsOf,
   inspectPaths,
   isInside,
   type LocalPath,
@@ -103,6 +109,9 @@ export async function planBinds(inputs: Inputs): Promise<Binds> {
       isWritable: mounts.some(({ readOnly }) => !readOnly),
       inPlace,
       isShared,
+      isConfiguration: choice.isConfiguration ?? false,
+      linkTarget: choice.linkTarget,
+      replaces: choice.replaces,
     };
     plans.set(source, plan);
     checkPath(path, plan, inputs);
@@ -147,6 +156,10 @@ async function chooseAll(
   const { wholeProject: whole } = options;
   const everyUse = whole && usesBySource(serviceMounts(whole, new Report(whole)));
   const given = new Map(options.binds?.map((plan) => [plan.source, plan]));
+  const written = [...usesBySource(mounts), ...(everyUse ?? [])]
+    .filter(([, uses]) => uses.some(({ mount }) => !mount.read_only))
+    .map(([source]) => source);
+  const aboveWritten = new Set(written.flatMap(ancestorsOf));
 
   const chosen = new Map<LocalPath, Choice>();
   for (const path of paths) {
@@ -157,7 +170,7 @@ async function chooseAll(
       continue;
     }
     const all = everyUse?.get(path.source) ?? [];
-    const choice = await chooseBind(path, {
+    const facts: BindFacts = {
       project,
       options,
       mounts,
@@ -167,10 +180,15 @@ async function chooseAll(
       earlier: history.treatmentOf(path),
       setting: settings.get(path.source)?.action,
       unselected: all.filter(({ service }) => !mounts.has(service)),
+      enclosesWritten: aboveWritten.has(path.source),
       enclosesVolume: enclosing.has(path),
       isTooLarge: () => uploads.isTooLarge(path.source),
-    });
-    chosen.set(path, choice);
+    };
+    const choice = await followCheckout(path, await chooseBind(path, facts), facts);
+    const isConfiguration =
+      facts.earlier.type === "override" ||
+      looksLikeConfiguration(path, allUses(path, facts), facts);
+    chosen.set(path, { ...choice, isConfiguration });
   }
   return chosen;
 }
@@ -219,7 +237,7 @@ function nest(
       const takesOverlay =
         hasVolume &&
         inner !== "" &&
-        (above.action === "upload" || above.volume.endsWith(OUTER)) &&
+        (above.action === "upload" || withoutCheckout(above.volume).endsWith(OUTER)) &&
         !views.some(({ service }) => needsSeveralMachines(project, service));
       if (!takesOverlay) {
         if (views.length === 0 || (inPlace && above.inPlace)) continue;

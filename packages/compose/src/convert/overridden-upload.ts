@@ -23,7 +23,7 @@ export function overriddenUpload(
   );
   if (override === undefined || override.readOnly !== (mount.read_only ?? false)) return undefined;
   const hasMoved = override.machine === options.localMachine?.id && override.source !== source;
-  if (hasMoved || !isUploadOf(shown, override.storedAs)) return undefined;
+  if (hasMoved || override.isEnding || !isUploadOf(shown, override.storedAs)) return undefined;
 
   const { configFiles = [], mounts } = deployed.get(service) ?? {};
   const ofPath = configFiles.filter(({ name }) => isUploadOf(shown, name));

@@ -54,7 +54,10 @@ export interface ConvertOptions {
    * a keyed hash: names are not secret. Without it, names have no suffix.
    */
   readonly fingerprint?: ((value: Uint8Array) => string) | undefined;
-  /** The cluster's volumes. A bind mount that already has one stays pinned. */
+  /**
+   * The cluster's volumes. A bind mount that already has one stays pinned. If it has one for each of several
+   * checkouts, and no deployed service mounts any, the last one counts.
+   */
   readonly existingVolumes?: ReadonlySet<string> | undefined;
   /** The volumes among them that are a machine's own path. */
   readonly linkedVolumes?: ReadonlySet<string> | undefined;
@@ -65,6 +68,8 @@ export interface ConvertOptions {
         readonly canRun: (service: string) => boolean;
         /** Tells whether no other machine can run a service. All of its new paths are then in place. */
         readonly isOnlyChoice?: (service: string) => boolean;
+        /** The paths of its linked volumes, by volume. */
+        readonly links?: ReadonlyMap<string, string>;
       }
     | undefined;
   /** The treatments that local paths have already. Without one, it is inferred from `deployed`. */
@@ -115,6 +120,8 @@ export interface KnownOverride extends UploadMount {
   readonly machine: string;
   /** No container of the service is on another machine, where it would get the upload. */
   readonly isInEffect: boolean;
+  /** The service gets new containers anyway, so a linked volume takes the override's place. */
+  readonly isEnding?: boolean;
 }
 
 /** A project as units, and everything that the units need in the cluster. */
@@ -367,6 +374,12 @@ export interface BindPlan {
   readonly isWritable: boolean;
   /** Containers get the path itself, on the machine that has it: as its volume, or through an override. */
   readonly inPlace: boolean;
+  /** It looks like files that the user edits, and not like a program's data. */
+  readonly isConfiguration?: boolean;
+  /** The path that a new linked volume must lead to. The default is `source`. */
+  readonly linkTarget?: string | undefined;
+  /** The linked volume of another checkout, if `volume` takes its place. */
+  readonly replaces?: string | undefined;
   /** An upload that services share through `volume`. Each version of it has its own volume. */
   readonly isShared: boolean;
   /** Present if `volume` belongs to an enclosing directory: the path's place in it. */

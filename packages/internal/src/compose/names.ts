@@ -6,6 +6,9 @@ export const UPLOAD_DIRECTORY = "flotilla-compose";
 /** Ends the name of a volume that holds one version of an upload. */
 const UPLOAD_VERSION = /\.v[0-9a-f]{16}$/;
 
+/** Ends the name of a volume that links to a local path in another checkout than the first. */
+const CHECKOUT = /\.at[0-9a-f]{12}$/;
+
 /** Tells whether the source of a bind mount is an upload that is unpacked for its container. */
 export function isUploadSource(path: string): boolean {
   return path.includes(`/${UPLOAD_DIRECTORY}/`);
@@ -58,6 +61,16 @@ export function isSharedUploadVolume(project: string, volume: string): boolean {
 /** Returns the part of a shared upload's name that all of its versions have in common. */
 export function withoutUploadVersion(volume: string): string {
   return volume.replace(UPLOAD_VERSION, "");
+}
+
+/** Names a local path's volume for one checkout. `digest` is a hexadecimal hash of its place there. */
+export function withCheckout(volume: string, digest: string): string {
+  return `${withoutCheckout(volume)}.at${digest.slice(0, 12)}`;
+}
+
+/** Returns the part of a local path's volume name that all checkouts have in common. */
+export function withoutCheckout(volume: string): string {
+  return volume.replace(CHECKOUT, "");
 }
 
 /**

@@ -5,8 +5,10 @@ import {
   type ConvertedService,
   type OneOffOptions,
 } from "@flotilla/compose/convert";
+import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { requireUpdated } from "../../require-updated.js";
+import type { PlannedBind } from "./data/bind-rows.js";
 import { ProjectData } from "./data/index.js";
 import { deployedServices } from "./deployed.js";
 import type { Invocation } from "./invocation.js";
@@ -87,6 +89,7 @@ export async function provideService(
   });
   await stored.store(service.files);
   const binds = await data.binds([service]);
+  refuseRelinking(name, binds);
   for (const { action, isShared, isWritable, isFile, shown } of binds) {
     if (action !== "upload" || isShared || !isWritable || isFile) continue;
     context.warn(
@@ -108,4 +111,16 @@ export async function provideService(
   const file = { unit: service.unit, content: service.content };
   const { machine: home } = await api.deployments.pin(project.name, file);
   return { ...provided, home };
+}
+
+/** Throws if a one-off container needs a volume linked again that deployed units mount. That would stop them. */
+function refuseRelinking(service: string, binds: readonly PlannedBind[]): void {
+  const moved = binds.find(({ relinkedUnits = [] }) => relinkedUnits.length > 0);
+  if (moved === undefined) return;
+  throw new CliError(
+    `cannot run a container of ${service}: ${moved.reason}, and deployed services mount it`,
+    {
+      hint: `run flotilla compose up first, which gives them ${moved.source}`,
+    },
+  );
 }

@@ -158,7 +158,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     engine.addController("route holds", holdController({ store, keys, view, deployments }));
 
     const now = (): number => performance.now();
-    const effects = clusterEffects(context, { ownership, vault, coordinator });
+    const effects = clusterEffects(context, { ownership, revisions, vault, coordinator });
     const controller = new DeploymentController({
       store,
       keys,

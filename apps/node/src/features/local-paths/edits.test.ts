@@ -17,6 +17,7 @@ it.each([
   ["file", false, "echo 2 >new; mv new file", [true]],
   ["log", true, "echo 2 >>log", []],
   ["conf", true, "echo 2 >conf/b", [false]],
+  ["inbox", true, "echo 2 >inbox/a.yml", []],
   ["conf", true, "mkfifo conf/pipe", [false]],
   ["conf", true, "mkdir conf/.git", []],
 ])(
@@ -24,7 +25,7 @@ it.each([
   async (name, readOnly, script, replaced) => {
     const cwd = mkdtempSync(join(tmpdir(), "flotilla-edits-"));
     onTestFinished(() => rmSync(cwd, { recursive: true }));
-    execSync("mkdir conf; echo 1 | tee file conf/a; head -c 600000 /dev/zero >log", { cwd });
+    execSync("mkdir conf inbox; echo 1 | tee file conf/a; head -c 600000 /dev/zero >log", { cwd });
     const mounts = [{ path: join(cwd, name), target: "/a", readOnly }];
     await new EditTracker(join(cwd, "state")).record(WEB, mounts);
 

@@ -13,6 +13,7 @@ import { TREATMENTS_CAPABILITY, volumesFeature } from "../volumes/index.js";
 import { EditTracker } from "./edits.js";
 import { hiddenWriteFindings, tieFindings } from "./findings.js";
 import { localPathsHook } from "./hook.js";
+import { leftOverrideFindings, missingOverrideFindings } from "./old-uploads.js";
 import { overrideRoutes } from "./override-routes.js";
 import { LOCAL_PATH_KINDS, LOCAL_PATHS_CAPABILITY } from "./records.js";
 import { projectPathRoutes } from "./routes.js";
@@ -37,8 +38,11 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
       capabilities: [LOCAL_PATHS_CAPABILITY, TREATMENTS_CAPABILITY],
       hooks: [localPathsHook(context, tracker)],
       checks: {
-        cluster: () => tieFindings(context),
-        machine: (signal) => hiddenWriteFindings(context, signal),
+        cluster: () => [...tieFindings(context), ...leftOverrideFindings(context)],
+        machine: async (signal) => [
+          ...(await hiddenWriteFindings(context, signal)),
+          ...(await missingOverrideFindings(context)),
+        ],
       },
       start({ router }) {
         projectPathRoutes(router, context, projects.ownership, tracker);

@@ -43,6 +43,8 @@ async function digestIfSmall(root: string): Promise<string | undefined> {
     } else if (stats.isDirectory()) {
       const children = await listAtMost(path, ENTRIES_MAX - paths.length);
       if (children === undefined) return undefined;
+      // A directory that is mounted empty waits for data.
+      if (paths.length === 1 && children.length === 0) return undefined;
       paths.push(...children);
     }
   }

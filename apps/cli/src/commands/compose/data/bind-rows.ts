@@ -15,6 +15,8 @@ export interface PlannedBind extends BindPlan {
   readonly linkedPath?: string | undefined;
   /** The ID of that machine, if the link has yet to be made. */
   readonly linksOn?: string | undefined;
+  /** The deployed units that mount its volume, if that is linked again because its path is gone. */
+  readonly relinkedUnits?: readonly string[];
   /** The move of its data that follows from a change of `x-flotilla.binds`. */
   readonly relocation?: PostRelocation;
 }

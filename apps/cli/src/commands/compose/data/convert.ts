@@ -1,12 +1,5 @@
 /** Converts a project for one cluster. The result depends on where its data is and its services can run. */
-import type {
-  Client,
-  CopyRequest,
-  MachineInfo,
-  ProjectPaths,
-  UnitInfo,
-  UnitStateInfo,
-} from "@flotilla/client";
+import type { Client, CopyRequest, MachineInfo, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import {
   type BindPlan,
@@ -21,7 +14,10 @@ import type { Invocation } from "../invocation.js";
 import { loadComposeProject } from "../project.js";
 import type { StoredFiles } from "../stored-files.js";
 import { comingVolumes } from "../up/copy.js";
+import { inOrderOfUse, linksOn } from "./checkouts.js";
+import type { ClusterConversion } from "./cluster-conversion.js";
 import { fetchEligibility, type IsEligible } from "./eligibility.js";
+import { markEndingOverrides } from "./ending-overrides.js";
 import { type DataFacts, type DataGroup, dataGroups, hasData, isInEffect } from "./groups.js";
 import { knownPathsOf, NO_PATHS, readProjectPaths } from "./known-paths.js";
 import { localMachine } from "./local-machine.js";
@@ -38,20 +34,8 @@ export interface ClusterState {
   /** The treatment of local paths that the project must keep. */
   readonly binds?: readonly BindPlan[];
   readonly copy?: CopyRequest | undefined;
-}
-
-/** A conversion, with the facts that it was made from. */
-export interface ClusterConversion {
-  readonly conversion: Conversion;
-  readonly groups: readonly DataGroup[];
-  readonly facts: DataFacts;
-  readonly paths: ProjectPaths;
-  /** The machine that runs this command, if the project may use its paths in place. */
-  readonly local: MachineInfo | undefined;
-  /** The volumes that the cluster fills with the data of the project that this one copies. */
-  readonly copiedVolumes: ReadonlySet<string>;
-  /** The project with all profiles, if some are inactive and their services can be loaded. */
-  readonly wholeProject: Project | undefined;
+  /** Services that get new containers exchange their overrides of 0.5.0 for linked volumes. */
+  readonly endsOverrides?: boolean;
 }
 
 /** Reads the cluster and converts a project. It changes nothing. */
@@ -78,9 +62,10 @@ export async function convertForCluster(
   const local = copied ? undefined : ownMachine;
   const paths = hasBinds ? await readProjectPaths(api, project.name, local) : NO_PATHS;
 
-  const existing = volumes.filter(hasData);
+  const existing = inOrderOfUse(volumes.filter(hasData), paths);
   const linked = existing.filter((volume) => isInEffect(volume) && volume.path !== undefined);
   const copiedVolumes = new Set(copied);
+  const knownPaths = knownPathsOf(paths, facts);
   const options: ConvertOptions = {
     files: localFiles,
     fingerprint: state.stored.fingerprint,
@@ -91,17 +76,26 @@ export async function convertForCluster(
     privateVariables: machines.every(canHideVariables) ? "secret" : "unsupported",
     backupSettings: "service",
     subnets,
-    knownPaths: knownPathsOf(paths, facts),
+    knownPaths,
     existingVolumes: new Set([...existing.map(({ name }) => name), ...copiedVolumes]),
     linkedVolumes: new Set(linked.map(({ name }) => name)),
     copiedVolumes,
   };
 
-  const conversion = local
-    ? await convertOnMachine(api, project, options, local, facts)
-    : await convertProject(project, options);
-  const groups = dataGroups(conversion.services, facts);
-  return { conversion, groups, facts, paths, local, copiedVolumes, wholeProject };
+  async function convertWith(given: ConvertOptions): Promise<ClusterConversion> {
+    const conversion = local
+      ? await convertOnMachine(api, project, given, local, facts)
+      : await convertProject(project, given);
+    const groups = dataGroups(conversion.services, facts);
+    return { conversion, groups, facts, paths, local, copiedVolumes, wholeProject };
+  }
+
+  // Only a conversion that keeps all overrides shows which services change for other reasons.
+  const cluster = await convertWith(options);
+  if (!state.endsOverrides) return cluster;
+  const overrides = markEndingOverrides(knownPaths.overrides, cluster, state.recreates);
+  if (!overrides.some(({ isEnding }) => isEnding)) return cluster;
+  return convertWith({ ...options, knownPaths: { ...knownPaths, overrides } });
 }
 
 /**
@@ -115,6 +109,7 @@ async function convertOnMachine(
   local: MachineInfo,
   facts: DataFacts,
 ): Promise<Conversion> {
+  const links = linksOn(local.id, facts.volumes);
   const convert = (
     canRunHere: readonly string[],
     onlyHere: readonly string[],
@@ -123,7 +118,7 @@ async function convertOnMachine(
     const isOnlyChoice = (service: string): boolean => onlyHere.includes(service);
     return convertProject(project, {
       ...options,
-      localMachine: { id: local.id, canRun, isOnlyChoice },
+      localMachine: { id: local.id, canRun, isOnlyChoice, links },
     });
   };
 

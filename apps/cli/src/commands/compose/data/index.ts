@@ -9,7 +9,9 @@ import type { StoredFiles } from "../stored-files.js";
 import { deploymentsOf } from "../up/pods.js";
 import type { PlannedBind } from "./bind-rows.js";
 import { problemOf, splitPathWarning } from "./check.js";
-import { type ClusterConversion, type ClusterState, convertForCluster } from "./convert.js";
+import { checkCheckoutWrites } from "./checkouts.js";
+import type { ClusterConversion } from "./cluster-conversion.js";
+import { type ClusterState, convertForCluster } from "./convert.js";
 import { createVolumes } from "./create-volumes.js";
 import { fetchEligibility } from "./eligibility.js";
 import { failoverWarnings } from "./failover-warnings.js";
@@ -71,6 +73,7 @@ export class ProjectData {
     const volumesHere = facts.volumes.filter(
       (copy) => isInEffect(copy) && copy.machine === local?.id,
     );
+    await checkCheckoutWrites(binds, volumesHere);
     const otherDirectory = await checkLinkedPaths(facts.project, binds, volumesHere);
     if (otherDirectory !== undefined) this.#warnOnce(otherDirectory);
 

@@ -1,7 +1,7 @@
 import type { PathEdit } from "@flotilla/client";
 import type { BindPlan } from "@flotilla/compose/convert";
 import type { PlannedBind } from "./bind-rows.js";
-import type { ClusterConversion } from "./convert.js";
+import type { ClusterConversion } from "./cluster-conversion.js";
 import { isWithin } from "./linked-paths.js";
 
 /**
@@ -9,13 +9,10 @@ import { isWithin } from "./linked-paths.js";
  * files are unchanged: those that were edited since they started, and those that are linked again.
  */
 export function outdatedMounts(
-  { conversion, facts, paths }: ClusterConversion,
-  binds: readonly PlannedBind[],
+  { conversion, paths }: ClusterConversion,
+  binds: readonly Omit<PlannedBind, "isNew">[],
 ): ReadonlyMap<string, readonly string[]> {
-  const linked = facts.volumes.filter(({ path }) => path !== undefined).map(({ name }) => name);
-  const relinked = binds.filter(
-    ({ linksOn, volume }) => linksOn !== undefined && linked.includes(volume),
-  );
+  const relinked = binds.filter(({ relinkedUnits }) => relinkedUnits !== undefined);
 
   const outdated = new Map<string, readonly string[]>();
   for (const { service, volumes } of conversion.services) {
@@ -30,13 +27,14 @@ export function outdatedMounts(
   return outdated;
 }
 
-/** Tells whether a change is the user's edit of this path, and not the output of the project's own services. */
+/** Tells whether a change is the user's edit of this path, and not data or the output of the project's services. */
 function isEditOf(bind: BindPlan, edit: PathEdit, all: readonly BindPlan[]): boolean {
   const isMounted = bind.mounts.some(
     ({ service, target }) => service === edit.service && target === edit.target,
   );
   if (!isMounted) return false;
   if (edit.isReplaced) return true;
+  if (!bind.isConfiguration) return false;
 
   const overlaps = ({ source }: BindPlan): boolean =>
     isWithin(bind.source, source) || (!bind.isFile && isWithin(source, bind.source));

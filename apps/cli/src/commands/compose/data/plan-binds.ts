@@ -4,7 +4,7 @@ import type { VolumeInfo } from "@flotilla/client";
 import { type BindPlan, bindMountsOf, type ConvertedService } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
 import type { PlannedBind } from "./bind-rows.js";
-import type { ClusterConversion } from "./convert.js";
+import type { ClusterConversion } from "./cluster-conversion.js";
 import { hasData, isInEffect, machineNameOf } from "./groups.js";
 import { identityOf, isWithin } from "./linked-paths.js";
 
@@ -47,7 +47,8 @@ async function planBind(bind: BindPlan, cluster: ClusterConversion): Promise<Pla
 }
 
 function planNewVolume(bind: BindPlan, { facts, local, groups }: ClusterConversion): PlannedBind {
-  const { override, inPlace, source, volume } = bind;
+  const { override, inPlace, volume } = bind;
+  const source = bind.linkTarget ?? bind.source;
 
   // An override's path has the present files, whichever computer runs this command.
   if (override?.isInEffect) {
@@ -77,18 +78,22 @@ async function planExistingVolume(
   if (path === undefined) return bind.inPlace ? moveToPath(bind, volume, cluster) : kept;
   if (bind.setting === "pin") return { ...kept, isNew: true, relocation: { to: "volume" } };
   if (machine !== cluster.local?.id) return kept;
+  if ((await identityOf(path)) !== undefined) return kept;
 
-  // The project directory may have been moved or copied. Only a path without data may simply follow it.
-  const relinked = { ...kept, isNew: true, linkedPath: bind.source, linksOn: machine };
-  const [before, now] = await Promise.all([identityOf(path), identityOf(bind.source)]);
-  if (before === undefined && now === undefined && bind.isFile) {
+  // The project directory has moved. Its data keeps the volume's name, and so its backups and checkpoints.
+  if (bind.isFile && (await identityOf(bind.source)) === undefined) {
     throw new CliError(`cannot mount ${bind.shown}: the file ${bind.source} is gone`, {
       hint: `put it back, or remove its mount from ${bind.services.join(", ")}`,
     });
   }
-  if (before === undefined) return { ...relinked, reason: `${path} is gone` };
-  const follows = now !== undefined && now !== before && !isWritten(bind, cluster);
-  return follows ? { ...relinked, reason: `it was ${path}` } : kept;
+  return {
+    ...kept,
+    isNew: true,
+    reason: `${path} is gone`,
+    linkedPath: bind.source,
+    linksOn: machine,
+    relinkedUnits: volume.units,
+  };
 }
 
 /** Plans the move of a pinned copy to its local path. If no container writes to it, the local files count. */

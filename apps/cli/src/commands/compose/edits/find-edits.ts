@@ -61,7 +61,9 @@ async function compare(
   const { api } = invocation.context;
   const options = { deps: true, checkpoint: false };
   const selected = new Set(names);
-  const read = await readProject(invocation, { project, names, selected }, options);
+  // The changes that `up` adds to a container that it recreates anyway are no edits.
+  const readOptions = { ...options, recreate: false };
+  const read = await readProject(invocation, { project, names, selected }, readOptions);
   const request = upRequest({ ...read, recreates: () => false }, options);
   const [plan, deployed] = await Promise.all([
     api.deployments.plan(project.name, request),

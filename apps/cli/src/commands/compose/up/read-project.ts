@@ -87,7 +87,8 @@ export async function readProject(
     names.length === 0 ? !inactiveMembers.includes(service) : names.includes(service);
   const isForced = (service: string): boolean => options.forceRecreate === true && isNamed(service);
   const { copy } = copyRequest(options);
-  const state = { units, states, stored, machines, recreates: isForced, copy };
+  const endsOverrides = options.recreate !== false;
+  const state = { units, states, stored, machines, recreates: isForced, copy, endsOverrides };
   const data = await ProjectData.open(invocation, project, state);
 
   // Select the services to deploy. A pod is deployed as a whole.

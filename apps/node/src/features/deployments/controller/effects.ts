@@ -10,17 +10,21 @@ import {
   importVolume,
   isGeneratedFile,
   lastFilesKey,
+  listData,
   type Ownership,
   ownedVolumes,
   type ProjectLeftovers,
+  type Projects,
 } from "../../projects/index.js";
 import type { Vault } from "../../secrets/index.js";
 import { listVolumes, removeVolume } from "../../volumes/index.js";
 import type { Effects } from "./step-run.js";
+import { unusedCheckoutLinks } from "./unused-links.js";
 
 /** The parts of other features that effects use. */
 export interface EffectsOptions {
   readonly ownership: Ownership;
+  readonly revisions: Projects["revisions"];
   readonly vault: Vault;
   readonly coordinator: Coordinator;
 }
@@ -55,18 +59,27 @@ export function clusterEffects(context: FeatureContext, options: EffectsOptions)
     async cleanUp(project, { volumes, keys }, fence) {
       const isCurrent = async (): Promise<boolean> =>
         (await store.txn({ compare: fence, success: [] })).succeeded;
-      await removeUnusedFiles(project, fence, context, options);
 
-      // Check before each deletion that the deployment has not been cancelled.
-      for (const volume of volumes) {
+      /** Removes a volume of the project, unless the deployment has been cancelled. */
+      async function removeOwnVolume(volume: string): Promise<void> {
         await view.refresh();
-        if (!ownedVolumes(project, { view, models, ownership }).has(volume) || !(await isCurrent()))
-          continue;
+        const isOwned = ownedVolumes(project, { view, models, ownership }).has(volume);
+        if (!isOwned || !(await isCurrent())) return;
         const active = [...view.records.deployment].find(
           ([name, { value }]) => name.startsWith(`${project}/`) && value.phase === "running",
         );
         await removeVolume(context, volume, {}, active && holderOfDeployment(active[0]));
       }
+
+      await removeUnusedFiles(project, fence, context, options);
+      for (const volume of volumes) await removeOwnVolume(volume);
+
+      // A link that cannot be removed now stays for the next deployment.
+      const revisions = await options.revisions.stored(project);
+      const data = listData(project, { view, models, ownership });
+      for (const link of unusedCheckoutLinks(data, revisions))
+        await removeOwnVolume(link).catch(ignoreRefusal);
+
       if (keys && (await isCurrent())) await removeStoreKeys(project, context);
     },
   };
@@ -80,7 +93,7 @@ function ignoreRefusal(error: unknown): undefined {
 /** Removes the generated files that `down` has kept, when their project is removed. */
 export function lastFilesLeftovers(
   context: FeatureContext,
-  options: Omit<EffectsOptions, "coordinator">,
+  options: Pick<EffectsOptions, "ownership" | "vault">,
 ): ProjectLeftovers {
   const { store, keys, view } = context;
   return {
@@ -101,7 +114,7 @@ async function removeUnusedFiles(
   project: string,
   fence: readonly Compare[],
   context: FeatureContext,
-  options: Omit<EffectsOptions, "coordinator">,
+  options: Pick<EffectsOptions, "ownership" | "vault">,
 ): Promise<void> {
   const { vault, ownership } = options;
   const key = fingerprintKeyOf(project);

@@ -1,4 +1,5 @@
 /** The changes of a declaration. They are pure functions. */
+import { withoutCheckout } from "@flotilla/internal/compose";
 import { isDataPath } from "../../../state/local-data.js";
 import { byMatchingOrder, isOpenRedirect, routeFor } from "../../../state/route-matching.js";
 import type { ImportedData, ImportedService } from "./from-units.js";
@@ -24,6 +25,7 @@ export const NOTHING_DECLARED: Declaration = {
 
 /** The oldest retired data and former routes beyond these numbers are forgotten. */
 const RETIRED_MAX = 1_000;
+const RETIRED_CHECKOUT_LINKS_MAX = 100;
 const FORMER_MAX = 500;
 
 /**
@@ -183,7 +185,14 @@ function withRetired(entries: readonly DataEntry[], services: readonly ServiceSp
   const retired = entries
     .filter((entry) => !mounted.has(entry.id) && isLasting(entry))
     .map((entry): DataEntry => ({ ...entry, state: "retired" }));
-  return [...retired.slice(-RETIRED_MAX), ...entries.filter(({ id }) => mounted.has(id))];
+
+  // Each new checkout retires links, which must not push out the entries of real data.
+  const links = retired.filter(
+    ({ source }) => source.type === "local" && source.name !== withoutCheckout(source.name),
+  );
+  const forgotten = new Set(links.slice(0, -RETIRED_CHECKOUT_LINKS_MAX));
+  const kept = retired.filter((entry) => !forgotten.has(entry));
+  return [...kept.slice(-RETIRED_MAX), ...entries.filter(({ id }) => mounted.has(id))];
 }
 
 /** Returns the routes that services declare. */
