@@ -88,6 +88,13 @@ describe.each(mountsOf("a.conf", "run.sh", "html"))("an override of %s", (mount)
     expect(of("web").content).toBe(content);
   });
 
+  it("is uploaded again if its service must leave the machine", async () => {
+    const { storedAs, options } = await overridden();
+    const localMachine = { id: "m1", canRun: () => false };
+    const { of } = await convert(mounting(mount), FILES, { ...options, localMachine });
+    expect(of("web").files.map(({ name }) => name)).toContain(storedAs);
+  });
+
   it("ends with binds, also once that entry is removed", async () => {
     const { storedAs, options } = await overridden();
     const text = mounting(mount, `${mount.split(":")[0]}: upload`);
