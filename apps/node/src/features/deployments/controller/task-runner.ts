@@ -216,8 +216,9 @@ function mayTakeStep(pass: Pass, index: number, task: Task): boolean {
     return false;
   }
 
-  // The record fences the cleanup, and must not change while that runs. So save its state first.
-  if (task.steps[record.step]?.type === "clean-up" && record.state === "waiting") {
+  // The record fences the cleanup, and must not change while that runs. So save all changes first.
+  const isSaved = record.state !== "waiting" && pass.tasks === pass.stored.record.tasks;
+  if (task.steps[record.step]?.type === "clean-up" && !isSaved) {
     pass.tasks = pass.tasks.with(index, { ...record, state: "applying" });
     pass.waitMs = 0;
     return false;
