@@ -110,7 +110,8 @@ describe.runIf(canBackUp)("a new checkout for each deployment", { timeout: 600_0
 
     const settings = ["--password-file", passwordFile(cluster), "--schedule=2099-01-01"];
     await cluster.ok("backup", "configure", join(cluster.root, "repository"), ...settings);
-    await app.ok("flotilla backup run; cd r3; flotilla compose up --checkpoint");
+    expect(await app.ok("flotilla backup run 2>&1")).not.toContain("is missing");
+    await app.ok("cd r3; flotilla compose up --checkpoint");
     await app.ok("cd r3; flotilla compose -p pruned-try up --from pruned");
     expect(await app.seen("pruned-try")).toBe("r3");
   });

@@ -91,8 +91,10 @@ describe.each(mountsOf("a.conf", "run.sh", "html"))("an override of %s", (mount)
   it("is uploaded again if its service must leave the machine", async () => {
     const { storedAs, options } = await overridden();
     const localMachine = { id: "m1", canRun: () => false };
-    const { of } = await convert(mounting(mount), FILES, { ...options, localMachine });
-    expect(of("web").files.map(({ name }) => name)).toContain(storedAs);
+    const edited = Object.fromEntries(Object.keys(FILES).map((name) => [name, "edited"]));
+    const { of } = await convert(mounting(mount), edited, { ...options, localMachine });
+    expect(of("web").files).toHaveLength(1);
+    expect(of("web").content).not.toContain(storedAs);
   });
 
   it("ends with binds, also once that entry is removed", async () => {

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { withoutCheckout } from "@flotilla/internal/compose";
 import type { Report } from "../../../api/job-stream.js";
 import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -68,7 +69,10 @@ export async function backUp(
     const all = await saveAll(director, restic, { tags, items, earlier }, operation);
     const present = await listSnapshots(restic, signal);
     const missing = items.filter(({ key }) => all.some((one) => one.key === key && one.isDeleted));
-    for (const item of missing) await recordMissing(director, item, present, operation);
+    for (const item of missing) {
+      if (isOfOtherCheckout(item, items)) await operation.record(item.key, { missing: true });
+      else await recordMissing(director, item, present, operation);
+    }
     const outcomes = all.filter((one) => !missing.some(({ key }) => key === one.key));
     const errors = await recordAll(outcomes, present, operation);
     if (errors.size < outcomes.length) await prune(director, restic, settings, present, operation);
@@ -97,6 +101,14 @@ async function saveAll(
   );
   operation.signal.throwIfAborted();
   return [...state, ...data];
+}
+
+/** Tells whether another checkout's path has taken an item's place. Its deletion then needs no warning. */
+function isOfOtherCheckout({ name, isRetiredLink }: Item, items: readonly Item[]): boolean {
+  if (!isRetiredLink) return false;
+  return items.some(
+    (other) => !other.isRetiredLink && withoutCheckout(other.name) === withoutCheckout(name),
+  );
 }
 
 /**
