@@ -99,12 +99,7 @@ export class Lockstep implements Disposable {
     return this.untilNoJobs(listJobs, onChange);
   }
 
-  /**
-   * Like {@link Lockstep.awaitJobs}, but only for the jobs that `list` returns. It needs no session.
-   *
-   * An abort does not end this wait: it only cuts the sleep between polls short. If the attempt can be
-   * aborted meanwhile, `list` must reject then, as {@link Lockstep.all} does.
-   */
+  /** Like {@link Lockstep.awaitJobs}, but only for the jobs that `list` returns. It needs no session. */
   async untilNoJobs(
     list: () => Promise<readonly string[]>,
     onChange: (jobs: string[]) => Promise<void> = async () => {},
@@ -125,6 +120,7 @@ export class Lockstep implements Disposable {
       }
       previous = jobs;
       await sleep(JOB_POLL_MS, this.signal);
+      this.signal.throwIfAborted();
     }
   }
 
