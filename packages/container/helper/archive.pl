@@ -18,6 +18,8 @@ my $HEADER = 'a100 a8 a8 a8 a12 a12 a8 a1 a100 a8 x80 a155 x12';
 
 # The file that is being written. It gets its name only once it is complete.
 my $partial;
+# The container's mount points: for each last name, the directories that have one with that name.
+my %mounted_in;
 $SIG{TERM} = sub { die "the copy was interrupted\n" };
 
 eval {
@@ -42,11 +44,30 @@ sub enter {
   chdir "/proc/$pid" and open($users, '<', 'ns/user') or die "the container has exited\n";
   die "the process is not in a container\n" if $is_own->('pid') || $is_own->('mnt');
   my $has_users = !$is_own->('user');
+  read_mount_points() if $action eq 'unpack';
   chroot 'root' and chdir '/' or die "cannot enter the container: $!\n";
   return unless $has_users;
   call('setns', fileno $users, 0) == 0 && call('setgroups', 0, 0) == 0
     && call('setresgid', 0, 0, 0) == 0 && call('setresuid', 0, 0, 0) == 0
     or die "cannot enter the container's user namespace: $!\n";
+}
+
+sub read_mount_points {
+  open(my $table, '<', 'mountinfo') or die "the container has exited\n";
+  while (my $line = <$table>) {
+    my $point = (split / /, $line)[4];
+    $point =~ s/\\([0-7]{3})/chr oct $1/ge;
+    my ($directory, $name) = $point =~ m{\A(.*/)([^/]+)\z}s or next;
+    push @{ $mounted_in{$name} }, $directory;
+  }
+}
+
+# Checks whether a path in the directory $above is a mount point, also if links lead to it.
+sub is_mount_point {
+  my ($to, $above) = @_;
+  my $directories = $mounted_in{ substr $to, length $above } or return 0;
+  my $identity = join ' ', (stat $above)[0, 1];
+  return scalar grep { join(' ', (stat $_)[0, 1]) eq $identity } @$directories;
 }
 
 sub write_all {
@@ -241,6 +262,8 @@ sub extract {
   my ($entry, $to, $above, $original) = @_;
   my ($type, $size) = @$entry{qw(type size)};
   lstat $to and -d _ and die "cannot replace the directory $to with a file\n";
+  # From outside the container's mount namespace, the rename would succeed and detach the mount.
+  die "cannot replace $to: it is a mounted file; edit its source instead\n" if is_mount_point($to, $above);
   $partial = sprintf '%s.flotilla-cp-%08x', $above, rand 2**32;
   if ($type eq '0') {
     sysopen(my $file, $partial, $O_WRONLY | $O_CREAT | $O_EXCL, 0600) or die "cannot create $to: $!\n";

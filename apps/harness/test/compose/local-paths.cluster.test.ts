@@ -43,6 +43,10 @@ describe.runIf(canRunNetworkCluster).concurrent("configuration on the only machi
     await app.ok("printf 2 >app.conf; printf b >rules/b");
     await app.ok("flotilla compose exec -T web sh -c 'printf dark >/etc/ui.yml'");
     expect([await app.ok(SEEN), app.read("ui.yml")]).toEqual(["2abdark", "dark"]);
+    // A copy onto a mounted file would detach it.
+    const copied = await app.run("flotilla compose cp app.conf web:/etc/ui.yml");
+    expect(copied).toMatchObject({ code: 1, stderr: expect.stringContaining("a mounted file") });
+    await app.ok("flotilla compose cp app.conf web:/ui.yml");
     // These are more restarts than on-failure:2 allows.
     const restarts = await app.run("for i in 1 2 3; do flotilla docker restart live; done");
     expect(restarts).toEqual({ code: 0, stdout: "live\n".repeat(3), stderr: "" });
