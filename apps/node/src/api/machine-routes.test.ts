@@ -72,8 +72,8 @@ it("a followed journal ends when another machine gets the unit", async () => {
 
 it("a followed journal ends soon if a machine is unreachable, since it may return", async () => {
   journals.get("b")?.destroy();
-  const lines = await journal("follow=true");
   journals.get("a")?.write(`${line(1)}\n`);
+  const lines = await journal("follow=true");
   expect((await lines.next()).value).toBe(line(1));
   expect(await lines.next()).toEqual({ done: true, value: undefined });
 });

@@ -58,6 +58,10 @@ describe("a backup", { timeout: 60_000 }, () => {
 
   it("stops no service while a job of its project runs outside a deployment", async () => {
     const world = await startShop();
+    // Without a freezer, the backup has to stop the database.
+    const machine = world.view.machines.get("m2").value;
+    const capabilities = machine.capabilities.filter((name) => name !== "freezer");
+    await world.put("machine", "m2", { ...machine, capabilities });
     const { backUp } = await withBackups(world);
     await world.up([...shop(2), service("migrate", { job: true })]);
     for (const id of ["unit/shop-migrate", "volume/shop_db"]) {

@@ -1,3 +1,4 @@
+import { serviceFacts } from "@flotilla/compose/convert";
 import { expect, it } from "vitest";
 import { standbyLosses } from "./standby-loss.js";
 
@@ -15,7 +16,8 @@ it.each([
   ],
 ])("says what a failover of %j loses if the image has VOLUME %s", (lines, declared, expected) => {
   const content = `[Container]\nImage=a\n${lines}\n[X-Flotilla]\nVolumePolicy=rows standby=true\n`;
-  const db = { service: "db", unit: "shop-db@.service", content };
+  const file = { unit: "shop-db@.service", content };
+  const db = { service: "db", ...file, facts: serviceFacts(file) };
   expect(standbyLosses(db, { services: [db] }, [declared])).toEqual(
     expected.map((text) => expect.stringContaining(text)),
   );
