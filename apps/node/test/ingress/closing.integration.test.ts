@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { mkdirSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
@@ -8,7 +8,7 @@ import { INGRESS_UNIT } from "@flotilla/client";
 import { freePorts, waitFor } from "@flotilla/test-support";
 import { canWriteToRun } from "@flotilla/test-support/abilities";
 import { pino } from "pino";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { ClusterRoutes } from "../../src/features/ingress/cluster-routes.js";
 import { loginController } from "../../src/features/ingress/controller/login-controller.js";
 import { revocationController } from "../../src/features/ingress/controller/revocation-controller.js";
@@ -205,8 +205,63 @@ async function startProxy(state, { beforeLoad, ...more } = {}) {
   const status = { name: INGRESS_UNIT, active: "active", mainPid: 1 };
   proxy.start({ onChange: () => () => undefined, list: () => [status] }, () => 0n);
   const record = () => state.view.records.ingressProxy.get(machineId)?.value;
-  return { port, record, config: () => config };
+  const hasBackends = (rule) => {
+    const folder = join(paths.backends, routeFolder(rule));
+    return existsSync(folder) && readdirSync(folder).length > 0;
+  };
+  return { port, record, hasBackends, config: () => config };
 }
+
+describe.runIf(canWriteToRun)("a route whose users move to another secret", () => {
+  /** Returns once the proxy has seen the change, and before the leader has checked the secret. */
+  async function changeUsers(options: string) {
+    const state = await cluster();
+    const { view, routes, put } = state;
+    routes.backends = () => [{ machine: "m1", address: "127.0.0.1:1", healthy: true }];
+    const deploy = (...rules) =>
+      put("unit", "a.service", { content: file(...rules), hash: `${rules}` });
+    const check = (secret, error?) =>
+      put("ingressLogin", routeId("a.test"), { secret, id: `secret:${secret}/1`, error });
+    await deploy("a.test 1 basic-auth=old");
+    await check("old");
+    const oldRule = routes.table().routes[0].rule;
+    const proxy = await startProxy(state, { fetchKey: async () => Buffer.from(HTPASSWD) });
+    const { routes: digest } = await waitFor("the proxy's record", proxy.record);
+
+    await deploy(`a.test 1 ${options}`, "b.test 1");
+    const [newRule, otherRule] = routes.table().routes.map(({ rule }) => rule);
+    await waitFor("the load", () => proxy.record().routes !== digest);
+    await waitFor("the other route", () => proxy.hasBackends(otherRule));
+    const isLoading = () => ingressInfo(view, routes, 0).proxies[0].loading;
+    return { ...proxy, oldRule, newRule, check, isLoading };
+  }
+
+  it("is served until Caddy has the new users", async () => {
+    const proxy = await changeUsers("basic-auth=new");
+    expect(proxy.config()).toContain("secret:old/1");
+    expect([proxy.oldRule, proxy.newRule].map(proxy.hasBackends)).toEqual([true, true]);
+    expect(proxy.isLoading()).toBe(true);
+
+    await proxy.check("new");
+    await waitFor("the switch", () => !proxy.isLoading() && !proxy.hasBackends(proxy.oldRule));
+    expect(proxy.config()).toContain("secret:new/1");
+    expect(proxy.hasBackends(proxy.newRule)).toBe(true);
+  });
+
+  it("closes if the new users are invalid", async () => {
+    const proxy = await changeUsers("basic-auth=new");
+    await proxy.check("new", "is invalid");
+    await waitFor("the old backends to go", () => !proxy.hasBackends(proxy.oldRule));
+    await waitFor("the refusal", () => proxy.config().includes("are not available"));
+    expect(proxy.config()).not.toContain("secret:old/1");
+  });
+
+  it("closes at once if another protection changes too", async () => {
+    const proxy = await changeUsers("basic-auth=new allow=::1");
+    await waitFor("the old backends to go", () => !proxy.hasBackends(proxy.oldRule));
+    expect(proxy.config()).not.toContain("secret:old/1");
+  });
+});
 
 it.runIf(canWriteToRun)(
   "says that a proxy is loading until Caddy has a new protection",

@@ -25,6 +25,11 @@ export function lostProtection(before: IngressOptions, after: IngressOptions): s
   );
 }
 
+/** Tells whether both rules require a password, and take their users from different secrets. */
+export function hasOtherUsers(a: IngressOptions, b: IngressOptions): boolean {
+  return a.basicAuth !== undefined && b.basicAuth !== undefined && a.basicAuth !== b.basicAuth;
+}
+
 /** Adds the protections of `other` to a rule. If both have a password or a service, the rule's applies. */
 export function stricter(rule: IngressRule, other: IngressOptions): IngressRule {
   const { allow, basicAuth, forwardAuth } = { ...other, ...rule };

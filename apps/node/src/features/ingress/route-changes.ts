@@ -1,7 +1,13 @@
 import type { RouteChange } from "@flotilla/client";
 import type { IngressRule } from "@flotilla/units";
 import type { Claim } from "./claims.js";
-import { hostCovers, hostsOverlap, isProtected, lostProtection } from "./protection.js";
+import {
+  hasOtherUsers,
+  hostCovers,
+  hostsOverlap,
+  isProtected,
+  lostProtection,
+} from "./protection.js";
 import { exposes, type Place, type Route, routeFor, routeName } from "./route-table.js";
 
 /** The routes that get one place's requests before and after a change. */
@@ -78,8 +84,8 @@ export function rulesToHold(
 }
 
 /**
- * Returns the protections that a change adds. They apply from its start: another service's wider route
- * may appear first, and an update that fails returns to its old file.
+ * Returns the protections that a change adds, or gives other users. They apply from its start: another
+ * service's wider route may appear first, and an update that fails returns to its old file.
  */
 export function newProtectedRules(
   project: string,
@@ -95,6 +101,7 @@ export function newProtectedRules(
     // If each list has clients that the other lacks, both together might lock everybody out.
     const { allow: _, ...withoutAllow } = rule;
     const added = lostProtection(earlier.rule, rule).includes("allow") ? withoutAllow : rule;
-    return lostProtection(added, earlier.rule).length > 0 ? added : [];
+    const isStricter = lostProtection(added, earlier.rule).length > 0;
+    return isStricter || hasOtherUsers(rule, earlier.rule) ? added : [];
   });
 }

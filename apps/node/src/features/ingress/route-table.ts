@@ -103,7 +103,19 @@ export function buildRoutes(claims: readonly Claim[], holds: readonly Hold[] = [
       ...(!isServed && { closed: heldBy(project) }),
     });
   }
-  return { routes: [...routes.values()].sort(byMatchingOrder), conflicts };
+  const all = [...routes.values()].map((route) => withHeldUsers(route, holds));
+  return { routes: all.sort(byMatchingOrder), conflicts };
+}
+
+/** Gives a route the users of its last hold, because a failed update returns its units to the earlier ones. */
+function withHeldUsers(route: Route, holds: readonly Hold[]): Route {
+  if (route.rule.basicAuth === undefined) return route;
+
+  const hold = holds.findLast(
+    ({ project, rule }) => project === route.project && routeName(rule) === routeName(route.rule),
+  );
+  const basicAuth = hold?.rule.basicAuth;
+  return basicAuth === undefined ? route : { ...route, rule: { ...route.rule, basicAuth } };
 }
 
 /** Tells whether a route would pass requests to a backend that `rule` refuses. */

@@ -107,8 +107,8 @@ export function lastFilesLeftovers(
 }
 
 /**
- * Removes a project's generated secrets and config files that no unit or revision needs. The key
- * that gives them their fingerprints goes with the last of them.
+ * Removes a project's generated secrets and config files that no unit, revision or hold needs.
+ * The key that gives them their fingerprints goes with the last of them.
  */
 async function removeUnusedFiles(
   project: string,
@@ -126,9 +126,13 @@ async function removeUnusedFiles(
       .map((file) => ({ ...file, kind })),
   );
 
+  // A route keeps the users of a failed update, although no unit names them.
+  const heldRules = context.view.records.ingressHold.get(project)?.value.earlier ?? [];
+  const heldSecrets = heldRules.map(({ basicAuth }) => basicAuth);
+
   let isKeyNeeded = false;
   for (const { kind, name, units, retained } of files.filter((file) => file.name !== key)) {
-    if (units.length > 0 || retained) {
+    if (units.length > 0 || retained || heldSecrets.includes(name)) {
       isKeyNeeded = true;
       continue;
     }

@@ -15,6 +15,7 @@ import { unitFence } from "../../ingress/route-fence.js";
 import { routeFor } from "../../ingress/route-table.js";
 import { whyClosed } from "../../ingress/status.js";
 import { CopyController } from "../controller/copy-controller.js";
+import { clusterEffects } from "../controller/effects.js";
 import { COPIES_CAPABILITY, copyResolver } from "../copies/rules.js";
 import { holdController } from "./holds.js";
 import { reservedRoutes } from "./reserve-routes.js";
@@ -173,6 +174,43 @@ describe("a protected path", () => {
     await world.watch("a.test", { action: "up", services });
     const { answers, phase } = await world.watch("a.test", { action: "up", services });
     expect([phase, answers]).toEqual(["failed", ["shop-web@.service basic-auth"]]);
+  });
+
+  it("keeps changed users if their update fails, until an up names others", async () => {
+    const world = await start();
+    await world.put("secret", "next", { versions: ["1"], createdAt: 0, updatedAt: 0 });
+    const users = () => world.routes.table().routes[0].rule.basicAuth;
+    const working = serving("web", ["a.test 80 basic-auth=users"]);
+    const failing = serving("web", ["a.test 80 basic-auth=next"], { act: "fail" });
+    await world.up([working]);
+
+    for (const attempt of [1, 2]) {
+      const { phase, answers } = await world.watch("a.test", { action: "up", services: [failing] });
+      expect([phase, answers]).toEqual(["failed", ["shop-web@.service basic-auth"]]);
+      expect(users(), `attempt ${attempt}`).toBe("next");
+    }
+    await world.watch("a.test", { action: "rollback" });
+    expect(users()).toBe("next");
+    await world.watch("a.test", { action: "up", services: [working] });
+    expect(users()).toBe("users");
+  });
+
+  it("keeps the uploaded users of a failed update through another service's clean-up", async () => {
+    const world = await start();
+    const [held, unused] = ["a", "b"].map((digit) => `compose.shop.users.${digit.repeat(12)}`);
+    await world.put("secret", held, { versions: ["1"], createdAt: 0, updatedAt: 0 });
+    await world.up([web]);
+    await world.up([serving("web", [`a.test 80 basic-auth=${held}`], { act: "fail" })]);
+
+    const removed = [];
+    const vault = {
+      list: (kind) =>
+        kind === "secret" ? [held, unused].map((name) => ({ name, units: [] })) : [],
+      remove: async (_, name) => removed.push(name),
+    };
+    world.effects.cleanUp = clusterEffects(world, { ...world, vault }).cleanUp;
+    await world.up([service("db")], { partial: true });
+    expect(removed).toEqual([unused]);
   });
 
   it("stays closed after rm, because the project still declares it", async () => {
@@ -412,6 +450,22 @@ describe("a rollback", () => {
     expect(answers.filter((one) => !/basic-auth|closed/.test(one))).toEqual([]);
     expect(world.answer(address)).toBe("shop-web@.service basic-auth");
     expect(warnings).toEqual([expect.stringContaining(`${address} keeps its present protection`)]);
+  });
+
+  it.each([
+    ["nothing else", 1],
+    ["another service", 2],
+  ])("keeps the password of a failed up that changed %s", async (_, version) => {
+    const world = await start();
+    await world.up([web, service("db")]);
+    const failing = serving("web", ["a.test 80 basic-auth=users"], { act: "fail" });
+    await world.up([failing, service("db", { version })]);
+
+    const { phase, answers, plan } = await world.watch("a.test", { action: "rollback" });
+    expect([phase, answers]).toEqual(["done", ["shop-web@.service basic-auth"]]);
+    expect(plan.warnings).toContainEqual(expect.stringContaining("a.test keeps its present"));
+    await world.watch("a.test", { action: "rollback", revision: 1, revertProtection: true });
+    expect(world.answer("a.test")).toBe("shop-web@.service");
   });
 
   it("keeps the password that the project had before down", async () => {

@@ -81,10 +81,11 @@ export function reviewRoutes(
     (hold) => hold.project !== project || !declared.has(routeName(hold.rule)),
   );
 
-  // `rm` removes only containers, so the protections of their services become holds.
+  // `rm` removes only containers, so the protections of their services become holds. They come
+  // first, because the last hold decides a route's users.
   if (action === "rm") {
     for (const { owner, rule } of present.claims) {
-      if (destroyed.has(owner) && isProtected(rule)) holdsAfter.push({ project, rule, copyOf });
+      if (destroyed.has(owner) && isProtected(rule)) holdsAfter.unshift({ project, rule, copyOf });
     }
   }
   const after = buildRoutes(claimsAfter, holdsAfter).routes;

@@ -5,6 +5,7 @@ import {
   byMatchingOrder,
   ClusterRoutes,
   exposes,
+  type Hold,
   protectionOf,
   type Route,
   routeFor,
@@ -55,6 +56,12 @@ export class RouteGuard {
 
   /** Gives a rollback's target the project's present protections. Throws NodeError if they cannot work. */
   async keep(project: string, target: Target): Promise<Target & KeptProtection> {
+    // A rollback that restores no file leaves the project's holds in place.
+    if (target.services.length === 0) {
+      const messages = this.#holdsOf(project).map(({ rule }) => keptText(rule));
+      return { ...target, keptProtection: [...new Set(messages)] };
+    }
+
     const revisions = await this.#options.revisions.known(project);
 
     // Copy the protections of the present and the former routes into the revision's files.
@@ -156,10 +163,13 @@ export class RouteGuard {
 
   /** Returns a project's former routes, from its declaration and its holds. */
   async #formerRoutes(project: string, present: readonly Route[]): Promise<readonly Route[]> {
-    const { view, deployments } = this.#options;
     const { declaration } = await loadDeclaration(project, this.#options);
-    const holds = activeHolds(view, deployments).filter((hold) => hold.project === project);
-    return formerRoutes(project, present, routesOf(declaration), holds);
+    return formerRoutes(project, present, routesOf(declaration), this.#holdsOf(project));
+  }
+
+  #holdsOf(project: string): Hold[] {
+    const { view, deployments } = this.#options;
+    return activeHolds(view, deployments).filter((hold) => hold.project === project);
   }
 
   /** Returns the service of a unit, if that is deployed in this project. */
@@ -172,7 +182,11 @@ export class RouteGuard {
 /** Tells whether a user has stated all of a project's routes. Only then may a hold's path be opened. */
 function coversProject(request: PlanRequest): boolean {
   if (request.action === "up") return !request.partial && !(request as UnattendedUp).isUnattended;
-  return request.action === "rollback" || (request.action === "down" && !request.services);
+  if (request.action === "rollback") {
+    const revertsProtection = (request as KeptProtection).keptProtection === undefined;
+    return revertsProtection || request.services.length > 0;
+  }
+  return request.action === "down" && !request.services;
 }
 
 function keptText(rule: IngressRule): string {

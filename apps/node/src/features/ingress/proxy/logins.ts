@@ -2,8 +2,9 @@ import { messageOf } from "@flotilla/internal";
 import type { IngressRule } from "@flotilla/units";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { type Account, readHtpasswd } from "../htpasswd.js";
-import { routeName } from "../route-table.js";
-import { routeId } from "./backend-files.js";
+import { hasOtherUsers } from "../protection.js";
+import { type Route, routeName } from "../route-table.js";
+import { routeFolder, routeId } from "./backend-files.js";
 
 /** The users of a route. `id` names the secret's value. */
 export interface Login {
@@ -15,6 +16,33 @@ export interface Login {
 export function loginIdOf(view: ClusterView, rule: IngressRule): string | undefined {
   const record = view.records.ingressLogin.get(routeId(routeName(rule)))?.value;
   return record?.secret === rule.basicAuth && record?.error === undefined ? record?.id : undefined;
+}
+
+/**
+ * Returns a route's rule with the secret that Caddy has loaded, if the route now names another one and its
+ * protection is otherwise the same. `loaded` has Caddy's routes by name.
+ */
+export function withLoadedUsers(
+  { rule, project }: Route,
+  loaded: ReadonlyMap<string, Route> | undefined,
+): IngressRule | undefined {
+  const earlier = loaded?.get(routeName(rule));
+  if (earlier?.rule.basicAuth === undefined || earlier.project !== project) return undefined;
+  if (!hasOtherUsers(rule, earlier.rule)) return undefined;
+
+  const outgoing = { ...rule, basicAuth: earlier.rule.basicAuth };
+  return routeFolder(outgoing) === routeFolder(earlier.rule) ? outgoing : undefined;
+}
+
+/** Returns the route to serve. It keeps its loaded users until the leader has checked its new secret. */
+export function withCheckedUsers(
+  view: ClusterView,
+  route: Route,
+  loaded: ReadonlyMap<string, Route> | undefined,
+): Route {
+  const outgoing = withLoadedUsers(route, loaded);
+  const isStillApproved = outgoing !== undefined && loginIdOf(view, outgoing) !== undefined;
+  return isStillApproved ? { ...route, rule: outgoing } : route;
 }
 
 /** Returns Caddy's handlers for a login. The variable lets {@link LoginCache.adopt} find it. */

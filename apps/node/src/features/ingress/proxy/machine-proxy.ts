@@ -19,14 +19,14 @@ import { loggerNames } from "../logs/serving-projects.js";
 import { covers, isProtected } from "../protection.js";
 import { PROXY_SETTINGS } from "../records.js";
 import { isRevoked, servedRule } from "../revoked-routes.js";
-import { routeName, rulesByHost } from "../route-table.js";
+import { type Route, routeName, rulesByHost } from "../route-table.js";
 import { routesDigest } from "../routes-digest.js";
 import { authFolder, BackendFiles, makeReadable, routeFolder } from "./backend-files.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
 import { bootstrapConfig, caddyConfig, hasOnlyHttpChallenges } from "./caddy-config.js";
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
 import { KeyCache } from "./key-cache.js";
-import { LoginCache, loginIdOf } from "./logins.js";
+import { LoginCache, loginIdOf, withCheckedUsers, withLoadedUsers } from "./logins.js";
 import { type Publisher, publishedPortProblem } from "./published-ports.js";
 
 /** The parts of the daemon that {@link MachineProxy} uses. */
@@ -66,6 +66,8 @@ interface Session extends CaddyTraits {
   loaded: string;
   /** The `routesDigest` of that configuration. */
   routes?: string;
+  /** The routes of that configuration, by name. */
+  served?: ReadonlyMap<string, Route>;
   thumbprint?: string | undefined;
   /**
    * An earlier release has configured it so. A reload can reset requests, and an update must not, so
@@ -177,16 +179,23 @@ export class MachineProxy {
     const missing = all.filter(
       ({ rule }) => isProtected(rule) && loaded?.includes(routeFolder(rule)) === false,
     );
+    const served = this.#problem ? undefined : this.#session?.served;
     const folders = new Map<string, string[]>();
     for (const route of all) {
       const { rule } = route;
-      const login = loginIdOf(view, rule);
+      const login = loginIdOf(view, withCheckedUsers(view, route, served).rule);
       const lacksUsers = login === undefined || loaded?.includes(login) === false;
       const isClosed =
         isRevoked(view, rule) ||
         (rule.basicAuth !== undefined && lacksUsers) ||
         missing.some((other) => covers(rule, other.rule));
-      folders.set(routeFolder(rule), isClosed ? [] : usable(routes.backends(route)));
+      const addresses = isClosed ? [] : usable(routes.backends(route));
+      folders.set(routeFolder(rule), addresses);
+
+      // Caddy reads the folder of the earlier users until it has loaded the new ones.
+      const outgoing = withLoadedUsers(route, served);
+      if (outgoing) folders.set(routeFolder(outgoing), addresses);
+
       const auth = rule.forwardAuth;
       if (auth) folders.set(authFolder(auth), usable(routes.authBackends(auth)));
     }
@@ -217,7 +226,8 @@ export class MachineProxy {
 
   async #load(pid: number): Promise<Problem | undefined> {
     const { view, routes, http, https } = this.#options;
-    const { routes: all } = routes.table();
+    const served = this.#session?.served;
+    const all = routes.table().routes.map((route) => withCheckedUsers(view, route, served));
     // Caddy's unit is about to be removed.
     if (all.length === 0) return undefined;
     this.#session ??= await this.#openSession(pid);
@@ -267,6 +277,7 @@ export class MachineProxy {
       Object.assign(session, { loaded: json, listening, thumbprint });
     }
     session.routes = digest;
+    session.served = new Map(all.map((route) => [routeName(route.rule), route]));
     const message = error ?? loginError;
     if (message === undefined) return undefined;
     const hint = "check that a manager with the cluster key is reachable";
