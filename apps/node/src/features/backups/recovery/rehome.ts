@@ -8,6 +8,7 @@ import type { Manifest } from "../cluster-state.js";
 import { CLUSTER, type Item, pathKey, volumeKey } from "../items.js";
 import type { Snapshot } from "../restic/snapshots.js";
 import { resultOf } from "../schedule.js";
+import { repinOneOff } from "./one-off-pins.js";
 import { moveOverrides, sourceNotes } from "./project-folders.js";
 import { RecordEditor } from "./saved-store.js";
 
@@ -91,6 +92,7 @@ export async function editRecords(store: KeyValue, restored: Restored): Promise<
 
   for (const digest of images) await records.put("imageCopy", `${digest}/${machine.id}`, {});
   const awaited = await editVolumes(records, restored);
+  await editOneOffs(records, restored);
   const notes = await editUnits(records, restored, awaited);
   notes.push(...(await editJobs(records, restored)));
   await editUnmountedPaths(records, restored);
@@ -139,6 +141,27 @@ async function editVolumes(
     });
   }
   return awaited;
+}
+
+/** Moves the pins of one-off containers to the new machine, unless their data stays with the old one. */
+async function editOneOffs(
+  records: RecordEditor,
+  { machine, manifest, copies, keepsMachines }: Restored,
+): Promise<void> {
+  const desired = await records.list("desired");
+  for (const [unit, { content }] of await records.list("unit")) {
+    const own = manifest.items.filter(({ users }) => users.includes(unit));
+    const lacksData = own.some(({ key }) => !copies.has(key));
+    const awaitsMachine = keepsMachines && own.length === 0;
+    if (lacksData || awaitsMachine) continue;
+
+    const { model } = parseUnit(unit, content);
+    const writesPaths = model !== undefined && hostDataOf(model, content).length > 0;
+    if (writesPaths && !own.some(({ type }) => type === "path")) continue;
+
+    const file = repinOneOff(unit, content, desired.get(unit), machine.id);
+    if (file !== undefined) await records.put("unit", unit, file);
+  }
 }
 
 async function editUnits(
