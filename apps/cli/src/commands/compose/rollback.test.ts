@@ -19,10 +19,13 @@ const ROWS = `  standby  shop_data  removed, with its copy on a second machine
 async function printed(plan, options, revisionFiles = async () => []): Promise<string> {
   const parts: string[] = [];
   const print = (text: string) => parts.push(text);
+  const revision = plan.services.length > 0 ? 4 : undefined;
+  const deployment = { revision, phase: "done", warnings: [], services: [], containers: [] };
   const deployments = {
     list: async () => [],
     plan: async () => plan,
-    submit: async () => ({ deployment: { revision: 4 }, plan }),
+    submit: async () => ({ deployment, plan }),
+    follow: () => [deployment],
   };
   const output = { say: print, show: (_, format) => print(format()) };
   const api = {
@@ -85,5 +88,14 @@ it("says that a revision runs already only if no setting changes either", async 
   const protection = [{ data: "d", setting: "backup", action: "change", changed: ["schedule"] }];
   expect(await printed({ ...same, protection }, { dryRun: true })).toBe(
     "Plan for restoring revision 2 of project shop:\n  backup   d  changed: schedule\n",
+  );
+});
+
+it("reports a rollback that changes only a backup policy", async () => {
+  const same = { restores: 2, services: [], containers: [], warnings: [] };
+  expect(await printed(same, {})).toBe("Project shop already runs revision 2.\n");
+  const protection = [{ data: "d", setting: "backup", action: "change", changed: ["schedule"] }];
+  expect(await printed({ ...same, protection }, {})).toMatch(
+    /schedule\nProject shop has the settings of revision 2 again.\n$/,
   );
 });

@@ -83,7 +83,10 @@ async function rollbackServices(
   if (revision === undefined) {
     await output.say(planText(project, submitted.plan, access));
     await follow(context, submitted);
-    return output.show(result, () => `Project ${project} already runs revision ${restores}.\n`);
+    const outcome = submitted.plan.protection
+      ? `has the settings of revision ${restores} again`
+      : `already runs revision ${restores}`;
+    return output.show(result, () => `Project ${project} ${outcome}.\n`);
   }
 
   const heading = `Restoring revision ${restores} of project ${project} as revision ${revision}\n`;

@@ -16,12 +16,15 @@ const TIMED_OUT = 124;
 export async function explainFailure(
   context: Context,
   deployment: DeploymentInfo,
+  editedPaths?: ReadonlyMap<string, readonly string[]>,
 ): Promise<CliError> {
   const { project, action, services } = deployment;
   // A failure of the checkpoint, copy or restore comes before any change to a service.
   if (deployment.data !== "failed") printOutcome(context, deployment);
 
-  const failures = services.flatMap((service) => service.failure ?? []);
+  const failures = services.flatMap(({ service, failure }) =>
+    failure ? withEditedPaths(failure, editedPaths?.get(service)) : [],
+  );
   for (const failure of failures.slice(1)) {
     const error = await errorOf(context, failure);
     context.warn(errorText(error));
@@ -33,6 +36,21 @@ export async function explainFailure(
     code: "cancelled",
     hint: `flotilla compose -p ${project} ps shows the result`,
   });
+}
+
+/** Adds the edits that no revert undoes to a service's failure, and says how to recover. */
+function withEditedPaths(
+  failure: DeploymentFailure,
+  paths: readonly string[] = [],
+): DeploymentFailure {
+  if (paths.length === 0) return failure;
+
+  const names = paths.map((path) => printable(path));
+  const reason = "it is mounted in place, so the previous version reads it too";
+  const notes = names.map((name) => `${name} stays as you edited it: ${reason}`);
+  const fix = `if the edit is the cause, fix ${names.join(", ")} and run up again`;
+  const { details = [], hint } = failure;
+  return { ...failure, details: [...details, ...notes], hint: hint ? `${fix}; ${hint}` : fix };
 }
 
 /** Prints the skipped services, the versions that run now, and the way back to a checkpoint. */

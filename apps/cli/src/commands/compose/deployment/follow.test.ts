@@ -35,3 +35,26 @@ it("prints the warnings of a down's plan once, before its progress", async () =>
   await follow(context, { deployment, plan: { services: [], containers: [], warnings } });
   expect(lines).toEqual([...warnings, "progress"]);
 });
+
+it.each(["failed", "reverted"])("names the edited paths of a service that is %s", async (state) => {
+  const failure = { code: "failed", message: "web-1 exited" };
+  const services = [
+    { service: "web", action: "update", state, failure },
+    { service: "db", action: "update", state: "done" },
+  ];
+  const deployment = { action: "up", phase: "failed", warnings: [], services, containers: [] };
+  const context = {
+    api: { deployments: { follow: () => [deployment] } },
+    output: { say: async () => undefined },
+  };
+  const editedPaths = new Map([
+    ["web", ["./site.conf"]],
+    ["db", ["./db.conf"]],
+  ]);
+  const plan = { services: [], containers: [] };
+  const error = await follow(context, { deployment, plan, editedPaths }).catch((thrown) => thrown);
+  expect(error.details).toEqual([
+    "./site.conf stays as you edited it: it is mounted in place, so the previous version reads it too",
+  ]);
+  expect(error.hint).toBe("if the edit is the cause, fix ./site.conf and run up again");
+});

@@ -11,6 +11,8 @@ import { type ProgressLine, ProgressLines, type ProgressOptions } from "./progre
 export interface Followed extends ProgressOptions {
   /** Finds the containers whose stop no machine has confirmed. */
   readonly findUnconfirmed?: FindUnconfirmed;
+  /** By service, the paths in place that have changed since its containers started. */
+  readonly editedPaths?: ReadonlyMap<string, readonly string[]>;
 }
 
 /** Prints a deployment's progress until it has ended. Rejects with its first failure. */
@@ -39,7 +41,7 @@ export async function follow(context: Context, followed: Followed): Promise<Depl
   for (const warning of latest.warnings) {
     if (!earlyWarnings.includes(warning)) printWarning(context, warning);
   }
-  if (latest.phase !== "done") throw await explainFailure(context, latest);
+  if (latest.phase !== "done") throw await explainFailure(context, latest, followed.editedPaths);
   return latest;
 }
 

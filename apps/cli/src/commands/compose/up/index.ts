@@ -147,7 +147,8 @@ async function followToSummary(
   if (pause && pause !== pauseWarning(printed)) context.warn(pause);
 
   const onlyCreates = options.start === false;
-  const { containers } = await follow(context, { ...submitted, onlyCreates });
+  const editedPaths = read.outdatedMounts;
+  const { containers } = await follow(context, { ...submitted, onlyCreates, editedPaths });
 
   // The result lists the images and uploads that this command has sent.
   const result = { ...revised, images: printed.images, uploads: printed.uploads };

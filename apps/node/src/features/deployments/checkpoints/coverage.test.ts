@@ -316,3 +316,12 @@ describe("the volumes of a copy", () => {
     );
   });
 });
+
+it("does not count a read-only path as data that a rollback lacks", async () => {
+  const world = await startWorld();
+  await world.addVolume("shop_conf", "m1", { path: "/home/me/site.conf" });
+  const proxy = service("proxy", { lines: "Volume=shop_conf:/conf:ro" });
+  await world.up([...shop(1), proxy]);
+  await world.up([...shop(2), proxy], { checkpoint: true });
+  expect((await world.plan(ROLLBACK)).restoresData.omitted).toEqual([]);
+});

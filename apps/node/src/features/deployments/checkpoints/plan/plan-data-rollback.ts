@@ -29,7 +29,7 @@ import { withDataFirst, withFacts } from "./extend-program.js";
 import { matchParts } from "./match-parts.js";
 import { describeParts, requireMachines } from "./parts.js";
 import { restoredUnits, unitResults } from "./restored-units.js";
-import { describeOmitted, type PlanOptions, selectData } from "./select-data.js";
+import { describeOmitted, type PlanOptions, READ_ONLY, selectData } from "./select-data.js";
 
 /**
  * Plans a rollback with data. All containers stop, their data becomes a checkpoint, and the restored
@@ -159,7 +159,8 @@ function notRestored(
   const absent = "the checkpoint does not have it";
   return [
     ...parts.map(({ name }) => ({ name, reason: absent })),
-    ...omitted,
+    // A rollback is complete without the paths that the project only reads.
+    ...omitted.filter(({ reason }) => reason !== READ_ONLY),
     ...[...new Set(gone)].map((name) => ({ name, reason: `${absent}, so it starts empty` })),
   ];
 }

@@ -74,6 +74,9 @@ interface Candidate extends DataRef {
 
 const OPTED_OUT = "it has checkpoint: false";
 
+/** The reason for which a checkpoint leaves out a path that only the user changes. */
+export const READ_ONLY = "no container writes to it";
+
 /** Lists the volumes and host paths that a checkpoint of a project holds, and those that it does not. */
 export function selectData(
   project: string,
@@ -239,7 +242,7 @@ function whyNotKept(
   if (path !== undefined && entry.isRetired) return "no service mounts it any more";
   // A restore would undo the user's own changes to such a path.
   const isReadOnly = !isWritten && (type === "path" || (path !== undefined && !isForCopy));
-  return reason ?? (isReadOnly ? "no container writes to it" : undefined);
+  return reason ?? (isReadOnly ? READ_ONLY : undefined);
 }
 
 /** Returns the opt-outs that may name a path inside the kept data. */
