@@ -57,19 +57,6 @@ export function nextHistory(
   return { revision, history };
 }
 
-/** Returns a record in which the version with this hash has the text that a change in place gave it. */
-export function withEditedFile(
-  record: RolloutRecord,
-  { hash, content }: UnitRecord,
-): RolloutRecord {
-  const contents =
-    hash in record.contents ? { ...record.contents, [hash]: content } : record.contents;
-  const history = record.history?.map((version) =>
-    version.hash === hash ? { ...version, content } : version,
-  );
-  return { ...record, contents, ...(history && { history }) };
-}
-
 /** Tells whether a version reached all instances and was not rolled back. */
 export function isDone({ phase }: Revision): boolean {
   return phase === "done";

@@ -2,6 +2,7 @@ import { splitPins } from "@flotilla/client";
 import { expect, it } from "vitest";
 import { IMAGE, pod, service, startWorld, TENANT } from "../../../test/support/deployment-world.js";
 import { rosterChanges } from "../../engine/roster/roster-controller.js";
+import { newRollback } from "../../state/rollback.js";
 import { revisionsOf } from "../../state/rollout-history.js";
 import { unitHash } from "../../state/unit-hash.js";
 import { resolveUnit } from "../../state/unit-resolver.js";
@@ -158,6 +159,19 @@ it.each(["serve", "fail"])(
     expect(history()).toContain(file);
   },
 );
+
+it("is undone by the unit's rollback, which keeps the update before it", async () => {
+  const world = await startWorld();
+  const rollout = () => world.view.rollouts.get(TEMPLATE).value;
+  await world.up([web()]);
+  await world.up([web("", { version: 2 })]);
+  await world.up([web(ROUTE, { version: 2 })]);
+  expect(revisionsOf(TEMPLATE, rollout()).map(({ revision }) => revision)).toEqual([1, 2, 3]);
+
+  await world.put("rollout", TEMPLATE, newRollback(TEMPLATE, rollout(), world.view));
+  while (rollout().phase === "reverting") await world.tick();
+  expect((await rowOf(world, web("", { version: 2 }))).action).toBe("none");
+});
 
 const problem = (code) => ({ code, message: "it is broken", hint: "" });
 const PROTECTED = `${ROUTE} allow=10.0.0.0/8`;

@@ -2,10 +2,10 @@
 import type { Compare, RequestOp } from "@flotilla/kv";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { nested } from "../../../state/guarded-writes.js";
+import { inPlaceRollout } from "../../../state/in-place-rollout.js";
 import { instancesOf } from "../../../state/instances.js";
-import { encodeRecord, type UnitRecord } from "../../../state/records.js";
+import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
 import { isThere, noneUnder, putOp, unchanged } from "../../../state/registry.js";
-import { withEditedFile } from "../../../state/rollout-history.js";
 import { unitHash } from "../../../state/unit-hash.js";
 import { refuseUnreadable, unreadableOfUnit } from "../../../state/unreadable.js";
 import { containerChanges } from "../../pods/index.js";
@@ -23,7 +23,11 @@ const PROTECTION_MS = 30_000;
  * Gives a template and its instances, or a global unit, the program's file. It fails rather than replace a
  * container, if the cluster has changed since the plan.
  */
-export function reconfigure(unit: string, run: StepRun): Outcome {
+export function reconfigure(
+  unit: string,
+  strategy: RolloutRecord["strategy"],
+  run: StepRun,
+): Outcome {
   const { keys, view, files } = run;
   const content = files[unit] ?? "";
   const file = { content, hash: unitHash(content) };
@@ -45,7 +49,9 @@ export function reconfigure(unit: string, run: StepRun): Outcome {
     const put = putOp(key, encodeRecord("unit", { ...stored, content }));
     writes.push(nested([{ compare: [isThere(key)], success: [put] }]));
   }
-  writes.push(rolloutOps(unit, file, run));
+
+  const record = inPlaceRollout(unit, file, strategy, view);
+  if (record) writes.push([putOp(keys.rollout(unit), encodeRecord("rollout", record))]);
 
   const sameRollout = unchanged(keys.rollout(unit), rollout?.modRevision ?? 0);
   return { type: "next", compare: [sameRollout, noneWrittenSinceView(unit, run)], writes };
@@ -85,13 +91,6 @@ function noneWrittenSinceView(unit: string, { keys, view }: StepRun): Compare {
   const prefix = unit.replace(/@\.service$/, "@");
   const range = noneUnder(keys.unit(prefix));
   return { ...range, target: "mod", result: "less", revision: view.revision + 1 };
-}
-
-/** Updates the copies of the file in the last rollout's record, from which histories and revisions read it. */
-function rolloutOps(unit: string, file: UnitRecord, { keys, view }: StepRun): RequestOp[] {
-  const rollout = view.rollouts.get(unit)?.value;
-  if (rollout === undefined) return [];
-  return [putOp(keys.rollout(unit), encodeRecord("rollout", withEditedFile(rollout, file)))];
 }
 
 function superseded(cause: string, { task }: StepRun): Outcome {

@@ -29,7 +29,7 @@ export function writeStep(step: WriteStep, run: StepRun): Outcome {
     case "put":
       return { type: "next", writes: step.units.map((unit) => putOps(unit, step, run)) };
     case "reconfigure":
-      return reconfigure(step.unit, run);
+      return reconfigure(step.unit, step.strategy, run);
     case "destroy":
       return destroy(step, run);
     case "end-rollouts":

@@ -46,7 +46,12 @@ export type WriteStep =
       readonly keepsHomes?: boolean;
     }
   /** Gives a unit and its instances a file with the hash that they have, so their containers stay. */
-  | { readonly type: "reconfigure"; readonly unit: string }
+  | {
+      readonly type: "reconfigure";
+      readonly unit: string;
+      /** Applies to a later rollback of the unit, which is a rollout. */
+      readonly strategy: RolloutRecord["strategy"];
+    }
   /** Forgets the rollouts of these units that have not ended well. Their replicas stay as they are. */
   | { readonly type: "end-rollouts"; readonly units: readonly string[] }
   | { readonly type: "drop-checkpoints"; readonly ids: readonly string[] }

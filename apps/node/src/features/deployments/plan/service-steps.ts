@@ -1,5 +1,5 @@
 /** Turns the plan of one service into the steps that change its units. */
-import type { Desired } from "../../../state/records.js";
+import type { Desired, RolloutRecord } from "../../../state/records.js";
 import { hasProtectedRoute } from "./in-place.js";
 import { isTimer } from "./names.js";
 import type { Step } from "./program.js";
@@ -81,11 +81,12 @@ export function desiredOf({ timer, desired, stopped }: Wanted, instance: string)
 }
 
 /** Returns the steps that give the existing units their new file, if that leaves the containers alone. */
-function inPlaceSteps({ wanted: { unit }, plan }: ServiceChange): Step[] {
-  if (!plan.inPlace) return [];
+function inPlaceSteps(change: ServiceChange): Step[] {
+  if (!change.plan.inPlace) return [];
+  const { unit } = change.wanted;
   return [
     { type: "await-idle", unit },
-    { type: "reconfigure", unit },
+    { type: "reconfigure", unit, strategy: strategyOf(change) },
     { type: "await-reconfigured", unit },
   ];
 }
@@ -140,10 +141,11 @@ function putFileSteps(wanted: Wanted, names: readonly string[]): PutStep[] {
   return steps;
 }
 
-function rolloutSteps({ wanted, deadlineMs, hasData, patient, unawaited }: ServiceChange): Step[] {
-  const { unit, update } = wanted;
+/** Returns the way in which a rollout replaces the service's containers. */
+function strategyOf({ wanted, deadlineMs, patient }: ServiceChange): RolloutRecord["strategy"] {
+  const { update } = wanted;
   const { atOnce, healthyMs, surge } = update;
-  const strategy = {
+  return {
     atOnce,
     healthyMs,
     // With its previous file, a job that has failed would have its previous result too.
@@ -153,11 +155,15 @@ function rolloutSteps({ wanted, deadlineMs, hasData, patient, unawaited }: Servi
     ...(surge && { surge }),
     ...(patient && { patient }),
   };
+}
 
+function rolloutSteps(change: ServiceChange): Step[] {
+  const { wanted, hasData, unawaited } = change;
+  const { unit } = wanted;
   const undo = wanted.isRestored === true;
   const onlyHasToStart = unawaited.length === wanted.members.length;
   return [
-    { type: "rollout", unit, strategy, undo },
+    { type: "rollout", unit, strategy: strategyOf(change), undo },
     { type: "await-rollout", unit, undo, hasData, isBrief: onlyHasToStart },
   ];
 }
