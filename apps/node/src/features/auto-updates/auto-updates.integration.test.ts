@@ -139,6 +139,22 @@ describe("automatic updates", () => {
     expect(world.digests()).toEqual(new Set([IMAGE]));
   });
 
+  it("report an image with which an up has failed, and try only the next one", async () => {
+    const world = await startWatching([app("web", "hourly")]);
+    world.registry.digest = SECOND;
+    await world.pushImage(TAG, SECOND);
+    expect((await world.up([app("web", "hourly", { act: "fail" })])).phase).toBe("failed");
+    await world.nextHour();
+    expect(world.digests()).toEqual(new Set([IMAGE]));
+    expect(world.findings()).toMatchObject([
+      { what: expect.stringContaining("web has failed with this image") },
+    ]);
+
+    world.registry.digest = THIRD;
+    await world.nextHour();
+    expect([world.digests(), world.findings()]).toEqual([new Set([THIRD]), []]);
+  });
+
   it("do not undo a version that may have written to an upload", async () => {
     const lines = "HealthCmd=true\nVolume=%C/flotilla-compose/%n/0/content:/app/db.json";
     const world = await startWatching([app("web", "hourly", { lines })]);

@@ -1,3 +1,4 @@
+import { splitPins } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { withContainers } from "../../state/pods.js";
 import { describeConditions, unmetConditions } from "../../state/start-conditions.js";
@@ -26,6 +27,27 @@ export function obstacleOf({ watchers, replaced }: Watch, view: ClusterView): st
       ({ unit }) => !models.some(({ name }) => name.name === unit),
     );
     if (unmet.length > 0) return `${model.name.name} would wait for ${describeConditions(unmet)}`;
+  }
+  return undefined;
+}
+
+/**
+ * Describes a service's last rollout, if that has failed with this digest and was reverted. An automatic
+ * update would repeat the failure, and might not be able to undo it.
+ */
+export function earlierFailureOf(
+  { reference, users }: Watch,
+  digest: string,
+  view: ClusterView,
+): string | undefined {
+  for (const { group, service } of users) {
+    const rollout = view.rollouts.get(group.name)?.value;
+    if (rollout?.phase !== "reverted" || rollout.failure === undefined) continue;
+
+    const { pins } = splitPins(rollout.contents[rollout.hash] ?? "");
+    if (pins[`image:${reference}`] === digest) {
+      return `the last deployment of ${service} has failed with this image`;
+    }
   }
   return undefined;
 }

@@ -21,7 +21,7 @@ import {
 } from "../projects/index.js";
 import { isDue, judge, revisionBefore, type Verdict } from "./decisions.js";
 import { availableNotice, blockedNotice, failedNotice } from "./findings.js";
-import { obstacleOf } from "./obstacles.js";
+import { earlierFailureOf, obstacleOf } from "./obstacles.js";
 import type { Attempt, AutoUpdateRecord, ImageRecord } from "./records.js";
 import { type Recourse, recourseOf, weaker } from "./recourse.js";
 import { rolledBackDigests, servicesToUpdate, type Watch, watchesOf } from "./watches.js";
@@ -121,7 +121,7 @@ export class Updater {
       return save({ ...checked, notice: availableNotice(this.#project, watch, digest, source) });
     }
     if (watch.watchers.length === 0) return save({ ...checked, ...lasting });
-    const obstacle = obstacleOf(watch, view);
+    const obstacle = obstacleOf(watch, view) ?? earlierFailureOf(watch, digest, view);
     if (obstacle === undefined)
       return this.#update(withImage(record, reference, checked), watch, digest, deployed);
     const blocked = blockedNotice(watch, obstacle);
