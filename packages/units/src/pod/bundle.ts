@@ -50,6 +50,7 @@ export function podContainerFiles({ text, nodes }: UnitFile): PodContainerFile[]
  *
  * @example
  * ```ts
+ * const containers = [{ file: "web.container", content: "[Container]\nImage=nginx\n" }];
  * withoutPodContainers(parseUnitFile(withPodContainers("[Pod]\n", containers))); // "[Pod]\n\n"
  * ```
  */

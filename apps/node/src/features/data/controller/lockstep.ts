@@ -83,8 +83,9 @@ export class Lockstep implements Disposable {
   }
 
   /**
-   * Waits until no machine has a job that uses the data, and `otherJobs` lists none. No writer is
-   * therefore down while another machine waits. Calls `onChange` whenever the list of jobs changes.
+   * Waits until no machine has a job that uses the data, and `otherJobs` lists none. It precedes the
+   * request `stop`, so that no machine stops writers while another waits. The deployment itself may have
+   * stopped services already. Calls `onChange` whenever the list of jobs changes.
    * Returns true if it had to wait, and throws after {@link JOB_WAIT_MS}.
    */
   awaitJobs(
