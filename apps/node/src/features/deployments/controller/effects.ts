@@ -6,6 +6,7 @@ import { type Coordinator, holderOfDeployment } from "../../data/index.js";
 import type { FeatureContext } from "../../feature.js";
 import { areRoutesLoading, ClusterRoutes, outdatedProxies } from "../../ingress/index.js";
 import {
+  deployedGroups,
   fingerprintKeyOf,
   importVolume,
   isGeneratedFile,
@@ -15,8 +16,9 @@ import {
   ownedVolumes,
   type ProjectLeftovers,
   type Projects,
+  retainedBy,
 } from "../../projects/index.js";
-import type { Vault } from "../../secrets/index.js";
+import { referenceOf, type Vault } from "../../secrets/index.js";
 import { listVolumes, removeVolume } from "../../volumes/index.js";
 import type { Effects } from "./step-run.js";
 import { unusedCheckoutLinks } from "./unused-links.js";
@@ -71,11 +73,15 @@ export function clusterEffects(context: FeatureContext, options: EffectsOptions)
         await removeVolume(context, volume, {}, active && holderOfDeployment(active[0]));
       }
 
-      await removeUnusedFiles(project, fence, context, options);
+      // Spare the revisions' files while the project has units. This deployment's revision is not stored
+      // yet, so the vault takes a project whose services are all renamed for one that is down.
+      const revisions = await options.revisions.stored(project);
+      const hasUnits = deployedGroups(project, { view, models, ownership }).length > 0;
+      const spared = hasUnits ? retainedBy(revisions).references : [];
+      await removeUnusedFiles(project, fence, context, options, spared);
       for (const volume of volumes) await removeOwnVolume(volume);
 
       // A link that cannot be removed now stays for the next deployment.
-      const revisions = await options.revisions.stored(project);
       const data = listData(project, { view, models, ownership });
       for (const link of unusedCheckoutLinks(data, revisions))
         await removeOwnVolume(link).catch(ignoreRefusal);
@@ -115,6 +121,7 @@ async function removeUnusedFiles(
   fence: readonly Compare[],
   context: FeatureContext,
   options: Pick<EffectsOptions, "ownership" | "vault">,
+  sparedReferences: readonly string[] = [],
 ): Promise<void> {
   const { vault, ownership } = options;
   const key = fingerprintKeyOf(project);
@@ -132,7 +139,8 @@ async function removeUnusedFiles(
 
   let isKeyNeeded = false;
   for (const { kind, name, units, retained } of files.filter((file) => file.name !== key)) {
-    if (units.length > 0 || retained || heldSecrets.includes(name)) {
+    const isSpared = sparedReferences.includes(referenceOf(kind, name));
+    if (units.length > 0 || retained || isSpared || heldSecrets.includes(name)) {
       isKeyNeeded = true;
       continue;
     }

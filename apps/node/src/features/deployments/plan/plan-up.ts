@@ -37,6 +37,8 @@ export interface Target extends Omit<UpRequest, "action"> {
   readonly bystanders?: readonly string[];
   /** The stopped containers that an automatic update, or its rollback, does not start. */
   readonly stopped?: readonly string[];
+  /** It is an automatic update, or the rollback of one. */
+  readonly isUnattended?: boolean;
   /** The number of the revision that a rollback restores. */
   readonly restores?: number;
   readonly warnings?: readonly string[];

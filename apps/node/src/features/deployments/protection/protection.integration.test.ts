@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { isActiveDeployment } from "@flotilla/client";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
 import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { capabilityUsers } from "../../../daemon/features.js";
@@ -14,6 +14,7 @@ import { ingressResolver } from "../../ingress/resolver.js";
 import { unitFence } from "../../ingress/route-fence.js";
 import { routeFor } from "../../ingress/route-table.js";
 import { whyClosed } from "../../ingress/status.js";
+import { Vault } from "../../secrets/vault.js";
 import { CopyController } from "../controller/copy-controller.js";
 import { clusterEffects } from "../controller/effects.js";
 import { COPIES_CAPABILITY, copyResolver } from "../copies/rules.js";
@@ -79,6 +80,16 @@ async function start() {
     return new Registry(world).putUnit(name, content, "inactive", { replace: true, fencing });
   }
   return { ...world, routes, answer, watch, deployIn, putUnit };
+}
+
+/** Gives a world the real clean-up. Returns a `deploy` whose simulated clock waits for it. */
+function withCleanUp(world, vault) {
+  const cleanUp = vi.fn(clusterEffects(world, { ...world, vault }).cleanUp);
+  world.effects.cleanUp = cleanUp;
+  return async (request) => {
+    const { id } = await world.submit(request);
+    return world.finish(id, () => cleanUp.mock.results.at(-1)?.value);
+  };
 }
 
 describe("a protected path", () => {
@@ -195,6 +206,19 @@ describe("a protected path", () => {
     expect(users()).toBe("users");
   });
 
+  it("keeps the changed users of a failed move through failures of other services", async () => {
+    const world = await start();
+    await world.put("secret", "next", { versions: ["1"], createdAt: 0, updatedAt: 0 });
+    await world.up([serving("web", ["a.test 80 basic-auth=users"])]);
+    const site = serving("site", ["a.test 80 basic-auth=next"], { needs: { web: "healthy" } });
+    await world.up([service("web", { act: "fail" }), site]);
+
+    for (const version of [1, 2]) {
+      await world.up([service("db", { version, act: "fail" })], { partial: true });
+      expect(world.routes.table().routes[0].rule.basicAuth).toBe("next");
+    }
+  });
+
   it("keeps the uploaded users of a failed update through another service's clean-up", async () => {
     const world = await start();
     const [held, unused] = ["a", "b"].map((digit) => `compose.shop.users.${digit.repeat(12)}`);
@@ -208,8 +232,8 @@ describe("a protected path", () => {
         kind === "secret" ? [held, unused].map((name) => ({ name, units: [] })) : [],
       remove: async (_, name) => removed.push(name),
     };
-    world.effects.cleanUp = clusterEffects(world, { ...world, vault }).cleanUp;
-    await world.up([service("db")], { partial: true });
+    const deploy = withCleanUp(world, vault);
+    await deploy({ action: "up", services: [service("db")], partial: true });
     expect(removed).toEqual([unused]);
   });
 
@@ -229,6 +253,58 @@ describe("a protected path", () => {
     await world.up([web, admin]);
     const { answers } = await world.watch("a.test/admin", { action: "down" });
     expect(answers).toEqual(["shop-admin@.service basic-auth", "closed", "no route"]);
+  });
+});
+
+describe.each([
+  ["adds a password", "a.test 80", undefined],
+  ["changes the users", "a.test 80 basic-auth=users", "users"],
+])("the hold of a failed up that %s", (_, rule, oldUsers) => {
+  const site = (more = {}) => serving("web", [rule], more);
+  const db = (more = {}) => service("db", more);
+  const failing = serving("web", ["a.test 80 basic-auth=next"], { act: "fail" });
+
+  async function startHeld() {
+    const world = await start();
+    await world.put("secret", "next", { versions: ["1"], createdAt: 0, updatedAt: 0 });
+    await world.up([site(), db()]);
+    await world.up([failing, db()]);
+    return { ...world, users: () => world.routes.table().routes[0].rule.basicAuth };
+  }
+
+  it("outlasts an automatic update of its service", async () => {
+    const world = await startHeld();
+    const request = { action: "up", services: [site({ version: 2 })], isUnattended: true };
+    const { phase } = await world.watch("a.test", request);
+    expect([phase, world.users()]).toEqual(["done", "next"]);
+  });
+
+  it.each([
+    ["its service", site],
+    ["another service", db],
+  ])("outlasts the automatic rollback of %s", async (_, updated) => {
+    const world = await startHeld();
+    const update = { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, revert: false };
+    const broken = updated({ version: 2, act: "fail", update });
+    await world.up([broken], { isUnattended: true });
+    expect(world.files()[broken.instances[0]]).toContain("V=2");
+
+    const request = { action: "rollback", revision: 1, isUnattended: true };
+    const { phase } = await world.watch("a.test", request);
+    expect([phase, world.users()]).toEqual(["done", "next"]);
+    expect(world.files()[broken.instances[0]]).toContain("V=1");
+    expect(world.view.records.ingressHold.has("shop")).toBe(true);
+  });
+
+  it("ends with an up of its unchanged service, unless that has --no-recreate", async () => {
+    const world = await startHeld();
+    const upOf = (wanted) => ({ action: "up", services: [wanted], partial: true });
+    await world.watch("a.test", upOf({ ...failing, recreate: "never" }));
+    expect(world.users()).toBe("next");
+
+    const { plan } = await world.watch("a.test", upOf(site()));
+    expect([plan.settled, world.users()]).toEqual([false, oldUsers]);
+    expect(plan.warnings).toHaveLength(oldUsers ? 0 : 1);
   });
 });
 
@@ -466,6 +542,34 @@ describe("a rollback", () => {
     expect(plan.warnings).toContainEqual(expect.stringContaining("a.test keeps its present"));
     await world.watch("a.test", { action: "rollback", revision: 1, revertProtection: true });
     expect(world.answer("a.test")).toBe("shop-web@.service");
+  });
+
+  it("frees the host name of a failed service that it removes", async () => {
+    const world = await start();
+    await world.up([web]);
+    await world.up([web, serving("admin", ["b.test 80 basic-auth=users"], { act: "fail" })]);
+    await world.watch("b.test", { action: "rollback" });
+    await world.deployIn("blog", [serving("web", ["b.test 80"])]);
+    expect(world.answer("b.test")).toBe("blog-web@.service");
+  });
+
+  it("finds the uploads of the only service after that was renamed", async () => {
+    const world = await start();
+    const vault = {
+      list: (kind) => new Vault(world).list(kind),
+      remove: (kind, name) => world.remove(kind, name),
+    };
+    const deploy = withCleanUp(world, vault);
+    for (const [index, name] of ["web", "site"].entries()) {
+      const upload = `compose.shop.users.${String(index).repeat(12)}`;
+      await world.put("secret", upload, { versions: ["1"], createdAt: 0, updatedAt: 0 });
+      const services = [serving(name, [`a.test 80 basic-auth=${upload}`])];
+      await deploy({ action: "up", services, remove: ["web"] });
+    }
+
+    expect((await deploy({ action: "rollback" })).phase).toBe("done");
+    await deploy({ action: "down" });
+    expect([...world.view.records.secret.keys()]).toEqual(["users"]);
   });
 
   it("keeps the password that the project had before down", async () => {

@@ -49,6 +49,8 @@ export interface HeldRules {
 /** The facts about a request that its program does not show. */
 interface RequestFacts {
   readonly action: PlanRequest["action"];
+  /** It is an automatic update, or the rollback of one. */
+  readonly isUnattended: boolean;
   /** The source project, if this one is a copy. */
   readonly copyOf: string | undefined;
 }
@@ -58,7 +60,7 @@ export function reviewRoutes(
   program: Program,
   { project, units }: Pick<ProjectState, "project" | "units">,
   present: PresentRoutes,
-  { action, copyOf }: RequestFacts,
+  { action, isUnattended, copyOf }: RequestFacts,
 ): RouteReview {
   const withPodMembers = (name: string): string[] => {
     const model = units.find((unit) => unit.name === name)?.model;
@@ -75,8 +77,9 @@ export function reviewRoutes(
   const written = claimsOfFiles(program.files, copyOf);
   const claimsAfter = [...withoutSuperseded(staying, written), ...written];
 
-  // A hold of this project ends if one of the files declares its route.
-  const declared = new Set(written.map(({ rule }) => routeName(rule)));
+  // A hold of this project ends if one of the files declares its route. An automatic update ends none,
+  // because it writes the file from before the hold again.
+  const declared = new Set(isUnattended ? [] : written.map(({ rule }) => routeName(rule)));
   const holdsAfter = present.holds.filter(
     (hold) => hold.project !== project || !declared.has(routeName(hold.rule)),
   );
@@ -109,8 +112,10 @@ export function claimsOfFiles(files: Program["files"], copyOf: string | undefine
     .map((claim) => ({ ...claim, copyOf }));
 }
 
+/** Removes duplicates. It keeps the last of each, because the last hold decides a route's users. */
 function distinct(rules: readonly IngressRule[]): IngressRule[] {
-  return [...new Map(rules.map((rule) => [JSON.stringify(rule), rule])).values()];
+  const texts = rules.map((rule) => JSON.stringify(rule));
+  return rules.filter((rule, index) => texts.lastIndexOf(JSON.stringify(rule)) === index);
 }
 
 /** Describes a change. It does not name the other project, which a limited caller must not learn. */

@@ -4,6 +4,7 @@ import type { FeatureContext } from "../../feature.js";
 import {
   byMatchingOrder,
   ClusterRoutes,
+  claimsIn,
   exposes,
   type Hold,
   protectionOf,
@@ -14,7 +15,6 @@ import {
 import { loadDeclaration, type Projects, routesOf } from "../../projects/index.js";
 import type { PlanRequest } from "../plan/index.js";
 import type { Target } from "../plan/plan-up.js";
-import type { UnattendedUp } from "../plan/request.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
 import { otherAddressWarnings, publishedPortWarnings } from "./bypass-warnings.js";
 import type { Planned } from "./candidate.js";
@@ -105,18 +105,22 @@ export class RouteGuard {
     const { project } = state;
     const copyOf = copy?.record?.from;
 
-    // Read the present routes. A request for the whole project replaces that project's holds.
+    // Read the present routes, without the holds that the request replaces.
     const writesRoutes = claimsOfFiles(program.files, copyOf).length > 0;
     const former = writesRoutes
       ? await this.#formerRoutes(project, this.#routes.table().routes)
       : [];
     const allHolds = activeHolds(this.#options.view, this.#options.deployments);
-    const holds = allHolds.filter((hold) => hold.project !== project || !coversProject(request));
+    const stated = statedRoutes(request);
+    const isReplaced = (hold: Hold): boolean =>
+      hold.project === project && (coversProject(request) || stated.includes(routeName(hold.rule)));
+    const holds = allHolds.filter((hold) => !isReplaced(hold));
     const claims = this.#routes.claims();
     const present = { claims, routes: this.#routes.table().routes, former, holds };
 
     const { changes, held } = reviewRoutes(program, state, present, {
       action: request.action,
+      isUnattended: "isUnattended" in request && request.isUnattended === true,
       copyOf,
     });
 
@@ -179,12 +183,25 @@ export class RouteGuard {
   }
 }
 
-/** Tells whether a user has stated all of a project's routes. Only then may a hold's path be opened. */
+/** Returns the names of the routes that a user's `up` states, even if it has no file to write for them. */
+function statedRoutes(request: PlanRequest): string[] {
+  if (request.action !== "up" || request.isUnattended) return [];
+
+  // With `--no-recreate`, a deployed service keeps its file, whatever the request says.
+  return request.services
+    .filter(({ recreate }) => recreate !== "never")
+    .flatMap(({ unit, content }) => claimsIn(unit, content))
+    .map(({ rule }) => routeName(rule));
+}
+
+/** Tells whether a user has stated all of a project's routes. Such a request replaces all of its holds. */
 function coversProject(request: PlanRequest): boolean {
-  if (request.action === "up") return !request.partial && !(request as UnattendedUp).isUnattended;
+  if (request.action === "up") return !request.partial && !request.isUnattended;
   if (request.action === "rollback") {
     const revertsProtection = (request as KeptProtection).keptProtection === undefined;
-    return revertsProtection || request.services.length > 0;
+    // The kept protections are in the restored files, so a service that is left alone needs its holds.
+    const restoresAll = request.services.length > 0 && !request.unselected?.length;
+    return revertsProtection || (restoresAll && !request.isUnattended);
   }
   return request.action === "down" && !request.services;
 }

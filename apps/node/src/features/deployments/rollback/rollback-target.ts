@@ -109,6 +109,7 @@ export function rollbackTarget(
     restores,
     images,
     warnings,
+    ...(scope.isUnattended && { isUnattended: true }),
   };
 }
 
