@@ -7,4 +7,4 @@ import zsh from "./flotilla.zsh?raw";
  * which prints one candidate per line, with a description after a tab. Without candidates, the
  * shell completes file names.
  */
-export const SCRIPTS = { bash, zsh, fish } as const;
+export const SCRIPTS: Readonly<Record<"bash" | "zsh" | "fish", string>> = { bash, zsh, fish };
