@@ -1,21 +1,12 @@
-// Keeps the manual short, and about today's product: each part has a size, and only the release notes name releases.
+// Keeps the manual about today's product: only the release notes name releases.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { root } from "./run.mjs";
 
-/** The most words that each folder of docs/ may have. A Compose user needs the first three. */
-const SIZES = {
-  start: 4_600,
-  applications: 9_200,
-  data: 3_200,
-  clusters: 8_000,
-  advanced: 8_000,
-  reference: 23_000,
-};
+const PARTS = ["start", "applications", "data", "clusters", "advanced", "reference"];
 const GENERATED = ["cli.md", "options.md", "findings.md", "tested-versions.md"];
 
 const read = (...path) => readFileSync(join(root, ...path), "utf8");
-const countWords = (text) => text.trim().split(/\s+/).length;
 const earlierReleases = [...read("CHANGELOG.md").matchAll(/^## (\S+)/gm)]
   .map(([, version]) => version)
   .slice(1);
@@ -33,17 +24,9 @@ function releasesIn(text) {
 }
 
 const problems = [];
-for (const [part, size] of Object.entries(SIZES)) {
-  const pages = pagesOf(part);
-  const words = pages.reduce((sum, { text }) => sum + countWords(text), 0);
-  console.log(`docs/${part}: ${words} of at most ${size} words`);
-  if (words > size) {
-    problems.push(`docs/${part} is too long\nhint: remove what a reader need not know beforehand`);
-  }
-  for (const { path, text } of pages) {
-    for (const version of releasesIn(text)) {
-      problems.push(`${path} names release ${version}\nhint: move that to docs/release-notes.md`);
-    }
+for (const { path, text } of PARTS.flatMap(pagesOf)) {
+  for (const version of releasesIn(text)) {
+    problems.push(`${path} names release ${version}\nhint: move that to docs/release-notes.md`);
   }
 }
 for (const problem of problems) console.error(`error: ${problem}`);

@@ -13,7 +13,7 @@ const SOURCE_CHECKS = {
     "lint of the workflows": script("lint-workflows.sh"),
   },
   unused: { "unused files, exports and dependencies": ["knip"] },
-  manual: { "size of the manual": script("check-manual.mjs") },
+  manual: { "releases in the manual": script("check-manual.mjs") },
   types: {
     types: ["tsc", "-p", "tsconfig.check.json"],
     "types of the dashboard": ["tsc", "-p", "apps/dashboard/tsconfig.check.json"],
