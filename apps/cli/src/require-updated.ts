@@ -1,10 +1,15 @@
-import type { Client } from "@flotilla/client";
+import type { Client, MachineInfo } from "@flotilla/client";
 import { findUnfinishedUpdate } from "@flotilla/internal";
 import { CliError } from "./errors.js";
 
 /** Refuses an operation, such as `stop project shop`, while a running machine is older than 0.5.0. */
 export async function requireUpdated(api: Client, operation: string): Promise<void> {
-  const update = findUnfinishedUpdate(await api.machines());
+  refuseOutdated(await api.machines(), operation);
+}
+
+/** Like {@link requireUpdated}, for a caller that has listed the machines. */
+export function refuseOutdated(machines: readonly MachineInfo[], operation: string): void {
+  const update = findUnfinishedUpdate(machines);
   if (update === undefined) return;
   throw new CliError(`cannot ${operation}: ${update.reason}`, {
     code: "update-conflict",

@@ -11,6 +11,7 @@ import {
 } from "@flotilla/compose/convert";
 import { deployedFiles } from "../conversion.js";
 import type { Invocation } from "../invocation.js";
+import { ifAbsent } from "../ownership.js";
 import { loadComposeProject } from "../project.js";
 import type { StoredFiles } from "../stored-files.js";
 import { comingVolumes } from "../up/copy.js";
@@ -19,13 +20,13 @@ import type { ClusterConversion } from "./cluster-conversion.js";
 import { fetchEligibility, type IsEligible } from "./eligibility.js";
 import { markEndingOverrides } from "./ending-overrides.js";
 import { type DataFacts, type DataGroup, dataGroups, hasData, isInEffect } from "./groups.js";
-import { knownPathsOf, NO_PATHS, readProjectPaths } from "./known-paths.js";
+import { knownPathsOf, NO_PATHS, readOverrides } from "./known-paths.js";
 import { localMachine } from "./local-machine.js";
 import { hasStandby } from "./standby-loss.js";
 
 /** The state of the cluster that a command has read already. */
 export interface ClusterState {
-  readonly stored: StoredFiles;
+  readonly stored: StoredFiles | Promise<StoredFiles>;
   readonly machines: readonly MachineInfo[];
   readonly units: readonly UnitInfo[];
   readonly states: readonly UnitStateInfo[];
@@ -48,19 +49,22 @@ export async function convertForCluster(
   const { api } = context;
   const { machines, units, states } = state;
   const hasBinds = bindMountsOf(project).length > 0;
-  const [volumes, deployed, ownMachine, wholeProject, copied, subnets] = await Promise.all([
-    api.volumes.list(),
-    deployedFiles(api, project.name, units),
-    hasBinds ? localMachine(context, machines, project.directory) : undefined,
-    project.disabledServices.length > 0 ? loadAllProfiles(invocation) : undefined,
-    hasBinds ? comingVolumes(api, project.name, state.copy) : undefined,
-    subnetSupport(api, project),
-  ]);
+  const [volumes, deployed, ownMachine, wholeProject, copied, subnets, recordedPaths] =
+    await Promise.all([
+      api.volumes.list(),
+      deployedFiles(api, project.name, units),
+      hasBinds ? localMachine(context, machines, project.directory) : undefined,
+      project.disabledServices.length > 0 ? loadAllProfiles(invocation) : undefined,
+      hasBinds ? comingVolumes(api, project.name, state.copy) : undefined,
+      subnetSupport(api, project),
+      hasBinds ? api.volumes.projectPaths(project.name).catch(ifAbsent) : NO_PATHS,
+    ]);
   const facts = { project: project.name, machines, volumes, units, states, deployed };
 
   // A copy uses no path in place, because that may hold the data of its source.
   const local = copied ? undefined : ownMachine;
-  const paths = hasBinds ? await readProjectPaths(api, project.name, local) : NO_PATHS;
+  const paths = recordedPaths ?? (await readOverrides(api, project.name, local));
+  const { fingerprint } = await state.stored;
 
   const existing = inOrderOfUse(volumes.filter(hasData), paths);
   const linked = existing.filter((volume) => isInEffect(volume) && volume.path !== undefined);
@@ -68,7 +72,7 @@ export async function convertForCluster(
   const knownPaths = knownPathsOf(paths, facts);
   const options: ConvertOptions = {
     files: localFiles,
-    fingerprint: state.stored.fingerprint,
+    fingerprint,
     recreates: state.recreates,
     binds: state.binds,
     deployed,

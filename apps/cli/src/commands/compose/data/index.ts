@@ -56,7 +56,7 @@ export class ProjectData {
     state: ClusterState,
   ): Promise<ProjectData> {
     const cluster = await convertForCluster(invocation, project, state);
-    return new ProjectData(invocation.context, state.stored, cluster);
+    return new ProjectData(invocation.context, await state.stored, cluster);
   }
 
   /** Tells whether a volume exists, even if no machine has created its directory yet. */

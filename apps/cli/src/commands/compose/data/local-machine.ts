@@ -1,7 +1,8 @@
 import { stat } from "node:fs/promises";
 import { networkInterfaces } from "node:os";
-import { ClientError, type MachineInfo } from "@flotilla/client";
+import { type Client, ClientError, type MachineInfo } from "@flotilla/client";
 import type { Context } from "../../../context.js";
+import { readAhead } from "../../../read-ahead.js";
 import { isWindowsPath } from "../../../windows.js";
 
 /**
@@ -20,18 +21,30 @@ export async function localMachine(
   // Windows can share a machine's address through WSL, but not its paths.
   if (isWindowsPath(directory)) return undefined;
   if (directory === "/" || (!hasSocket && near.length === 0)) return undefined;
-  // Several machines share a computer in a trial cluster.
+
+  const { dev, ino } = await stat(directory, { bigint: true });
+  const identify = ({ id }: MachineInfo): Promise<string | undefined> =>
+    identityOn(api, id, directory);
+  const identities = new Map(near.map((machine) => [machine, readAhead(identify(machine))]));
+
+  // Several machines share a computer in a trial cluster. The one that responds comes first.
   const { machine: responding } = await api.cluster();
   const first = (hasSocket ? machines : near).filter(({ id }) => id === responding);
-  const { dev, ino } = await stat(directory, { bigint: true });
   for (const machine of new Set([...first, ...near])) {
-    const found = await api.volumes
-      .identify({ machine: machine.id, path: directory })
-      .catch((error: unknown) => {
-        // A limited caller gets no paths, and a machine may have gone down.
-        if (!ClientError.is(error) || (error.status !== 404 && error.status !== 403)) throw error;
-      });
-    if (found?.identity === `${dev}:${ino}`) return machine;
+    const identity = await (identities.get(machine) ?? identify(machine));
+    if (identity === `${dev}:${ino}`) return machine;
   }
   return undefined;
+}
+
+/** Returns the device and inode that a path has on a machine. */
+async function identityOn(api: Client, machine: string, path: string): Promise<string | undefined> {
+  try {
+    const { identity } = await api.volumes.identify({ machine, path });
+    return identity;
+  } catch (error) {
+    // A limited caller gets no paths, and a machine may have gone down.
+    if (ClientError.is(error) && (error.status === 404 || error.status === 403)) return undefined;
+    throw error;
+  }
 }

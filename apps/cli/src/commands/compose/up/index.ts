@@ -1,6 +1,6 @@
 import { isActiveDeployment, type SubmittedDeployment } from "@flotilla/client";
 import type { Context } from "../../../context.js";
-import { requireUpdated } from "../../../require-updated.js";
+import { readAhead } from "../../../read-ahead.js";
 import { pauseWarning, withEstimate } from "../checkpoints.js";
 import { follow } from "../deployment/follow.js";
 import { QueueTicket } from "../deployment/queue-ticket.js";
@@ -70,7 +70,6 @@ async function deployInTurn(
   const project = selection.project.name;
   await using ticket = new QueueTicket(context, project, beganMs);
   try {
-    await requireUpdated(context.api, `deploy project ${project}`);
     await warnOfOtherDirectory(invocation, selection.project);
     for (;;) {
       const outcome = await attemptDeployment(invocation, selection, options, ticket);
@@ -96,8 +95,7 @@ async function attemptDeployment(
   if (read.deployments.some(isActiveDeployment) && !options.dryRun) return "busy";
 
   // Read the summary's endpoints during the planning. They are used only if nothing changes.
-  const endpoints = readEndpoints(context.api, read.services);
-  endpoints.catch(() => undefined);
+  const endpoints = readAhead(readEndpoints(context.api, read.services));
 
   const planned = await planUp(context, read, options);
   const { plan, isLimited } = planned;

@@ -10,6 +10,8 @@ import type { Project } from "@flotilla/compose";
 import type { ConvertedService } from "@flotilla/compose/convert";
 import { CliError } from "../../../errors.js";
 import { numberOption } from "../../../number-option.js";
+import { readAhead } from "../../../read-ahead.js";
+import { refuseOutdated } from "../../../require-updated.js";
 import type { PlannedBind } from "../data/bind-rows.js";
 import { ProjectData } from "../data/index.js";
 import { type JobFiles, readJobFiles } from "../data/job-inputs.js";
@@ -67,14 +69,21 @@ export async function readProject(
 ): Promise<ReadProject> {
   const { api } = invocation.context;
   const { name } = loaded.project;
-  const [deployments, stored, machines, images, units, states] = await Promise.all([
-    api.deployments.list(name),
-    StoredFiles.open(api, name),
-    api.machines(),
-    imagesOf(api, name, options.from),
-    api.units(),
-    api.states(),
-  ]);
+  // The stored files take two round trips, and only the conversion needs them.
+  const stored = readAhead(StoredFiles.open(api, name));
+  const listings = readAhead(
+    Promise.all([
+      api.deployments.list(name),
+      imagesOf(api, name, options.from),
+      api.units(),
+      api.states(),
+    ]),
+  );
+
+  // An outdated machine would explain a failure of the other reads, so its error comes first.
+  const machines = await api.machines();
+  refuseOutdated(machines, `deploy project ${name}`);
+  const [deployments, images, units, states] = await listings;
 
   // A deployed pod keeps its members of inactive profiles. Without them, it would be replaced.
   const pods = deployedPods(units, name);
@@ -110,7 +119,7 @@ export async function readProject(
     binds,
     orphans: findOrphans(project, units),
     inactive,
-    stored,
+    stored: await stored,
     machines,
     images,
     deployments,
