@@ -120,7 +120,8 @@ export function wantsDebug(value: unknown): boolean {
   return value !== undefined && value !== "false" && value !== "0";
 }
 
-function boolean(option: string, text: string | true): boolean {
+/** Parses the value of an option or a variable. Throws unless it is `true`, `false`, `1` or `0`. */
+export function boolean(option: string, text: string | true): boolean {
   if (text === true || text === "true" || text === "1") return true;
   if (text === "false" || text === "0") return false;
   throw new CliError(`${option}: "${text}" is neither true nor false`, { exitCode: 2 });

@@ -25,7 +25,7 @@ export function environmentName(option: string): string {
 
 /** Variables of the `flotilla` CLI, which may be set in the same shell. */
 const OF_COMMAND_LINE: ReadonlySet<string> = new Set(
-  "endpoint context token ca-file tunnel request-timeout ssh-username ssh-timeout known-hosts-file strict-host-key-checking debug"
+  "endpoint context token ca-file tunnel request-timeout ssh-username ssh-timeout known-hosts-file strict-host-key-checking debug wait"
     .split(" ")
     .map(environmentName),
 );

@@ -7,8 +7,9 @@ import type { VerbAction } from "./verb-action.js";
 export function addLifecycleCommands(compose: Command, action: VerbAction): void {
   withFormat(compose.command("up [services...]"))
     .description("build, create and update services, and wait until they are healthy")
-    .option("-d, --detach", "accepted for compatibility: up always waits and then exits")
-    .addOption(new Option("--wait").hideHelp())
+    .option("-d, --detach", "accepted for compatibility: up never attaches to containers")
+    .option("--wait", "wait until the services are healthy, even with FLOTILLA_WAIT=false")
+    .option("--no-wait", "exit once the containers have started [FLOTILLA_WAIT=false]")
     .option("--wait-timeout <seconds>", "time limit for a replica to become healthy")
     .option("--dry-run", "print the plan and change nothing")
     .option("--checkpoint", "keep the project's data as it is before this deployment")
@@ -44,7 +45,7 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
       "\nAutomatic updates of images are experimental. To turn them on for a service,\n" +
         "set x-flotilla.auto-update in the Compose file.",
     )
-    .action(action(async () => (await import("./up/index.js")).up));
+    .action(action(async () => (await import("./up/index.js")).upCommand));
   withFormat(compose.command("down [services...]"))
     .description("stop and remove services; volumes are kept")
     .option("-v, --volumes", "also delete the project's volumes and their data")

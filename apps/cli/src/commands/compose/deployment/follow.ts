@@ -13,6 +13,8 @@ export interface Followed extends ProgressOptions {
   readonly findUnconfirmed?: FindUnconfirmed;
   /** By service, the paths in place that have changed since its containers started. */
   readonly editedPaths?: ReadonlyMap<string, readonly string[]>;
+  /** Gets each state of the deployment, including the last. */
+  readonly onProgress?: (state: DeploymentInfo) => void;
 }
 
 /** Prints a deployment's progress until it has ended. Rejects with its first failure. */
@@ -33,6 +35,7 @@ export async function follow(context: Context, followed: Followed): Promise<Depl
   let latest = followed.deployment;
   for await (const state of api.deployments.follow(project, id)) {
     latest = state;
+    followed.onProgress?.(state);
     for (const line of progress.next(state)) {
       await printProgress(context, line, followed.findUnconfirmed);
     }

@@ -10,7 +10,7 @@ import { type Invocation, loadWithSelection } from "../invocation.js";
 import { warnOfOtherDirectory } from "../source/other-directory.js";
 import { warnOfOmittedFiles } from "../source/read-source.js";
 import { readSnapshot } from "./cluster-poller.js";
-import { checkOptions, foregroundOption, type UpOptions } from "./options.js";
+import { checkOptions, foregroundOption, type UpOptions, withWaitSetting } from "./options.js";
 import { type PlannedUp, planUp, projectPlan } from "./plan.js";
 import { revisedText } from "./plan-text.js";
 import { deploymentsOf } from "./pods.js";
@@ -19,8 +19,18 @@ import { reportFailure } from "./report-failure.js";
 import { review } from "./review.js";
 import { needsPreparation, submitUp } from "./submit.js";
 import { printSummary, readEndpoints } from "./summary.js";
+import { WaitHint } from "./wait-hint.js";
 
-/** `flotilla compose up`. Nothing changes before the plan is printed. */
+/** `flotilla compose up`. */
+export function upCommand(
+  invocation: Invocation,
+  names: readonly string[],
+  options: UpOptions,
+): Promise<void> {
+  return up(invocation, names, withWaitSetting(options, invocation.environment));
+}
+
+/** Deploys services for `up`, `create` or `run`. Nothing changes before the plan is printed. */
 export async function up(
   invocation: Invocation,
   names: readonly string[],
@@ -112,6 +122,7 @@ async function attemptDeployment(
         isLimited,
         containers: [],
         endpoints,
+        wait: options.wait,
       });
     return "done";
   }
@@ -146,12 +157,18 @@ async function followToSummary(
 
   const onlyCreates = options.start === false;
   const editedPaths = read.outdatedMounts;
-  const { containers } = await follow(context, { ...submitted, onlyCreates, editedPaths });
+  using hint = new WaitHint(context, services, options);
+  const { containers } = await follow(context, {
+    ...submitted,
+    onlyCreates,
+    editedPaths,
+    onProgress: (state) => hint.observe(state),
+  });
 
   // The result lists the images and uploads that this command has sent.
   const result = { ...revised, images: printed.images, uploads: printed.uploads };
   if (onlyCreates) return output.show(result, () => "");
   if (data.conversion.hostPaths.length > 0)
     await data.warnOfSplitPaths(services, await readSnapshot(api));
-  await printSummary(context, result, services, { isLimited, containers });
+  await printSummary(context, result, services, { isLimited, containers, wait: options.wait });
 }

@@ -1,4 +1,6 @@
+import type { UpRequest } from "@flotilla/client";
 import { CliError } from "../../../errors.js";
+import { boolean, type Environment } from "../../../global-options.js";
 import { spanOption } from "../../../span-option.js";
 import { timeoutOption } from "../timeout-option.js";
 import type { CopyOptions } from "./copy.js";
@@ -10,6 +12,7 @@ export interface UpOptions extends ImageOptions, CopyOptions {
   /** Overrides the file's `x-flotilla.checkpoints` for this deployment. */
   readonly checkpoint?: boolean;
   readonly detach?: boolean;
+  /** If false, containers need only start, unless another service waits for more. */
   readonly wait?: boolean;
   readonly deps: boolean;
   /** If false, new and changed containers are left stopped. */
@@ -39,12 +42,27 @@ export function foregroundOption(options: UpOptions): string | undefined {
   return options.abortOnContainerFailure ? "--abort-on-container-failure" : undefined;
 }
 
+/** Applies `FLOTILLA_WAIT`, unless the command line says whether to wait. */
+export function withWaitSetting(options: UpOptions, environment: Environment): UpOptions {
+  const setting = environment["FLOTILLA_WAIT"];
+  const isDecided = options.wait !== undefined || foregroundOption(options) !== undefined;
+  if (!setting || isDecided) return options;
+  return { ...options, wait: boolean("FLOTILLA_WAIT", setting) };
+}
+
+/** Returns the state that the containers must reach before the deployment is done. */
+export function goalOf({ start, awaited, wait }: UpOptions): NonNullable<UpRequest["until"]> {
+  if (start === false) return "created";
+  return awaited || wait === false ? "started" : "ready";
+}
+
 /** Returns the time limits that the options give. Throws for options that contradict each other. */
 export function checkOptions(options: UpOptions): { deadlineMs?: number; stopTimeoutMs?: number } {
   const { waitTimeout, timeout, detach, wait, start, recreate, forceRecreate } = options;
   const foreground = foregroundOption(options);
   const pairs = [
     [foreground, (detach && "--detach") || (wait && "--wait") || (start === false && "--no-start")],
+    [foreground, wait === false && "--no-wait"],
     [forceRecreate && "--force-recreate", recreate === false && "--no-recreate"],
   ];
   for (const [one, other] of pairs) {

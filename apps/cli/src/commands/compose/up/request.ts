@@ -3,7 +3,7 @@ import type { Service } from "@flotilla/compose";
 import { resourcesOf } from "../ownership.js";
 import { keepsSources } from "../source/recorded.js";
 import { copyRequest } from "./copy.js";
-import { checkOptions, type UpOptions } from "./options.js";
+import { checkOptions, goalOf, type UpOptions } from "./options.js";
 import { type Deployment, deploymentsOf } from "./pods.js";
 import type { ReadProject } from "./read-project.js";
 
@@ -28,12 +28,6 @@ export function upRequest(read: ReadProject, options: UpOptions): UpRequest {
     ...copyRequest(options),
     ...resourcesOf(project, services),
   };
-}
-
-/** Returns the state that the containers must reach before the deployment is done. */
-function goalOf({ start, awaited }: UpOptions): NonNullable<UpRequest["until"]> {
-  if (start === false) return "created";
-  return awaited ? "started" : "ready";
 }
 
 /** Returns the part of the request for one service, or for a pod with all of its members. */

@@ -52,16 +52,19 @@ export async function printSummary(
     readonly endpoints?: Promise<Endpoints>;
     /** The containers at the end of the deployment. One that only had to start may have failed. */
     readonly containers?: readonly ContainerProgress[];
+    /** If false, the containers only had to start, and ingress is not awaited either. */
+    readonly wait?: boolean | undefined;
   },
 ): Promise<void> {
   const isChanged =
     plan.services.some(({ action }) => action !== "none") ||
     plan.orphans.some(({ remove }) => remove);
+  const waits = known.wait !== false;
   const deadline = performance.now() + INGRESS_MS;
   let endpoints = await (known.endpoints ?? readEndpoints(api, services));
   using poller = new ClusterPoller(api);
   let ingress = judgeIngress(endpoints, services, known.isLimited);
-  while (isChanged && ingress.isPending && performance.now() < deadline) {
+  while (waits && isChanged && ingress.isPending && performance.now() < deadline) {
     const { states } = await poller.next();
     endpoints = { ...endpoints, states, ingress: await api.ingress.info() };
     ingress = judgeIngress(endpoints, services, known.isLimited);
@@ -70,7 +73,9 @@ export async function printSummary(
   const unserved = ownRoutes(endpoints.ingress, services).flatMap(({ host, path, closed }) =>
     closed ? `${host}${path} refuses all requests: ${closed}` : [],
   );
-  for (const problem of new Set([...ingress.problems, ...unserved])) {
+  const isTooEarly = !waits && isChanged && ingress.isPending;
+  const problems = isTooEarly ? [] : ingress.problems;
+  for (const problem of new Set([...problems, ...unserved])) {
     warn(`warning: ${printable(problem)}; see flotilla ingress ls`);
   }
   const untrusted = ownRoutes(endpoints.ingress, services).filter(
@@ -100,10 +105,11 @@ export async function printSummary(
   const failed = (known.containers ?? []).flatMap(({ name, status }) =>
     status === "failed" ? printable(name) : [],
   );
+  const reached = waits ? "up" : "started";
   const result =
     failed.length > 0
       ? `Project ${plan.project} was started, but ${[...new Set(failed)].join(", ")} failed.\n`
-      : `Project ${plan.project} is ${isChanged ? "up" : "up to date"}.\n`;
+      : `Project ${plan.project} is ${isChanged ? reached : "up to date"}.\n`;
   await output.show(plan, () => result + lines.join(""));
 }
 

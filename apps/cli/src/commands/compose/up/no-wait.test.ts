@@ -1,0 +1,61 @@
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { checkOptions, goalOf, withWaitSetting } from "./options.js";
+import { WaitHint } from "./wait-hint.js";
+
+it.each([
+  [{}, undefined, "ready"],
+  [{ detach: true }, "", "ready"],
+  [{ wait: false }, undefined, "started"],
+  [{}, "false", "started"],
+  [{}, "0", "started"],
+  [{ wait: true }, "false", "ready"],
+  [{ wait: false }, "true", "started"],
+  [{ start: false }, "false", "created"],
+])("with %j and FLOTILLA_WAIT=%s, waits until the containers are %s", (options, setting, goal) => {
+  expect(goalOf(withWaitSetting(options, { FLOTILLA_WAIT: setting }))).toBe(goal);
+});
+
+it("refuses a setting that it does not understand", () => {
+  expect(() => withWaitSetting({}, { FLOTILLA_WAIT: "never" })).toThrow(
+    'FLOTILLA_WAIT: "never" is neither true nor false',
+  );
+});
+
+it("refuses --no-wait in the foreground, and ignores the setting there", () => {
+  const foreground = { exitCodeFrom: "test" };
+  expect(() => checkOptions({ ...foreground, wait: false })).toThrow(
+    "cannot be used with --no-wait",
+  );
+  expect(withWaitSetting(foreground, { FLOTILLA_WAIT: "false" })).toEqual(foreground);
+});
+
+describe("the hint", () => {
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  /** Returns the hints of an `up` whose database has each of these statuses for six seconds. */
+  function hintsFor(statuses, { options = {}, condition = "started" } = {}) {
+    const lines = [];
+    const services = [{ dependencies: [{ service: "db", state: condition }] }];
+    using hint = new WaitHint({ warn: (line) => lines.push(line) }, services, options);
+    for (const status of statuses) {
+      hint.observe({ phase: "running", containers: [{ service: "db", status }] });
+      vi.advanceTimersByTime(6_000);
+    }
+    return lines;
+  }
+  const LONG = ["starting", "starting"];
+
+  it("names the option and the setting once in a long wait", () => {
+    expect(hintsFor([...LONG, "restarting", ...LONG])).toEqual([
+      expect.stringMatching(/--no-wait.*FLOTILLA_WAIT=false/),
+    ]);
+  });
+
+  it("is left out if the wait is short, asked for, or needed by another service", () => {
+    expect(hintsFor(["pending", "starting", "healthy"])).toEqual([]);
+    expect(hintsFor(LONG, { options: { wait: true } })).toEqual([]);
+    expect(hintsFor(LONG, { options: { wait: false } })).toEqual([]);
+    expect(hintsFor(LONG, { condition: "healthy" })).toEqual([]);
+  });
+});

@@ -1,0 +1,57 @@
+import { type DeploymentInfo, isActiveDeployment } from "@flotilla/client";
+import type { ConvertedService } from "@flotilla/compose/convert";
+import type { Context } from "../../../context.js";
+import { goalOf, type UpOptions } from "./options.js";
+
+/** A wait counts as long after this time, in milliseconds. */
+const LONG_MS = 10_000;
+
+/** Names `--no-wait` once, if `up` waits long for a container that the option would not wait for. */
+export class WaitHint implements Disposable {
+  readonly #warn: Context["warn"];
+  /** The services whose health or completion another one needs. Every `up` waits for those. */
+  readonly #needed: ReadonlySet<string>;
+  #isWanted: boolean;
+  #timer: NodeJS.Timeout | undefined;
+
+  constructor(
+    { warn }: Pick<Context, "warn">,
+    services: readonly Pick<ConvertedService, "dependencies">[],
+    options: UpOptions,
+  ) {
+    const needed = services
+      .flatMap(({ dependencies }) => dependencies)
+      .filter(({ state }) => state !== "started");
+    this.#warn = warn;
+    this.#needed = new Set(needed.map(({ service }) => service));
+    // A user who has asked to wait knows the choice.
+    this.#isWanted = options.wait === undefined && goalOf(options) === "ready";
+  }
+
+  /** Takes the deployment's next state. */
+  observe(deployment: DeploymentInfo): void {
+    if (this.#isWanted && this.#isAvoidable(deployment)) {
+      this.#timer ??= setTimeout(() => this.#print(), LONG_MS);
+    } else {
+      this[Symbol.dispose]();
+    }
+  }
+
+  [Symbol.dispose](): void {
+    clearTimeout(this.#timer);
+    this.#timer = undefined;
+  }
+
+  #isAvoidable(deployment: DeploymentInfo): boolean {
+    const starting = deployment.containers.filter(({ status }) => status === "starting");
+    if (!isActiveDeployment(deployment) || starting.length === 0) return false;
+    return starting.every(({ service }) => !this.#needed.has(service));
+  }
+
+  #print(): void {
+    this.#isWanted = false;
+    this.#warn(
+      "  hint: with --no-wait, up exits once the containers have started; FLOTILLA_WAIT=false makes that the default",
+    );
+  }
+}
