@@ -56,7 +56,7 @@ function feedOf(store: KeyValue, machineId: string, context: MachineContext): Fe
     keys,
     machineId,
     log,
-    ttlMs: config["machine-ttl"] * 1_000,
+    ttlMs: () => config["machine-ttl"] * 1_000,
     probeStore: (signal) => store.get(keys.cluster, { signal }),
     async managers(signal) {
       const key = new PeerKey(textOf((await store.get(keys.peerKey, { signal }))!.value));

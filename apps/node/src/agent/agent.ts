@@ -172,8 +172,8 @@ export class Agent implements AsyncDisposable {
    * Milliseconds left in which units may start. The end of the lease is reserved for stopping them.
    */
   get #leftMs(): number {
-    const { presence, ttlSeconds } = this.#options;
-    return presence.validMs - ttlSeconds * 1_000 * STOPPING;
+    const { presence } = this.#options;
+    return presence.validMs - presence.ttlSeconds * 1_000 * STOPPING;
   }
 
   /**
@@ -222,12 +222,12 @@ export class Agent implements AsyncDisposable {
   }
 
   async #reconcile(): Promise<void> {
-    const { view, presence, ttlSeconds } = this.#options;
+    const { view, presence } = this.#options;
     const lease = presence.lease;
     this.#isWaiting = true;
     if (lease === undefined) return view.isSaved ? this.#startOffline() : undefined;
     if (this.#currentFor !== lease) {
-      await view.refresh({ signal: AbortSignal.timeout(ttlSeconds * 1_000) });
+      await view.refresh({ signal: AbortSignal.timeout(presence.ttlSeconds * 1_000) });
       this.#currentFor = lease;
       this.#waits.registeredAt = performance.now();
     }

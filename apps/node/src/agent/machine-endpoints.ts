@@ -2,6 +2,7 @@ import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { withLimit } from "../limited.js";
+import { RetryDelay } from "../retry-delay.js";
 import { textOf } from "../state/records.js";
 import type { MachinePresence } from "./machine-presence.js";
 
@@ -34,7 +35,7 @@ export class MachineEndpoints {
   readonly #entries = new Map<string, Entry>();
   readonly #closing = new AbortController();
   #retry: NodeJS.Timeout | undefined;
-  #retryMs = RETRY_MS.first;
+  readonly #retryDelay = new RetryDelay(RETRY_MS);
 
   constructor(options: MachineEndpointsOptions) {
     this.#options = options;
@@ -106,7 +107,7 @@ export class MachineEndpoints {
           if (value !== undefined) await store.put(key, value, { lease, signal });
           else await store.delete(key, { signal });
         });
-        this.#retryMs = RETRY_MS.first;
+        this.#retryDelay.reset();
       } catch (error) {
         // A worker may not delete a key that does not exist, so the next attempt looks first.
         if (entry.state === "stored") entry.state = value === undefined ? "doubtful" : "changed";
@@ -122,7 +123,6 @@ export class MachineEndpoints {
     this.#retry = setTimeout(() => {
       this.#retry = undefined;
       this.#writeAll();
-    }, this.#retryMs);
-    this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MS.max);
+    }, this.#retryDelay.next());
   }
 }

@@ -3,9 +3,22 @@ import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { NodeError } from "../errors.js";
 import { limited, withLimit } from "../limited.js";
+import { RetryDelay } from "../retry-delay.js";
 import type { RegistryKeys } from "../state/keys.js";
 import { decodeRecord, encodeRecord, type MachineRecord } from "../state/records.js";
 import { isThere, putOp, unchanged } from "../state/registry.js";
+import { LeaseTtl } from "../store/lease-ttl.js";
+import type { ResizableLease } from "../store/resizable-lease.js";
+import { ResizableLeases } from "../store/resizable-leases.js";
+import { refuseDuplicate } from "./duplicate-machine.js";
+
+/** The inputs of a TTL that adapts. */
+export interface AdaptiveTtl {
+  readonly maxSeconds: number;
+  /** The leases of the presence's store. */
+  readonly leases: ResizableLeases;
+  readonly clusterSize: () => number;
+}
 
 export interface MachinePresenceOptions {
   readonly store: KeyValue;
@@ -13,6 +26,8 @@ export interface MachinePresenceOptions {
   readonly record: MachineRecord;
   /** Seconds without a heartbeat until the cluster considers the machine dead. */
   readonly ttlSeconds: number;
+  /** Lets the TTL grow with the cluster's size and the delays of heartbeats. Without it, the TTL is fixed. */
+  readonly adaptive?: AdaptiveTtl | undefined;
   readonly log: Logger;
   /**
    * Called before each heartbeat. Rejects if this machine no longer receives cluster updates. The
@@ -34,8 +49,10 @@ export type MachineChanges = Partial<
   Pick<MachineRecord, "schedulable" | "metadata" | "capacity" | "name" | "capabilities" | "disk">
 >;
 
-/** Delay between registration attempts, in milliseconds. */
-const RETRY_MS = 250;
+/** Delay after a failed heartbeat or registration, in milliseconds. */
+const RETRY_MS = { first: 250, max: 5_000 };
+/** The least time that a registration or a change of the TTL gets, in milliseconds. */
+const WRITE_MS = 10_000;
 
 /** Registers the machine's record under a lease and keeps that lease alive. */
 export class MachinePresence {
@@ -46,7 +63,12 @@ export class MachinePresence {
   /** The previous process's lease, to which that process's keys are still attached. */
   #predecessor: bigint | undefined;
   #replaced: MachineRecord | undefined;
-  #lease: bigint | undefined;
+  readonly #leases: ResizableLeases;
+  readonly #ttl: LeaseTtl;
+  #lease: ResizableLease | undefined;
+  #resizing: Promise<void> | undefined;
+  /** The TTL of the record that another process has left under this machine's ID. */
+  #foundTtlSeconds = 0;
   /** The revision of this process's last registration. */
   #registeredAt = 0;
   #lastContactMs = 0;
@@ -61,7 +83,11 @@ export class MachinePresence {
   #running: Promise<void> | undefined;
 
   constructor(options: MachinePresenceOptions) {
+    const { store, ttlSeconds: minSeconds, adaptive } = options;
+    const maxSeconds = adaptive?.maxSeconds ?? minSeconds;
     this.#options = options;
+    this.#leases = adaptive?.leases ?? new ResizableLeases({ store });
+    this.#ttl = new LeaseTtl({ minSeconds, maxSeconds }, () => performance.now());
     this.#record = options.record;
     this.failed = new Promise((_, reject) => {
       this.#reject = reject;
@@ -71,7 +97,12 @@ export class MachinePresence {
 
   /** The lease for all of this machine's keys. Undefined before registration and after expiry. */
   get lease(): bigint | undefined {
-    return this.#lease;
+    return this.#lease?.id;
+  }
+
+  /** The present TTL of the lease, or that of the last one. */
+  get ttlSeconds(): number {
+    return this.#lease?.ttlSeconds ?? this.#record.ttlSeconds ?? this.#options.ttlSeconds;
   }
 
   /** The previous process's record, if the first registration has taken one over. */
@@ -91,8 +122,7 @@ export class MachinePresence {
 
   /** Milliseconds until the lease expires if no further heartbeat succeeds. */
   get validMs(): number {
-    if (this.#lease === undefined) return 0;
-    return Math.max(0, this.#options.ttlSeconds * 1_000 - this.silentMs);
+    return this.#lease?.validMs ?? 0;
   }
 
   /** Calls `listener` whenever the lease is extended. Returns an unsubscribe function. */
@@ -129,7 +159,7 @@ export class MachinePresence {
   }
 
   async #publish(signal: AbortSignal): Promise<void> {
-    const lease = this.#lease;
+    const { lease } = this;
     const record = this.#record;
     if (lease === undefined || record === this.#published) return;
     const { store, keys } = this.#options;
@@ -157,7 +187,7 @@ export class MachinePresence {
    */
   async handOver(seconds: number, move: (lease: bigint) => Promise<void>): Promise<number> {
     this.#abort.abort();
-    await this.#running;
+    await Promise.all([this.#running, this.#resizing]);
     const { store, keys } = this.#options;
     const signal = AbortSignal.timeout(Math.ceil(this.validMs));
     const sent = performance.now();
@@ -178,12 +208,11 @@ export class MachinePresence {
   /** Deregisters the machine immediately, for a clean shutdown. */
   async leave(): Promise<void> {
     this.#abort.abort();
-    await this.#running;
+    await Promise.all([this.#running, this.#resizing]);
     const lease = this.#lease;
     this.#lease = undefined;
     await this.forgetPredecessor();
-    if (lease === undefined) return;
-    await this.#options.store.leaseRevoke(lease, { signal: AbortSignal.timeout(2_000) });
+    await lease?.revoke(AbortSignal.timeout(2_000));
   }
 
   /** Records that the store acknowledged a request sent at time `sent`. */
@@ -192,143 +221,210 @@ export class MachinePresence {
     for (const listener of this.#beatListeners) listener();
   }
 
+  /** Frequent heartbeats leave more of a configured TTL for an election. One that has grown saves work instead. */
+  get #intervalMs(): number {
+    const ttlMs = this.ttlSeconds * 1_000;
+    const hasGrown = this.ttlSeconds > this.#options.ttlSeconds;
+    return hasGrown ? ttlMs / 4 : Math.min(ttlMs / 4, Math.max(1_000, ttlMs / 10));
+  }
+
+  get #writeMs(): number {
+    return Math.max(WRITE_MS, this.ttlSeconds * 1_000);
+  }
+
   async #beat(): Promise<void> {
-    const { store, ttlSeconds, log } = this.#options;
-    const signal = this.#abort.signal;
-    // Frequent heartbeats leave more of a long TTL for an election in the store.
-    const intervalMs = Math.min(ttlSeconds / 4, Math.max(1, ttlSeconds / 10)) * 1_000;
+    const { signal } = this.#abort;
     while (!signal.aborted) {
-      const isOverdue = this.#lease === undefined || this.silentMs > 2 * intervalMs;
-      await sleep(isOverdue ? RETRY_MS : intervalMs, signal);
-      if (signal.aborted) return;
-      try {
-        const lease = this.#lease;
-        if (lease === undefined) {
-          await this.#register(signal, "again");
-          continue;
-        }
-        await withLimit(signal, ttlSeconds * 1_000, async (attempt) => {
-          await this.#options.follows?.(attempt);
-          // The TTL counts from when the store receives the heartbeat, which may be right after
-          // this.
-          const sent = performance.now();
-          await store.leaseKeepAlive(lease, { signal: attempt });
-          this.#contact(sent);
-        });
-        if (this.#record === this.#published) continue;
-        // Not awaited, so that it cannot delay the next heartbeat.
-        this.#publishing ??= this.#publish(limited(signal, ttlSeconds * 1_000))
-          .catch((error: unknown) =>
-            log.debug({ reason: messageOf(error) }, "cannot update the machine record; retrying"),
-          )
-          .finally(() => {
-            this.#publishing = undefined;
-          });
-      } catch (error) {
-        if (signal.aborted) return;
-        this.#problem = messageOf(error);
-        if (NodeError.is(error) && error.code === "duplicate-machine") {
-          this.#reject(error);
-          return;
-        }
-        if (codeOf(error) === "lease-not-found") {
-          log.warn("machine lease expired; registering again");
-          this.#lease = undefined;
-        } else {
-          log.warn({ reason: messageOf(error) }, "the store did not answer a heartbeat");
-        }
+      // The lease counts from when the last heartbeat was sent, so a slow answer shortens the pause.
+      const pauseMs = Math.max(RETRY_MS.first, Math.round(this.#intervalMs - this.silentMs));
+      const dueAt = performance.now() + pauseMs;
+      await sleep(pauseMs, signal);
+
+      const retry = new RetryDelay(RETRY_MS);
+      while (!signal.aborted && !(await this.#tryBeat(dueAt, signal))) {
+        await sleep(retry.next(this.#intervalMs / 2), signal);
       }
     }
+  }
+
+  /** Renews the lease, or registers again if it has expired. Returns whether that succeeded. */
+  async #tryBeat(dueAt: number, signal: AbortSignal): Promise<boolean> {
+    const lease = this.#lease;
+    try {
+      if (lease === undefined) {
+        this.#measure(dueAt);
+        await this.#register(signal, "again");
+        return true;
+      }
+
+      await withLimit(signal, this.ttlSeconds * 1_000, async (attempt) => {
+        await this.#options.follows?.(attempt);
+        const sent = performance.now();
+        await lease.renew(attempt);
+        this.#contact(sent);
+      });
+
+      // Writes are not awaited, so that they cannot delay the next heartbeat.
+      this.#measure(dueAt);
+      this.#startResize(lease, signal);
+      this.#startPublish(signal);
+      return true;
+    } catch (error) {
+      if (!signal.aborted) this.#beatFailed(error);
+      return false;
+    }
+  }
+
+  #beatFailed(error: unknown): void {
+    const { log } = this.#options;
+    this.#problem = messageOf(error);
+    if (NodeError.is(error) && error.code === "duplicate-machine") {
+      this.#reject(error);
+      this.#abort.abort();
+    } else if (codeOf(error) === "lease-not-found") {
+      log.warn("machine lease expired; registering again");
+      this.#lease?.abandon();
+      this.#lease = undefined;
+    } else {
+      log.warn({ reason: messageOf(error) }, "the store did not answer a heartbeat");
+    }
+  }
+
+  /** A heartbeat's delay includes the time in which this process did not get to send it. */
+  #measure(dueAt: number): void {
+    this.#ttl.noteDelay(performance.now() - dueAt, this.ttlSeconds);
+    this.#ttl.noteSize(this.#options.adaptive?.clusterSize() ?? 0);
+  }
+
+  #startResize(lease: ResizableLease, signal: AbortSignal): void {
+    const { log } = this.#options;
+    const ttlSeconds = this.#ttl.wantedSeconds(this.#record.ttlSeconds);
+    if (this.#resizing !== undefined || lease.isSettledAt(ttlSeconds)) return;
+
+    const onSwitch = (): void => {
+      if (lease !== this.#lease) return;
+      log.info({ ttlSeconds }, "changing the machine's TTL");
+      this.#record = { ...this.#record, ttlSeconds };
+      this.#startPublish(signal);
+    };
+    const resize = (attempt: AbortSignal): Promise<void> =>
+      lease.resize(ttlSeconds, attempt, onSwitch);
+
+    this.#resizing = withLimit(signal, this.#writeMs, resize)
+      .then(() => this.#contact(this.#lastContactMs))
+      .catch((error: unknown) =>
+        log.debug({ reason: messageOf(error) }, "cannot change the machine's TTL; retrying"),
+      )
+      .finally(() => {
+        this.#resizing = undefined;
+      });
+  }
+
+  #startPublish(signal: AbortSignal): void {
+    const { log } = this.#options;
+    if (this.#record === this.#published) return;
+
+    this.#publishing ??= this.#publish(limited(signal, this.ttlSeconds * 1_000))
+      .catch((error: unknown) =>
+        log.debug({ reason: messageOf(error) }, "cannot update the machine record; retrying"),
+      )
+      .finally(() => {
+        this.#publishing = undefined;
+      });
   }
 
   /**
    * Retries while the store is unavailable. A duplicate ID is retried for two TTLs, then rejected.
    */
   async #registerWithRetry(signal: AbortSignal): Promise<void> {
-    const giveUpOnDuplicate = performance.now() + this.#options.ttlSeconds * 2_000;
+    const { ttlSeconds, log } = this.#options;
+    const began = performance.now();
+    const retry = new RetryDelay(RETRY_MS);
     for (;;) {
       try {
         return await this.#register(signal, "first");
       } catch (error) {
         signal.throwIfAborted();
-        const duplicate = NodeError.is(error) && error.code === "duplicate-machine";
         this.#problem = messageOf(error);
-        if (duplicate && performance.now() > giveUpOnDuplicate) throw error;
-        this.#options.log.warn(
-          { reason: messageOf(error) },
-          "cannot register the machine; retrying",
-        );
-        await sleep(RETRY_MS, signal);
+
+        const waitedMs = performance.now() - began;
+        const isDuplicate = NodeError.is(error) && error.code === "duplicate-machine";
+        if (isDuplicate && waitedMs > Math.max(ttlSeconds, this.#foundTtlSeconds) * 2_000)
+          throw error;
+        if (codeOf(error) === "lease-not-found") this.#measure(began);
+
+        log.warn({ reason: messageOf(error) }, "cannot register the machine; retrying");
+        await sleep(retry.next(this.#intervalMs / 2), signal);
       }
     }
   }
 
-  /**
-   * A process's first registration takes over the record of the previous process. Later ones must
-   * not: a live record of another process means that two daemons run on copies of one data
-   * directory.
-   */
   async #register(signal: AbortSignal, which: "first" | "again"): Promise<void> {
-    const { store, keys, ttlSeconds, log } = this.#options;
-    const { id: machine, directoryId, bootId } = this.#record;
-    const key = keys.machine(machine);
-    const attempt = limited(signal, 5_000);
-    const known = await store.get(key, { signal: attempt });
-    const other = known === null ? undefined : decodeRecord("machine", known.value);
-    const foreign = other !== undefined && other.directoryId !== directoryId;
-    // A record from before this process registered has come back with a restored store.
-    const restored = known !== null && known.modRevision < this.#registeredAt;
-    const twin = which === "again" && other !== undefined && other.bootId !== bootId;
-    const isShared = this.#options.isOnlyMember?.() !== true;
-    const isCopy = twin || (isShared && other !== undefined && mayBeOriginal(other, this.#record));
-    if (other !== undefined && (foreign || (isCopy && !restored))) {
-      throw new NodeError(
-        "duplicate-machine",
-        `machine ID ${machine} is in use by ${other.name} (${other.api})`,
-        {
-          hint:
-            "two machines share an ID, usually because a data directory was copied: remove " +
-            "machine-id and directory-id from one of them",
-        },
-      );
-    }
-    const sent = performance.now();
-    const { id } = await store.leaseGrant(ttlSeconds, { signal: attempt });
-    const record = this.#record;
-    const result = await store.txn(
-      {
-        compare: [unchanged(key, known?.modRevision ?? 0)],
-        success: [putOp(key, encodeRecord("machine", record), id)],
-      },
-      { signal: attempt },
-    );
-    if (!result.succeeded) {
-      await store.leaseRevoke(id, { signal: attempt });
-      throw new NodeError("failed", `the record of machine ${machine} was changed concurrently`);
-    }
-    if (known !== null && known.lease !== 0n) this.#predecessor = known.lease;
-    if (which === "first") this.#replaced = other;
-    // When registering again, this process knows its units. On the first time it has yet to adopt
-    // them.
-    if (which === "again") await this.forgetPredecessor();
-    this.#published = record;
-    this.#registeredAt = result.revision;
-    this.#lease = id;
-    this.#contact(sent);
-    log.info({ machine, ttlSeconds }, "registered");
-    for (const listener of this.#listeners) listener(id);
-  }
-}
+    const { store, keys, adaptive, isOnlyMember, log } = this.#options;
+    const machine = this.#record.id;
+    const isFirst = which === "first";
+    const attempt = limited(signal, this.#writeMs);
 
-/**
- * Whether a record may be that of a running daemon of which this one is a copy. The data directory's
- * lock excludes that only at the same location. After a reboot, the old record expires within a TTL.
- */
-function mayBeOriginal(other: MachineRecord, own: MachineRecord): boolean {
-  if (other.handedOver === true) return false;
-  if (other.locationId !== undefined) return other.locationId !== own.locationId;
-  // The first release records no location, and an upgrade from it must adopt its units at once.
-  return other.name !== own.name && other.api !== own.api;
+    const known = await store.get(keys.machine(machine), { signal: attempt });
+    const other = known === null ? undefined : decodeRecord("machine", known.value);
+    if (known !== null && other !== undefined) {
+      this.#foundTtlSeconds = other.ttlSeconds ?? 0;
+      refuseDuplicate(other, this.#record, {
+        isFirst,
+        isRestored: known.modRevision < this.#registeredAt,
+        isStoreShared: isOnlyMember?.() !== true,
+      });
+      // The helper may still have a deadline from that lease.
+      this.#ttl.require(this.#foundTtlSeconds);
+    }
+
+    if (isFirst && adaptive !== undefined) {
+      // The view is still empty.
+      const all = { prefix: true, countOnly: true, serializable: true, signal: attempt };
+      this.#ttl.noteSize((await store.range(keys.machine(""), all)).count + Number(known === null));
+    }
+
+    const sent = performance.now();
+    const lease = await this.#writeRecord(known?.modRevision ?? 0, attempt);
+    if (known !== null && known.lease !== 0n) this.#predecessor = known.lease;
+    // On the first time, this process has yet to adopt its units.
+    if (isFirst) this.#replaced = other;
+    else await this.forgetPredecessor();
+
+    this.#lease = lease;
+    this.#contact(sent);
+    log.info({ machine, ttlSeconds: lease.ttlSeconds }, "registered");
+    for (const listener of this.#listeners) listener(lease.id);
+  }
+
+  /** Stores the record under a new lease, unless its key has changed since `modRevision`. */
+  async #writeRecord(modRevision: number, signal: AbortSignal): Promise<ResizableLease> {
+    const { store, keys } = this.#options;
+    const lease = await this.#leases.grant(this.#ttl.wantedSeconds(), signal);
+    const record = { ...this.#record, ttlSeconds: lease.ttlSeconds };
+    const key = keys.machine(record.id);
+    this.#record = record;
+
+    try {
+      const compare = [unchanged(key, modRevision)];
+      const success = [putOp(key, encodeRecord("machine", record), lease.id)];
+      const result = await store.txn({ compare, success }, { signal });
+      if (!result.succeeded) {
+        await lease.revoke(signal);
+        throw new NodeError(
+          "failed",
+          `the record of machine ${record.id} was changed concurrently`,
+        );
+      }
+
+      this.#published = record;
+      this.#registeredAt = result.revision;
+      return lease;
+    } catch (error) {
+      lease.abandon();
+      throw error;
+    }
+  }
 }
 
 function codeOf(error: unknown): unknown {

@@ -1,5 +1,6 @@
 import { NEEDS, namedBy, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
+import { longestTtlSeconds } from "../state/cluster-size.js";
 import { awaitedElsewhere, isElsewhere } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
 import { isHopeless, unmetConditions } from "../state/start-conditions.js";
@@ -15,7 +16,7 @@ import type { UnitTarget, UnitWorker } from "./unit-worker.js";
 export interface StartWaitsOptions extends Omit<TargetSources, "planner"> {
   /** The host's own systemd units. Without it, none of them counts. */
   readonly hostUnits?: HostUnits;
-  /** The TTL of the machine's lease. Nothing new starts after this long without a heartbeat. */
+  /** `--machine-ttl`, which is assumed for machines that do not record their TTL. */
   readonly ttlSeconds: number;
   readonly log: Logger;
 }
@@ -136,7 +137,8 @@ export class StartWaits {
    * for one TTL, only states that are newer than this machine's registration satisfy WaitFor=.
    */
   #trustedRevision(): number {
-    const { view, machineId, ttlSeconds } = this.#options;
+    const { view, machineId } = this.#options;
+    const ttlSeconds = longestTtlSeconds(view, this.#options.ttlSeconds);
     const isRecent = performance.now() - this.registeredAt < (ttlSeconds + 1) * 1_000;
     return isRecent ? (view.machines.get(machineId)?.modRevision ?? 0) : 0;
   }

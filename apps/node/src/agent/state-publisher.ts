@@ -4,6 +4,7 @@ import type { Compare, KeyValue } from "@flotilla/kv";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { Logger } from "pino";
 import { withLimit } from "../limited.js";
+import { RetryDelay } from "../retry-delay.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { type GuardedWrite, guardedLimits, nested, outcomes } from "../state/guarded-writes.js";
 import type { RegistryKeys } from "../state/keys.js";
@@ -59,7 +60,7 @@ export interface StatePublisherOptions {
 const AT_ONCE = 100;
 
 /** Delay before a failed or refused write is retried, in milliseconds. */
-const RETRY_MS = 250;
+const RETRY_MS = { first: 250, max: 5_000 };
 
 /** The progress of a preparation is published at most this often, in milliseconds. */
 const PROGRESS_MS = 2_000;
@@ -174,6 +175,7 @@ export class StatePublisher implements AsyncDisposable {
     // A restarting unit passes through `failed` synchronously. Yield, to publish only the state
     // that it ends in.
     await Promise.resolve();
+    const retry = new RetryDelay(RETRY_MS);
     while (this.#dirty.size > 0 && !signal.aborted) {
       const lease = this.#options.presence.lease;
       // Nothing can be written without a lease. Registering wakes this loop again.
@@ -183,6 +185,7 @@ export class StatePublisher implements AsyncDisposable {
       for (const name of names) this.#dirty.delete(name);
       try {
         const refused = await this.#publish(names, lease, signal);
+        retry.reset();
         if (refused.length === 0) continue;
         // Their records changed concurrently. The view will show that shortly.
         for (const name of refused) this.#dirty.add(name);
@@ -194,7 +197,7 @@ export class StatePublisher implements AsyncDisposable {
           "cannot publish unit states; retrying",
         );
       }
-      await sleep(RETRY_MS, signal);
+      await sleep(retry.next((this.#options.presence.ttlSeconds * 1_000) / 4), signal);
     }
   }
 

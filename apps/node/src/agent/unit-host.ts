@@ -67,8 +67,8 @@ export async function startUnitHost(options: {
   readonly log: Logger;
 }): Promise<UnitHost> {
   const { config, directory, presence, isElsewhere, mayStart, log } = options;
-  const margin = config["machine-ttl"] * 1_000 * MARGIN;
-  const bound = (): number => Math.max(1, presence.validMs - margin);
+  const margin = (): number => presence.ttlSeconds * 1_000 * MARGIN;
+  const bound = (): number => Math.max(1, presence.validMs - margin());
   const socket = config["docker-engine"];
   const warnings: RuntimeWarnings = new RuntimeWarnings({
     get: (key) => runtime.remains?.notes.get(key),
@@ -123,7 +123,7 @@ export async function startUnitHost(options: {
     },
     async detach(ms) {
       stopHolding();
-      runtime.hold(Math.max(0, ms - Math.min(margin, DETACH_MARGIN_MS_MAX)));
+      runtime.hold(Math.max(0, ms - Math.min(margin(), DETACH_MARGIN_MS_MAX)));
       await supervisor.detach();
     },
   };

@@ -101,3 +101,14 @@ it("gives an external etcd time for an election, unless the TTL is set", () => {
   const store = "etcd://127.0.0.1:2379";
   expect([ttl({}), ttl({ store }), ttl({ store, "machine-ttl": "3" })]).toEqual([3, 10, 3]);
 });
+
+it("lets the TTL grow unless it is set", () => {
+  const max = (sources) =>
+    loadConfig({ flags: {}, environment: {}, ...sources })["machine-ttl-max"];
+  expect(max({})).toBe(48);
+  expect(max({ flags: { store: "etcd://127.0.0.1:2379" } })).toBe(48);
+  expect(max({ flags: { "machine-ttl": "3" } })).toBe(3);
+  expect(max({ environment: { FLOTILLA_MACHINE_TTL: "7" } })).toBe(7);
+  expect(max({ defaults: { "machine-ttl": "8" } })).toBe(8);
+  expect(max({ flags: { "machine-ttl": "5", "machine-ttl-max": "20" } })).toBe(20);
+});

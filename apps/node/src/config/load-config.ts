@@ -12,6 +12,8 @@ export interface ConfigSources {
   readonly file?: string;
   /** Values that replace the built-in defaults. */
   readonly defaults?: Readonly<Record<string, string>>;
+  /** Whether the store is that of the cluster's managers. By default, only an embedded one is. */
+  readonly hasManagersStore?: boolean;
   /** Called for each fleet setting that is present but has no effect. */
   readonly onIgnored?: OnIgnored;
 }
@@ -45,7 +47,7 @@ const OF_MEMBERS: readonly OptionName[] = ["initial-cluster", "discovery", "join
  * An election in etcd takes up to 2 s by default, and twice that after a split vote. Units with
  * WhenCutOff=stop are stopped after two thirds of the TTL without a heartbeat.
  */
-export const EXTERNAL_STORE_DEFAULTS = { "machine-ttl": "10" } as const;
+const EXTERNAL_STORE_DEFAULTS = { "machine-ttl": "10" } as const;
 
 /** Merges flags, environment, file and defaults, in that priority. Throws NodeError `bad-option`. */
 export function loadConfig(sources: ConfigSources): Config {
@@ -59,7 +61,17 @@ export function loadConfig(sources: ConfigSources): Config {
   );
   if (isMember && file.store === FLEET_STORE) delete file.store;
   const isExternal = choose("store", sources, file)[0] !== "embedded";
-  const defaults = { ...(isExternal && EXTERNAL_STORE_DEFAULTS), ...sources.defaults };
+  const hasOwnStore = sources.hasManagersStore ?? !isExternal;
+  const ttl =
+    flags["machine-ttl"] ??
+    environment[environmentName("machine-ttl")] ??
+    file["machine-ttl"] ??
+    sources.defaults?.["machine-ttl"];
+  const defaults = {
+    ...(!hasOwnStore && EXTERNAL_STORE_DEFAULTS),
+    ...(ttl !== undefined && { "machine-ttl-max": ttl }),
+    ...sources.defaults,
+  };
   const config: Record<string, unknown> = {};
   for (const name of names) {
     const [text, place] = choose(name, { ...sources, defaults }, file);

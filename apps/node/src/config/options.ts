@@ -370,6 +370,13 @@ export const OPTIONS = {
       "seconds without a heartbeat until a machine counts as down; with an external --store, " +
       "the default is 10",
   },
+  "machine-ttl-max": {
+    schema: v.pipe(number(2, 3_600), v.integer("must be a whole number")),
+    default: "48",
+    help:
+      "seconds to which the TTL grows in a large or overloaded cluster; if --machine-ttl is set, " +
+      "the default is that value",
+  },
   "restart-grace": {
     schema: number(0, 86_400),
     default: "120",

@@ -6,6 +6,7 @@ import { CommanderError } from "commander";
 import type { Logger } from "pino";
 import { unknownVariables } from "../config/load-config.js";
 import type { Config } from "../config/options.js";
+import { raiseCpuPriority } from "../cpu-priority.js";
 import { NodeError } from "../errors.js";
 import { notifyReady, takeNotifySocket } from "../notify-ready.js";
 import { protectFromOom } from "../oom-score.js";
@@ -169,6 +170,9 @@ async function run(
   void notifyReady(log, notifySocket);
   onUp?.(node);
   compactHeapSoon();
+  raiseCpuPriority().catch((error: unknown) =>
+    log.debug({ reason: messageOf(error) }, "cannot raise the daemon's CPU priority"),
+  );
   const stopped = new Promise<void>((resolve) => {
     if (stopping.signal.aborted) resolve();
     else stopping.signal.addEventListener("abort", () => resolve(), { once: true });

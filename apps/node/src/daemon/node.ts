@@ -11,6 +11,7 @@ import { checkReach } from "../config/check-reach.js";
 import type { Engine } from "../engine/engine.js";
 import { startEngine } from "../engine/start-engine.js";
 import type { Feature, FeatureContext, RunningParts } from "../features/feature.js";
+import { clusterSize } from "../state/cluster-size.js";
 import type { MachineRecord } from "../state/records.js";
 import { VERSION } from "../version.js";
 import { capabilityUsers, FEATURES } from "./features.js";
@@ -125,20 +126,27 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
 }
 
 function createPresence(
-  { context, isWorker, brake }: Core,
+  { context, isWorker, brake, ttl }: Core,
   record: MachineRecord,
 ): MachinePresence {
-  const { config, member: nodeStore, store, keys, log } = context;
+  const { config, member: nodeStore, store, keys, view, log } = context;
+  const { leases } = context.adapted;
+  const maxSeconds = config["machine-ttl-max"];
+  const adapts = maxSeconds > config["machine-ttl"];
   const presence = new MachinePresence({
     store,
     keys,
     ttlSeconds: config["machine-ttl"],
+    adaptive: adapts ? { maxSeconds, leases, clusterSize: () => clusterSize(view) } : undefined,
     log,
     follows: (signal) => nodeStore.follows(signal),
     isOnlyMember: () => nodeStore.member?.status().members.length === 1,
     record: isWorker ? { ...record, worker: true } : record,
   });
-  if (brake) presence.onBeat(() => brake.beat());
+  presence.onBeat(() => {
+    ttl.ms = presence.ttlSeconds * 1_000;
+    brake?.beat();
+  });
   return presence;
 }
 

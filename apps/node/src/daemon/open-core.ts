@@ -52,6 +52,8 @@ export interface Core {
   readonly mayLead: boolean;
   /** Delays failovers. Only a machine that may lead has one. */
   readonly brake: FailoverBrake | undefined;
+  /** The present TTL of the machine's lease, for the parts that exist before it. Each heartbeat sets it. */
+  readonly ttl: { ms: number };
   readonly misspelt: readonly MisspeltVariable[];
 }
 
@@ -59,6 +61,7 @@ export interface Core {
 export async function openCore(options: NodeOptions, closers: Closer[]): Promise<Core> {
   const { config, log } = options;
   const ttlMs = config["machine-ttl"] * 1_000;
+  const ttl = { ms: ttlMs };
   const now = (): number => performance.now();
   const keys = registryKeys(config["key-prefix"], FEATURE_KINDS);
   const models = new UnitModels();
@@ -82,6 +85,7 @@ export async function openCore(options: NodeOptions, closers: Closer[]): Promise
     authorizer,
     isWorker,
     isForeign,
+    ttlMs: () => ttl.ms,
   });
   closers.push({ what: "store", close: () => member.close() });
   const adapted = daemonStore(member, { config, prefix: keys.prefix, log });
@@ -91,7 +95,7 @@ export async function openCore(options: NodeOptions, closers: Closer[]): Promise
   const certificate = new ApiCertificate(config);
   const tls = (): ApiCertificate["tls"] => certificate.tls;
   const feed = isWorker
-    ? workerFeed({ store, keys, machineId, ttlMs, log, view: listedView, tls })
+    ? workerFeed({ store, keys, machineId, ttlMs: () => ttl.ms, log, view: listedView, tls })
     : undefined;
   const view = new ClusterView({
     feed,
@@ -110,7 +114,7 @@ export async function openCore(options: NodeOptions, closers: Closer[]): Promise
     ? new FailoverBrake({
         view,
         models,
-        ttlMs,
+        ttlMs: () => ttl.ms,
         now,
         probe: (machine) => probeMachine(machine, tls()),
         countLate: () => countLateMachines(member, keys),
@@ -142,7 +146,18 @@ export async function openCore(options: NodeOptions, closers: Closer[]): Promise
     machineId,
     log,
   };
-  return { context, signal, isWorker, certificate, authenticator, feed, mayLead, brake, misspelt };
+  return {
+    context,
+    signal,
+    isWorker,
+    certificate,
+    authenticator,
+    feed,
+    mayLead,
+    brake,
+    ttl,
+    misspelt,
+  };
 }
 
 /** Returns how long machines get to return, in case this start is part of a restart of the whole cluster. */

@@ -1,5 +1,6 @@
 import { anySignal, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
+import { RetryDelay } from "../retry-delay.js";
 import { ConcernedMachines } from "./concerned-machines.js";
 import type { RegistryKeys } from "./keys.js";
 import type { PlacementConstraint } from "./placement-constraint.js";
@@ -62,6 +63,8 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
   isPartial = false;
   /** Counts the listings that began a watch. The store may have been restored before each. */
   watches = 0;
+  /** When the present watch of the store began, by `performance.now()`. */
+  watchedSince: number = Infinity;
 
   readonly #options: ClusterViewOptions;
   readonly #listeners = new Set<Listener>();
@@ -71,7 +74,7 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
   /** The number of keys below the prefix, readable or not. */
   #keyCount = 0;
   #reads = 0;
-  #refreshing: Promise<void> | undefined;
+  #refreshing: Promise<unknown> | undefined;
   /** The feed, unless the view follows the store. */
   #feed: RecordFeed | undefined;
 
@@ -172,6 +175,13 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
     return this.#until(revision, () => true, signal, silentMs);
   }
 
+  /** Waits for the watch to reach the store's present revision. Unlike a refresh, it never lists all keys. */
+  async reachesStore(signal: AbortSignal): Promise<void> {
+    const { store, keys } = this.#options;
+    const { revision } = await store.range(keys.cluster, { signal });
+    await this.reaches(revision, signal);
+  }
+
   async #until(
     revision: number,
     isMet: () => boolean,
@@ -245,11 +255,12 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
 
   /**
    * Refreshes the view, because the watch never reports a revision that changed nothing under the
-   * prefix, such as that of a refused write.
+   * prefix, such as that of a refused write. It never lists all keys: if one was deleted, the watch is only
+   * late, and a listing would add to the load that delays it.
    */
   #refreshOnce(): void {
     if (!this.connected) return;
-    this.#refreshing ??= this.refresh({ signal: this.#abort.signal })
+    this.#refreshing ??= this.#catchUp({ signal: this.#abort.signal })
       .catch(() => undefined)
       .finally(() => {
         this.#refreshing = undefined;
@@ -262,21 +273,17 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
   }
 
   async #run(): Promise<void> {
-    const { first, max } = this.#options.retryMs ?? { first: 100, max: 1_000 };
-    let pause = first;
+    const retry = new RetryDelay(this.#options.retryMs ?? { first: 100, max: 1_000 });
     while (!this.#abort.signal.aborted) {
       try {
-        await this.#followAny(() => {
-          pause = first;
-        });
+        await this.#followAny(() => retry.reset());
       } catch (error) {
         if (this.#abort.signal.aborted) return;
         this.#options.onError?.(error);
       }
       this.connected = false;
       this.#notify();
-      await sleep(pause, this.#abort.signal);
-      pause = Math.min(pause * 2, max);
+      await sleep(retry.next(), this.#abort.signal);
     }
   }
 
@@ -286,7 +293,7 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
     const { signal } = this.#abort;
     if (feed === undefined) return await this.#follow(onListed, signal);
     const onBatch = (batch: FeedBatch): void => {
-      if (batch.isListing) onListed();
+      if (!this.connected) onListed();
       this.#apply(batch);
     };
     await feed.follow(() => this.revision, onBatch, signal);
@@ -317,7 +324,8 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
       this.#reset(kvs, revision, true);
       return;
     }
-    const concerned = new ConcernedMachines();
+    const concerned = this.connected ? new ConcernedMachines() : ConcernedMachines.all();
+    this.connected = true;
     for (const { key, kv } of entries) this.setRecord(key, kv, concerned);
     if (entries.length > 0) this.lastChange = revision;
     this.revision = revision;
@@ -334,6 +342,7 @@ export class ClusterView extends RecordCache implements AsyncDisposable {
       listing = await store.range(keys.prefix, { prefix: true, signal });
     }
     this.watches++;
+    this.watchedSince = performance.now();
     this.#reset(listing.kvs, listing.revision);
     onListed();
     const batches = store.watch(keys.prefix, {

@@ -14,8 +14,9 @@ export interface FeedBatch {
 /** The source of a worker's view: the records that it follows, from a manager's view. */
 export interface RecordFeed {
   /**
-   * Passes on a listing that is no older than `revision()`, and then all changes. Rejects when the
-   * stream ends. Resolves if no manager serves it, so that the view must follow the store instead.
+   * Passes on a listing that is no older than `revision()`, and then all changes. A later call may
+   * resume without a listing. Rejects when the stream ends.
+   * Resolves if no manager serves it, so that the view must follow the store instead.
    */
   follow(
     revision: () => number,

@@ -4,7 +4,7 @@ import type { ClusterView } from "./cluster-view.js";
 /** The settings of a {@link RestartGrace}, in milliseconds. */
 export interface RestartGraceOptions {
   readonly graceMs: number;
-  /** The machines' TTL. */
+  /** The machines' shortest TTL. */
   readonly ttlMs: number;
   readonly now: () => number;
 }
@@ -73,8 +73,9 @@ export class RestartGrace {
       this.#start = { at: this.#options.now(), revision };
       for (const [id, { modRevision }] of machines) this.#listed.set(id, modRevision);
     }
-    const isSettled = this.#ageMs() > this.#options.ttlMs + EXPIRY_SLACK_MS;
-    for (const [id, { modRevision }] of machines) {
+    for (const [id, { value, modRevision }] of machines) {
+      const ttlMs = Math.max(this.#options.ttlMs, (value.ttlSeconds ?? 0) * 1_000);
+      const isSettled = this.#ageMs() > ttlMs + EXPIRY_SLACK_MS;
       if (isSettled || modRevision > this.#start.revision) this.#seenAlive.add(id);
     }
   }

@@ -3,26 +3,29 @@ import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import type { Config } from "../config/options.js";
 import { limited } from "../limited.js";
+import { RetryDelay } from "../retry-delay.js";
 import { DiscoverySpace } from "./discovery-space.js";
 import type { NodeStore } from "./node-store.js";
 import { observed } from "./observed-store.js";
 import { RefusedWrites } from "./refused-writes.js";
-import { TxnLimit } from "./txn-limit.js";
+import { ResizableLeases } from "./resizable-leases.js";
+import { TXN_OPS_MAX, TxnLimit } from "./txn-limit.js";
 
 const ATTEMPT_MS = 5_000;
-const RETRY_MS = 250;
+const RETRY_MS = { first: 250, max: 1_000 };
 
 /** The store as all parts of the daemon use it. */
 export interface DaemonStore {
   readonly keyValue: KeyValue;
   readonly refused: RefusedWrites;
+  readonly leases: ResizableLeases;
   /** The store is an etcd that others configure, restore and may share. */
   readonly isForeign: boolean;
   /** Adapts to a foreign store, and waits for it if necessary. Call it before the first write. */
   prepare(signal: AbortSignal): Promise<void>;
 }
 
-/** Adds the tracking of refused writes and, for a foreign etcd, its transaction limit and discovery space. */
+/** Adds resizable leases, the tracking of refused writes and, for a foreign etcd, its transaction limit and discovery space. */
 export function daemonStore(
   store: NodeStore,
   {
@@ -32,13 +35,19 @@ export function daemonStore(
   }: { readonly config: Config; readonly prefix: string; readonly log: Logger },
 ): DaemonStore {
   const refused = new RefusedWrites();
-  const keyValue = observed(store.keyValue, refused);
+  const leases = new ResizableLeases({
+    store: observed(store.keyValue, refused),
+    inspector: store.member ?? store.client,
+    opsMax: (): number => (store.isForeign ? limit.opsMax : TXN_OPS_MAX),
+  });
+  const keyValue = leases.store;
   if (!store.isForeign) {
-    return { keyValue, refused, isForeign: false, prepare: async () => undefined };
+    return { keyValue, refused, leases, isForeign: false, prepare: async () => undefined };
   }
   const space = new DiscoverySpace(keyValue, { prefix, domain: config.domain });
   const limit = new TxnLimit(space.store, `${prefix}cluster`);
   async function prepare(signal: AbortSignal): Promise<void> {
+    const retry = new RetryDelay(RETRY_MS);
     for (;;) {
       try {
         const attempt = limited(signal, ATTEMPT_MS);
@@ -47,7 +56,7 @@ export function daemonStore(
       } catch (error) {
         signal.throwIfAborted();
         log.info({ reason: messageOf(error) }, "waiting for the store");
-        await sleep(RETRY_MS, signal);
+        await sleep(retry.next(), signal);
       }
     }
     if (space.root === "") return;
@@ -57,5 +66,5 @@ export function daemonStore(
       "another cluster has this domain in /skydns, so discovery uses a separate path",
     );
   }
-  return { keyValue: limit.store, refused, isForeign: true, prepare };
+  return { keyValue: limit.store, refused, leases, isForeign: true, prepare };
 }

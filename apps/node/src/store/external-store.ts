@@ -46,7 +46,7 @@ export function connectExternal(
 
 /** An existing etcd v3 cluster: `etcd://host:2379,host:2379`, with TLS `etcds://`. */
 export function openExternalStore(
-  options: Pick<OpenStoreOptions, "config" | "log" | "isWorker"> & {
+  options: Pick<OpenStoreOptions, "config" | "log" | "isWorker" | "ttlMs"> & {
     /** True by default, unless the machine is a worker. */
     readonly isForeign?: boolean;
     readonly directory: { readonly path: string };
@@ -64,6 +64,7 @@ export function openExternalStore(
     file: join(directory.path, "store-endpoints.json"),
     isWorker: !isForeign,
     ttlSeconds: config["machine-ttl"],
+    presentTtlMs: options.ttlMs,
     connect: (urls) => connectExternal(config, urls),
     onLockedOut: (cause) => {
       const hint =

@@ -9,7 +9,7 @@ import * as v from "valibot";
 
 /** The shortest time between two requests for the member list, in milliseconds. */
 const INTERVAL_MS_MIN = 2_000;
-/** Large clusters have a long machine TTL, which makes the requests rarer, up to this. */
+/** A long `--machine-ttl` makes the requests rarer, up to this. */
 const INTERVAL_MS_MAX = 6_000;
 
 const SavedSchema = v.object({
@@ -27,6 +27,8 @@ export interface MemberFollowerOptions {
   readonly isWorker: boolean;
   /** `--machine-ttl`. */
   readonly ttlSeconds: number;
+  /** Returns the machine's present TTL. If that has grown, the store is busy and is asked once in each. */
+  readonly presentTtlMs?: (() => number) | undefined;
   readonly connect: (endpoints: readonly string[]) => KeyValueClient;
   /** Called if the store has locked this machine out. */
   readonly onLockedOut: (error: KvError) => void;
@@ -63,11 +65,17 @@ export class MemberFollower {
     await this.#running;
   }
 
+  get #intervalMs(): number {
+    const { ttlSeconds, presentTtlMs } = this.#options;
+    const presentMs = presentTtlMs?.() ?? 0;
+    if (presentMs > ttlSeconds * 1_000) return presentMs;
+    return Math.min(INTERVAL_MS_MAX, Math.max(INTERVAL_MS_MIN, ttlSeconds * 600));
+  }
+
   async #run(): Promise<void> {
     const { signal } = this.#abort;
-    const { isWorker, onLockedOut, ttlSeconds, log } = this.#options;
-    const intervalMs = Math.min(INTERVAL_MS_MAX, Math.max(INTERVAL_MS_MIN, ttlSeconds * 600));
-    for (let denials = 0; !signal.aborted; await sleep(intervalMs, signal)) {
+    const { isWorker, onLockedOut, log } = this.#options;
+    for (let denials = 0; !signal.aborted; await sleep(this.#intervalMs, signal)) {
       try {
         await this.#update(signal);
         denials = 0;

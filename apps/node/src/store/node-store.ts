@@ -53,6 +53,8 @@ export interface OpenStoreOptions {
   readonly authorizer: Authorizer;
   readonly isWorker: boolean;
   readonly isForeign: boolean;
+  /** Returns the machine's present TTL. The default is `--machine-ttl`. */
+  readonly ttlMs?: () => number;
   readonly log: Logger;
   /** Aborts when the node is told to stop. */
   readonly signal: AbortSignal;

@@ -95,7 +95,7 @@ export async function feedWorld() {
     const feed = new FeedClient({
       keys: kinds,
       machineId,
-      ttlMs,
+      ttlMs: () => ttlMs,
       log,
       probeStore: () => store.get(keys.cluster),
       managers: async () =>

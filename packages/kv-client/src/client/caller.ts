@@ -19,6 +19,8 @@ const BACKOFF_MS_MIN = 25;
 const BACKOFF_MS_MAX = 500;
 /** Minimum time for an attempt before the next server is tried. */
 const ATTEMPT_MS_MIN = 1000;
+/** Slow responses stretch an attempt to at most this part of a call's deadline. */
+const ATTEMPT_SHARE_MAX = 0.6;
 
 /**
  * A minimal serializable read, used as a health check. Any response shows that the server is alive,
@@ -156,11 +158,14 @@ export class Caller {
     const { signal } = options;
     const others = this.endpoints.all.length > 1;
     const { attemptMs = Math.max(ATTEMPT_MS_MIN, left * 0.4) } = options;
-    const timeoutMs = options.idempotent && others ? Math.min(left, attemptMs) : left;
+    const timeoutMs =
+      options.idempotent && others ? Math.min(left, this.#limitMs(attemptMs)) : left;
     try {
       if (others) await this.#checkAlive(endpoint, options);
       const settings = { timeoutMs, signal };
+      const began = performance.now();
       const value = await this.authorized(endpoint, settings, call);
+      if (options.attemptMs !== undefined) this.#noteResponse(began, timeoutMs);
       this.endpoints.answered(endpoint);
       return { value };
     } catch (thrown) {
@@ -182,7 +187,7 @@ export class Caller {
   ): Promise<void> {
     if (!idempotent) await unlessAborted(this.probe(endpoint), signal);
     else if (endpoint.answeredAt === 0 && attemptMs === undefined) {
-      await this.#sendProbe(endpoint, { timeoutMs: PROBE_TIMEOUT_MS, signal });
+      await this.#sendProbe(endpoint, { timeoutMs: this.#limitMs(PROBE_TIMEOUT_MS), signal });
     }
   }
 
@@ -243,7 +248,7 @@ export class Caller {
   async #probe(endpoint: Endpoint): Promise<void> {
     try {
       const metadata = { [HAS_LEADER]: "true" };
-      await this.#sendProbe(endpoint, { timeoutMs: PROBE_TIMEOUT_MS, metadata });
+      await this.#sendProbe(endpoint, { timeoutMs: this.#limitMs(PROBE_TIMEOUT_MS), metadata });
     } catch (thrown) {
       throw { ...asCallFailure(thrown), unexecuted: true } satisfies CallFailure;
     }
@@ -310,6 +315,18 @@ export class Caller {
   /** Aborted when the client is closed. */
   get closing(): AbortSignal {
     return this.#closing.signal;
+  }
+
+  /** One hung server must leave time for another. */
+  #limitMs(usualMs: number): number {
+    const stretchedMs = this.endpoints.responseTimes.limitMs(usualMs, performance.now());
+    return Math.max(usualMs, Math.min(stretchedMs, Math.ceil(this.timeoutMs * ATTEMPT_SHARE_MAX)));
+  }
+
+  /** A response beyond its time limit only shows that this process has stalled. */
+  #noteResponse(began: number, timeoutMs: number): void {
+    const now = performance.now();
+    this.endpoints.responseTimes.note(Math.min(now - began, timeoutMs), now);
   }
 
   #known(url: string): Endpoint {

@@ -1,6 +1,7 @@
 import type { TlsSource } from "./connection-tls.js";
 import { parseEndpoint } from "./endpoint-url.js";
 import { type ChannelTls, GrpcChannel } from "./grpc-channel.js";
+import { ResponseTimes } from "./response-times.js";
 
 const EJECT_MS_MIN = 500;
 const EJECT_MS_MAX = 10_000;
@@ -57,6 +58,7 @@ export class Endpoint {
 
 /** A client's servers, used round-robin. A failed one is skipped until it responds again. */
 export class Endpoints {
+  readonly responseTimes: ResponseTimes = new ResponseTimes();
   readonly #tls: TlsSource | null;
   readonly #pingTimeoutMs: number | undefined;
   #all: readonly Endpoint[];

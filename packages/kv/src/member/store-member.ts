@@ -132,9 +132,9 @@ export class RunningMember implements StoreMember {
 
   leaseTimeToLive(
     id: bigint,
-    options: { readonly signal?: AbortSignal } = {},
+    options: { readonly signal?: AbortSignal; readonly keys?: boolean } = {},
   ): ReturnType<StoreMember["leaseTimeToLive"]> {
-    return this.#parts.services.lease.timeToLive(id, false, options);
+    return this.#parts.services.lease.timeToLive(id, options.keys ?? false, options);
   }
 
   async transferLeadership(id: bigint): Promise<void> {

@@ -208,11 +208,18 @@ export interface StoreMember extends AsyncDisposable {
     changes: MemberChanges,
     options?: { readonly signal?: AbortSignal; readonly asOf?: number },
   ): Promise<void>;
-  /** Returns a lease's remaining and granted TTL in whole seconds. `ttl` is -1 if it does not exist. */
+  /**
+   * Returns a lease's remaining and granted TTL in whole seconds and, with `keys`, its keys. `ttl` is -1 if
+   * it does not exist.
+   */
   leaseTimeToLive(
     id: bigint,
-    options?: { readonly signal?: AbortSignal },
-  ): Promise<{ readonly ttl: number; readonly grantedTtl: number }>;
+    options?: { readonly signal?: AbortSignal; readonly keys?: boolean },
+  ): Promise<{
+    readonly ttl: number;
+    readonly grantedTtl: number;
+    readonly keys: readonly Uint8Array[];
+  }>;
   /** Hands leadership to a voter, and resolves when it leads. Only the leader can. */
   transferLeadership(id: bigint): Promise<void>;
   /** Resolves when a leader is known. */

@@ -62,6 +62,7 @@ export function storeEdge(member, daemon: Process, names: readonly string[]) {
     members: { list: async () => members, memberList: async () => ({ members }) },
     client: {
       endpoints: ["simulated"],
+      leaseTimeToLive: (...args) => member.leaseTimeToLive(...args),
       maintenance: {
         saveSnapshot: async (_, file) => void daemon.host.disk.write(file, "the store"),
         alarms: async () => [],

@@ -3,6 +3,7 @@ import { PassThrough } from "node:stream";
 import { ClientError, type Connection } from "@flotilla/client";
 import { messageOf, sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
+import { RetryDelay } from "../../retry-delay.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import type { FeedBatch, FeedRecord, RecordFeed } from "../../state/record-feed.js";
 import {
@@ -13,6 +14,7 @@ import {
   type FeedRequest,
   lineGroups,
 } from "./protocol.js";
+import { type FeedFailure, StoreFallback } from "./store-fallback.js";
 
 /** A manager that may serve the feed. */
 export interface FeedManager {
@@ -24,8 +26,8 @@ export interface FeedManager {
 export interface FeedClientOptions {
   readonly keys: RegistryKeys;
   readonly machineId: string;
-  /** `--machine-ttl`, in milliseconds. */
-  readonly ttlMs: number;
+  /** Returns the machine's present TTL, in milliseconds. */
+  readonly ttlMs: () => number;
   /** Returns the managers in the order in which to try them. */
   readonly managers: (signal: AbortSignal) => Promise<readonly FeedManager[]>;
   /** Rejects if the store does not answer. */
@@ -37,14 +39,24 @@ interface Stream {
   readonly manager: string;
   readonly response: IncomingMessage;
   readonly requests: PassThrough;
+  /** The interval of pings at the opening. */
+  readonly pingMs: number;
+  readonly openedAt: number;
 }
+
+/** The outcome of asking each manager in turn. */
+type Round = { stream: Stream } | { stream?: undefined; failure: FeedFailure; reasons: string[] };
 
 const PINGS_PER_TTL = 5;
 /** A manager that misses this many pings is replaced, before its units are placed elsewhere. */
 const MISSED_PINGS_MAX = 3;
 /** Managers refuse more than ten minutes, which the longest TTLs would exceed. */
 const PING_MS_MAX = 60_000;
-const RETRY_MS = 250;
+const RETRY_MS = { first: 250, max: 10_000 };
+/** Each slow round doubles the time limit of an opening, up to this factor. */
+const TIMEOUT_FACTOR_MAX = 4;
+/** More keys might not fit into one line, so such a worker gets a listing. */
+const HELD_MAX = 50_000;
 /** A worker that follows the store asks the managers again after this many TTLs. */
 const RETURN_TTLS = 3;
 
@@ -53,7 +65,9 @@ export class FeedClient implements RecordFeed {
   /** The number of characters received. */
   received = 0;
   readonly #options: FeedClientOptions;
-  readonly #pingMs: number;
+  /** The revision of each record that the view has from this feed. */
+  readonly #held = new Map<string, number>();
+  #openedAt = 0;
   readonly #byOwner = new Map<string, readonly string[]>();
   /** By topic, the version that added it. */
   #addedIn = new Map<string, number>();
@@ -64,7 +78,6 @@ export class FeedClient implements RecordFeed {
 
   constructor(options: FeedClientOptions) {
     this.#options = options;
-    this.#pingMs = Math.min(PING_MS_MAX, Math.max(100, Math.round(options.ttlMs / PINGS_PER_TTL)));
   }
 
   /** The ID of the manager that serves the feed now. */
@@ -97,50 +110,63 @@ export class FeedClient implements RecordFeed {
     onBatch: (batch: FeedBatch) => void,
     signal: AbortSignal,
   ): Promise<void> {
-    const { ttlMs, probeStore, log } = this.#options;
-    // Following the whole store is costly, so managers that are starting get a TTL to come up.
-    for (let since = performance.now(); ; ) {
+    const { ttlMs, log } = this.#options;
+    const retry = new RetryDelay(RETRY_MS);
+    const fallback = new StoreFallback();
+    for (let timeoutFactor = 1; ; ) {
       const version = this.#version;
-      const { stream, failures, isFatal } = await this.#connect(revision(), signal);
-      if (stream !== undefined) {
-        this.#stream = stream;
+      const round = await this.#connect(revision(), timeoutFactor, signal);
+      if (round.stream !== undefined) {
+        this.#stream = round.stream;
         if (version !== this.#version) this.#ask({ included: this.#included() });
-        return await this.#read(stream, onBatch);
+        return await this.#read(round.stream, onBatch);
       }
-      const hasStore = await probeStore(signal).then(
-        () => true,
-        () => false,
-      );
-      if (!hasStore) since = Infinity;
-      else since = Math.min(since, performance.now());
-      if (hasStore && (isFatal || performance.now() - since > ttlMs)) {
-        return log.info(
-          { failures },
-          "no manager sends this worker's records; following the store",
-        );
+
+      const { failure, reasons: failures } = round;
+      const storeMs = await this.#timeStore(signal);
+      if (fallback.isDue({ now: performance.now(), failure, storeMs, ttlMs: ttlMs() })) {
+        this.#held.clear();
+        log.info({ failures }, "no manager sends this worker's records; following the store");
+        return;
       }
-      await sleep(Math.max(RETRY_MS, this.#pingMs / 4), signal);
+
+      // An opening that is given up has cost the manager a TLS handshake for nothing.
+      const isOverloaded = failure === "slow" && storeMs < Infinity;
+      if (isOverloaded) timeoutFactor = Math.min(2 * timeoutFactor, TIMEOUT_FACTOR_MAX);
+      await sleep(retry.next(Math.max(RETRY_MS.first, this.#pingMs)), signal);
       signal.throwIfAborted();
     }
   }
 
   async untilServed(signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
-      await sleep(RETURN_TTLS * this.#options.ttlMs, signal);
-      const { stream } = await this.#connect(0, signal);
+      await sleep(RETURN_TTLS * this.#options.ttlMs(), signal);
+      const { stream } = await this.#connect(0, 1, signal);
       if (stream !== undefined) return close(stream);
     }
   }
 
-  /** `isHopeless` means that a manager is too old, or has locked this machine out. */
-  async #connect(
-    revision: number,
-    signal: AbortSignal,
-  ): Promise<{ stream?: Stream; failures: string[]; isFatal?: boolean }> {
+  get #pingMs(): number {
+    return Math.min(PING_MS_MAX, Math.max(100, Math.round(this.#options.ttlMs() / PINGS_PER_TTL)));
+  }
+
+  /** Returns the milliseconds that a read takes, or Infinity if it fails. */
+  async #timeStore(signal: AbortSignal): Promise<number> {
+    const began = performance.now();
+    try {
+      await this.#options.probeStore(signal);
+      return performance.now() - began;
+    } catch {
+      return Infinity;
+    }
+  }
+
+  #opening(revision: number): FeedOpening {
     const { keys, machineId: machine } = this.#options;
-    const [method = "", path = ""] = FEED_ROUTE.split(" ");
     const followed = Object.values(keys.kinds).filter(({ followers }) => followers !== "managers");
-    const body: FeedOpening = {
+    const canResume = this.#held.size > 0 && this.#held.size <= HELD_MAX;
+    const ageMs = Math.ceil(performance.now() - this.#openedAt);
+    return {
       version: FEED_VERSION,
       machine,
       revision,
@@ -148,12 +174,19 @@ export class FeedClient implements RecordFeed {
       peersOnly: true,
       folders: followed.map(({ folder }) => folder),
       included: this.#included(),
+      ...(canResume && { resume: { ageMs, held: [...this.#held] } }),
     };
+  }
+
+  async #connect(revision: number, timeoutFactor: number, signal: AbortSignal): Promise<Round> {
+    const [method = "", path = ""] = FEED_ROUTE.split(" ");
     const found = await this.#options.managers(signal).catch(() => undefined);
     const isSuspect = ({ id }: FeedManager): number => Number(id === this.#lastFailed);
-    const failures: string[] = [];
-    let isFatal = false;
+    const reasons: string[] = [];
+    const failures = new Set<FeedFailure>(found === undefined ? ["slow"] : []);
     for (const manager of found?.toSorted((a, b) => isSuspect(a) - isSuspect(b)) ?? []) {
+      const openedAt = performance.now();
+      const body = this.#opening(revision);
       const requests = new PassThrough({ objectMode: true });
       try {
         const response = await manager.open({
@@ -163,25 +196,38 @@ export class FeedClient implements RecordFeed {
           following: requests,
           signal,
           headers: { "transfer-encoding": "chunked" },
-          timeoutMs: MISSED_PINGS_MAX * this.#pingMs,
+          timeoutMs: MISSED_PINGS_MAX * body.pingMs * timeoutFactor,
         });
-        return { stream: { manager: manager.id, response, requests }, failures };
+        return {
+          stream: { manager: manager.id, response, requests, pingMs: body.pingMs, openedAt },
+        };
       } catch (error) {
-        isFatal ||= ClientError.is(error) && (error.status === 404 || error.status === 401);
-        failures.push(`${manager.id.slice(0, 8)}: ${messageOf(error)}`);
+        failures.add(failureOf(error));
+        reasons.push(`${manager.id.slice(0, 8)}: ${messageOf(error)}`);
       }
     }
-    return { failures, isFatal };
+
+    if (failures.has("unsupported")) return { failure: "unsupported", reasons };
+    return { failure: failures.has("slow") ? "slow" : "refused", reasons };
   }
 
   async #read(stream: Stream, onBatch: (batch: FeedBatch) => void): Promise<never> {
     let missed = 0;
+    let askedPingMs = stream.pingMs;
     // Counting ticks, unlike one timeout, does not blame the manager for a stall of this process.
-    const watchdog = setInterval(() => {
+    const tick = (): void => {
       if (++missed > MISSED_PINGS_MAX) stream.response.destroy(new Error("the manager is silent"));
-    }, this.#pingMs);
+      if (askedPingMs !== this.#pingMs) {
+        askedPingMs = this.#pingMs;
+        this.#ask({ pingMs: askedPingMs });
+      }
+      // A manager of an earlier release keeps the pace of the opening.
+      watchdog = setTimeout(tick, Math.max(askedPingMs, stream.pingMs));
+    };
+    let watchdog = setTimeout(tick, stream.pingMs);
+
     let records: FeedRecord[] = [];
-    let isListing = true;
+    let isFirst = true;
     try {
       for await (const lines of lineGroups(stream.response)) {
         missed = 0;
@@ -194,16 +240,31 @@ export class FeedClient implements RecordFeed {
             continue;
           }
           this.#coveredVersion = message.included;
-          onBatch({ isListing, revision: message.revision, records });
-          [records, isListing] = [[], false];
+          const batch = {
+            isListing: isFirst && !message.resumed,
+            revision: message.revision,
+            records,
+          };
+          this.#openedAt = stream.openedAt;
+          this.#remember(batch);
+          onBatch(batch);
+          [records, isFirst] = [[], false];
         }
       }
       throw new Error("the manager closed the feed");
     } finally {
-      clearInterval(watchdog);
+      clearTimeout(watchdog);
       close(stream);
       this.#stream = undefined;
       this.#lastFailed = stream.manager;
+    }
+  }
+
+  #remember({ isListing, records }: FeedBatch): void {
+    if (isListing) this.#held.clear();
+    for (const [key, , modRevision] of records) {
+      if (modRevision === undefined) this.#held.delete(key);
+      else this.#held.set(key, modRevision);
     }
   }
 
@@ -214,6 +275,15 @@ export class FeedClient implements RecordFeed {
   #ask(request: FeedRequest): void {
     this.#stream?.requests.write(request);
   }
+}
+
+function failureOf(error: unknown): FeedFailure {
+  if (!ClientError.is(error)) return "slow";
+  // The manager is too old, or has locked this machine out.
+  if (error.status === 404 || error.status === 401) return "unsupported";
+
+  const isAbsent = error.details.some((line) => /ECONNREFUSED|E(HOST|NET)UNREACH/.test(line));
+  return isAbsent || error.status === 403 ? "refused" : "slow";
 }
 
 function close({ response, requests }: Stream): void {

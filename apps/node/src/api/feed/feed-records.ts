@@ -86,6 +86,11 @@ export class FeedRecords {
     return this.#lines.get(key) ?? this.#encode(key);
   }
 
+  /** Returns the revision of an indexed record. The leader's key has none. */
+  revisionOf(key: string): number | undefined {
+    return this.#revisions.get(key);
+  }
+
   /** Returns false if the rule's derived links are current. */
   #derive(rule: FollowerRules): boolean {
     if (rule.derived === undefined) return false;

@@ -46,6 +46,8 @@ class Session extends Subscription {
   /** The highest revision that the worker waits for. */
   awaited = 0;
   isSyncing = false;
+  /** Until the first batch of a resumed feed, the revision of each record that the worker has. */
+  held: Map<string, number> | undefined;
 
   constructor(response: ServerResponse) {
     super();
@@ -80,16 +82,16 @@ export class FeedServer {
     const opening = checked(FeedOpeningSchema, parsed(first.value ?? ""));
     this.#check(opening);
     response.writeHead(200, { "content-type": "application/x-ndjson" }).flushHeaders();
-    const ping = setInterval(() => {
-      if (!this.#isCurrent()) response.destroy();
-      else if (!response.writableNeedDrain) response.write("\n");
-    }, opening.pingMs);
+    let ping = this.#startPings(response, opening.pingMs);
+    const openedAt = performance.now() - (opening.resume?.ageMs ?? Infinity);
     const session = new Session(response);
     try {
-      // The view of a restored store never reaches the worker's revision.
-      await this.#reach(opening.revision ?? 0, signal).catch(() =>
-        this.#options.view.refresh({ signal }),
-      );
+      await this.#reachOpening(opening.revision ?? 0, signal);
+      // A watch that is older than the worker's last feed shows that the store was not restored since.
+      const { view } = this.#options;
+      const canResume = view.watchedSince < openedAt && view.revision >= (opening.revision ?? 0);
+      if (canResume) session.held = new Map(opening.resume?.held);
+
       const { index } = this.#start();
       const peers = opening.peersOnly ? peerTopic(opening.machine) : ALL_MACHINES;
       const own = [EVERYONE, machineTopic(opening.machine), peers];
@@ -105,6 +107,10 @@ export class FeedServer {
       for await (const line of lines) {
         const asked = checked(FeedRequestSchema, parsed(line));
         if (asked.included !== undefined) include(asked);
+        if (asked.pingMs !== undefined) {
+          clearInterval(ping);
+          ping = this.#startPings(response, asked.pingMs);
+        }
         if (asked.revision !== undefined) void this.#sync(session, asked.revision, signal);
       }
     } finally {
@@ -113,6 +119,19 @@ export class FeedServer {
       this.#sessions.delete(session);
       this.#records?.index.unsubscribe(session);
     }
+  }
+
+  #startPings(response: ServerResponse, intervalMs: number): NodeJS.Timeout {
+    return setInterval(() => {
+      if (!this.#isCurrent()) response.destroy();
+      else if (!response.writableNeedDrain) response.write("\n");
+    }, intervalMs);
+  }
+
+  /** The view of a restored store never reaches the worker's revision, so the store's own is enough. */
+  async #reachOpening(revision: number, signal: AbortSignal): Promise<void> {
+    const { view } = this.#options;
+    await this.#reach(revision, signal).catch(() => view.reachesStore(signal));
   }
 
   #check({ version, folders }: FeedOpening): void {
@@ -209,18 +228,38 @@ export class FeedServer {
   }
 
   #send(session: Session, records: FeedRecords): void {
-    const { response, included } = session;
+    const { response, included, held } = session;
     if (response.destroyed || response.writableNeedDrain) {
       records.index.touched.delete(session);
       return;
     }
-    const keys = records.index.take(session);
+    const taken = records.index.take(session);
+    const keys = held === undefined ? taken : differences(taken, held, records);
+    session.held = undefined;
     if (keys.length === 0 && !session.isOwed) return;
     session.isOwed = false;
-    const end: BatchEnd = { revision: this.#options.view.revision, included };
+    const end: BatchEnd = {
+      revision: this.#options.view.revision,
+      included,
+      ...(held && { resumed: true }),
+    };
     const lines = keys.map(([key, isFollowed]) => records.lineOf(key, isFollowed));
     response.write(`${lines.join("")}${JSON.stringify(end)}\n`);
   }
+}
+
+/** Reduces a listing to the records that a worker lacks, and adds deletions of those that it must drop. */
+function differences(
+  listing: readonly [key: string, isFollowed: boolean][],
+  held: ReadonlyMap<string, number>,
+  records: FeedRecords,
+): [key: string, isFollowed: boolean][] {
+  const listed = new Map(listing);
+  const changed = listing.filter(
+    ([key]) => !held.has(key) || held.get(key) !== records.revisionOf(key),
+  );
+  const dropped = [...held.keys()].filter((key) => !listed.has(key));
+  return [...changed, ...dropped.map((key): [string, boolean] => [key, false])];
 }
 
 function parsed(line: string): unknown {

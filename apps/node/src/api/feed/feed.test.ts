@@ -244,6 +244,38 @@ describe("a worker turns", () => {
     await waitFor("the other manager", () => feed.manager === id);
   });
 
+  it("to another manager with only the changes that it has missed", async () => {
+    const { write, addManager, addWorker } = await feedWorld();
+    const [first, second] = [await addManager(), await addManager()];
+    const large = `${SERVICE}#${"x".repeat(10_000)}\n`;
+    await write({ ...unitRecords("large.service", large, "w"), ...own("gone.service") });
+    await write({ ...own("changed.service"), ...unitRecords("moved.service", SERVICE, "other") });
+    const { view, feed } = await addWorker("w", { ttlMs: 2_000 });
+    await view.refresh();
+    const { received } = feed;
+
+    second.state.hasStore = false;
+    await first.api[Symbol.asyncDispose]();
+    await waitFor("the feed to end", () => !view.connected);
+    const revision = await write({
+      "schedule/gone.service": null,
+      "schedule/moved.service": { machine: "w", reason: "" },
+      "desired/changed.service": { state: "loaded" },
+    });
+    second.state.hasStore = true;
+    await view.reaches(revision);
+
+    const listed = (await addWorker("w")).view;
+    expect([...view.units.keys()].sort()).toEqual([
+      "changed.service",
+      "large.service",
+      "moved.service",
+    ]);
+    expect(view.records).toEqual(listed.records);
+    expect(feed.received - received).toBeLessThan(large.length);
+    expect(view.watches).toBe(1);
+  });
+
   it("to the store while the managers are too old, and back afterwards", async () => {
     const { write, addManager, addWorker } = await feedWorld();
     await write({ ...own("a.service"), ...unitRecords("b.service", SERVICE, "other") });

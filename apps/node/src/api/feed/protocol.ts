@@ -11,6 +11,7 @@ export const FEED_ROUTE = "GET /flotilla/v1/local/feed";
 export const FEED_VERSION = 1;
 
 const count = v.pipe(v.number(), v.integer(), v.minValue(0));
+const pingMs = v.pipe(count, v.minValue(100), v.maxValue(600_000));
 
 /** A worker's later lines. */
 export const FeedRequestSchema = v.object({
@@ -18,6 +19,8 @@ export const FeedRequestSchema = v.object({
   revision: v.optional(count),
   /** Replaces the topics that the worker follows beyond its own. */
   included: v.optional(v.object({ version: count, topics: v.array(v.string()) })),
+  /** Changes the interval of pings. Managers up to 0.5.0 ignore it. */
+  pingMs: v.optional(pingMs),
 });
 
 /** A worker's first line. */
@@ -30,7 +33,16 @@ export const FeedOpeningSchema = v.object({
   /** The worker needs only its peers, and not the records of all machines. */
   peersOnly: v.optional(v.boolean()),
   /** The interval of the empty lines that show that the manager is alive and has the store. */
-  pingMs: v.pipe(count, v.minValue(100), v.maxValue(600_000)),
+  pingMs,
+  /** Asks for the changes since an earlier feed instead of a listing. Managers up to 0.5.0 ignore it. */
+  resume: v.optional(
+    v.object({
+      /** The milliseconds since that feed was opened. */
+      ageMs: count,
+      /** The key and the revision of each record that the worker has. */
+      held: v.array(v.tuple([v.string(), count])),
+    }),
+  ),
 });
 
 /** See {@link FeedRequestSchema}. */
@@ -38,11 +50,13 @@ export type FeedRequest = v.InferOutput<typeof FeedRequestSchema>;
 /** See {@link FeedOpeningSchema}. */
 export type FeedOpening = v.InferOutput<typeof FeedOpeningSchema>;
 
-/** Ends a batch. The first batch is the listing. */
+/** Ends a batch. The first batch is the listing, unless it resumes. */
 export interface BatchEnd {
   readonly revision: number;
   /** The version of the worker's topics that the batch covers. */
   readonly included: number;
+  /** The first batch has only the differences from the records that the worker holds. */
+  readonly resumed?: true;
 }
 
 /** The longest line, in characters. A record has at most 4 MiB, which escaping can double. */

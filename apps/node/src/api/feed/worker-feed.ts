@@ -16,7 +16,7 @@ export interface WorkerFeedOptions {
   readonly store: KeyValue;
   readonly keys: RegistryKeys;
   readonly machineId: string;
-  readonly ttlMs: number;
+  readonly ttlMs: () => number;
   readonly view: () => ClusterView | undefined;
   readonly tls: () => ApiTls | undefined;
   readonly log: Logger;

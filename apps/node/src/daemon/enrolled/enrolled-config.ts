@@ -1,6 +1,6 @@
 import { advertised, formatAddress, parseAddress } from "../../address.js";
-import { EXTERNAL_STORE_DEFAULTS, loadConfig } from "../../config/load-config.js";
-import { type Config, OPTIONS, type OptionName } from "../../config/options.js";
+import { loadConfig } from "../../config/load-config.js";
+import type { Config, OptionName } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import type { Enrollment } from "../../pki/enrollment.js";
 import type { MachineAddresses } from "../../pki/protocol.js";
@@ -82,15 +82,13 @@ export function enrolledConfig(
   const { externalStore } = enrollment.state;
   if (!externalStore) refuseStoreOptions(flags);
   const store = externalStore ? {} : embeddedStoreOptions(enrollment, saved.options["name"] ?? "");
-  // A worker reaches the managers' store over the network, but has the same TTL as a manager.
-  const ttl = externalStore
-    ? EXTERNAL_STORE_DEFAULTS
-    : { "machine-ttl": OPTIONS["machine-ttl"].default };
   const load = (received: Readonly<Record<string, string>>): Config =>
     loadConfig({
       flags: { ...flags, ...UNSET, ...roleOptions(enrollment), ...store },
       environment,
-      defaults: { ...ttl, ...received, ...saved.options, ...atCurrentAddress(saved) },
+      // A worker reaches the managers' store over the network, but has the same TTL as a manager.
+      hasManagersStore: !externalStore,
+      defaults: { ...received, ...saved.options, ...atCurrentAddress(saved) },
       ...(file === undefined ? {} : { file }),
     });
   const own = load({});

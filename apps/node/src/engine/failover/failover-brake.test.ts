@@ -20,7 +20,7 @@ function cluster(probes: Record<string, ProbeResult> = {}) {
   const brake = new FailoverBrake({
     view,
     models,
-    ttlMs: 3_000,
+    ttlMs: () => 3_000,
     now: () => state.now,
     probe: async ({ id }) => probes[id] ?? "silent",
     countLate: async () => state.late,

@@ -14,7 +14,8 @@ import { HeartbeatClock } from "./heartbeat-clock.js";
 export interface FailoverBrakeOptions {
   readonly view: ClusterView;
   readonly models: UnitModels;
-  readonly ttlMs: number;
+  /** This machine's present TTL. */
+  readonly ttlMs: () => number;
   readonly now: () => number;
   /** Neither of these may reject. */
   readonly probe: (machine: MachineRecord) => Promise<ProbeResult>;
@@ -55,14 +56,14 @@ export class FailoverBrake {
   #late = { count: 0, at: -Infinity };
 
   constructor(options: FailoverBrakeOptions) {
-    this.#clock = new HeartbeatClock(options.ttlMs, options.now);
+    this.#clock = new HeartbeatClock(options.now);
     this.#options = { ...options, now: () => this.#clock.now() };
     options.view.onChange(() => this.#observe());
   }
 
   /** Notes that the store has answered a heartbeat of this machine. */
   beat(): void {
-    this.#clock.beat();
+    this.#clock.beat(this.#options.ttlMs());
   }
 
   /** Returns the tie of a unit that waits for its silent machine. */
@@ -152,7 +153,14 @@ export class FailoverBrake {
     });
     const live = view.machines.size;
     const { stalledAt } = this.#clock;
-    const situation = { now: now(), ttlMs, losses, live, stalledAt, late: this.#late.count };
+    const situation = {
+      now: now(),
+      ttlMs: ttlMs(),
+      losses,
+      live,
+      stalledAt,
+      late: this.#late.count,
+    };
     const all = open.size === 0 ? [] : [...failoverDelays(situation)];
     const delays = new Map(all.filter(([machine]) => open.has(machine)));
     for (const [machine, { cause }] of delays) {
@@ -168,7 +176,7 @@ export class FailoverBrake {
     if (!view.listed || version === this.#version) return;
     this.#version = version;
     this.#start ??= { at: now(), revision: view.revision };
-    const isStarting = now() - this.#start.at < ttlMs + STARTUP_MS;
+    const isStarting = now() - this.#start.at < ttlMs() + STARTUP_MS;
     for (const [id, { value: record, modRevision }] of this.#machines) {
       // A shutdown and a handover are announced, and the restart grace covers a restart of the cluster.
       const isExpected = !record.schedulable || record.handedOver;

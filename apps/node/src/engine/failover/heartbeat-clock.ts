@@ -3,15 +3,13 @@
  * stalled too, or had no store to register with, so that time must not use up their failover delays.
  */
 export class HeartbeatClock {
-  readonly #ttlMs: number;
   readonly #steady: () => number;
   /** The time at which the clock stops unless there is another heartbeat, on the steady clock. */
   #stopsAt = Infinity;
   #stoppedMs = 0;
   #stalledAt = -Infinity;
 
-  constructor(ttlMs: number, steady: () => number) {
-    this.#ttlMs = ttlMs;
+  constructor(steady: () => number) {
     this.#steady = steady;
   }
 
@@ -26,10 +24,10 @@ export class HeartbeatClock {
   }
 
   /** Notes that the store has answered a heartbeat. */
-  beat(): void {
+  beat(ttlMs: number): void {
     const steady = this.#steady();
     this.#stalledAt = this.stalledAt;
     this.#stoppedMs += Math.max(0, steady - this.#stopsAt);
-    this.#stopsAt = steady + this.#ttlMs;
+    this.#stopsAt = steady + ttlMs;
   }
 }

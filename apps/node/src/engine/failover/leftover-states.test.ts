@@ -24,7 +24,7 @@ it("moves units whose states outlast their machine, unless they may still run an
     view,
     models,
     log,
-    ttlMs: 3_600_000,
+    ttlMs: () => 3_600_000,
     now: () => 0,
     countLate: async () => 0,
     probe: async ({ id }) => (id === "crashed" ? "refused" : "silent"),

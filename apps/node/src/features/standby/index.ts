@@ -76,7 +76,9 @@ async function openStandby(given: FeatureContext, { volumes }: Needs): Promise<F
   let isRegistered = (): boolean => false;
   const hook: LeaseHook = new LeaseHook(context, (name) => lease.deadlineOf(name));
   const lease = new VolumeLease(context, {
-    ttlSeconds: Math.max(LEASE_SECONDS_MIN, Math.ceil(config["machine-ttl"])),
+    leases: given.adapted.leases,
+    minSeconds: Math.max(LEASE_SECONDS_MIN, Math.ceil(config["machine-ttl"])),
+    maxSeconds: config["machine-ttl-max"],
     canFence: () => canFence(),
     onRenewed: () => hook.renew(),
   });

@@ -24,6 +24,8 @@ export interface Replica {
 
 /** A unit always gets this long for a renewal of its lease, or half of its max-loss. */
 const WINDOW_MS_MIN = 4_000;
+/** The time must cover this report, a pause and the next renewal. */
+const WINDOW_PER_DELAY = 4;
 
 /** Returns a report if it is about the volume's current epoch and copy. */
 export function currentProgress(
@@ -57,12 +59,13 @@ export function writeDeadline(facts: {
   readonly leaseEnd: number;
   readonly shippedAt: number | undefined;
   readonly maxLossMs: number;
+  /** How late the last renewal was. The next one needs time for a similar delay. */
+  readonly delayMs?: number;
 }): number {
-  const { now, leaseEnd, shippedAt, maxLossMs } = facts;
+  const { now, leaseEnd, shippedAt, maxLossMs, delayMs = 0 } = facts;
   const limit = (shippedAt ?? -Infinity) + maxLossMs;
-  return limit - now < Math.min(WINDOW_MS_MIN, maxLossMs / 2)
-    ? leaseEnd
-    : Math.min(limit, leaseEnd);
+  const windowMs = Math.max(Math.min(WINDOW_MS_MIN, maxLossMs / 2), delayMs * WINDOW_PER_DELAY);
+  return limit - now < windowMs ? leaseEnd : Math.min(limit, leaseEnd);
 }
 
 /** Tells whether a machine may let units write. Its state must be newer than its volume lease. */

@@ -62,6 +62,8 @@ const schemas = {
     metadata: v.record(v.string(), v.string()),
     api: v.string(),
     version: v.string(),
+    /** The present TTL of the machine's lease. Releases up to 0.5.0 do not record it. */
+    ttlSeconds: v.exactOptional(v.number()),
     /**
      * Generated with the data directory. Distinguishes a restarted machine from a second one with
      * the same ID.

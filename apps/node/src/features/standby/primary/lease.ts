@@ -1,16 +1,20 @@
 import { messageOf } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
 import { withLimit } from "../../../limited.js";
+import { RetryDelay } from "../../../retry-delay.js";
 import { encodeRecord } from "../../../state/records.js";
 import { deleteOp, isThere, putOp, unchanged } from "../../../state/registry.js";
+import { LeaseTtl, type TtlBounds } from "../../../store/lease-ttl.js";
+import type { ResizableLease } from "../../../store/resizable-lease.js";
+import type { ResizableLeases } from "../../../store/resizable-leases.js";
 import type { StandbyContext } from "../context.js";
 import { leaseNames, type Progress } from "../records.js";
 import { currentProgress, mayWrite, writeDeadline } from "../rules.js";
 import { standbyVolumes, stateOf, steadyNow } from "../state.js";
 
 /** The settings of a {@link VolumeLease}. */
-export interface VolumeLeaseOptions {
-  readonly ttlSeconds: number;
+export interface VolumeLeaseOptions extends TtlBounds {
+  readonly leases: ResizableLeases;
   readonly canFence: () => boolean;
   /** Called after the deadlines have changed. It must pass them to the helper. */
   readonly onRenewed: () => void;
@@ -20,7 +24,10 @@ export interface VolumeLeaseOptions {
 const MARGIN_MS = 1_000;
 const RENEW_MS = 2_500;
 const RETRY_MS = 250;
+const RETRY_MS_MAX = 1_000;
+/** The time limit of a renewal. It grows with the delay, so that a slow one is not abandoned forever. */
 const ATTEMPT_MS = 3_000;
+const ATTEMPT_MS_MAX = 20_000;
 
 /**
  * This machine's right to write to its standby volumes. Each renewal stores a report first, and only
@@ -34,7 +41,11 @@ export class VolumeLease implements AsyncDisposable {
   readonly #progress = new Map<string, Progress>();
   /** By volume, what this process has reported and given to its units. */
   #granted = new Map<string, Progress>();
-  #lease: bigint | undefined;
+  readonly #ttl: LeaseTtl;
+  #lease: ResizableLease | undefined;
+  #resizing: Promise<void> | undefined;
+  /** How long after its due time the last renewal ended, in milliseconds. */
+  #delayMs = 0;
   #isDue = false;
   #wake = (): void => undefined;
   #running: Promise<void> | undefined;
@@ -42,6 +53,7 @@ export class VolumeLease implements AsyncDisposable {
   constructor(context: StandbyContext, options: VolumeLeaseOptions) {
     this.#context = context;
     this.#options = options;
+    this.#ttl = new LeaseTtl(options, steadyNow);
   }
 
   start(): void {
@@ -98,6 +110,7 @@ export class VolumeLease implements AsyncDisposable {
     this.#abort.abort();
     this.#wake();
     await this.#running;
+    await this.#resizing;
   }
 
   #renewNow(): void {
@@ -107,22 +120,32 @@ export class VolumeLease implements AsyncDisposable {
 
   async #run(): Promise<void> {
     const { signal } = this.#abort;
+    const retry = new RetryDelay({ first: RETRY_MS, max: RETRY_MS_MAX });
     let problem: string | undefined;
+    let dueAt = Infinity;
     while (!signal.aborted) {
       this.#isDue = false;
-      let pauseMs = RETRY_MS;
+      dueAt = Math.min(dueAt, steadyNow());
+      let pauseMs: number;
       try {
-        await withLimit(signal, ATTEMPT_MS, (attempt) => this.#renew(attempt));
+        const lateMs = Math.max(this.#delayMs, steadyNow() - dueAt);
+        const attemptMs = Math.min(ATTEMPT_MS + 2 * lateMs, ATTEMPT_MS_MAX);
+        await withLimit(signal, attemptMs, (attempt) => this.#renew(attempt));
+        this.#adapt(steadyNow() - dueAt, signal);
+
         const left = [...this.#granted.values()].map((one) => one.writesUntil - steadyNow());
         pauseMs = Math.max(RETRY_MS, Math.min(RENEW_MS, ...left.map((ms) => ms / 4)));
+        dueAt = this.#progress.size === 0 ? Infinity : steadyNow() + pauseMs;
         problem = undefined;
+        retry.reset();
       } catch (error) {
         if (signal.aborted) return;
         const reason = messageOf(error);
         if (reason !== problem) this.#context.log.warn({ reason }, "cannot renew the volume lease");
         problem = reason;
+        pauseMs = retry.next();
         this.#isDue = false;
-        if ((error as { code?: unknown }).code === "lease-not-found") this.#lease = undefined;
+        if ((error as { code?: unknown }).code === "lease-not-found") this.#dropLease();
       }
       if (this.#isDue || signal.aborted) continue;
       await new Promise<void>((resolve) => {
@@ -136,33 +159,85 @@ export class VolumeLease implements AsyncDisposable {
     }
   }
 
-  async #renew(signal: AbortSignal): Promise<void> {
+  /** Fits the lease's TTL to the delay of a renewal. The next renewal does not wait for that. */
+  #adapt(delayMs: number, signal: AbortSignal): void {
+    const lease = this.#lease;
+    if (lease === undefined) return;
+    this.#delayMs = delayMs;
+    this.#ttl.noteDelay(delayMs, lease.ttlSeconds);
+
+    const ttlSeconds = this.#ttl.wantedSeconds();
+    if (this.#resizing !== undefined || lease.isSettledAt(ttlSeconds)) return;
+    this.#resizing = withLimit(signal, ATTEMPT_MS_MAX, (attempt) =>
+      lease.resize(ttlSeconds, attempt),
+    )
+      .catch((error: unknown) =>
+        this.#context.log.debug(
+          { reason: messageOf(error) },
+          "cannot change the volume lease's TTL; retrying",
+        ),
+      )
+      .finally(() => {
+        this.#resizing = undefined;
+      });
+  }
+
+  #dropLease(): void {
+    this.#lease?.abandon();
+    this.#lease = undefined;
+  }
+
+  async #acquire(signal: AbortSignal): Promise<ResizableLease> {
     const { store, keys, view, machineId } = this.#context;
-    const { ttlSeconds } = this.#options;
+    const [running, handover] = leaseNames(machineId);
+    const { volumeLease, standbyReport } = view.records;
+
+    // After a crash, the helper may have deadlines from a longer lease, whose key this one takes.
+    const report = standbyReport.get(machineId)?.value;
+    if (report !== undefined && volumeLease.has(running) && !volumeLease.has(handover)) {
+      for (const { progress } of report.volumes) {
+        this.#ttl.require((progress.writesUntil + MARGIN_MS - report.at) / 1_000);
+      }
+    }
+
+    const lease = await this.#options.leases.grant(this.#ttl.wantedSeconds(), signal);
+    try {
+      const value = encodeRecord("volumeLease", {});
+      const put = await store.put(keys.of("volumeLease", running), value, {
+        lease: lease.id,
+        signal,
+      });
+      // The view then shows every failover that began while this machine had no lease.
+      await view.reaches(put.revision, signal);
+      return lease;
+    } catch (error) {
+      lease.abandon();
+      throw error;
+    }
+  }
+
+  async #renew(signal: AbortSignal): Promise<void> {
+    const { keys, view, machineId } = this.#context;
     if (!view.listed) return;
     if (standbyVolumes(view, machineId).length === 0) {
-      this.#lease = undefined;
+      this.#dropLease();
       this.#granted.clear();
       this.#progress.clear();
       return this.#options.onRenewed();
     }
-    const [running, handover] = leaseNames(machineId);
-    const sent = steadyNow();
-    if (this.#lease === undefined) {
-      const { id } = await store.leaseGrant(ttlSeconds, { signal });
-      const value = encodeRecord("volumeLease", {});
-      const put = await store.put(keys.of("volumeLease", running), value, { lease: id, signal });
-      // The view then shows every failover that began while this machine had no lease.
-      await view.reaches(put.revision, signal);
-      this.#lease = id;
-    } else await store.leaseKeepAlive(this.#lease, { signal });
-    const leaseEnd = sent + ttlSeconds * 1_000 - MARGIN_MS;
+
+    if (this.#lease === undefined) this.#lease = await this.#acquire(signal);
+    else await this.#lease.renew(signal);
+
+    const [, handover] = leaseNames(machineId);
+    const leaseEnd = steadyNow() + Math.floor(this.#lease.validMs) - MARGIN_MS;
     // The deadlines of a handover last until this process has replaced them.
     const isTakenOver =
       view.records.volumeLease.has(handover) &&
       standbyVolumes(view, machineId).every((name) => this.deadlineOf(name) !== undefined);
     await this.#report(
-      (shippedAt, maxLossMs) => writeDeadline({ now: steadyNow(), leaseEnd, shippedAt, maxLossMs }),
+      (shippedAt, maxLossMs) =>
+        writeDeadline({ now: steadyNow(), leaseEnd, shippedAt, maxLossMs, delayMs: this.#delayMs }),
       isTakenOver ? [deleteOp(keys.of("volumeLease", handover))] : [],
       signal,
     );
@@ -203,7 +278,7 @@ export class VolumeLease implements AsyncDisposable {
     );
     await view.reaches(revision, signal);
     if (!succeeded) {
-      if (!view.records.volumeLease.has(leaseNames(machineId)[0])) this.#lease = undefined;
+      if (!view.records.volumeLease.has(leaseNames(machineId)[0])) this.#dropLease();
       throw new Error("the lease has expired, or an earlier report was stored late");
     }
     this.#granted = granted;

@@ -1,0 +1,145 @@
+import { abortable } from "@flotilla/internal";
+import type { KeyValue } from "@flotilla/kv";
+
+/** One of the store's leases. */
+export interface Grant {
+  readonly id: bigint;
+  readonly ttlSeconds: number;
+  /** The store does not expire it before this time. */
+  expiresAt: number;
+}
+
+/** The store and the clock of a {@link ResizableLease}. */
+export interface LeaseBackend {
+  readonly store: Pick<KeyValue, "leaseKeepAlive" | "leaseRevoke">;
+  readonly now: () => number;
+  grant(ttlSeconds: number, signal: AbortSignal): Promise<Grant>;
+  /** Resolves once the first lease has no keys, because they are attached to the second. */
+  moveKeys(from: bigint, to: bigint, signal: AbortSignal): Promise<void>;
+  /** Called when the lease with this ID is no longer used. */
+  forget(id: bigint): void;
+}
+
+/**
+ * A lease whose TTL can change. etcd's cannot, so the keys move to a second lease, and both are renewed
+ * meanwhile. No key ever expires before a time that {@link validMs} has promised: a shorter lease gets
+ * its first key only when it outlasts all promises.
+ */
+export class ResizableLease {
+  /** The ID for writes. It stays the same, and `ResizableLeases.store` translates it. */
+  readonly id: bigint;
+  readonly #backend: LeaseBackend;
+  readonly #writes = new Set<Promise<unknown>>();
+  /** Receives all writes. */
+  #current: Grant;
+  /** Has no keys yet, and is about to replace the current one. */
+  #next: Grant | undefined;
+  /** Was replaced, and may still have keys. */
+  #previous: Grant | undefined;
+  #validUntil: number;
+
+  constructor(backend: LeaseBackend, grant: Grant) {
+    this.id = grant.id;
+    this.#backend = backend;
+    this.#current = grant;
+    this.#validUntil = grant.expiresAt;
+  }
+
+  /** The time that a renewal gains. During a change, it is the shorter of the two TTLs. */
+  get ttlSeconds(): number {
+    return Math.min(...this.#grants.map(({ ttlSeconds }) => ttlSeconds));
+  }
+
+  /** Milliseconds for which all keys remain, even if no further renewal succeeds. */
+  get validMs(): number {
+    return Math.max(0, this.#validUntil - this.#backend.now());
+  }
+
+  /** Whether the lease has this TTL, and no change is in progress. */
+  isSettledAt(ttlSeconds: number): boolean {
+    return this.#grants.length === 1 && this.#current.ttlSeconds === ttlSeconds;
+  }
+
+  /** Renews the lease. Rejects with `lease-not-found` if keys may have expired. */
+  async renew(signal: AbortSignal): Promise<void> {
+    // The TTL counts from when the store receives the request, which may be right after this.
+    const sent = this.#backend.now();
+    await Promise.all(this.#grants.map((grant) => this.#renew(grant, sent, signal)));
+    this.#extendValidity();
+  }
+
+  /**
+   * Changes the TTL as far as is safe now. Call it after each renewal until {@link isSettledAt}, one call
+   * at a time. `onSwitch` is called when writes begin to get the new TTL.
+   */
+  async resize(ttlSeconds: number, signal: AbortSignal, onSwitch?: () => void): Promise<void> {
+    await this.#emptyPrevious(signal);
+    if (this.#next?.ttlSeconds !== ttlSeconds) this.#next = undefined;
+    if (this.#current.ttlSeconds === ttlSeconds) return;
+
+    this.#next ??= await this.#backend.grant(ttlSeconds, signal);
+    if (this.#next.expiresAt < this.#validUntil) return;
+
+    this.#previous = this.#current;
+    this.#current = this.#next;
+    this.#next = undefined;
+    onSwitch?.();
+    await this.#emptyPrevious(signal);
+  }
+
+  /** The store's ID for a write that is sent now. Pass that write to {@link track}. */
+  get storeId(): bigint {
+    return this.#current.id;
+  }
+
+  /** Makes a move of the keys wait for a write, which may add one. */
+  track(write: Promise<unknown>): void {
+    const done = (): boolean => this.#writes.delete(write);
+    this.#writes.add(write);
+    write.then(done, done);
+  }
+
+  /** Deletes the keys at once. */
+  async revoke(signal: AbortSignal): Promise<void> {
+    const { store } = this.#backend;
+    this.abandon();
+    await Promise.all(this.#grants.map(({ id }) => store.leaseRevoke(id, { signal })));
+  }
+
+  /** Leaves the keys to expire. */
+  abandon(): void {
+    this.#backend.forget(this.id);
+  }
+
+  get #grants(): Grant[] {
+    return [this.#previous, this.#current, this.#next].filter((grant) => grant !== undefined);
+  }
+
+  async #renew(grant: Grant, sent: number, signal: AbortSignal): Promise<void> {
+    try {
+      await this.#backend.store.leaseKeepAlive(grant.id, { signal });
+      grant.expiresAt = sent + grant.ttlSeconds * 1_000;
+    } catch (error) {
+      if (grant === this.#current || grant === this.#previous) throw error;
+      if (grant === this.#next) this.#next = undefined;
+    }
+  }
+
+  #extendValidity(): void {
+    const earliest = Math.min(...this.#grants.map(({ expiresAt }) => expiresAt));
+    this.#validUntil = Math.max(this.#validUntil, earliest);
+  }
+
+  async #emptyPrevious(signal: AbortSignal): Promise<void> {
+    const previous = this.#previous;
+    if (previous === undefined) return;
+
+    await abortable(Promise.allSettled(this.#writes), signal);
+    await this.#backend.moveKeys(previous.id, this.#current.id, signal);
+    this.#previous = undefined;
+    this.#extendValidity();
+
+    // A write that timed out may still arrive, and must then fail. Otherwise the lease expires by itself.
+    this.#backend.store.leaseRevoke(previous.id).catch(() => undefined);
+  }
+}
