@@ -303,7 +303,6 @@ export class MachinePresence {
 
     const onSwitch = (): void => {
       if (lease !== this.#lease) return;
-      log.info({ ttlSeconds }, "changing the machine's TTL");
       this.#record = { ...this.#record, ttlSeconds };
       this.#startPublish(signal);
     };
@@ -311,7 +310,11 @@ export class MachinePresence {
       lease.resize(ttlSeconds, attempt, onSwitch);
 
     this.#resizing = withLimit(signal, this.#writeMs, resize)
-      .then(() => this.#contact(this.#lastContactMs))
+      .then(() => {
+        if (lease.isSettledAt(ttlSeconds))
+          log.info({ ttlSeconds }, "the machine's TTL has changed");
+        this.#contact(this.#lastContactMs);
+      })
       .catch((error: unknown) =>
         log.debug({ reason: messageOf(error) }, "cannot change the machine's TTL; retrying"),
       )

@@ -75,6 +75,7 @@ export class MembershipMonitor {
         hasAsked = await this.#needsCheckIn();
         const reason = hasAsked ? await this.checkIn(signal) : undefined;
         if (reason !== undefined) return reason;
+        if (hasAsked) this.#silence.noteNoNews();
         this.#problem = undefined;
       } catch (error) {
         if (isExpulsion(error)) throw error;

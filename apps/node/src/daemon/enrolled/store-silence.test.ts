@@ -17,6 +17,18 @@ it("lets the workers of a small cluster check in after two seconds", () => {
   expect(outage(10, 6)).toEqual(Array(10).fill([3, 4, 5]));
 });
 
+it("backs off while the managers have no news, until the store has answered", () => {
+  const silence = new StoreSilence(0, 0);
+  const turns = [];
+  for (let second = 1; second < 75; second++) {
+    silence.observe(second * 1_000, second === 70, 3);
+    if (!silence.takeTurn(second * 1_000)) continue;
+    turns.push(second);
+    silence.noteNoNews();
+  }
+  expect(turns).toEqual([3, 8, 17, 34, 65, 73]);
+});
+
 it("spreads the check-ins of 1,000 workers, and gives each its turns", () => {
   const turns = outage(1_000, 500);
   const bySecond = new Map<number, number>();

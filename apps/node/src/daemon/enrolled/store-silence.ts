@@ -4,6 +4,8 @@ const SILENCE_MS = 2_000;
 const SMALL_CLUSTER = 10;
 /** In a larger one, the managers get about one check-in per this many milliseconds. */
 const SPACING_MS = 250;
+/** The longest pause after check-ins that brought no news. */
+const PAUSE_MS_MAX = 30_000;
 
 /**
  * Decides when a machine that has lost the store checks in with the managers. All workers lose it
@@ -14,6 +16,7 @@ export class StoreSilence {
   readonly #offset: number;
   #healthyAt: number;
   #askedAt = -Infinity;
+  #pauseMs = 0;
   /** The most workers that were ever counted. The count drops during an outage. */
   #workers = 0;
 
@@ -25,15 +28,23 @@ export class StoreSilence {
 
   /** Records the machine's health, and how many machines would check in together with it. */
   observe(now: number, isHealthy: boolean, workers: number): void {
-    if (isHealthy) this.#healthyAt = now;
+    if (isHealthy) {
+      this.#healthyAt = now;
+      this.#pauseMs = 0;
+    }
     this.#workers = Math.max(this.#workers, workers);
+  }
+
+  /** Notes that a manager has answered, and nothing has changed. The store is then probably just slow. */
+  noteNoNews(): void {
+    this.#pauseMs = Math.min(2 * Math.max(this.#pauseMs, SILENCE_MS), PAUSE_MS_MAX);
   }
 
   /** Returns whether to check in now, and if so uses up this turn. */
   takeTurn(now: number): boolean {
     const periodMs = Math.max(0, this.#workers - SMALL_CLUSTER) * SPACING_MS;
     const first = this.#healthyAt + SILENCE_MS + this.#offset * periodMs;
-    if (now <= Math.max(first, this.#askedAt + periodMs)) return false;
+    if (now <= Math.max(first, this.#askedAt + periodMs + this.#pauseMs)) return false;
     this.#askedAt = now;
     return true;
   }
