@@ -1,5 +1,5 @@
 import { lstatSync, mkdirSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { TAR_METADATA } from "../archive.js";
 import { updateLargeFile } from "./large-file.js";
 import { DESCRIPTORS, OpenDirectories } from "./open-directories.js";
@@ -63,7 +63,7 @@ export async function copyBatch(batch: Batch): Promise<Map<string, Piece>> {
   await Promise.all([
     copy("directories", directories, copyDirectories),
     copy("files", files, copyFiles("--reflink=auto")),
-    copy("attributes", largeFiles, copyFiles("--attributes-only")),
+    copy("attributes", largeFiles, copyAttributes),
   ]);
   return pieces;
 }
@@ -98,6 +98,12 @@ function copyFiles(option: string): Copy {
     }
   };
 }
+
+/** The cp of Rust's coreutils creates no parent directory for a file whose content it leaves out. */
+const copyAttributes: Copy = (names, target, isLive) => {
+  for (const name of names) mkdirSync(join(target, dirname(name)), { recursive: true });
+  return copyFiles("--attributes-only")(names, target, isLive);
+};
 
 /** cp cannot copy a directory without its entries. tar exits with 1 if one changes meanwhile. */
 const copyDirectories: Copy = async (names, target) => {

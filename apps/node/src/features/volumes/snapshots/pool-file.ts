@@ -7,6 +7,7 @@ import { runProgram } from "../run-program.js";
 import { growthOf } from "./pool-size.js";
 
 const BTRFS_MAGIC = 0x9123683e;
+const ZFS_MAGIC = 0x2fc12fc1;
 /**
  * Without `ssd`, btrfs delays concurrent syncs on a disk that claims to rotate, as most virtual disks
  * do. `nodatacow` would be faster still, but it turns the checksums of data off.
@@ -28,6 +29,8 @@ export async function freeBytes(path: string): Promise<number> {
  * A btrfs file system in the file `DIRECTORY.img`, mounted at the directory. The file is always fully
  * allocated: a failed write to a sparse one would make the whole file system read-only. It is not filled
  * with zeros, because that would speed up only the first write to each block, and btrfs reuses its blocks.
+ *
+ * ZFS cannot allocate in advance. There, the pool's free space is only a claim on the disk's.
  */
 export class PoolFile {
   readonly #directory: string;
@@ -88,14 +91,33 @@ export class PoolFile {
   /** Grows the mounted pool as far as `needed` bytes require and the disk allows. */
   async grow(needed: number): Promise<void> {
     const { size, blocks } = await stat(this.#file);
+    const isAllocated = await this.#canAllocate();
     // fstrim punches holes into the file, even with nodiscard.
-    if (blocks * 512 < size) await this.#run("fallocate", "--length", `${size}`, this.#file);
+    if (isAllocated && blocks * 512 < size) await this.#allocate(0, size);
+
     const free = await freeBytes(this.#directory);
-    const growth = growthOf({ size, free, hostFree: await freeBytes(this.#file) }, needed);
+    const hostFree = (await freeBytes(this.#file)) - (isAllocated ? 0 : free);
+    const growth = growthOf({ size, free, hostFree }, needed);
     if (growth === 0) return;
-    await this.#run("fallocate", "--length", `${size + growth}`, this.#file);
+
+    // ZFS requires free space for the whole range that is named.
+    await this.#allocate(size, growth);
     await syncPath(this.#file);
     await this.#useWholeFile();
+  }
+
+  /** Returns the bytes that can be written to the mounted pool as it is. */
+  async room(): Promise<number> {
+    const free = await freeBytes(this.#directory);
+    return (await this.#canAllocate()) ? free : Math.min(free, await freeBytes(this.#file));
+  }
+
+  async #canAllocate(): Promise<boolean> {
+    return (await statfs(this.#file)).type !== ZFS_MAGIC;
+  }
+
+  async #allocate(offset: number, length: number): Promise<void> {
+    await this.#run("fallocate", "--offset", `${offset}`, "--length", `${length}`, this.#file);
   }
 
   async #useWholeFile(): Promise<void> {

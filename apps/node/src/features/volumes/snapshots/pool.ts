@@ -67,7 +67,7 @@ export class SnapshotPool {
   async reserve(bytes: number): Promise<void> {
     await this.open();
     if (this.#file.exists) await this.#inTurn(() => this.#file.grow(bytes));
-    const free = await freeBytes(this.directory);
+    const free = await this.#room();
     if (free >= bytes) return;
     const [oldest] = await this.list(USER_GROUP);
     const snapshots =
@@ -80,7 +80,7 @@ export class SnapshotPool {
 
   /** Tells whether `bytes` fit into the open pool as it is. */
   async hasRoom(bytes: number): Promise<boolean> {
-    return !this.#isOpen || (await freeBytes(this.directory)) >= bytes;
+    return !this.#isOpen || (await this.#room()) >= bytes;
   }
 
   async close(): Promise<void> {
@@ -165,6 +165,10 @@ export class SnapshotPool {
   /** Runs btrfs(8), and returns its output. */
   btrfs(...args: string[]): Promise<string> {
     return runProgram(["btrfs", ...args], this.#signal);
+  }
+
+  #room(): Promise<number> {
+    return this.#file.exists ? this.#file.room() : freeBytes(this.directory);
   }
 
   async #open(): Promise<void> {
