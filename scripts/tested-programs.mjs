@@ -18,8 +18,8 @@ const COMPARED = "Only tests use it.";
 export const PROGRAMS = {
   node: {
     packageName: "nodejs",
-    builds: [{ version: "20", source: "CI" }, conda("26.10.0", "full")],
-    note: "CI runs all tests on 20 and 24. The newest runs the newest npm.",
+    builds: [conda("20.20.2", "full"), conda("24.16.0", "full"), conda("26.10.0", "full")],
+    note: "Each runs a join, a deployment, an exec, a backup and a restore. CI runs its tests on 20 and 24.",
   },
   npm: {
     builds: [fromNpm("10.9.11"), fromNpm("12.2.3")],

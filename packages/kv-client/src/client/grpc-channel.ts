@@ -1,5 +1,6 @@
 import type { Buffer } from "node:buffer";
-import type { ChannelCredentials, ClientDuplexStream, ServiceError } from "@grpc/grpc-js";
+import { grpcServerName } from "@flotilla/internal/server-name";
+import type { ChannelOptions, ClientDuplexStream, ServiceError } from "@grpc/grpc-js";
 import { Client, connectivityState, credentials, Metadata } from "@grpc/grpc-js";
 import { KvError } from "../api/errors.js";
 import { aborted } from "./abort.js";
@@ -40,10 +41,13 @@ export interface ChannelTls {
   readonly insecureSkipVerify?: boolean;
 }
 
-function channelCredentials(tls: ChannelTls | null): ChannelCredentials {
-  if (tls === null) return credentials.createInsecure();
-  const verify = tls.insecureSkipVerify === true ? { rejectUnauthorized: false } : {};
-  return credentials.createSsl(tls.ca ?? null, tls.key ?? null, tls.cert ?? null, verify);
+function newClient(address: string, tls: ChannelTls | null, options: ChannelOptions): Client {
+  if (tls === null) return new Client(address, credentials.createInsecure(), options);
+
+  const name = grpcServerName(address, tls.serverName);
+  const verify = tls.insecureSkipVerify === true ? { rejectUnauthorized: false } : name.verify;
+  const secure = credentials.createSsl(tls.ca ?? null, tls.key ?? null, tls.cert ?? null, verify);
+  return new Client(address, secure, { ...options, ...name.channel });
 }
 
 /** One server's connection: raw bytes over grpc-js. */
@@ -71,8 +75,7 @@ export class GrpcChannel {
 
   #connect(): Client {
     const { address } = this;
-    const tls = this.#tls;
-    return new Client(address, channelCredentials(tls), {
+    return newClient(address, this.#tls, {
       "grpc.keepalive_time_ms": KEEPALIVE_MS,
       "grpc.keepalive_timeout_ms": this.#pingTimeoutMs,
       "grpc.initial_reconnect_backoff_ms": 200,
@@ -85,7 +88,6 @@ export class GrpcChannel {
       ...(LOOPBACK.test(address) ? { "grpc.enable_http_proxy": 0 } : {}),
       // Clients of two stores in one process share nothing.
       "grpc.use_local_subchannel_pool": 1,
-      ...(tls?.serverName === undefined ? {} : { "grpc.ssl_target_name_override": tls.serverName }),
     });
   }
 

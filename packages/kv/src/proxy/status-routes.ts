@@ -1,4 +1,6 @@
+import { isIP } from "node:net";
 import { text } from "node:stream/consumers";
+import { checkServerIdentity } from "node:tls";
 import { messageOf } from "@flotilla/internal";
 import type { KeyValueClient } from "@flotilla/kv-client";
 import { type ConnectionTls, KvError } from "@flotilla/kv-client";
@@ -76,7 +78,13 @@ function httpTls(files: TlsSource | null): HttpTls {
   const { serverName, insecureSkipVerify, ...pem } = files.current;
   return {
     ...pem,
-    ...(serverName === undefined ? {} : { servername: serverName }),
+    ...(serverName === undefined ? {} : expecting(serverName)),
     ...(insecureSkipVerify === true ? { rejectUnauthorized: false } : {}),
   };
+}
+
+/** TLS allows no IP address as a server name, so an address is only verified. */
+function expecting(serverName: string): HttpTls {
+  if (isIP(serverName) === 0) return { servername: serverName };
+  return { checkServerIdentity: (_, cert) => checkServerIdentity(serverName, cert) };
 }

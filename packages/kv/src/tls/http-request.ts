@@ -1,6 +1,7 @@
 import type { Buffer } from "node:buffer";
 import { type Agent, type IncomingMessage, request as requestHttp } from "node:http";
 import { request as requestHttps } from "node:https";
+import type { PeerCertificate } from "node:tls";
 import { anySignal } from "@flotilla/internal";
 import { dialAddress, isSecureUrl } from "../api/urls.js";
 
@@ -11,7 +12,7 @@ export interface HttpTls {
   readonly key?: Buffer;
   readonly servername?: string;
   readonly rejectUnauthorized?: boolean;
-  readonly checkServerIdentity?: () => undefined;
+  readonly checkServerIdentity?: (host: string, cert: PeerCertificate) => Error | undefined;
 }
 
 export interface HttpRequestOptions {

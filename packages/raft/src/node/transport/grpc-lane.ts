@@ -1,6 +1,6 @@
-import { type ChannelOptions, Client, connectivityState } from "@grpc/grpc-js";
+import { type ChannelOptions, type Client, connectivityState } from "@grpc/grpc-js";
 import { type Message, RaftError } from "../../index.js";
-import { channelCredentials, type TlsOptions, type TlsSource } from "./grpc-service.js";
+import { peerClient, type TlsOptions, type TlsSource } from "./grpc-service.js";
 import type { Agreement } from "./handshake.js";
 import { type PeerAddress, PeerStream } from "./peer-stream.js";
 import { type Envelope, encodeFrames, wireSize } from "./wire.js";
@@ -143,7 +143,7 @@ export class GrpcLane {
 
   #connect(tls: TlsOptions | undefined): Client {
     const { address, channel } = this.#options;
-    return new Client(address, channelCredentials(tls), channel);
+    return peerClient(address, tls, channel);
   }
 
   /** Replaces the client if it cannot connect, or if the certificates were renewed. No stream is open. */

@@ -1,7 +1,7 @@
-import { Client } from "@grpc/grpc-js";
+import type { Client } from "@grpc/grpc-js";
 import { MessageType } from "../../index.js";
 import { type Addressed, GrpcLane, type LaneBounds, type LaneOptions } from "./grpc-lane.js";
-import { channelCredentials, METHODS } from "./grpc-service.js";
+import { METHODS, peerClient } from "./grpc-service.js";
 import { sendSnapshot } from "./snapshot-sender.js";
 
 /** Votes, heartbeats and reads are small, and become useless if delayed. */
@@ -112,7 +112,7 @@ export class GrpcPeer {
     const { index } = message.snapshot!.metadata;
     const agreement = await this.#control.agreed();
     signal.throwIfAborted();
-    this.#snapshots ??= new Client(address, channelCredentials(this.#control.tls), channel);
+    this.#snapshots ??= peerClient(address, this.#control.tls, channel);
     await sendSnapshot({
       client: this.#snapshots,
       clusterId,

@@ -1,6 +1,7 @@
+import { grpcServerName } from "@flotilla/internal/server-name";
 import {
-  type ChannelCredentials,
   type ChannelOptions,
+  Client,
   credentials,
   type ServiceDefinition,
   type UntypedServiceImplementation,
@@ -59,10 +60,18 @@ export function hostCheck({ anyHost = false }: TlsOptions): {
  */
 export type TlsSource = (address?: string, failures?: number) => TlsOptions | undefined;
 
-export function channelCredentials(tls: TlsOptions | undefined): ChannelCredentials {
-  if (!tls) return credentials.createInsecure();
+/** Returns a client of the peer at `address`. It uses plaintext without `tls`. */
+export function peerClient(
+  address: string,
+  tls: TlsOptions | undefined,
+  options: ChannelOptions,
+): Client {
+  if (!tls) return new Client(address, credentials.createInsecure(), options);
+
+  const name = grpcServerName(address);
   const [ca, key, cert] = [tls.ca, tls.key, tls.cert].map((pem) => Buffer.from(pem));
-  return credentials.createSsl(ca, key, cert, hostCheck(tls));
+  const secure = credentials.createSsl(ca, key, cert, { ...name.verify, ...hostCheck(tls) });
+  return new Client(address, secure, { ...options, ...name.channel });
 }
 
 /**

@@ -99,12 +99,13 @@ export const startExec: Endpoint = async (call) => {
   (upgraded ?? response).end();
 };
 
-/** Node leaves the body of a request that asks for an upgrade in its connection. */
+/** Before version 26, Node leaves the body of a request that asks for an upgrade in its connection. */
 async function startBody({ request, upgraded, signal }: DockerCall): Promise<unknown> {
   const length = Number(request.headers["content-length"] ?? 0);
   if (upgraded === undefined && request.headers["transfer-encoding"]) return readBody(request);
   if (length === 0) return {};
-  if (upgraded === undefined) return readBody(request);
+  const isInRequest = !request.complete || request.readableLength > 0;
+  if (upgraded === undefined || isInRequest) return readBody(request);
   if (length > START_BYTES_MAX) throw new DockerError(400, "the body is larger than 16 KiB");
   let body: Buffer | null = upgraded.read(length);
   while (body === null)

@@ -27,7 +27,9 @@ export function dockerServer(handle: (exchange: Omit<Exchange, "caller">) => voi
   return server.on("upgrade", (request: IncomingMessage, socket: Socket, head: Buffer) => {
     const gone = new AbortController();
     socket.on("error", () => undefined).once("close", () => gone.abort());
-    socket.once("finish", () => socket.destroy()).unshift(head);
+    socket.once("finish", () => socket.destroy());
+    // Even an empty chunk starts reading, at which Node 26 discards a body that has no reader yet.
+    if (head.length > 0) socket.unshift(head);
     const response = new ServerResponse(request);
     response.shouldKeepAlive = false;
     response.assignSocket(socket);
