@@ -39,9 +39,7 @@ configs:
   settings: { file: ./galera.cnf }
   start: { file: ./start-member.sh }
 
-# Frozen members come back as after a crash, when each needs the others. But node2 waits for node1.
 volumes:
-  node1: &stopped
-    x-flotilla: { backup: stop }
-  node2: *stopped
-  node3: *stopped
+  node1:
+  node2:
+  node3:

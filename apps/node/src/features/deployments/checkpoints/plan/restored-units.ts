@@ -153,6 +153,7 @@ function withJobResults(
       : [],
   );
 
+  const wasUp = hadAwaitedJobsCompleted(program, results);
   const completed = new Set<string>();
   const writes = planned.flatMap((step): WriteStep[] => {
     if (step.type !== "put" || step.desired !== "launched") return [step];
@@ -173,7 +174,10 @@ function withJobResults(
       for (const container of exited) completed.add(container);
 
       // It ran although a service that it depends on was stopped or removed, and does so again.
-      const hasRun = isOrWasLaunched(name, results, state) && awaitsOthersThan(launched, model);
+      const ranAlone = isOrWasLaunched(name, results, state) && awaitsOthersThan(launched, model);
+      // Frozen services return as after a power cut, when the members of a database need each other.
+      const returns = wasUp && result === "launched" && model !== undefined && !isBatch(model);
+      const hasRun = ranAlone || returns;
       // A job that has completed since must run again, because the data lacks its result.
       return { ...put, again: result === "launched", exited, ...(hasRun && { hasRun }) };
     });
@@ -194,6 +198,17 @@ function isPresumedComplete(
   const { outcome, unconfirmed = [] } = revision ?? {};
   const hasWorked = outcome === undefined && !unconfirmed.includes(compose?.service ?? "");
   return hasWorked && model !== undefined && isBatch(model);
+}
+
+/** If not, services were still waiting at the checkpoint, and must do so again for as long as it takes. */
+function hadAwaitedJobsCompleted({ runs }: Program, results: UnitResults): boolean {
+  const completed = Object.keys(results).filter((name) => results[name] === "completed");
+  return runs
+    .flatMap(({ name, content }) => parseUnit(name, content).model ?? [])
+    .flatMap(withContainers)
+    .flatMap((model) => model.flotilla.waitFor ?? [])
+    .filter(({ state }) => state === "completed")
+    .every(({ unit }) => completed.some((name) => unit === name || unit === templateOf(name)));
 }
 
 function isOrWasLaunched(name: string, results: UnitResults, state: ProjectState): boolean {
