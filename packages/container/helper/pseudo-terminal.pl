@@ -3,7 +3,9 @@
 # terminal's output to standard output. It is a separate process because Node has no ioctl(2), and so that the terminal
 # hangs up when the daemon exits.
 #
-# Arguments: rows and columns. Descriptor 3 is a socket. This program writes the terminal's path to it, on one line, then
+# Arguments: rows, columns, and optionally a process whose /dev/pts gets the terminal.
+#
+# Descriptor 3 is a socket. This program writes the terminal's path to it, on one line, then
 # a line for each keyboard signal that the kernel withholds from a container's first process. It reads lines of
 # "ROWS COLUMNS", and closes the terminal at end of file. After the line "finish", it relays the output that the terminal
 # holds, and exits.
@@ -24,6 +26,9 @@ use constant {
   TIOCGPGRP    => 0x540F,
   TIOCGPTN     => 0x80045430,
   TIOCSPTLCK   => 0x40045431,
+  TIOCGPTPEER  => 0x5441,
+  PATH_ONLY    => 0x200000,   # O_PATH of open(2)
+  PTMX_DEVICE  => 0x502,      # major 5, minor 2
   KEYS_SIGNAL  => 1,          # ISIG of termios(3)
   READ_SIZE    => 65536,
   HELD_MAX     => 1 << 20,    # more than a terminal can hold
@@ -31,11 +36,12 @@ use constant {
 };
 
 open(my $control, '+<&=', 3) or die "descriptor 3: $!\n";
-sysopen(my $master, '/dev/ptmx', O_RDWR | O_NOCTTY) or die "/dev/ptmx: $!\n";
-my ($unlocked, $number) = (pack('i', 0), pack 'i', 0);
-ioctl $master, TIOCSPTLCK, $unlocked and ioctl $master, TIOCGPTN, $number or die "/dev/ptmx: $!\n";
-set_size($master, @ARGV);
-syswrite $control, '/dev/pts/' . unpack('i', $number) . "\n";
+my ($rows, $columns, $neighbour) = @ARGV;
+my ($master, $path) = $neighbour ? open_beside($neighbour) : ();
+($master, $path) = open_on_machine() if !$master;
+ioctl $master, TIOCSPTLCK, my $unlocked = pack 'i', 0 or die "/dev/ptmx: $!\n";
+set_size($master, $rows, $columns);
+syswrite $control, "$path\n";
 nonblock($_) for $master, $control, \*STDIN, \*STDOUT;
 
 # At most one chunk is buffered in each direction, so a slow reader blocks the writer.
@@ -69,6 +75,25 @@ while ($is_open || $shown ne '') {
     report_withheld_keys(substr $keys, 0, length($keys) - length $typed);
   }
   last if vec($writable, fileno STDOUT, 1) && !give(\*STDOUT, \$shown);
+}
+
+# Returns the master, and the terminal's path.
+sub open_on_machine {
+  sysopen(my $opened, '/dev/ptmx', O_RDWR | O_NOCTTY) or die "/dev/ptmx: $!\n";
+  ioctl $opened, TIOCGPTN, my $number = pack 'i', 0 or die "/dev/ptmx: $!\n";
+  return ($opened, '/dev/pts/' . unpack 'i', $number);
+}
+
+# The same in the /dev/pts of another process, or nothing if it has none. That process can change its files, so the
+# device is checked before it is opened, and the path leads through a descriptor that stays open.
+sub open_beside {
+  my ($pid) = @_;
+  my $found = POSIX::open("/proc/$pid/root/dev/pts/ptmx", PATH_ONLY) // return;
+  my $device = "/proc/self/fd/$found";
+  return unless -c $device && (stat _)[6] == PTMX_DEVICE;
+  sysopen(my $opened, $device, O_RDWR | O_NOCTTY) or return;
+  my $terminal = ioctl $opened, TIOCGPTPEER, PATH_ONLY or return;
+  return ($opened, "/proc/$$/fd/$terminal");
 }
 
 # Reports ^C and ^\ for a container's first process, which the kernel does not signal, so that the daemon can.

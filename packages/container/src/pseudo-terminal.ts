@@ -29,6 +29,8 @@ export interface PseudoTerminal extends Disposable {
 /** Options for {@link openPseudoTerminal}. */
 export interface PseudoTerminalOptions {
   readonly perl?: string;
+  /** A process of a container. The terminal is opened in its `/dev/pts`, so that it has a name there. */
+  readonly containerPid?: number | undefined;
   /**
    * Called with SIGINT or SIGQUIT if its key was typed and the kernel withholds the signal from a
    * container's PID 1 (pid_namespaces(7)). Deliver it with `Sandbox.signal`.
@@ -53,10 +55,10 @@ export interface PseudoTerminalOptions {
  */
 export async function openPseudoTerminal(
   { rows, columns }: TerminalSize,
-  { perl = defaultPerl(), onWithheld }: PseudoTerminalOptions = {},
+  { perl = defaultPerl(), containerPid = 0, onWithheld }: PseudoTerminalOptions = {},
 ): Promise<PseudoTerminal> {
   const script = join(dirname(await helperScript()), "pseudo-terminal.pl");
-  const child = spawn(perl, [script, String(rows), String(columns)], {
+  const child = spawn(perl, [script, String(rows), String(columns), String(containerPid)], {
     stdio: ["pipe", "pipe", "pipe", "pipe"],
     // Keep signals from the daemon's own terminal from reaching it.
     detached: true,

@@ -1,4 +1,6 @@
+import { isIP } from "node:net";
 import { join, resolve } from "node:path";
+import { unescape as percentDecode } from "node:querystring";
 import { isWithin } from "../oci/root.js";
 import type { Step } from "../oci/steps.js";
 import type { ContainerMount } from "../runtime.js";
@@ -49,6 +51,14 @@ export function mountCall({ source, options = "" }: Share): MountCall {
   return { flags, data: data.join(","), server: server.replace(/^\[(.*)\]$/, "$1") };
 }
 
+/** Docker reads a CIFS device as a URL only if it looks up the host name in it. `%20` is then a space. */
+export function deviceOf({ type, source, options = "" }: Share): string {
+  const [, host] = /^\/\/([^/]+)/.exec(source) ?? [];
+  const hasAddress = options.split(",").some((option) => option.startsWith("addr="));
+  const isLookedUp = host !== undefined && isIP(host) === 0 && !hasAddress;
+  return type === "cifs" && isLookedUp ? percentDecode(source) : source;
+}
+
 /**
  * Returns the steps that mount a share at `name` in the staging directory. `mount` must run in the host's
  * network. `populate` copies `content`, a directory of the container's root, once that is mounted.
@@ -64,7 +74,7 @@ export function shareSteps(
   const file = bundle.writeMounted(`options-${name}`, data, 0, 0o600);
   const copies = content !== undefined && share.populate && (flags & READ_ONLY) === 0;
   return {
-    mount: ["share", name, share.type, share.source, String(flags), server, file],
+    mount: ["share", name, share.type, deviceOf(share), String(flags), server, file],
     populate: copies ? [["populate", join("root", content), name, share.source]] : [],
   };
 }

@@ -15,10 +15,15 @@ export function refusePod({ name }: UnitName, { units }: Pick<ClusterView, "unit
 }
 
 /** Only a command in a container can have its own user or working directory. */
-export function requireContainer({ name }: UnitName, { units }: Pick<ClusterView, "units">): void {
-  const content = units.get(name)?.value.content;
-  if (content && parseUnit(name, content).model?.container) return;
+export function requireContainer({ name }: UnitName, view: Pick<ClusterView, "units">): void {
+  if (isContainer(name, view)) return;
   throw new NodeError("bad-request", `cannot set a user or directory: ${name} is not a container`);
+}
+
+/** Tells whether a unit's file describes a container. */
+export function isContainer(name: string, { units }: Pick<ClusterView, "units">): boolean {
+  const content = units.get(name)?.value.content;
+  return content !== undefined && parseUnit(name, content).model?.container !== undefined;
 }
 
 /** Builds the error for an exec in a unit that is not a running service. */

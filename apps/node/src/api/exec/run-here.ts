@@ -1,12 +1,13 @@
 import type { ExecOutput } from "@flotilla/client";
 import { anySignal, sleep } from "@flotilla/internal";
 import type { LocalSupervisor, ProcessExit } from "@flotilla/supervisor";
+import { unitStatus } from "../../agent/unit-status.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Call } from "../router.js";
 import { unitName } from "../unit-routes.js";
 import type { ExecRequest } from "./exec-request.js";
 import type { ExecResponse } from "./exec-response.js";
-import { notRunning, refusePod, requireContainer } from "./not-running.js";
+import { isContainer, notRunning, refusePod, requireContainer } from "./not-running.js";
 import { forwardInput, forwardOutput, openStreams } from "./streams.js";
 
 /**
@@ -15,7 +16,7 @@ import { forwardInput, forwardOutput, openStreams } from "./streams.js";
  */
 export interface CommandHost {
   readonly view: ClusterView;
-  readonly supervisor: Pick<LocalSupervisor, "exec">;
+  readonly supervisor: Pick<LocalSupervisor, "exec" | "status">;
   readonly directory: string;
 }
 
@@ -39,11 +40,18 @@ export async function runHere(
 ): Promise<void> {
   const unit = unitName(parameters);
   refusePod(unit, view);
-  const { argv, machine: _machine, terminal: _terminal, ...settings } = command;
+  const { argv, machine: _machine, terminal, ...settings } = command;
   if ((settings.user ?? settings.workingDirectory) !== undefined) requireContainer(unit, view);
+  const containerPid =
+    terminal && isContainer(unit.name, view)
+      ? unitStatus(supervisor, unit.name)?.mainPid
+      : undefined;
   let send = (_signal: string): void => {};
-  using streams = await openStreams(command, input !== undefined, directory, (signal) =>
-    send(signal),
+  using streams = await openStreams(
+    { ...command, containerPid },
+    input !== undefined,
+    directory,
+    (signal) => send(signal),
   );
   const broken = new AbortController();
   const outputEnded = new AbortController();

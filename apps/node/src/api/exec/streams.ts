@@ -1,6 +1,10 @@
 import type { Writable } from "node:stream";
 import type { PostExec, RawExecInput, RawExecOutput, TerminalSize } from "@flotilla/client";
-import { openPseudoTerminal, openStandardPipes } from "@flotilla/container";
+import {
+  openPseudoTerminal,
+  openStandardPipes,
+  type PseudoTerminalOptions,
+} from "@flotilla/container";
 import { freeChunk, writeChunk } from "@flotilla/internal/node";
 import type { ExecOptions } from "@flotilla/supervisor";
 
@@ -18,24 +22,28 @@ export interface CommandStreams extends Disposable {
   finish(): void;
 }
 
+type StreamsRequest = Pick<PostExec, "terminal"> & Pick<PseudoTerminalOptions, "containerPid">;
+
 /**
  * Opens a pseudo-terminal if one was requested, otherwise pipes with paths in `directory`. `send`
  * delivers the terminal signals that the kernel does not.
  */
 export function openStreams(
-  { terminal }: Pick<PostExec, "terminal">,
+  { terminal, containerPid }: StreamsRequest,
   hasInput: boolean,
   directory: string,
   send: (signal: string) => void,
 ): Promise<CommandStreams> {
-  return terminal === undefined ? openPipes(hasInput, directory) : openTerminal(terminal, send);
+  return terminal === undefined
+    ? openPipes(hasInput, directory)
+    : openTerminal(terminal, { containerPid, onWithheld: send });
 }
 
 async function openTerminal(
   { kind = "xterm", ...size }: NonNullable<PostExec["terminal"]>,
-  send: (signal: string) => void,
+  options: PseudoTerminalOptions,
 ): Promise<CommandStreams> {
-  const terminal = await openPseudoTerminal(size, { onWithheld: send });
+  const terminal = await openPseudoTerminal(size, options);
   return {
     given: { terminal: { path: terminal.path, kind } },
     outputs: { stdout: terminal.output },
