@@ -95,14 +95,20 @@ export function versionFindings(reports: readonly MachineReport[]): KnownFinding
   return [{ severity: "warning", code: "mixed-versions", where: "cluster", what, hint }];
 }
 
+const USE_CGROUP_V2 =
+  "run flotillad as root on a machine with cgroup v2 (systemd.unified_cgroup_hierarchy=1)";
+const ENABLE_MEMORY =
+  "add cgroup_enable=memory to the kernel's command line (/boot/firmware/cmdline.txt on a Raspberry Pi), and reboot";
+
 function* resourceProblems({ cgroups }: MachineReport): Generator<Problem> {
   const missing = ["cpu", "memory", "pids"].filter((name) => !cgroups.includes(name));
+  const lacksOnlyMemory = missing.length === 1 && missing[0] === "memory";
   if (missing.length > 0) {
     yield {
       severity: "warning",
       code: "cgroups-missing",
       what: `resource limits have no effect, because cgroup controllers are missing: ${missing.join(", ")}`,
-      hint: "run flotillad as root on a machine with cgroup v2 (systemd.unified_cgroup_hierarchy=1)",
+      hint: lacksOnlyMemory ? ENABLE_MEMORY : USE_CGROUP_V2,
     };
   }
 }
