@@ -5,6 +5,9 @@ import { CliError } from "../errors.js";
 import { withFormat } from "../output/format-option.js";
 import { fromAnyMember, openStore } from "./open-store.js";
 
+/** Assumed for a daemon that does not report its prefixes. */
+const DEFAULT_KEY_PREFIXES = ["/flotilla/", "/flotilla.private/"];
+
 /** Adds `flotilla kv`, which accesses the cluster's key-value store. */
 export function addKv(program: Command, context: ContextOf): void {
   const kv = program.command("kv").description("read and write the cluster's key-value store");
@@ -69,9 +72,21 @@ async function kvPut(context: Context, key: string, value: string): Promise<void
 
 /** `kv del`: prints the number of deleted keys. */
 async function kvDelete(context: Context, key: string, { prefix }: KvOptions): Promise<void> {
+  if (prefix) await refuseClusterRecords(context, key);
   await using store = await openStore(context);
   const { deleted, revision } = await store.delete(key, { prefix });
   await context.output.show({ revision, deleted }, () => `${deleted}\n`);
+}
+
+/** The embedded store refuses such a prefix by itself, but an external etcd does not. */
+async function refuseClusterRecords({ api }: Context, prefix: string): Promise<void> {
+  const { keyPrefixes = DEFAULT_KEY_PREFIXES } = await api.cluster();
+  const reached = keyPrefixes.find((reserved) => reserved.startsWith(prefix));
+  if (reached === undefined) return;
+
+  throw new CliError(`the prefix "${prefix}" includes the cluster's own records in ${reached}`, {
+    hint: `nothing was deleted. Use your application's prefix, or name keys below ${reached} to delete those`,
+  });
 }
 
 /** `kv save`: writes a snapshot of the store, for `flotillad --restore` and etcd's tools. */

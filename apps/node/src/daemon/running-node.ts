@@ -90,7 +90,7 @@ export class RunningNode implements FlotillaNode {
 
   /** The cluster as this node sees it. */
   cluster(): ClusterInfo {
-    const { config, machineId, member, view } = this.#context;
+    const { config, keys, machineId, member, view } = this.#context;
     const { dns } = this.#parts;
     const leader = view.engine?.value;
     return {
@@ -99,6 +99,7 @@ export class RunningNode implements FlotillaNode {
       machine: machineId,
       name: config.name,
       store: member.describe(),
+      keyPrefixes: [keys.prefix, keys.privatePrefix],
       ...(leader === undefined ? {} : { engine: leader }),
       ...(dns === undefined ? {} : { dns: dns.address }),
       domain: config.domain,

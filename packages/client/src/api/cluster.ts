@@ -36,6 +36,8 @@ export interface ClusterInfo {
       readonly learner?: boolean;
     }[];
   };
+  /** The key prefixes of the cluster's own records in the store. */
+  readonly keyPrefixes?: readonly string[];
   /** The machine ID of the engine leader. */
   readonly engine?: string;
   /** The `host:port` of this node's DNS server, if it is enabled. */

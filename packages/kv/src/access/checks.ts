@@ -5,12 +5,13 @@ import type {
   LeaseId,
   PutRequest,
   RangeRequest,
+  RequestOp,
   TxnRequest,
 } from "@flotilla/kv-client";
 import { KV_ERRORS, KvError } from "@flotilla/kv-client";
 import { inRange, type Key, toKey, toRange } from "../store/key-range.js";
 import type { WatchBatch } from "../watch/types.js";
-import type { AccessFeature, AccessPolicy } from "./types.js";
+import type { AccessFeature, AccessPolicy, Authorizer } from "./types.js";
 
 /** Returns the keys attached to a lease, in any order. */
 export type LeaseKeys = (id: LeaseId) => Iterable<Key>;
@@ -18,7 +19,7 @@ export type LeaseKeys = (id: LeaseId) => Iterable<Key>;
 const EMPTY = new Uint8Array(0);
 
 /** Returns etcd's `permission-denied` error, followed by the policy's reason. */
-export function denied({ reason }: AccessPolicy): KvError {
+export function denied({ reason }: Pick<AccessPolicy, "reason">): KvError {
   return new KvError("permission-denied", `${KV_ERRORS["permission-denied"][1]}: ${reason}`);
 }
 
@@ -74,6 +75,17 @@ export function allowTxn(policy: AccessPolicy, request: TxnRequest, leaseKeys: L
     else if (op.type === "put") allowPut(policy, op.request, leaseKeys);
     else if (op.type === "delete") allowDelete(policy, op.request);
     else allowTxn(policy, op.request, leaseKeys);
+  }
+}
+
+/** Throws if the authorizer refuses a deletion in this operation, at any depth. */
+export function allowDeletions(authorizer: Authorizer, op: RequestOp): void {
+  if (op.type === "delete") {
+    const reason = authorizer.refuseDelete?.(toRange(op.request.key, op.request.rangeEnd));
+    if (reason !== undefined) throw denied({ reason });
+  } else if (op.type === "txn") {
+    const { success, failure } = op.request;
+    for (const inner of [...success, ...failure]) allowDeletions(authorizer, inner);
   }
 }
 

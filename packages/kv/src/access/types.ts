@@ -36,6 +36,11 @@ export interface Authorizer {
    * function is called at the end, with the error if the snapshot was refused or not sent whole.
    */
   onSnapshot?(address: string): (error?: KvError) => void;
+  /**
+   * Returns the reason to refuse the deletion of a range, if there is one. It applies to connections
+   * with full access too, and to both branches of a transaction.
+   */
+  refuseDelete?(range: KeyRange): string | undefined;
 }
 
 /** A new connection to a member. */
@@ -80,4 +85,6 @@ export interface AccessPolicy {
   mayDelete(range: KeyRange): boolean;
   /** Keys inside readable ranges whose values read as empty. They cannot be compared or sorted by. */
   readonly masked?: readonly string[];
+  /** Only this policy limits the connection: etcd's users and roles do not apply to it. */
+  readonly isExemptFromRoles?: boolean;
 }

@@ -59,6 +59,7 @@ export class AuthGuard {
   async author(caller: Caller | undefined, signal?: AbortSignal): Promise<Author> {
     if (caller === undefined) return TRUSTED;
     if (!this.enabled) return ANONYMOUS;
+    if (caller.policy?.isExemptFromRoles) return TRUSTED;
     const token = tokenOf(caller);
     if (token === undefined) return this.#byCertificate(caller);
     const index = this.#tokens.indexOf(token);

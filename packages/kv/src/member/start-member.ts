@@ -230,7 +230,8 @@ async function openMember(
   gate?.attach(backend);
   group.on("members", () => gate?.recheck());
   const leaderClient = new LeaderClient(backend, peerTls);
-  const services = createServices(backend, leaderClient, tokens, settings.bcryptCost);
+  const authorizer = settings.authorizer ?? undefined;
+  const services = createServices(backend, leaderClient, tokens, settings.bcryptCost, authorizer);
   const counts = new RpcCounts();
   const methods = rpcMethods(
     backend,
@@ -238,7 +239,7 @@ async function openMember(
     (caller) => new LocalKeyValue(backend, services.kv, services.lease, caller),
     counts,
     audit,
-    settings.authorizer ?? undefined,
+    authorizer,
   );
   const connected = (): readonly number[] => transport.connected;
   const health = statusRoutes(backend, { rpc: counts, raft: metrics, connected });

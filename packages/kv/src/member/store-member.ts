@@ -18,6 +18,7 @@ import {
 } from "../server/member-record.js";
 import { membersInSync } from "../server/services/reconfiguration.js";
 import type { Services } from "../server/services/services.js";
+import { snapshotFile } from "../server/snapshot-file.js";
 import type { LeaderClient } from "./leader-client.js";
 import { LocalKeyValue } from "./local/local-key-value.js";
 import { LocalLimiter } from "./local/local-limiter.js";
@@ -116,6 +117,10 @@ export class RunningMember implements StoreMember {
       alarms: backend.store.alarms.list(),
       diskFull,
     };
+  }
+
+  snapshot(): AsyncIterable<Uint8Array> {
+    return snapshotFile(this.#parts.backend);
   }
 
   async changeMembers(

@@ -200,6 +200,8 @@ export interface StoreMember extends AsyncDisposable {
   /** Lists and changes the cluster's members without a network hop. */
   readonly cluster: MemberAdmin;
   status(): StoreStatus;
+  /** Yields the bytes that `etcdctl snapshot save` would write. Like `local`, it needs no user. */
+  snapshot(): AsyncIterable<Uint8Array>;
   /**
    * Makes several membership changes at once, by joint consensus. It does not check that the new voters
    * are healthy. With `asOf`, a `raftAppliedIndex`, it is refused if the members have changed since.

@@ -1,6 +1,6 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import type { Authorizer, IncomingConnection, KvError } from "@flotilla/kv";
+import type { Authorizer, IncomingConnection, KeyRange, KvError } from "@flotilla/kv";
 import { plainAddress } from "./local/local-callers.js";
 
 /** Is called when a snapshot that began at `time` has ended. */
@@ -33,6 +33,10 @@ export class SnapshotWatch implements Authorizer {
       socket.once("close", () => this.#sockets.delete(socket));
     }
     return this.#inner.identify(connection);
+  }
+
+  refuseDelete(range: KeyRange): string | undefined {
+    return this.#inner.refuseDelete?.(range);
   }
 
   onSnapshot(from: string): (error?: KvError) => void {

@@ -12,6 +12,7 @@ import { KvError } from "@flotilla/kv-client";
 import type { CompactionRequest } from "@flotilla/kv-client/internal";
 import {
   allowDelete,
+  allowDeletions,
   allowPut,
   allowRange,
   allowTxn,
@@ -19,7 +20,7 @@ import {
   type LeaseKeys,
   maskPair,
 } from "../../access/checks.js";
-import type { AccessPolicy } from "../../access/types.js";
+import type { AccessPolicy, Authorizer } from "../../access/types.js";
 import { puts } from "../../alarms/alarm-state.js";
 import type { Caller } from "../../auth/auth-guard.js";
 import { checkDelete, checkPut, checkRange, checkTxn } from "../../store/check.js";
@@ -40,10 +41,12 @@ export interface RequestOptions {
 /** etcd's KV service, free of any RPC library. Every method rejects with KvError. */
 export class KvService {
   readonly #backend: Backend;
+  readonly #authorizer: Authorizer | undefined;
   readonly #leaseKeys: LeaseKeys = (id) => this.#backend.store.leaseKeys(id);
 
-  constructor(backend: Backend) {
+  constructor(backend: Backend, authorizer?: Authorizer) {
     this.#backend = backend;
+    this.#authorizer = authorizer;
   }
 
   async range(
@@ -120,6 +123,7 @@ export class KvService {
     const allow = (policy: AccessPolicy): void => allowDelete(policy, request);
     return this.#allowedWrite(options, allow, () => {
       checkDelete(request);
+      this.#allowDeletions({ type: "delete", request }, options);
       if (options?.caller !== undefined) this.#backend.gate.admit(request);
       const { key, rangeEnd } = request;
       this.#backend.checkSize(options?.bytes ?? key.length + (rangeEnd?.length ?? 0));
@@ -131,6 +135,7 @@ export class KvService {
     const allow = (policy: AccessPolicy): void => allowTxn(policy, request, this.#leaseKeys);
     return this.#allowedWrite(options, allow, async () => {
       checkTxn(request, this.#backend.limits.maxTxnOps);
+      this.#allowDeletions({ type: "txn", request }, options);
       if (options?.caller !== undefined) this.#backend.gate.admitTxn(request);
       const bytes = options?.bytes ?? txnBytes(request);
       this.#backend.checkSize(bytes);
@@ -159,6 +164,10 @@ export class KvService {
       if (request.physical) await this.#backend.store.scrubbed();
       return result;
     });
+  }
+
+  #allowDeletions(op: RequestOp, options: RequestOptions | undefined): void {
+    if (this.#authorizer && options?.caller) allowDeletions(this.#authorizer, op);
   }
 
   /** A policy may depend on state that this member has yet to apply, so a refusal is checked twice. */

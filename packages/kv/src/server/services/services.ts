@@ -1,3 +1,4 @@
+import type { Authorizer } from "../../access/types.js";
 import type { TokenProvider } from "../../auth/token-provider.js";
 import type { Backend } from "../backend.js";
 import { AuthService } from "./auth-service.js";
@@ -24,9 +25,10 @@ export function createServices(
   leader: LeaderPort & PromotionPort,
   tokens: TokenProvider,
   bcryptCost: number,
+  authorizer?: Authorizer,
 ): Services {
   return {
-    kv: new KvService(backend),
+    kv: new KvService(backend, authorizer),
     lease: new LeaseService(backend, leader),
     cluster: new ClusterService(backend, leader),
     maintenance: new MaintenanceService(backend),

@@ -273,7 +273,8 @@ export class WatchStream {
   #isStillAllowed(entry: Entry): boolean {
     const { guard } = this.#backend;
     entry.authStamp = guard.stamp;
-    if (this.#caller === undefined || guard.mayRead(this.#user, entry.key, entry.rangeEnd)) {
+    const isExempt = this.#caller === undefined || this.#caller.policy?.isExemptFromRoles;
+    if (isExempt || guard.mayRead(this.#user, entry.key, entry.rangeEnd)) {
       return true;
     }
     entry.watcher.cancel();

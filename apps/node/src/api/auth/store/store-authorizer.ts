@@ -1,12 +1,13 @@
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
-import type { Access, AppliedState, Authorizer, IncomingConnection } from "@flotilla/kv";
+import type { Access, AppliedState, Authorizer, IncomingConnection, KeyRange } from "@flotilla/kv";
 import { isLoopback } from "../../../address.js";
 import { type CertificateClaim, claimOf, identityOf } from "../../../state/identity.js";
 import { CURRENT_AUTHORITY } from "../../../state/kinds/membership.js";
 import { decodeRecord, type Records } from "../../../state/records.js";
 import { LocalCallers, plainAddress } from "../local/local-callers.js";
 import { applicationPolicy } from "./application-policy.js";
+import { contains, folderRange, overlaps } from "./key-ranges.js";
 import type { PolicyContext } from "./policy-context.js";
 import { workerPolicy } from "./worker-policy.js";
 
@@ -48,6 +49,21 @@ export class StoreAuthorizer implements Authorizer {
     }
     const access = await this.#withoutCertificate(socket, listener);
     return () => access;
+  }
+
+  /** Even an admin deletes the cluster's records only by a range that names a part of them. */
+  refuseDelete(range: KeyRange): string | undefined {
+    const { prefix, privatePrefix } = this.#options.keys;
+    for (const reserved of [prefix, privatePrefix]) {
+      const records = folderRange(reserved);
+      const namesPart = contains(records, range) && range.from !== records.from;
+      if (!overlaps(records, range) || namesPart) continue;
+      return (
+        `the range reaches the cluster's own records in ${reserved}; ` +
+        `narrow it, or name keys below ${reserved} to delete those`
+      );
+    }
+    return undefined;
   }
 
   #ofCertificate(claim: CertificateClaim, listener: Listener, state: AppliedState): Access {

@@ -27,6 +27,8 @@ export function workerPolicy(
   return {
     reason: `machine ${machineId} is a worker and may write only its own records`,
     features: ["keys", "leases", "status"],
+    // Otherwise `etcdctl auth enable` would cut off every worker.
+    isExemptFromRoles: true,
     masked: [storeKey(context.keys.peerKey)],
     mayRead: (range) => readable.some((each) => contains(each, range)) || isInOwnStore(range),
     mayPut: (key, value) => isInOwnStore(keyRange(key)) || writes.mayPut(keyText(key), value),

@@ -1,10 +1,8 @@
-import { mkdtemp } from "node:fs/promises";
+import { mkdtemp, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "@flotilla/internal";
-import { connect } from "@flotilla/kv/client";
 import { NodeError } from "../../../errors.js";
-import { storeClientFiles } from "../../../store/store-tls.js";
 import { formatFor, STORE_FILE, sealState } from "../cluster-state.js";
 import type { BackupContext } from "../context.js";
 import { readAccess } from "../credentials.js";
@@ -69,18 +67,15 @@ export async function saveCluster(
   return { ...saved, ...(problem !== undefined && { problem }) };
 }
 
-async function saveStore(
-  { member: store, config }: BackupContext,
-  file: string,
-  signal: AbortSignal,
-): Promise<void> {
-  const endpoints = store.member?.clientUrls ?? store.client?.endpoints ?? [];
-  const tls = storeClientFiles(config);
-  await using own = store.client ? undefined : connect({ endpoints, ...(tls && { tls }) });
+async function saveStore(context: BackupContext, file: string, signal: AbortSignal): Promise<void> {
+  const { member, client } = context.member;
+  // A connection to the own member would need a user while etcd's authentication is on.
+  if (member !== undefined) return writeFile(file, member.snapshot(), { mode: 0o600, signal });
+
   let cause: unknown;
-  for (const endpoint of endpoints) {
+  for (const endpoint of client?.endpoints ?? []) {
     try {
-      await (store.client ?? own!).maintenance.saveSnapshot(endpoint, file, { signal });
+      await client?.maintenance.saveSnapshot(endpoint, file, { signal });
       return;
     } catch (error) {
       cause = error;

@@ -1,7 +1,8 @@
 import { rmSync } from "node:fs";
-import { join } from "node:path";
+import { rename, writeFile } from "node:fs/promises";
+import { dirname, join } from "node:path";
+import { syncPath } from "@flotilla/internal/node";
 import { type KeyValue, startMember } from "@flotilla/kv";
-import { connect } from "@flotilla/kv/client";
 import { type RegistryKeys, registryKeys } from "../../../state/keys.js";
 import { decodeAs, encodeRecord, type Records, textOf } from "../../../state/records.js";
 import { imagesFeature } from "../../images/index.js";
@@ -28,8 +29,12 @@ export async function editSnapshot(
     });
     await member.ready();
     await edit(member.local);
-    await using own = connect({ endpoints: [`unix://${client}`] });
-    await own.maintenance.saveSnapshot(`unix://${client}`, to);
+
+    const unfinished = `${to}.part`;
+    await writeFile(unfinished, member.snapshot(), { mode: 0o600 });
+    await syncPath(unfinished);
+    await rename(unfinished, to);
+    await syncPath(dirname(to));
   } finally {
     for (const socket of [client, peer]) rmSync(socket, { force: true });
   }
