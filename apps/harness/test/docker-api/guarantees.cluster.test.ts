@@ -77,6 +77,20 @@ describe.runIf(canRunNetworkCluster)("Docker's socket, on a manager and a worker
     expect(/\/containers\/([^/]+)\//.exec(mounts)?.[1]).toBe(Id);
   });
 
+  it.each(["home-web-1", "home-controller-1"])(
+    "names the terminal of an exec in %s",
+    async (name) => {
+      const Cmd = ["sh", "-c", "tty >$(tty); echo controlling >/dev/tty"];
+      const { json } = await controller.call(`POST /containers/${name}/exec`, {
+        Cmd,
+        Tty: true,
+        AttachStdout: true,
+      });
+      const { bytes } = await controller.call(`POST /exec/${json.Id}/start`, {});
+      expect(bytes.toString()).toBe("/dev/pts/0\r\ncontrolling\r\n");
+    },
+  );
+
   it("refuses changes to a reader, and creation to everyone", async () => {
     for (const verb of ["start", "stop", "restart", "kill", "exec"]) {
       expect(await reader.call(`POST /containers/home-web-1/${verb}`)).toMatchObject({

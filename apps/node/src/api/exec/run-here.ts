@@ -16,7 +16,7 @@ import { forwardInput, forwardOutput, openStreams } from "./streams.js";
  */
 export interface CommandHost {
   readonly view: ClusterView;
-  readonly supervisor: Pick<LocalSupervisor, "exec" | "status">;
+  readonly supervisor: Pick<LocalSupervisor, "exec" | "list" | "peek">;
   readonly directory: string;
 }
 
