@@ -37,6 +37,11 @@ export const PROGRAMS = {
     note: IN_SET_UP,
   },
   perl: { packageName: "perl-base", builds: [debian12("5.36"), debian13("5.40")], note: IN_SET_UP },
+  coreutils: {
+    packageName: "rust-coreutils",
+    builds: [forky("0.12.0", "full")],
+    note: "Its `cp` runs the tests of copying. All other tests use GNU's.",
+  },
   runc: { builds: [debian12("1.1.5")] },
   btrfs: { packageName: "btrfs-progs", builds: [debian12("6.2")] },
   wg: { packageName: "wireguard-tools", builds: [debian12("1.0.20210914")] },

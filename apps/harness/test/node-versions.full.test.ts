@@ -42,6 +42,7 @@ describe.runIf(canBackUp && hasClients)("each tested Node", { timeout: 900_000 }
     expect(await write("later")).toMatchObject({ code: 0 });
 
     await cluster.ok("backup", "restore", "app_data");
-    expect(await app.ok("exec", "-T", "web", "cat", "/data/file")).toBe("saved\n");
+    const read = () => first.exec("sh", "-c", `${docker} exec app-web-1 cat /data/file`);
+    await expect.poll(read, { timeout: 60_000 }).toMatchObject({ stdout: "saved\n" });
   });
 });

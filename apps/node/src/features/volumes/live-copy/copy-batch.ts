@@ -1,6 +1,7 @@
 import { lstatSync, mkdirSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { TAR_METADATA } from "../archive.js";
+import { copyWithParents, listOf } from "./copy-with-parents.js";
 import { updateLargeFile } from "./large-file.js";
 import { DESCRIPTORS, OpenDirectories } from "./open-directories.js";
 import { ProgramError, run } from "./programs.js";
@@ -63,7 +64,7 @@ export async function copyBatch(batch: Batch): Promise<Map<string, Piece>> {
   await Promise.all([
     copy("directories", directories, copyDirectories),
     copy("files", files, copyFiles("--reflink=auto")),
-    copy("attributes", largeFiles, copyAttributes),
+    copy("attributes", largeFiles, copyFiles("--attributes-only")),
   ]);
   return pieces;
 }
@@ -86,9 +87,8 @@ type Copy = (names: readonly string[], target: string, isLive: boolean) => Promi
 
 function copyFiles(option: string): Copy {
   return async (names, target, isLive) => {
-    const cp = ["cp", "--archive", option, "--parents", `--target-directory=${target}`, "--"];
     try {
-      await run(["xargs", "-0", ...cp], { input: listOf(names), cwd: DESCRIPTORS });
+      await copyWithParents(names, target, option);
       return true;
     } catch (error) {
       if (!isLive || !(error instanceof ProgramError)) throw error;
@@ -98,12 +98,6 @@ function copyFiles(option: string): Copy {
     }
   };
 }
-
-/** The cp of Rust's coreutils creates no parent directory for a file whose content it leaves out. */
-const copyAttributes: Copy = (names, target, isLive) => {
-  for (const name of names) mkdirSync(join(target, dirname(name)), { recursive: true });
-  return copyFiles("--attributes-only")(names, target, isLive);
-};
 
 /** cp cannot copy a directory without its entries. tar exits with 1 if one changes meanwhile. */
 const copyDirectories: Copy = async (names, target) => {
@@ -116,7 +110,3 @@ const copyDirectories: Copy = async (names, target) => {
   await run(extract, { input: archive });
   return true;
 };
-
-function listOf(names: readonly string[]): Buffer {
-  return bytesOf(names.map((name) => `${name}\0`).join(""));
-}
