@@ -1,5 +1,5 @@
 # Serves a container's ports on the host's IPv6 addresses, which NAT cannot lead to an IPv4 address. It takes
-# the numbers of sendmsg(2) and recvmsg(2), the container's link and address, and then one
+# the numbers of sendmsg(2), recvmsg(2) and splice(2), the container's link and address, and then one
 # PROTOCOL,IP,HOST-PORT,CONTAINER-PORT,COUNT for each range. It returns once it listens, and continues in the
 # background until the link is gone, so it needs no daemon.
 #
@@ -11,12 +11,14 @@ use warnings;
 use Socket qw(:DEFAULT AF_INET6 IPPROTO_IPV6 IPPROTO_TCP IPV6_V6ONLY TCP_NODELAY inet_pton pack_sockaddr_in6);
 use Errno qw(EAGAIN EADDRINUSE EAFNOSUPPORT);
 
-my ($sendmsg, $recvmsg) = map { 0 + $_ } splice @ARGV, 0, 2;
+my ($sendmsg, $recvmsg, $splice) = map { 0 + $_ } splice @ARGV, 0, 3;
 my ($NETLINK, $LINKS, $INDEX_OF, $PACKET_INFO, $NONBLOCK, $SET_FLAGS, $NOBODY) = (16, 1, 0x8933, 49, 0x800, 4, 65534);
 my ($CHUNK, $SOCKETS_MAX, $FLOWS_MAX, $FLOW_SECONDS) = (65536, 49152, 4096, 90);
+my ($SET_PIPE_SIZE, $SPLICE_NONBLOCK, $PIPE_BYTES, $PIPES_MAX) = (1031, 2, 1 << 20, 8);
 my $MESSAGE = 'P L x![P] P L! P L! i x![P]';
 my ($link, $container, @ranges) = @ARGV;
 my (%ends, %flows, @flows_by_age);
+my ($pipes_in_use, $spare_pipe) = (0);
 my ($readers, $writers, $swept) = ('', '', time);
 
 my $events;
@@ -69,6 +71,9 @@ sub remove {
   delete $ends{fileno $socket};
   delete $_[0]{other};
   close $socket;
+  # All pipes of a user count against one limit, so an idle relay keeps none.
+  $pipes_in_use-- if delete $_[0]{pipe};
+  undef $spare_pipe if $_[0]{is_bulk};
 }
 
 sub link_index {
@@ -127,8 +132,11 @@ sub accept_client {
 
 sub copy {
   my ($from, $to) = ($_[0], $_[0]{other});
+  return if $from->{is_bulk} && copy_through_pipe($from, $to);
+
   my $count = sysread $from->{socket}, $to->{unsent}, $CHUNK;
   return $! == EAGAIN || abort($from) if !defined $count;
+  $from->{is_bulk} = 1 if $count == $CHUNK;
   return flush($to) if $count;
   $from->{has_ended} = 1;
   vec($readers, fileno $from->{socket}, 1) = 0;
@@ -136,13 +144,65 @@ sub copy {
   if ($to->{has_ended}) { remove($_) for $from, $to }
 }
 
-# A side is read only while the other has nothing unsent, so each holds at most one chunk.
-sub flush {
+# Moves data without copying it into this process. Returns false if an ordinary read must do the work:
+# without a free pipe, and if splice finds nothing, because it cannot tell urgent data from the end.
+sub copy_through_pipe {
+  my ($from, $to) = @_;
+  return 0 if $pipes_in_use >= $PIPES_MAX;
+  my $pipe = $spare_pipe //= open_pipe() or return 0;
+
+  my $count = move_bytes($from->{socket}, $pipe->{writer}, $PIPE_BYTES);
+  if (!defined $count && $! != EAGAIN) {
+    abort($from);
+    return 1;
+  }
+  return 0 if !$count;
+
+  $pipe->{bytes} = $count;
+  ($to->{pipe}, $spare_pipe) = ($pipe, undef);
+  $pipes_in_use++;
+  flush($to);
+  return 1;
+}
+
+sub open_pipe {
+  pipe my $reader, my $writer or return;
+  fcntl $writer, $SET_PIPE_SIZE, $PIPE_BYTES or return;
+  return { reader => $reader, writer => $writer };
+}
+
+# Like syswrite, it returns the number of bytes, or undef after an error.
+sub move_bytes {
+  my ($source, $target, $bytes_max) = @_;
+  my $count = syscall $splice, fileno $source, 0, fileno $target, 0, $bytes_max, $SPLICE_NONBLOCK;
+  return $count < 0 ? undef : $count;
+}
+
+sub write_from_pipe {
+  my ($to) = @_;
+  my $pipe = $to->{pipe};
+  my $count = move_bytes($pipe->{reader}, $to->{socket}, $pipe->{bytes});
+  $pipe->{bytes} -= $count // 0;
+  if ($pipe->{bytes} == 0) {
+    $spare_pipe = delete $to->{pipe};
+    $pipes_in_use--;
+  }
+  return $count;
+}
+
+sub write_from_buffer {
   my ($to) = @_;
   my $count = syswrite $to->{socket}, $to->{unsent};
-  return abort($to) if !defined $count && $! != EAGAIN;
   substr $to->{unsent}, 0, $count // 0, '';
-  my $is_behind = $to->{unsent} ne '' ? 1 : 0;
+  return $count;
+}
+
+# A side is read only while the other has nothing unsent, so each holds at most one chunk or one pipe.
+sub flush {
+  my ($to) = @_;
+  my $count = $to->{pipe} ? write_from_pipe($to) : write_from_buffer($to);
+  return abort($to) if !defined $count && $! != EAGAIN;
+  my $is_behind = $to->{pipe} || $to->{unsent} ne '' ? 1 : 0;
   vec($writers, fileno $to->{socket}, 1) = $is_behind;
   vec($readers, fileno $to->{other}{socket}, 1) = 1 - $is_behind;
 }

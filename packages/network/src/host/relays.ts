@@ -6,8 +6,8 @@ import { checkPorts, type PublishedPorts } from "../state.js";
 import type { Run } from "./commands.js";
 import RELAY_SCRIPT from "./relay.pl?raw";
 
-/** The numbers of sendmsg(2) and recvmsg(2). All newer architectures have those of arm64. */
-const SYSTEM_CALLS = process.arch === "x64" ? ["46", "47"] : ["211", "212"];
+/** The numbers of sendmsg(2), recvmsg(2) and splice(2). All newer architectures have those of arm64. */
+const SYSTEM_CALLS = process.arch === "x64" ? ["46", "47", "275"] : ["211", "212", "76"];
 const RELAY_COMMAND = ["perl", "-e", RELAY_SCRIPT, ...SYSTEM_CALLS];
 
 /** Serves a connected container's ports over IPv6, until its link is removed. */
