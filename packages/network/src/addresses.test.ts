@@ -44,9 +44,25 @@ it("assigns the 253 addresses after the gateway, and reuses one as late as possi
 });
 
 it("chooses a range that the hosts do not use", () => {
-  expect(chooseRange(["172.17.0.0/16", "10.0.0.0/16"])).toBe("10.210.0.0/16");
-  expect(chooseRange(["10.0.0.0/8"])).toBe("172.29.0.0/16");
+  expect(chooseRange(["172.17.0.0/16", "10.0.0.0/16"])).toBe("172.27.0.0/16");
+  expect(chooseRange(["172.16.0.0/12"])).toBe("10.210.0.0/16");
   expect(chooseRange(["10.0.0.0/8", "172.16.0.0/12", "198.18.3.4/32"])).toBeUndefined();
+});
+
+it("stays in 172.16.0.0/12, however many networks a Docker beside it has", () => {
+  const ofDocker = [];
+  for (let octet = 17; octet <= 31; octet++) {
+    ofDocker.push(`172.${octet}.0.0/16`);
+    const range = chooseRange(ofDocker);
+    expect(overlaps("172.16.0.0/12", range), range).toBe(true);
+    expect(ofDocker).not.toContain(range);
+  }
+});
+
+it("leaves the block of Docker's default bridge to a Docker that is installed later", () => {
+  const ranges = exhaust((taken) => chooseRange([...taken]));
+  expect(ranges.filter((range) => overlaps("172.16.0.0/12", range))).toHaveLength(15);
+  expect(ranges).not.toContain("172.17.0.0/16");
 });
 
 it("finds an overlap exactly if the shorter prefix is a prefix of the longer", () => {

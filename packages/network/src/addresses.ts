@@ -7,12 +7,18 @@ export interface Span {
   readonly size: number;
 }
 
-/** Ranges that {@link chooseRange} tries, in order. Docker, Podman and Kubernetes default to others. */
+/**
+ * The second octets of the preferred ranges. Applications trust 172.16.0.0/12, because Docker's
+ * networks are there. Docker takes 172.17 and counts upwards, Compose files mostly name 172.16 to
+ * 172.22, 172.28 and 172.30, and AWS has 172.31. That leaves 172.24.0.0/14 for a range to grow in.
+ */
+const PREFERRED_OCTETS = [27, 26, 24, 25, 29, 23, 16, 31, 30, 22, 28, 21, 19, 20, 18];
+
+/** Ranges that {@link chooseRange} tries, in order. */
 const CANDIDATE_RANGES = [
+  ...PREFERRED_OCTETS.map((octet) => `172.${octet}.0.0/16`),
   "10.210.0.0/16",
   "10.173.0.0/16",
-  "172.29.0.0/16",
-  "172.16.0.0/16",
   "198.18.0.0/16",
 ];
 
@@ -38,7 +44,7 @@ export function parseCidr(text: string): Span {
   const [, address, prefix] = /^([\d.]+)\/(\d|[12]\d|3[012])$/.exec(text) ?? [];
   if (address === undefined) {
     throw new NetworkError("invalid-argument", `${JSON.stringify(text)} is not an IPv4 network`, {
-      hint: "write ADDRESS/PREFIX, such as 10.210.0.0/16",
+      hint: "write ADDRESS/PREFIX, such as 172.27.0.0/16",
     });
   }
   const size = 2 ** (32 - Number(prefix));

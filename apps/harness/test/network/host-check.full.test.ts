@@ -46,7 +46,7 @@ describe.runIf(canRun)("the host check on one machine", { timeout: 300_000 }, ()
 
   it("finds rules that cut containers off from each other, and only from unprivileged programs", async () => {
     const table = `table inet own {
-      chain between { type filter hook forward priority 5; ip daddr 10.0.0.0/8 reject; }
+      chain between { type filter hook forward priority 5; ip daddr 172.16.0.0/12 reject; }
       chain out { type filter hook output priority 5; meta skuid != 0 reject; }
     }`;
     await succeeds(n1, "nft", table);

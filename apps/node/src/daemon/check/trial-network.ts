@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { text } from "node:stream/consumers";
 import { commandRunner, HostNetwork, type HostState } from "@flotilla/network";
 
-const CONTAINER = { address: "10.210.0.2", networks: ["check"] };
+const CONTAINER = { address: "172.27.0.2", networks: ["check"] };
 const STATE: HostState = {
-  range: "10.210.0.0/16",
-  subnet: "10.210.0.0/24",
+  range: "172.27.0.0/16",
+  subnet: "172.27.0.0/24",
   endpoint: "127.0.0.1",
   backend: "vxlan",
   peers: [],
@@ -45,7 +45,7 @@ export async function createTrialNetwork(): Promise<TrialNetwork> {
     return {
       namespacePath: `/proc/${holder.pid}/root${path}`,
       address: CONTAINER.address,
-      gateway: "10.210.0.1",
+      gateway: "172.27.0.1",
       [Symbol.dispose]: release,
     };
   } catch (error) {

@@ -15,6 +15,7 @@ import { txnOpsMax } from "../../../store/txn-limit.js";
 import { liveAttachments, networkRevision, SETTINGS_NAME } from "../attachments.js";
 import { networkSettings, settingsRecord } from "../settings.js";
 import { addressDemand, type PooledUnit } from "../subnets/demand.js";
+import { poolsOf } from "../subnets/known-pools.js";
 import { pooledNetworks } from "../subnets/pins.js";
 import { planAddresses } from "../subnets/plan-addresses.js";
 import { type Leases, planLeases } from "./plan-leases.js";
@@ -115,9 +116,7 @@ export class NetworkController implements Controller {
         ...[...this.#servicesOf.values()].flat(),
         ...attachments.flatMap(({ networks }) => servicesIn(networks)),
       ]),
-      subnets: [...this.#pooled.values()].flatMap(({ networks }) =>
-        networks.map(({ pool }) => pool.subnet),
-      ),
+      subnets: this.#subnets(),
       isInUse: attachments.length > 0,
     });
     const writes = [
@@ -133,6 +132,13 @@ export class NetworkController implements Controller {
       writes.unshift(putOp(key, encodeRecord("networkSettings", settingsRecord(settings))));
     }
     return writes;
+  }
+
+  /** Returns the subnets of networks, also of those that were created and have no container yet. */
+  #subnets(): string[] {
+    const joined = [...this.#pooled.values()].flatMap(({ networks }) => networks);
+    const created = poolsOf(this.#options.view, []).values();
+    return [...joined.map(({ pool }) => pool), ...created].map(({ subnet }) => subnet);
   }
 
   /** A machine that comes back publishes the attachments that it still has. */

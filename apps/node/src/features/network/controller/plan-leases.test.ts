@@ -22,7 +22,7 @@ const first = planLeases(NONE, demand({ a: peer(), b: peer() }, ["n/db", "n/web"
 
 it("keeps what is still needed, and does not reuse a subnet in the step that releases it", () => {
   const next = planLeases(first, demand({ c: peer(), b: peer() }, ["n/cache", "n/web"]));
-  expect(Object.fromEntries(next.subnets)).toEqual({ b: "10.210.1.0/24", c: "10.210.2.0/24" });
+  expect(Object.fromEntries(next.subnets)).toEqual({ b: "172.27.1.0/24", c: "172.27.2.0/24" });
   expect([...next.services.keys()]).toEqual(["n/cache", "n/web"]);
   expect(next.services.get("n/web")).toBe(first.services.get("n/web"));
   const again = planLeases(next, demand({ b: peer() }, ["n/db"]));
@@ -30,9 +30,9 @@ it("keeps what is still needed, and does not reuse a subnet in the step that rel
 });
 
 it.each([
-  [{ routes: ["10.210.4.0/22"] }, "10.173.0.0/16"],
+  [{ routes: ["172.27.4.0/22"] }, "172.26.0.0/16"],
   [{ requiredRange: "10.99.0.0/16" }, "10.99.0.0/16"],
-  [{ requiredRange: "10.99.0.1/16" }, "10.210.0.0/16"],
+  [{ requiredRange: "10.99.0.1/16" }, "172.27.0.0/16"],
 ])(
   "changes the range for a machine with %j only while no container is connected",
   (changes, range) => {
@@ -48,6 +48,12 @@ it.each([
     ]);
   },
 );
+
+it.each([true, false])("keeps the range of an existing cluster (in use: %s)", (isInUse) => {
+  const existing = { ...NONE, settings: { range: "10.210.0.0/16", backend: "vxlan" } };
+  const next = planLeases(existing, demand({ a: peer() }, [], isInUse));
+  expect(next.settings).toEqual(existing.settings);
+});
 
 it("leaves new machines without a subnet once the range is full", () => {
   const names = Array.from({ length: 17 }, (_, i) => `m${i}`);
@@ -86,30 +92,38 @@ describe("a range in use", () => {
   const full = settle(NONE, fleet(240));
 
   it("is a /16, stored as release 0a7e35ad reads it, until it is full", () => {
-    expect(settingsRecord(full.settings)).toEqual({ range: "10.210.0.0/16", backend: "vxlan" });
+    expect(settingsRecord(full.settings)).toEqual({ range: "172.27.0.0/16", backend: "vxlan" });
     expect(full.subnets.size).toBe(240);
   });
 
   it("grows to 1,000 machines and keeps every subnet and service address", () => {
     const grown = settle(full, fleet(1000), ["n/db", "n/new"]);
     expect(settingsRecord(grown.settings)).toEqual({
-      widened: { range: "10.208.0.0/14", serviceRange: "10.210.240.0/20" },
+      widened: { range: "172.24.0.0/14", serviceRange: "172.27.240.0/20" },
       backend: "vxlan",
     });
     const subnets = [...new Set(grown.subnets.values())];
     expect(subnets).toHaveLength(1000);
     expect(subnets.slice(0, 240)).toEqual([...full.subnets.values()]);
-    expect(subnets.filter((subnet) => overlaps(subnet, "10.210.240.0/20"))).toEqual([]);
+    expect(subnets.filter((subnet) => overlaps(subnet, "172.27.240.0/20"))).toEqual([]);
     expect(grown.services.get("n/db")).toBe(full.services.get("n/db"));
-    expect(contains("10.210.240.0/20", grown.services.get("n/new"))).toBe(true);
+    expect(contains("172.27.240.0/20", grown.services.get("n/new"))).toBe(true);
     expect(settle(grown, fleet(3)).settings).toEqual(grown.settings);
+  });
+
+  it("grows to 1,000 machines beside Docker, a cloud's network and the usual subnets", () => {
+    const routes = [16, 17, 18, 19, 20, 21, 22, 28, 30, 31].map((octet) => `172.${octet}.0.0/16`);
+    expect(settle(full, fleet(1000, { routes })).subnets.size).toBe(1000);
   });
 
   it.each([
     ["an older machine", { canWiden: undefined }],
-    ["a route into the added half", { routes: ["10.211.55.0/24"] }],
-    ["a machine that requires it", { requiredRange: "10.210.0.0/16" }],
-    ["a wider range that a host uses", { requiredRange: "10.0.0.0/8", routes: ["10.0.0.0/24"] }],
+    ["a route into the added half", { routes: ["172.26.55.0/24"] }],
+    ["a machine that requires it", { requiredRange: "172.27.0.0/16" }],
+    [
+      "a wider range that a host uses",
+      { requiredRange: "172.16.0.0/12", routes: ["172.17.0.0/16"] },
+    ],
     ["a wider range elsewhere", { requiredRange: "10.96.0.0/12" }],
   ])("does not grow with %s", (_, changes) => {
     expect(settle(full, { ...fleet(240), late: peer({ canWiden: true, ...changes }) })).toEqual(
@@ -118,10 +132,10 @@ describe("a range in use", () => {
   });
 
   it("widens to a required range that contains it", () => {
-    const grown = settle(full, fleet(240, { requiredRange: "10.208.0.0/12" }));
+    const grown = settle(full, fleet(240, { requiredRange: "172.16.0.0/12" }));
     expect(grown).toEqual({
       ...full,
-      settings: expect.objectContaining({ range: "10.208.0.0/12" }),
+      settings: expect.objectContaining({ range: "172.16.0.0/12" }),
     });
   });
 

@@ -33,7 +33,11 @@ export function findClash(
     hint,
   ];
   const range = networkSettings(view)?.range;
-  if (range !== undefined && overlaps(subnet, range)) return clash(`the cluster's range ${range}`);
+  if (range !== undefined && overlaps(subnet, range)) {
+    const hint =
+      "choose another subnet, or stop all containers and restart flotillad with another --network-range";
+    return clash(`the cluster's range ${range}`, hint);
+  }
   for (const [name, other] of pools) {
     if (name === network || !overlaps(subnet, other.subnet)) continue;
     const hint = "choose another subnet, or join that network as an external one";
