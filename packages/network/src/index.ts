@@ -12,6 +12,7 @@ export {
 } from "./addresses.js";
 export { NetworkError, type NetworkErrorCode, type NetworkErrorOptions } from "./errors.js";
 export { commandRunner, type Run } from "./host/commands.js";
+export { ineffectiveDockerRules } from "./host/docker-user.js";
 export { HostNetwork, type HostNetworkOptions } from "./host/host-network.js";
 export { HostWatch } from "./host/host-watch.js";
 export { observeHost } from "./host/observe.js";
@@ -24,7 +25,7 @@ export { DNS_OVERFLOW_PORT, DNS_PORT, STORE_PORT, TUNNEL_PORTS, vethName } from 
 export type { ConnectOptions } from "./plan/connect.js";
 export { planFirewall } from "./plan/firewall.js";
 export { planStaleFlows } from "./plan/flows.js";
-export { type Endpoint, mainAddress, type Uplink } from "./plan/interfaces.js";
+export { type Endpoint, mainAddress, outwardEndpoint, type Uplink } from "./plan/interfaces.js";
 export {
   findClash,
   foreignRoutes,

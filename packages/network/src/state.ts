@@ -43,6 +43,8 @@ export interface Container {
   readonly internal?: boolean | undefined;
   /** The container can reach DNS, but no machine, published port or link-local address. */
   readonly outsideOnly?: boolean | undefined;
+  /** The container cannot connect to hosts other than its own. Its published ports stay open. */
+  readonly noOutbound?: boolean | undefined;
   /** Its ports are published although it is internal. */
   readonly keepsPorts?: boolean | undefined;
   /** Ignored unless the container is local, and not internal or `keepsPorts`. */
@@ -52,6 +54,11 @@ export interface Container {
    * that network see its connections come from there, and so know it by one address.
    */
   readonly knownAs?: Readonly<Record<string, string>> | undefined;
+  /**
+   * Its address in the subnet that has its default route. Its host's processes see its connections come
+   * from there, unless it connects to the gateway of another of its subnets.
+   */
+  readonly outwardAddress?: string | undefined;
   /** Its addresses on macvlan and ipvlan networks. Its own host reaches them through the veth pair. */
   readonly uplinkAddresses?: readonly string[] | undefined;
   /** Its machine does not answer. A service that drops it also drops its established connections. */
@@ -130,6 +137,9 @@ export function checkState(state: HostState): void {
     parseAddress(address);
   }
   for (const { knownAs = {} } of containers) Object.values(knownAs).forEach(parseAddress);
+  for (const { outwardAddress } of containers) {
+    if (outwardAddress !== undefined) parseAddress(outwardAddress);
+  }
   for (const { backends } of services) backends.forEach(parseAddress);
   for (const ports of containers.flatMap((container) => container.ports ?? [])) {
     parseAddress(ports.ip ?? "0.0.0.0");

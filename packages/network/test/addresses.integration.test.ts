@@ -1,10 +1,17 @@
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { commandRunner, type Endpoint, type PublishedPorts } from "../src/index.js";
+import {
+  commandRunner,
+  DNS_PORT,
+  type Endpoint,
+  type PublishedPorts,
+  STORE_PORT,
+} from "../src/index.js";
 import { ask, canRun, type Machine, type Place, Site } from "./site.js";
 
 const UDP = { protocol: "udp" } as const;
 const SUBNET = { subnet: "172.20.0.0/24", gateway: "172.20.0.1" };
+const SECOND = { subnet: "192.168.90.0/24", gateway: "192.168.90.1" };
 const LAN = { subnet: "10.77.0.0/24", gateway: "10.77.0.254" };
 
 const shell = (place: Place, script: string) => commandRunner(place.enter)(["sh", "-c", script]);
@@ -18,7 +25,7 @@ describe.skipIf(!canRun)("containers with further addresses", () => {
 
   async function inSubnet(name: string, address: string, own: string): Promise<Place> {
     site.services.push({ address: own, backends: [address] });
-    const container = { address, networks: ["home"], knownAs: { home: own } };
+    const container = { address, networks: ["home"], knownAs: { home: own }, outwardAddress: own };
     return await site.add(name, container, { endpoints: [{ own: { ...SUBNET, address: own } }] });
   }
 
@@ -30,7 +37,7 @@ describe.skipIf(!canRun)("containers with further addresses", () => {
   beforeAll(async () => {
     site = await Site.create(2);
     [n1, n2] = site.machines;
-    site.subnets = [SUBNET];
+    site.subnets = [SUBNET, SECOND];
     await site.apply();
     for (const host of [n1, site.client]) await site.serve(host, "host", 7000);
   });
@@ -47,12 +54,82 @@ describe.skipIf(!canRun)("containers with further addresses", () => {
       expect(await ask(n2, "172.20.0.2:80", options)).toBe("dns 172.20.0.1");
       expect(await ask(n1, "10.210.0.2:80", options)).toBe("dns 172.20.0.1");
     }
-    expect(await ask(dns, "172.20.0.1:7000")).toBe("host 10.210.0.2");
     expect(await ask(dns, `${site.client.host.ip}:7000`)).toBe(`host ${n1.host.ip}`);
     expect(await ask(other, "172.20.0.2:80")).toBe("refused");
     for (const place of [app, n1]) expect(await ask(place, "172.20.0.9:80")).toBe("refused");
     await site.client.run(["ip", "route", "add", SUBNET.subnet, "via", n1.host.ip]);
     expect(await ask(site.client, "172.20.0.2:80", { wait: 0.3 })).toBe("silence");
+  });
+
+  it("show their host that address, except at the services that identify containers", async () => {
+    const proxy = await inSubnet("proxy", "10.210.0.10", "172.20.0.10");
+    await site.apply();
+    await site.serve(n1, "daemon", DNS_PORT, STORE_PORT);
+
+    for (const host of ["172.20.0.1", "10.210.0.1", n1.host.ip]) {
+      expect(await ask(proxy, `${host}:7000`)).toBe("host 172.20.0.10");
+    }
+    expect(await ask(proxy, "172.20.0.1:7000", UDP)).toBe("host 172.20.0.10");
+    expect(await ask(proxy, "10.210.0.1:7000", UDP)).toMatch(/^host /);
+    expect(await ask(proxy, "10.210.0.1:53", UDP)).toBe("daemon 10.210.0.10");
+    expect(await ask(proxy, `10.210.0.1:${STORE_PORT}`)).toBe("daemon 10.210.0.10");
+  });
+
+  it("connect from the subnet of the destination, if they share several", async () => {
+    function inBoth(name, octet) {
+      const address = `10.210.0.${octet}`;
+      const knownAs = { home: `172.20.0.${octet}`, second: `192.168.90.${octet}` };
+      for (const own of Object.values(knownAs)) {
+        site.services.push({ address: own, backends: [address] });
+      }
+      const endpoints = [
+        { own: { ...SUBNET, address: knownAs.home } },
+        { own: { ...SECOND, address: knownAs.second } },
+      ];
+      return site.add(name, { address, networks: ["home", "second"], knownAs }, { endpoints });
+    }
+    const client = await inBoth("client", 11);
+    await inBoth("server", 12);
+    await site.apply();
+
+    for (const net of ["172.20.0", "192.168.90"]) {
+      for (const options of [{}, UDP]) {
+        expect(await ask(client, `${net}.12:80`, options)).toBe(`server ${net}.11`);
+        expect(await ask(n1, `${net}.12:80`, options)).toBe(`server ${net}.1`);
+      }
+      expect(await ask(client, `${net}.1:7000`)).toBe(`host ${net}.11`);
+    }
+  });
+
+  it("answer a client behind a router through the macvlan that it asked", async () => {
+    // The client is the router of both networks, and also stands for a host behind it.
+    const far = "198.51.100.7";
+    await shell(site.client, `ip address add ${far}/32 dev lo`);
+    await shell(site.client, "ip address add 10.78.0.1/24 dev eth0");
+    const uplink = { driver: "macvlan", parent: "eth0" };
+    const endpoints = [
+      {},
+      { uplink, own: { ...LAN, gateway: site.client.host.ip, address: "10.77.0.52" } },
+      { uplink, own: { subnet: "10.78.0.0/24", gateway: "10.78.0.1", address: "10.78.0.52" } },
+    ];
+    const dns = await site.add("dns", { address: "10.210.0.13", networks: [] }, { endpoints });
+    await site.apply();
+
+    for (const own of ["10.77.0.52", "10.78.0.52"]) {
+      expect(await ask(site.client, `${own}:80`, { from: far })).toBe(`dns ${far}`);
+    }
+    expect(await shell(dns, "ip route get 10.78.0.9 from 10.77.0.52")).toContain("dev eth1");
+    expect(await shell(dns, `ip route get ${far}`)).toContain("dev eth0");
+
+    // A VPN server in the container has its own routes to its clients.
+    await shell(dns, "ip link add vpn up type bridge && ip route add 10.8.0.0/24 dev vpn");
+    expect(await shell(dns, "ip route get 10.8.0.2 from 10.77.0.52")).toContain("dev vpn");
+  });
+
+  it("have their default route on the network that is chosen for it", async () => {
+    const endpoints = [{}, { ...onLan("10.77.0.53"), isGateway: true }];
+    const hub = await site.add("hub", { address: "10.210.0.14", networks: [] }, { endpoints });
+    expect(await shell(hub, "ip route show default")).toContain("via 10.77.0.254 dev eth1");
   });
 
   it("are hosts of the machine's own network with macvlan, and keep their published ports", async () => {
@@ -107,7 +184,7 @@ describe.skipIf(!canRun)("containers with further addresses", () => {
     ];
     const web = await site.add("web", { address: "10.210.0.6", networks: [] }, { ipv6Ports });
     await site.apply();
-    const echo = `require("net").createServer({ allowHalfOpen: true }, (s) => s.pipe(s)).listen(90, "0.0.0.0", console.log)`;
+    const echo = `require("net").createServer({ allowHalfOpen: true }, (s) => s.on("error", () => {}).pipe(s)).listen(90, "0.0.0.0", console.log)`;
     await site.start(web, [process.execPath, "-e", echo]);
     // It ends its side first, and reads late, so that the relay has to hold data back.
     const download = (place: Place, host: string, port: number) =>
@@ -118,6 +195,15 @@ describe.skipIf(!canRun)("containers with further addresses", () => {
         setTimeout(() => socket.toArray().then((all) => console.log(sent.equals(Buffer.concat(all))), () => {}), 200);`,
       );
     expect(await download(site.client, "fd77::1", 9000)).toBe("true\n");
+    // These are more connections than the relay has pipes. Half of them are abandoned.
+    const many = `const sent = require("crypto").randomBytes(8e6);
+      const sockets = Array.from({ length: 24 }, () => require("net").connect(9000, "fd77::1").end(sent));
+      Promise.all(sockets.map((socket) => require("events").once(socket, "readable"))).then(async () => {
+        for (const socket of sockets.splice(0, 12)) socket.destroy();
+        const echoes = await Promise.all(sockets.map((socket) => socket.toArray()));
+        console.log(echoes.every((chunks) => sent.equals(Buffer.concat(chunks))));
+      });`;
+    expect(await node(site.client, many)).toBe("true\n");
     expect(await download(n1, "::1", 9001)).toBe("true\n");
     expect(await download(site.client, "fd77::1", 9001)).toBe("ECONNREFUSED\n");
     for (const host of ["fd77::1", "fd77::2"]) {

@@ -135,6 +135,7 @@ export const FINDING_CODES = {
     "network-no-subnet": "The range has no subnet left for a machine.",
     "network-no-conntrack": "A machine lacks `conntrack`.",
     "network-input-blocked": "A host's firewall blocks the containers' DNS.",
+    "network-docker-rules": "A rule of the chain DOCKER-USER matches only Docker's containers.",
     "network-table-full": "A table of the kernel is full, so it drops packets.",
     "container-dns-failed": "A machine cannot serve DNS to its containers.",
     "container-dns-dropped": "A machine has dropped queries of its containers.",

@@ -34,6 +34,9 @@ export const HAS_LEGACY =
 export const LEGACY = "iptables-legacy -w 5";
 export const IPTABLES_NFT = "iptables-nft -w 5";
 
+/** The chain that Docker leaves to the administrator. A jump to it lets no container through. */
+export const DOCKER_USER = "DOCKER-USER";
+
 /** The longest path of jumps that is followed to a reject rule. */
 const JUMPS_MAX = 4;
 
@@ -48,6 +51,24 @@ export async function listChains(run: Run): Promise<ChainInfo[]> {
   const listing = await run(["nft", "--json", "list", "chains"]);
   const { nftables } = JSON.parse(listing) as { nftables: { chain?: ChainInfo }[] };
   return nftables.flatMap(({ chain }) => chain ?? []);
+}
+
+/** Returns the output of `iptables-legacy -S`, or "" if the host does not use it. */
+export function listLegacy(run: Run): Promise<string> {
+  return runScript(run, [`${HAS_LEGACY} || exit 0`, `${LEGACY} -S`]);
+}
+
+/** Returns the output of `iptables-nft -S`, or "" if it is missing or cannot read the table. */
+export function listIptablesNft(run: Run): Promise<string> {
+  return run([...IPTABLES_NFT.split(" "), "-S"]).catch(() => "");
+}
+
+/** Returns a chain's rules from the output of `iptables -S`. */
+export function iptablesRulesOf(listing: string, chain: string): string[] {
+  const start = `-A ${chain} `;
+  return listing
+    .split("\n")
+    .flatMap((line) => (line.startsWith(start) ? line.slice(start.length) : []));
 }
 
 /** Selects other programs' input and forward chains for IPv4, if their names are safe in a command. */
@@ -72,15 +93,13 @@ export async function closedChains(
   all: readonly ChainInfo[],
 ): Promise<{ readonly input: ClosedChain[]; readonly forward: ClosedChain[] }> {
   const found = { input: [] as ClosedChain[], forward: [] as ClosedChain[] };
-  const legacy = await runScript(run, [`${HAS_LEGACY} || exit 0`, `${LEGACY} -S`]);
+  const legacy = await listLegacy(run);
   for (const hook of ["input", "forward"] as const) {
     const closed = await readIptables(run, LEGACY, legacy, hook.toUpperCase());
     if (closed !== undefined) found[hook].push(closed);
   }
   const chains = foreignChains(all);
-  const listing = chains.some(isIptablesChain)
-    ? await run([...IPTABLES_NFT.split(" "), "-S"]).catch(() => "")
-    : "";
+  const listing = chains.some(isIptablesChain) ? await listIptablesNft(run) : "";
   for (const chain of chains) {
     const { family, table, name, hook } = chain;
     // iptables before 1.8.8 refuses its whole table once nft has written a port into it, and nft may
@@ -135,8 +154,7 @@ async function readIptables(
   name: string,
 ): Promise<ClosedChain | undefined> {
   const lines = listing.split("\n");
-  const rulesOf = (chain: string): string[] =>
-    lines.flatMap((line) => (line.startsWith(`-A ${chain} `) ? line.slice(chain.length + 4) : []));
+  const rulesOf = (chain: string): string[] => iptablesRulesOf(listing, chain);
   const rules = rulesOf(name);
   const final = await finalRule(rules.map(iptablesEffect), async (chain) =>
     rulesOf(chain).map(iptablesEffect),
@@ -145,7 +163,9 @@ async function readIptables(
   const reachable = final === -1 ? rules : rules.slice(0, final);
   return {
     hasRuleFor: ({ direction, prefix }) =>
-      reachable.some((rule) => rule.includes(`-${direction} ${prefix}+ `)),
+      reachable.some(
+        (rule) => rule.includes(`-${direction} ${prefix}+ `) && !rule.endsWith(DOCKER_USER),
+      ),
     async add(added, place) {
       const start = place === "first" ? 1 : reachable.length + 1;
       const commands = added.map(iptablesRule).flatMap((rule, i) => {
@@ -204,7 +224,8 @@ async function readNft(run: Run, info: ChainInfo): Promise<ClosedChain | undefin
   const reachable = final === -1 ? rules : rules.slice(0, final);
   const chain = `${info.family} ${info.table} ${info.name}`;
   return {
-    hasRuleFor: (links) => reachable.some(({ text }) => text.includes(nftLinks(links))),
+    hasRuleFor: (links) =>
+      reachable.some(({ text }) => text.includes(nftLinks(links)) && !text.endsWith(DOCKER_USER)),
     async add(added, place) {
       const texts = added.map(nftRule);
       const next = rules[place === "first" ? 0 : reachable.length];

@@ -1,5 +1,6 @@
 import { DNS_PORT, PREFIX, STORE_PORT, VETH_PREFIX } from "../names.js";
 import { type Run, runScript, succeeds } from "./commands.js";
+import { jumpToDockerUser, removeDockerUserJumps } from "./docker-user.js";
 import {
   type AcceptRule,
   type ChainInfo,
@@ -43,6 +44,8 @@ function trustInFirewalld(run: Run, verb: "add" | "remove"): Promise<boolean> {
  */
 export async function allowForwarding(run: Run): Promise<void> {
   const all = await listChains(run);
+  // The administrator's restrictions must be in force before anything is let through.
+  await jumpToDockerUser(run, all);
   // Failures for firewalld and for input are not fatal: tablesBlockingInput reports them.
   if (await firewalldBlocks(run, all)) await trustInFirewalld(run, "add");
   const { input, forward } = await closedChains(run, withoutFirewalld(all));
@@ -64,6 +67,7 @@ async function addMissing(
 /** Removes the rules and the zone binding that flotillad has added to other firewalls. */
 export async function removeForwarding(run: Run): Promise<void> {
   const all = await listChains(run);
+  await removeDockerUserJumps(run, all);
   if (all.some(isFirewalld)) await trustInFirewalld(run, "remove");
   const removals = (iptables: string): string[] =>
     [

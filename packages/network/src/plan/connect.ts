@@ -16,7 +16,7 @@ export interface ConnectOptions {
   readonly sysctls?: readonly string[] | undefined;
   /** A name server on the container's loopback. The host reaches it at the container's `DNS_PORT`. */
   readonly loopbackResolver?: string | undefined;
-  /** Its networks, in the order of their interfaces. The first that is not internal has the default route. */
+  /** Its networks, in the order of their interfaces. */
   readonly endpoints?: readonly Endpoint[] | undefined;
   /** Ports that a process serves on the host's IPv6 addresses while the container is connected. */
   readonly ipv6Ports?: readonly PublishedPorts[] | undefined;

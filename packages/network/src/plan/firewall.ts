@@ -1,4 +1,3 @@
-import { createHash } from "node:crypto";
 import { gatewayAddress } from "../addresses.js";
 import {
   DNS_OVERFLOW_PORT,
@@ -18,7 +17,9 @@ import {
   type PublishedPorts,
   serviceRangeOf,
 } from "../state.js";
-import { type Chain, type NamedSet, planUpdate, type Table, withTable } from "./table.js";
+import { addressMap, baseChain, chain, type Entry, hashOf, set, verdictMap } from "./objects.js";
+import { sourceObjects } from "./sources.js";
+import { planUpdate, type Table, withTable } from "./table.js";
 
 const ANY_LINK = `"${PREFIX}*"`;
 const VETH = `"${VETH_PREFIX}*"`;
@@ -26,8 +27,6 @@ const TUNNEL = `"${PREFIX}-*"`;
 
 /** A container's share of the name server's main socket, which all containers need. */
 const DNS_SHARE = `limit rate over 2000/second burst 200 packets udp dport set ${DNS_OVERFLOW_PORT}`;
-
-type Entry = readonly [id: string, object: Chain | NamedSet];
 
 interface Facts extends HostState {
   readonly gateway: string;
@@ -58,7 +57,7 @@ export function planTable(state: HostState): Table {
     ...containerSets(facts),
     ...networkObjects(facts),
     ...serviceObjects(facts),
-    ...sourceObjects(facts),
+    ...sourceObjects(state, facts.local),
     ...publishObjects(facts),
     ...subnetObjects(facts),
     chain("from_container", fromContainerRules(facts)),
@@ -90,6 +89,7 @@ function containerSets({ local, containers }: Facts): Entry[] {
     set("containers", "ipv4_addr", addressesOf(containers)),
     set("internal", "ipv4_addr", addressesOf(local.filter((each) => each.internal))),
     set("outside_only", "ipv4_addr", addressesOf(local.filter((each) => each.outsideOnly))),
+    set("no_outbound", "ipv4_addr", addressesOf(local.filter((each) => each.noOutbound))),
     set("sources", "ifname . ipv4_addr", sources),
     set("hairpins", "ipv4_addr . ipv4_addr", hairpins),
     verdictMap("dns_limits", "ipv4_addr", limits),
@@ -115,37 +115,6 @@ function networkObjects({ local, containers }: Facts): Entry[] {
     ...[...networks.values()].map(({ id, members }) => set(id, "ipv4_addr", members)),
     ...local.map((each) => chain(`networks_${each.address}`, each.networks.map(rule))),
     verdictMap("networks", "ipv4_addr", jumps),
-  ];
-}
-
-/**
- * Translates the source of a connection on the receiver's machine, after all filters have seen the real
- * one. The receiver's first network that knows the sender decides, as it does for names.
- */
-function sourceObjects({ local, containers }: Facts): Entry[] {
-  const used = new Set(local.flatMap(({ networks }) => networks));
-  const pairs = new Map<string, Map<string, string>>();
-  for (const { address, knownAs = {} } of containers) {
-    for (const [network, service] of Object.entries(knownAs)) {
-      if (used.has(network))
-        pairs.set(network, (pairs.get(network) ?? new Map()).set(address, service));
-    }
-  }
-  const receivers = local.flatMap(({ address, networks }) => {
-    const known = networks.filter((name) => pairs.has(name));
-    const rules = known.map((name) => `snat ip to ip saddr map @known_${hashOf(name)}`);
-    return rules.length > 0 ? { address, rules } : [];
-  });
-  const jumps = receivers.map(({ address }) => [address, `jump senders_${address}`] as const);
-  return [
-    ...[...pairs].map(
-      ([name, elements]): Entry => [
-        `map known_${hashOf(name)}`,
-        { kind: "map", type: "ipv4_addr : ipv4_addr", elements },
-      ],
-    ),
-    ...receivers.map(({ address, rules }) => chain(`senders_${address}`, rules)),
-    verdictMap("senders", "ipv4_addr", jumps),
   ];
 }
 
@@ -179,7 +148,7 @@ function subnetObjects({ subnets = [], local }: Facts): Entry[] {
     chain("to_subnets", unserved),
     chain("foreign_subnets", foreign),
     set("uplink_addresses", "ipv4_addr", [...new Map(uplinks).keys()]),
-    ["map uplinks", { kind: "map", type: "ipv4_addr : ipv4_addr", elements: new Map(uplinks) }],
+    addressMap("uplinks", uplinks),
   ];
 }
 
@@ -283,6 +252,13 @@ function natChains(facts: Facts): Entry[] {
       `${dns} dnat ip to ${gateway}:${DNS_PORT}`,
       `iifname != ${TUNNEL} ip daddr != 127.0.0.0/8 ${toPublished}`,
     ]),
+    baseChain("nat_input", "nat hook input priority 90", [
+      // The name server and the store identify a container by its address in the range.
+      `ip daddr ${gateway} tcp dport { ${DNS_PORT}, ${STORE_PORT} } accept`,
+      // A socket that is bound to all addresses would answer from the subnet's gateway instead.
+      `ip daddr ${gateway} meta l4proto udp accept`,
+      `iifname ${VETH} ip saddr vmap @host_sources`,
+    ]),
     baseChain("nat_output", "nat hook output priority -110", [
       toServices,
       `ip daddr ${serviceRangeOf(facts)} goto refuse`,
@@ -313,6 +289,7 @@ function fromContainerRules({ range }: Facts): string[] {
     // A port that this host publishes is open to all, whichever networks its container is on.
     `ct status dnat ct original ip daddr != ${range} accept`,
     `ip daddr ${range} goto refuse`,
+    "ip saddr @no_outbound goto refuse",
     "ip daddr . tcp dport @protected_endpoints goto refuse",
     // After NAT, other machines would accept such a packet as this host's own tunnel traffic.
     `udp dport ${TUNNEL_PORTS.vxlan} goto refuse`,
@@ -351,26 +328,6 @@ function toHostRules({ gateway }: Facts): string[] {
   ];
 }
 
-function hashOf(network: string): string {
-  return createHash("sha256").update(network).digest("hex").slice(0, 24);
-}
-
 function addressesOf(items: readonly { readonly address: string }[]): string[] {
   return items.map(({ address }) => address);
-}
-
-function set(name: string, type: string, keys: readonly string[]): Entry {
-  return [`set ${name}`, { kind: "set", type, elements: new Map(keys.map((key) => [key, ""])) }];
-}
-
-function verdictMap(name: string, type: string, pairs: Iterable<readonly [string, string]>): Entry {
-  return [`map ${name}`, { kind: "map", type: `${type} : verdict`, elements: new Map(pairs) }];
-}
-
-function baseChain(name: string, hook: string, rules: readonly string[]): Entry {
-  return [`chain ${name}`, { kind: "chain", hook, rules }];
-}
-
-function chain(name: string, rules: readonly string[]): Entry {
-  return [`chain ${name}`, { kind: "chain", rules }];
 }

@@ -21,6 +21,8 @@ export interface Endpoint {
   readonly mac?: string | undefined;
   /** The network gives no default route. */
   readonly internal?: boolean | undefined;
+  /** The network has the default route. By default, the first one that is not internal has it. */
+  readonly isGateway?: boolean | undefined;
 }
 
 /** A connected container, and the cluster's addresses. */
@@ -54,11 +56,20 @@ const HIDDEN_LINK = "cluster0";
  */
 export function mainAddress(
   address: string,
-  endpoints: readonly (Pick<Endpoint, "own"> & { readonly uplink?: unknown })[],
+  endpoints: readonly (Pick<Endpoint, "own" | "isGateway"> & { readonly uplink?: unknown })[],
 ): string {
   const routed = endpoints.filter(({ uplink }) => uplink === undefined);
-  const candidates = routed.length > 0 ? routed : endpoints;
-  return candidates.find(({ own }) => own)?.own?.address ?? address;
+  const candidates = (routed.length > 0 ? routed : endpoints).filter(({ own }) => own);
+  const main = candidates.find(({ isGateway }) => isGateway) ?? candidates[0];
+  return main?.own?.address ?? address;
+}
+
+/** Returns the endpoint that has a container's default route, or undefined if all are internal. */
+export function outwardEndpoint<T extends Pick<Endpoint, "internal" | "isGateway">>(
+  endpoints: readonly T[],
+): T | undefined {
+  const candidates = endpoints.filter(({ internal }) => !internal);
+  return candidates.find(({ isGateway }) => isGateway) ?? candidates[0];
 }
 
 /** Tells whether a container needs more than an `eth0` with its address in the cluster's range. */
@@ -85,7 +96,7 @@ export function planInterfaces(facts: InterfaceFacts): InterfacePlan {
   const [main, gateway] = [mainAddress(address, endpoints), gatewayAddress(`${address}/24`)];
   const mac = routed.find((one) => one.mac)?.mac;
   const via = `via ${gateway} dev ${link}`;
-  const outward = endpoints.find(({ internal }) => !internal) ?? routed[0];
+  const outward = outwardEndpoint(endpoints) ?? routed[0];
   const nextHop = (one: Endpoint): string => {
     if (one.uplink === undefined) return `${via} src ${main}`;
     const isRouted = one.uplink.mode?.startsWith("l3");
@@ -116,12 +127,37 @@ export function planInterfaces(facts: InterfaceFacts): InterfacePlan {
           `rule add from ${main} table ${ROUTE_PROTOCOL}`,
         ]
       : []),
+    ...(links.length > 1 ? replyRoutes(direct, nextHop) : []),
   ];
   return {
     host: direct.flatMap((one) => uplinkLines(one, draftOf(one), namespace)),
     inside,
     rules: translation(facts, link, main, subnets),
   };
+}
+
+/**
+ * Makes the replies from each uplink's address leave through that uplink, wherever the default route is.
+ * The kernel tries the rule that was added last first.
+ */
+function replyRoutes(
+  uplinks: readonly Endpoint[],
+  nextHop: (uplink: Endpoint) => string,
+): string[] {
+  return uplinks.flatMap((uplink, index) => {
+    if (uplink.internal) return [];
+    const table = `table ${ROUTE_PROTOCOL + 1 + index}`;
+    const rule = `rule add from ${uplink.own!.address}`;
+    const others = uplinks.filter((other) => other !== uplink);
+    return [
+      `route add default ${nextHop(uplink)} ${table}`,
+      `${rule} ${table}`,
+      // All routes but the default one still apply: to the subnet, the cluster, or a VPN's clients.
+      `${rule} table main suppress_prefixlength 0`,
+      // A client in another uplink's subnet has come through the router, which must see the reply.
+      ...others.map(({ own }) => `${rule} to ${own!.subnet} ${table}`),
+    ];
+  });
 }
 
 function uplinkLines({ own, uplink, mac }: Endpoint, name: string, namespace: string): string[] {

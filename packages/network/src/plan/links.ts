@@ -96,12 +96,16 @@ export function planLinks(state: HostState, observed: Observed): string[] {
   checkState(state);
   const { range, subnet, subnets = [] } = state;
   const gateway = gatewayAddress(subnet);
-  const gateways = [gateway, ...subnets.map((one) => one.gateway)];
-  const virtual = [serviceRangeOf(state), ...subnets.map((one) => one.subnet)];
+  const virtual = [{ subnet: serviceRangeOf(state), gateway }, ...subnets];
+  const gateways = virtual.map((one) => one.gateway);
   const peers = reachablePeers(state);
   const bridge = observed.links.find(({ name }) => name === BRIDGE);
   const oldAddresses = bridge?.addresses.filter((address) => !gateways.includes(address)) ?? [];
-  const routes = new Set([range, ...virtual, ...peers.flatMap(routesTo).map(([to]) => to)]);
+  const routes = new Set([
+    range,
+    ...virtual.map((one) => one.subnet),
+    ...peers.flatMap(routesTo).map(([to]) => to),
+  ]);
   const staleRoutes = observed.routes.filter(
     ({ isOwn, destination }) => isOwn && !routes.has(destination),
   );
@@ -116,10 +120,11 @@ export function planLinks(state: HostState, observed: Observed): string[] {
     ...gateways.map((address) => `address replace ${address}/32 dev ${BRIDGE}`),
     ...oldAddresses.map((address) => `address flush dev ${BRIDGE} to ${address}/32`),
     `link set ${BRIDGE} up`,
-    // Without it, packets for unassigned addresses would follow the default route.
-    `route replace unreachable ${range} proto ${ROUTE_PROTOCOL}`,
+    // Without it, packets for unassigned addresses would follow the default route. Docker keeps its
+    // new networks clear only of routes that have the scope link.
+    `route replace unreachable ${range} proto ${ROUTE_PROTOCOL} scope link`,
     ...virtual.map(
-      (to) => `route replace ${to} dev ${BRIDGE} src ${gateway} proto ${ROUTE_PROTOCOL}`,
+      (to) => `route replace ${to.subnet} dev ${BRIDGE} src ${to.gateway} proto ${ROUTE_PROTOCOL}`,
     ),
     ...(peers.length === 0 ? [] : planTunnel(state, peers, observed)),
     ...staleLinks.map(({ name }) => `link delete ${name}`),

@@ -5,6 +5,7 @@ import {
   commandRunner,
   findClash,
   type HostState,
+  ineffectiveDockerRules,
   observeHost,
   TUNNEL_PORTS,
   tablesBlockingInput,
@@ -60,6 +61,13 @@ export async function machineFindings(
         ? "run firewall-cmd --zone=trusted --add-interface=flotilla+"
         : "accept input on the interfaces flotillav* there; with ufw, run ufw allow in on flotillav+";
     warn("network-input-blocked", what, hint);
+  }
+  const rules = await ineffectiveDockerRules(commandRunner(), applied);
+  if (rules.length > 0) {
+    const what = `these rules of DOCKER-USER do not apply to Flotilla's containers: ${rules.join("; ")}`;
+    const hint =
+      "match the interfaces flotilla+, or a published port with -m conntrack --ctorigdstport PORT; to keep a container from the outside, make its networks internal";
+    warn("network-docker-rules", what, hint);
   }
   return findings;
 }
