@@ -31,6 +31,11 @@ export {
   IPV6_PORTS_LABEL,
   isMacAddress,
 } from "./container/network.js";
+export {
+  formatNetworkLabel,
+  type NetworkLabel,
+  readNetworkLabel,
+} from "./container/network-label.js";
 export { checkPoolAddress, formatPool, parsePool } from "./container/pool.js";
 export type * from "./container/types.js";
 export { isUploadPath, readUploadCommand, UPLOAD_SCRIPTS } from "./container/uploads.js";

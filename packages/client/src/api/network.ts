@@ -76,11 +76,27 @@ export interface NetworkSubnet {
   readonly mode?: string;
 }
 
+/** The settings of a network that keep something closed. */
+export interface NetworkRestrictions {
+  /** Its containers cannot reach the outside, and publish no ports. */
+  readonly internal?: boolean;
+  /** It has `enable_ipv6`, so published ports stay closed over IPv6. */
+  readonly ipv6?: boolean;
+  /** Its containers cannot reach each other. */
+  readonly isolated?: boolean;
+  /** Its containers cannot connect to other hosts, but can publish ports. */
+  readonly noOutbound?: boolean;
+  /** The address of the published ports that name none. */
+  readonly hostIp?: string;
+}
+
 /** A network that a unit joins, or that was created with a subnet. */
 export interface NamedNetwork {
   readonly name: string;
   /** Absent if its containers have only addresses of the cluster's range. */
   readonly pool?: NetworkSubnet;
+  /** Those that the project which owns the network has given it. Absent if there are none. */
+  readonly restrictions?: NetworkRestrictions;
 }
 
 /** The state of the cluster's container network. */

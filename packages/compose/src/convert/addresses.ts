@@ -34,20 +34,11 @@ function poolOf(network: Network): string {
   });
 }
 
-/** Reports the faults of the networks' `ipam` and `driver_opts`, and the parts that have no effect. */
+/** Reports the faults of the networks' subnets, and the parts of `ipam` that have no effect. */
 export function checkPools({ networks }: Project, report: Report): void {
   for (const [key, network] of Object.entries(networks)) {
-    const { driver, driver_opts: options = {}, ipam } = network;
+    const { ipam } = network;
     const path = ["networks", key];
-    const known = hasUplink(network) ? ["parent", `${driver}_mode`] : [];
-    const others = Object.keys(options).filter((name) => !known.includes(name));
-    if (others.length > 0) {
-      const place = hasUplink(network) ? others.slice(0, 1) : [];
-      report.warn(
-        [...path, "driver_opts", ...place],
-        "ignored: the cluster's network settings apply",
-      );
-    }
     if ((ipam.driver ?? "default") !== "default") {
       report.warn([...path, "ipam", "driver"], "ignored: the cluster assigns the addresses");
     }

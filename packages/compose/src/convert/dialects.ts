@@ -14,7 +14,17 @@ export type Addition =
   /** The address 0.0.0.0 of a published port, which keeps it closed over IPv6. */
   | "wildcard-address"
   /** The subnet of a bridge network. */
-  | "subnets";
+  | "subnets"
+  /** The labels with the settings of networks. */
+  | "network-labels"
+  /** The default route on another network than the first. */
+  | "gateway-priority"
+  /** `enable_icc`, `enable_ip_masquerade`, and the `internal` of an external network. */
+  | "network-isolation"
+  /** Ports that stay closed over IPv6, on a network with `enable_ipv6`. */
+  | "closed-ipv6"
+  /** The address of `host_binding_ipv4` in published ports. */
+  | "host-binding";
 
 /** The way in which a converter writes units. */
 export interface Dialect {
@@ -27,7 +37,14 @@ export interface Dialect {
 /** The dialect of new and changed services. */
 export const CURRENT_DIALECT: Dialect = { format: 3, lacks: [] };
 
-const ADDRESSES: readonly Addition[] = ["ipv6-ports", "wildcard-address", "subnets"];
+const SINCE_0_6: readonly Addition[] = [
+  "network-labels",
+  "gateway-priority",
+  "network-isolation",
+  "closed-ipv6",
+  "host-binding",
+];
+const ADDRESSES: readonly Addition[] = [...SINCE_0_6, "ipv6-ports", "wildcard-address", "subnets"];
 const SINCE_0_5: readonly Addition[] = [...ADDRESSES, "log-limits", "policy-per-mount"];
 
 /**
@@ -36,6 +53,7 @@ const SINCE_0_5: readonly Addition[] = [...ADDRESSES, "log-limits", "policy-per-
  */
 export const DIALECTS: readonly Dialect[] = [
   CURRENT_DIALECT,
+  { format: 3, lacks: SINCE_0_6 },
   // 0.5.0 left subnets out while a machine was older.
   { format: 3, lacks: ADDRESSES },
   { format: 3, lacks: SINCE_0_5 },

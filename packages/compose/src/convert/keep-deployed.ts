@@ -43,6 +43,26 @@ const NOTICES: Partial<Record<Addition, KeyNotice>> = {
     key: "networks",
     message: "it gets an address of the subnet once it changes, or after up --force-recreate",
   },
+  "gateway-priority": {
+    level: "warn",
+    key: "networks",
+    message: `the first network by name has its default route, ${UNTIL}`,
+  },
+  "network-isolation": {
+    level: "warn",
+    key: "networks",
+    message: `it can reach containers or hosts that these networks forbid, ${UNTIL}`,
+  },
+  "closed-ipv6": {
+    level: "warn",
+    key: "ports",
+    message: `every IPv6 client appears with a private address, despite enable_ipv6, ${UNTIL}`,
+  },
+  "host-binding": {
+    level: "warn",
+    key: "ports",
+    message: `they are open on all addresses, despite host_binding_ipv4, ${UNTIL}`,
+  },
 };
 
 const VARIABLES_IN_CLEAR: KeyNotice = {
@@ -146,9 +166,11 @@ function asWritten(content: string): string {
 /** Reports the keys that have no effect yet, because a service keeps its earlier unit. */
 function reportKept(earlier: WrittenService, current: WrittenService, report: Report): void {
   const path = ["services", current.name];
-  const omitted = earlier.context.dialect.lacks.filter((addition) =>
-    current.additions.has(addition),
-  );
+  const { lacks } = earlier.context.dialect;
+  const omitted = lacks
+    .filter((addition) => current.additions.has(addition))
+    // A release that opened no port over IPv6 has left none to close.
+    .filter((addition) => addition !== "closed-ipv6" || !lacks.includes("ipv6-ports"));
   const notices = omitted.flatMap((addition) => NOTICES[addition] ?? []);
   if (hasSecretVariables(current) && !hasSecretVariables(earlier)) notices.push(VARIABLES_IN_CLEAR);
   for (const { level, key, message } of notices) report[level]([...path, key], message);

@@ -4,6 +4,7 @@ import type { Build, Service, ServiceNetwork } from "../model/service.js";
 import { checkPools } from "./addresses.js";
 import type { ServiceContext } from "./context.js";
 import { checkDriverOptions } from "./driver-options.js";
+import { checkNetworkOptions } from "./network-options.js";
 import type { Report } from "./report.js";
 
 /** A key is converted, ignored for a reason, or refused with a hint. */
@@ -98,8 +99,10 @@ const DEPLOY: Rules<Deploy> = {
 };
 
 const ATTACHMENT: Rules<ServiceNetwork> = {
-  ...all("converted", "aliases", "ipv4_address", "mac_address"),
-  ...all({ ignored: "a container has one interface" }, "priority", "gw_priority"),
+  ...all("converted", "aliases", "ipv4_address", "mac_address", "gw_priority"),
+  priority: {
+    ignored: "it chooses only the network of mac_address; gw_priority chooses the default route",
+  },
   ...all(BY_NAME, "ipv6_address", "link_local_ips"),
   ...all(REMOVE, "driver_opts", "interface_name"),
 };
@@ -111,7 +114,7 @@ const NETWORK: Rules<Network> = {
     except: /^(bridge|overlay|default|macvlan|ipvlan)$/,
   },
   enable_ipv6: {
-    warning: "ignored: containers have IPv4 only; network_mode: host has the machine's IPv6",
+    warning: "containers have IPv4 only; network_mode: host has the machine's IPv6",
   },
   attachable: { ignored: "any unit can join a network" },
   labels: METADATA,
@@ -156,6 +159,7 @@ export function checkProjectKeys(project: Project, report: Report): void {
   checkPools(project, report);
   for (const [key, network] of Object.entries(networks)) {
     apply(NETWORK, network, ["networks", key], report);
+    checkNetworkOptions(key, network, report);
     if (network.enable_ipv4 === false) {
       report.refuse(
         ["networks", key, "enable_ipv4"],

@@ -16,9 +16,12 @@ export function writeLogging(context: ServiceContext): void {
     unit.refuse(["logging", "driver"], `${driver} is not supported`, `remove it; ${JOURNAL}`);
     return;
   }
+  if (driver === "none") {
+    unit.warn(["logging", "driver"], "ignored: the output is stored in the unit's journal");
+  }
   const { "max-size": givenSize, "max-file": givenFiles, ...others } = logging.options ?? {};
   if ((givenSize ?? givenFiles ?? undefined) === undefined) {
-    unit.ignore(["logging"], JOURNAL);
+    if (driver !== "none") unit.ignore(["logging"], JOURNAL);
     return;
   }
   for (const name of Object.keys(others)) unit.ignore([...OPTIONS, name], JOURNAL);

@@ -1,7 +1,7 @@
-import { IPV6_PORTS_LABEL } from "@flotilla/units";
-import type { Port } from "../model/service.js";
 import { addressOptions, hasUplink } from "./addresses.js";
-import { type ServiceContext, sortedEntries, useAddition } from "./context.js";
+import type { ServiceContext } from "./context.js";
+import { joinedNetworks, writeNetworkLabels } from "./joined-networks.js";
+import { writePorts } from "./ports.js";
 
 const MODES = ["host", "none", "bridge", "default"];
 /** Aliases become options of Network=, so they must not contain its separators. */
@@ -24,7 +24,11 @@ export function writeNetworks(context: ServiceContext): void {
   if (mode !== undefined && service.mac_address) {
     unit.refuse(["mac_address"], `network_mode is ${mode}`, "remove one of the two");
   }
-  writePorts(context);
+
+  const reason = reasonForNoPorts(context);
+  if (reason === undefined) writePorts(context);
+  else if (service.ports?.length) unit.ignore(["ports"], reason);
+
   for (const [index, entry] of (service.extra_hosts ?? []).entries()) {
     unit.plain("Container.AddHost", entry.replace("=", ":"), ["extra_hosts", index]);
   }
@@ -32,21 +36,6 @@ export function writeNetworks(context: ServiceContext): void {
   for (const [key, from] of Object.entries(resolver)) {
     for (const value of service[from] ?? []) unit.plain(`Container.${key}`, value, [from]);
   }
-}
-
-function writePorts(context: ServiceContext): void {
-  const { service, unit } = context;
-  const { ports = [] } = service;
-  const reason = reasonForNoPorts(context);
-  if (reason !== undefined) {
-    if (ports.length > 0) unit.ignore(["ports"], reason);
-    return;
-  }
-  for (const [index, port] of ports.entries()) {
-    unit.plain("Container.PublishPort", portText(context, port), ["ports", index]);
-  }
-  if (ports.every(({ host_ip: ip }) => ip) || !useAddition(context, "ipv6-ports")) return;
-  unit.raw("Container.Label", `${IPV6_PORTS_LABEL}=yes`, ["ports"]);
 }
 
 function reasonForNoPorts(context: ServiceContext): string | undefined {
@@ -71,10 +60,10 @@ function networkMode({ project, service }: ServiceContext): string | undefined {
 }
 
 function writeAttachments(context: ServiceContext): void {
-  const { project, service, unit } = context;
-  for (const [key, settings] of sortedEntries(service.networks)) {
-    const { name: network = key, internal } = project.networks[key] ?? {};
-    const aliases = settings?.aliases ?? [];
+  const { service, unit } = context;
+  const networks = joinedNetworks(context);
+  for (const { key, name: network, internal } of networks) {
+    const aliases = service.networks?.[key]?.aliases ?? [];
     const invalid = [network, ...aliases].find((one) => !NAME.test(one));
     if (invalid !== undefined) {
       const hint = "use letters, digits, _, . and -";
@@ -88,6 +77,7 @@ function writeAttachments(context: ServiceContext): void {
     const text = options.length === 0 ? network : `${network}:${options.join(",")}`;
     unit.plain("Container.Network", text, ["networks", key]);
   }
+  writeNetworkLabels(context, networks);
   writeAliases(context);
   for (const [index, link] of (service.links ?? []).entries()) {
     if (link.includes(":")) unit.plain("Container.NetworkLink", link, ["links", index]);
@@ -106,14 +96,4 @@ function writeAliases({ name, service, oneOff, unit }: ServiceContext): void {
   if (hostname !== name && hostname !== container) {
     unit.plain("Container.NetworkAlias", hostname, ["hostname"]);
   }
-}
-
-function portText(context: ServiceContext, port: Port): string {
-  const { published, target, protocol } = port;
-  const isImplied = port.host_ip === "0.0.0.0" && !useAddition(context, "wildcard-address");
-  const ip = isImplied ? undefined : port.host_ip;
-  const host = published === "0" ? "" : (published ?? "");
-  const address = ip?.includes(":") ? `[${ip}]` : ip;
-  const prefix = address ? `${address}:${host}:` : host && `${host}:`;
-  return `${prefix}${target}${protocol === "tcp" ? "" : `/${protocol}`}`;
 }

@@ -101,6 +101,22 @@ export interface ConvertOptions {
    * and with `not-allowed`, for a limited credential.
    */
   readonly subnets?: "supported" | "unsupported" | "not-allowed" | undefined;
+  /** By name: the restrictions that external networks have in the projects that define them. */
+  readonly externalNetworks?: ReadonlyMap<string, NetworkRestrictions> | undefined;
+}
+
+/** The settings of a network that keep something closed. */
+export interface NetworkRestrictions {
+  /** Its containers cannot reach the outside, and publish no ports. */
+  readonly internal?: boolean;
+  /** It has `enable_ipv6`, so published ports stay closed over IPv6. */
+  readonly ipv6?: boolean;
+  /** Its containers cannot reach each other. */
+  readonly isolated?: boolean;
+  /** Its containers cannot connect to other hosts, but can publish ports. */
+  readonly noOutbound?: boolean;
+  /** The address of the published ports that name none. */
+  readonly hostIp?: string;
 }
 
 /** A cluster's records of a project's local paths. */

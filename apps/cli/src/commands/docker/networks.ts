@@ -29,6 +29,8 @@ interface CreateOptions {
 
 const PREDEFINED = ["bridge", "host", "none"];
 
+const RESTRICTING_OPTION = /\.(?:host_binding_ipv4|enable_icc|enable_ip_masquerade)=/;
+
 const NETWORKS: Listing<Network> = {
   columns: { ID: "NETWORK ID", Name: "NAME", Driver: "DRIVER", Scope: "SCOPE" },
   fields: {
@@ -86,7 +88,10 @@ function poolOf({ warn }: Context, options: CreateOptions): NetworkSubnet | unde
   const known = isDirect ? ["parent", `${driver}_mode`] : [];
   const [parent, mode] = known.map((key) => opt.findLast((one) => one.startsWith(`${key}=`)));
   for (const other of opt.filter((one) => one !== parent && one !== mode)) {
-    warn(printable(`warning: --opt ${other} is ignored: the cluster's network settings apply`));
+    const reason = RESTRICTING_OPTION.test(other)
+      ? "it restricts only a network that a Compose file defines"
+      : "the cluster's network settings apply";
+    warn(printable(`warning: --opt ${other} is ignored: ${reason}`));
   }
   const settings: Omit<NetworkSubnet, "subnet"> = {
     ...(gateway && { gateway }),

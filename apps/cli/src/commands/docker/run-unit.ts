@@ -6,6 +6,7 @@ import { Option } from "commander";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
+import { externalRestrictions } from "../compose/external-networks.js";
 import { type MountPlan, writesToCopies } from "../images/run-mounts.js";
 import type { ProcessOptions } from "./exec.js";
 import { SERVICE_KEYS } from "./service-keys.js";
@@ -46,7 +47,10 @@ export interface RunSpec {
 }
 
 /** Returns the container's unit file. The Compose converter writes it, so that both behave alike. */
-export async function runUnit({ warn }: Pick<Context, "warn">, spec: RunSpec): Promise<string> {
+export async function runUnit(
+  { api, warn }: Pick<Context, "api" | "warn">,
+  spec: RunSpec,
+): Promise<string> {
   const { stem, options, isAttached, plan } = spec;
   const { name = stem, restart = "no" } = options;
   if (restart !== "no" && (isAttached || options.rm)) {
@@ -59,7 +63,11 @@ export async function runUnit({ warn }: Pick<Context, "warn">, spec: RunSpec): P
 
   try {
     const project = await loadAsProject(name, spec);
-    const { notices, oneOffUnit } = await convertProject(project, { files: localFiles });
+    const externalNetworks = await externalRestrictions(api, project);
+    const { notices, oneOffUnit } = await convertProject(project, {
+      files: localFiles,
+      externalNetworks,
+    });
     for (const { message } of notices) warn(printable(`warning: ${withoutPlace(message)}`));
 
     return await oneOffUnit(name, {

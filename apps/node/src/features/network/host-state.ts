@@ -5,12 +5,14 @@ import {
   type HostState,
   overlaps,
   type Peer,
+  type Subnet,
   serviceRange,
 } from "@flotilla/network";
 import type { Records } from "../../state/records.js";
 import { type Attachment, liveAttachments, type NetworkView } from "./attachments.js";
 import { networkSettings } from "./settings.js";
 import { soleContainers } from "./sole-containers.js";
+import { outwardPlaceOf } from "./subnets/endpoints.js";
 import { hostSubnets } from "./subnets/host-subnets.js";
 
 type Endpoint = HostState["protectedEndpoints"][number];
@@ -67,7 +69,7 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
   const containers = attachments.map(
     (attachment): Container => ({
       address: attachment.address,
-      networks: attachment.networks.map(({ name }) => name),
+      networks: sharedNetworks(attachment),
       internal: isInternal(attachment),
       outsideOnly: attachment.outsideOnly,
       // An internal container was given ports only if it is to keep them.
@@ -75,6 +77,7 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
       ports: attachment.machine === machineId ? attachment.ports : undefined,
       unreachable: unreachable.has(attachment.machine),
       ...uplinksOf(attachment),
+      ...(attachment.machine === machineId && outwardOf(attachment, pooled.subnets)),
       ...(knownAs.has(attachment.address) && { knownAs: knownAs.get(attachment.address) }),
     }),
   );
@@ -94,6 +97,23 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
     ...(pooled.subnets.length > 0 && { subnets: pooled.subnets }),
     protectedPorts: own.controlPorts,
     protectedEndpoints: [...controlEndpoints(view), ...local.storeEndpoints],
+  };
+}
+
+function sharedNetworks({ networks, isolatedOn = [] }: Attachment): string[] {
+  return networks.map(({ name }) => name).filter((name) => !isolatedOn.includes(name));
+}
+
+/** The host can answer an address only in a subnet that it serves. */
+function outwardOf(
+  attachment: Attachment,
+  served: readonly Subnet[],
+): Pick<Container, "noOutbound" | "outwardAddress"> {
+  const place = outwardPlaceOf(attachment);
+  const isServed = place !== undefined && served.some(({ subnet }) => subnet === place.subnet);
+  return {
+    ...(attachment.noOutbound && { noOutbound: true }),
+    ...(isServed && { outwardAddress: place.address }),
   };
 }
 

@@ -7,7 +7,7 @@ import { unitStatus } from "../../agent/unit-status.js";
 import { isConfined } from "../../state/confined.js";
 import { isInCopy } from "../../state/copy-pin.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
-import { projectsFeature } from "../projects/index.js";
+import { type Projects, projectsFeature } from "../projects/index.js";
 import { acquireHost } from "./availability.js";
 import { NetworkController } from "./controller/network-controller.js";
 import { clusterFindings, errorFinding, machineFindings } from "./findings.js";
@@ -44,8 +44,12 @@ export interface Network extends Feature {
   readonly machine: MachineNetwork | undefined;
 }
 
+interface Needs {
+  readonly projects: Projects;
+}
+
 /** Container networks. With `network` off, a machine only leases addresses to the others. */
-export const networkFeature: FeatureDefinition<Network> = {
+export const networkFeature: FeatureDefinition<Network, Needs> = {
   name: "network",
   kinds: NETWORK_KINDS,
   followers: NETWORK_FOLLOWERS,
@@ -57,7 +61,7 @@ export const networkFeature: FeatureDefinition<Network> = {
   open: openNetwork,
 };
 
-async function openNetwork(context: FeatureContext): Promise<Network> {
+async function openNetwork(context: FeatureContext, { projects }: Needs): Promise<Network> {
   const { config, directory, store, keys, view, models, machineId } = context;
   const log = context.log.child({ part: "network" });
   let lock: Disposable | undefined;
@@ -88,7 +92,7 @@ async function openNetwork(context: FeatureContext): Promise<Network> {
       },
     },
     start(parts) {
-      networkRoutes(parts.router, context, network?.unreachable ?? new Set());
+      networkRoutes(parts.router, context, projects.ownership, network?.unreachable ?? new Set());
       subnetRoutes(parts.router, context);
       if (parts.engine) {
         const controller = new NetworkController({ store, keys, view, models, log });

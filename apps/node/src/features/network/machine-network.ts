@@ -234,15 +234,11 @@ export class MachineNetwork {
   }
 }
 
-function prepared(
-  host: HostNetwork,
-  { address, networks }: Records["attachment"],
-): PreparedNetwork {
+function prepared(host: HostNetwork, record: Records["attachment"]): PreparedNetwork {
+  const { address } = record;
   const gateway = gatewayAddress(`${address}/24`);
-  const [namespacePath, ownAddress] = [
-    host.namespacePath(address),
-    mainAddressOf(address, networks),
-  ];
+  const namespacePath = host.namespacePath(address);
+  const ownAddress = mainAddressOf(record);
   return { namespacePath, address, ownAddress, gateway, dnsServers: [gateway] };
 }
 

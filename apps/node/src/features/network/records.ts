@@ -81,6 +81,12 @@ const attachment = fields({
   ipv6Ports: v.exactOptional(v.array(fields({ ip: v.exactOptional(v.string()), ...portRange }))),
   /** The container is active, passes its health checks and is not about to stop. */
   healthy: v.boolean(),
+  /** The network that has its default route, if its unit has chosen one. */
+  gatewayNetwork: v.exactOptional(v.string()),
+  /** The networks that do not connect it with other containers. */
+  isolatedOn: v.exactOptional(v.array(v.string())),
+  /** It cannot connect to other hosts. */
+  noOutbound: v.exactOptional(v.boolean()),
   /** It reaches only DNS and hosts outside the cluster. Such an attachment is not published. */
   outsideOnly: v.exactOptional(v.boolean()),
   /** It belongs to no unit of the cluster, so it is not published although it has networks. */

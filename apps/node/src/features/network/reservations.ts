@@ -7,7 +7,7 @@ import { isInternal } from "./host-state.js";
 import type { LocalAttachments } from "./local-attachments.js";
 import { type RecordTarget, storedAttachments } from "./publish-records.js";
 import { hiddenRoute, ROUTE_HINT } from "./subnets/clashes.js";
-import { recordedNetworks } from "./subnets/endpoints.js";
+import { recordedLabels, recordedNetworks } from "./subnets/endpoints.js";
 
 type AttachmentRecord = Records["attachment"];
 type Peer = Records["networkPeer"];
@@ -67,6 +67,7 @@ export class Reservations {
     const names = [...(request.instanceNames ?? [])];
     const links = [...(request.links ?? [])];
     const reach = {
+      ...recordedLabels(request.networks),
       ...(request.outsideOnly && { outsideOnly: true }),
       ...(request.localOnly && { localOnly: true }),
     };

@@ -1,6 +1,7 @@
 import type { NetworkInfo, NetworkMachine } from "@flotilla/client";
 import { sendJson } from "../../api/http-errors.js";
 import type { Router } from "../../api/router.js";
+import type { Ownership } from "../projects/index.js";
 import { liveAttachments, type NetworkView } from "./attachments.js";
 import { chooseBackend } from "./controller/plan-leases.js";
 import { servicesOf } from "./host-state.js";
@@ -12,12 +13,13 @@ import { namedNetworks } from "./subnets/routes.js";
 export function networkRoutes(
   router: Router,
   source: PoolSource,
+  ownership: Ownership,
   unreachable: ReadonlySet<string>,
 ): void {
   router.on("GET /flotilla/v1/network", ({ response }) => {
     sendJson(response, 200, {
       ...networkInfo(source.view, unreachable),
-      networks: namedNetworks(source),
+      networks: namedNetworks(source, ownership),
     });
   });
 }

@@ -10,6 +10,7 @@ import {
   localFiles,
 } from "@flotilla/compose/convert";
 import { deployedFiles } from "../conversion.js";
+import { externalRestrictions } from "../external-networks.js";
 import type { Invocation } from "../invocation.js";
 import { ifAbsent } from "../ownership.js";
 import { loadComposeProject } from "../project.js";
@@ -49,16 +50,25 @@ export async function convertForCluster(
   const { api } = context;
   const { machines, units, states } = state;
   const hasBinds = bindMountsOf(project).length > 0;
-  const [volumes, deployed, ownMachine, wholeProject, copied, subnets, recordedPaths] =
-    await Promise.all([
-      api.volumes.list(),
-      deployedFiles(api, project.name, units),
-      hasBinds ? localMachine(context, machines, project.directory) : undefined,
-      project.disabledServices.length > 0 ? loadAllProfiles(invocation) : undefined,
-      hasBinds ? comingVolumes(api, project.name, state.copy) : undefined,
-      subnetSupport(api, project),
-      hasBinds ? api.volumes.projectPaths(project.name).catch(ifAbsent) : NO_PATHS,
-    ]);
+  const [
+    volumes,
+    deployed,
+    ownMachine,
+    wholeProject,
+    copied,
+    subnets,
+    externalNetworks,
+    recordedPaths,
+  ] = await Promise.all([
+    api.volumes.list(),
+    deployedFiles(api, project.name, units),
+    hasBinds ? localMachine(context, machines, project.directory) : undefined,
+    project.disabledServices.length > 0 ? loadAllProfiles(invocation) : undefined,
+    hasBinds ? comingVolumes(api, project.name, state.copy) : undefined,
+    subnetSupport(api, project),
+    externalRestrictions(api, project),
+    hasBinds ? api.volumes.projectPaths(project.name).catch(ifAbsent) : NO_PATHS,
+  ]);
   const facts = { project: project.name, machines, volumes, units, states, deployed };
 
   // A copy uses no path in place, because that may hold the data of its source.
@@ -80,6 +90,7 @@ export async function convertForCluster(
     privateVariables: machines.every(canHideVariables) ? "secret" : "unsupported",
     backupSettings: "service",
     subnets,
+    externalNetworks,
     knownPaths,
     existingVolumes: new Set([...existing.map(({ name }) => name), ...copiedVolumes]),
     linkedVolumes: new Set(linked.map(({ name }) => name)),

@@ -20,7 +20,7 @@ export async function warnOfUnknownNetworks(
   for (const name of new Set(external)) {
     if (created.includes(name) || networks.some((one) => one.name === name)) continue;
     warn(
-      `warning: the external network ${name} does not exist, and becomes an overlay network; if it had a subnet or was a macvlan, first run flotilla docker network create with those options`,
+      `warning: the external network ${name} does not exist, and becomes an overlay network; if it had a subnet or was a macvlan, first run flotilla docker network create with those options; if it was internal or had IPv6, first deploy a project that defines it`,
     );
   }
 }

@@ -1,10 +1,16 @@
 import { sleep } from "@flotilla/internal";
-import { contains, type Endpoint, mainAddress } from "@flotilla/network";
-import type { ContainerNetwork, UnitModel } from "@flotilla/units";
+import { contains, type Endpoint, mainAddress, outwardEndpoint } from "@flotilla/network";
+import {
+  type ContainerNetwork,
+  type NetworkLabel,
+  readNetworkLabel,
+  type UnitModel,
+} from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { isTrial } from "../../../state/trial.js";
 import { liveAttachments, type NetworkView } from "../attachments.js";
 import type { AttachmentRecord } from "../records.js";
+import { labelsOf } from "../restrictions.js";
 import { leaseKey, networksOf, type PooledNetwork } from "./pins.js";
 
 /** How long a container waits for the leader to lease it an address. */
@@ -13,7 +19,7 @@ const LEASE_WAIT_MS = 30_000;
 const byName = (a: { name: string }, b: { name: string }): number => (a.name < b.name ? -1 : 1);
 
 /** A network to join. `address` is set if it has a pool. */
-export type JoinedNetwork = ContainerNetwork & { readonly address?: string };
+export type JoinedNetwork = ContainerNetwork & NetworkLabel & { readonly address?: string };
 
 /** A unit that is about to start. */
 export interface Starting {
@@ -50,7 +56,9 @@ export async function leasedNetworks(
     }
   }
   const joined: JoinedNetwork[] = [];
-  for (const network of networksOf(model, content)) {
+  const labels = labelsOf(model);
+  for (const declared of networksOf(model, content)) {
+    const network = { ...declared, ...readNetworkLabel(labels, declared.name) };
     const { pool } = network;
     joined.push(pool ? { ...network, address: await untilLeased({ ...network, pool }) } : network);
   }
@@ -89,16 +97,47 @@ export function recordedNetworks(networks: readonly JoinedNetwork[]): Attachment
 
 /** Returns a container's endpoints. As in Docker, its interfaces are in the order of the networks' names. */
 export function endpointsOf(networks: readonly JoinedNetwork[]): Endpoint[] {
-  return networks.toSorted(byName).map(({ pool, address, mac, internal }) => {
-    if (pool === undefined || address === undefined) return { mac, internal };
+  return networks.toSorted(byName).map(({ pool, address, mac, internal, gateway: isGateway }) => {
+    if (pool === undefined || address === undefined) return { mac, internal, isGateway };
     const { subnet, gateway, driver, parent, mode } = pool;
     const uplink = driver && parent ? { driver, parent, mode } : undefined;
-    return { own: { address, subnet, gateway }, uplink, mac, internal };
+    return { own: { address, subnet, gateway }, uplink, mac, internal, isGateway };
   });
 }
 
+/** Returns the fields of an `attachment` record that follow from the labels of its networks. */
+export function recordedLabels(
+  networks: readonly JoinedNetwork[],
+): Pick<AttachmentRecord, "gatewayNetwork" | "isolatedOn" | "noOutbound"> {
+  const gatewayNetwork = networks.find(({ gateway }) => gateway)?.name;
+  const isolatedOn = networks.filter(({ isolated }) => isolated).map(({ name }) => name);
+  const outward = outwardEndpoint(inInterfaceOrder(networks, gatewayNetwork));
+  return {
+    ...(gatewayNetwork && { gatewayNetwork }),
+    ...(isolatedOn.length > 0 && { isolatedOn }),
+    ...(outward?.noOutbound && { noOutbound: true }),
+  };
+}
+
 /** Returns the address of a connected container's host name. */
-export function mainAddressOf(address: string, networks: AttachmentRecord["networks"]): string {
-  const places = networks.toSorted(byName).map(({ own }) => ({ own, uplink: own?.driver }));
-  return mainAddress(address, places);
+export function mainAddressOf({ address, networks, gatewayNetwork }: AttachmentRecord): string {
+  const ordered = inInterfaceOrder(networks, gatewayNetwork);
+  return mainAddress(
+    address,
+    ordered.map((network) => ({ ...network, uplink: network.own?.driver })),
+  );
+}
+
+/** Returns a container's place on the network that has its default route, if that has a subnet. */
+export function outwardPlaceOf({ networks, gatewayNetwork }: AttachmentRecord): Endpoint["own"] {
+  return outwardEndpoint(inInterfaceOrder(networks, gatewayNetwork))?.own;
+}
+
+function inInterfaceOrder<T extends { readonly name: string }>(
+  networks: readonly T[],
+  gatewayNetwork: string | undefined,
+): (T & { readonly isGateway: boolean })[] {
+  return networks
+    .toSorted(byName)
+    .map((network) => ({ ...network, isGateway: network.name === gatewayNetwork }));
 }

@@ -6,6 +6,8 @@ import { type Router, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
 import type { FeatureContext } from "../../feature.js";
+import type { Ownership } from "../../projects/index.js";
+import { networkRestrictions } from "../restrictions.js";
 import { findClash, findOlderManager, type Problem } from "./clashes.js";
 import { type PoolSource, poolsOf, storedUses } from "./known-pools.js";
 
@@ -70,14 +72,16 @@ function newPool(name: string, text: string, source: PoolSource): NetworkPool {
 }
 
 /** Lists the networks that units join or that were created with a subnet. */
-export function namedNetworks(source: PoolSource): NamedNetwork[] {
+export function namedNetworks(source: PoolSource, ownership: Ownership): NamedNetwork[] {
   const { view, models } = source;
   const pools = poolsOf(view, storedUses(source));
+  const restricted = networkRestrictions(source, ownership);
   const joined = [...view.units].flatMap(
     ([unit, { value }]) => attachmentOf(models.get(unit, value).model)?.networks ?? [],
   );
   return [...new Set([...pools.keys(), ...joined.map(({ name }) => name)])].sort().map((name) => {
     const pool = pools.get(name);
-    return { name, ...(pool && { pool }) };
+    const restrictions = restricted.get(name);
+    return { name, ...(pool && { pool }), ...(restrictions && { restrictions }) };
   });
 }
