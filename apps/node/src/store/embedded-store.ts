@@ -13,6 +13,10 @@ import { whySilent } from "./why-silent.js";
 
 /** History that watchers can resume from: hours of a busy cluster, and a bound on memory. */
 const KEEP_REVISIONS = 50_000;
+/** Deleted uploads stay in the history, so a count alone would let it take gigabytes. */
+const HISTORY_BYTES_MAX = 32 * 2 ** 20;
+/** A start replays up to this much of the log. */
+const SNAPSHOT_BYTES = 16 * 2 ** 20;
 
 /** More than etcd's 1.5 MiB, so that about 6,000 placements fit into one transaction. */
 const REQUEST_BYTES = 4 * 2 ** 20;
@@ -45,6 +49,8 @@ export async function openEmbeddedStore(
     enableV2: config["enable-v2"],
     maxLearners: LEARNERS_MAX,
     keepRevisions: KEEP_REVISIONS,
+    historyBytesMax: HISTORY_BYTES_MAX,
+    snapshotBytes: SNAPSHOT_BYTES,
     maxRequestBytes: REQUEST_BYTES,
     heartbeatMs: config["heartbeat-interval"],
     electionMs: config["election-timeout"],

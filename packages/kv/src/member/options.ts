@@ -60,6 +60,7 @@ export interface MemberSettings {
   readonly electionMs: number;
   readonly electionTicks: number;
   readonly snapshotCount: number | null;
+  readonly snapshotBytes: number | null;
   readonly memoryBytes: number | null;
   readonly autoPromoteLearners: boolean;
   readonly leaseCheckpointMs: number;
@@ -112,11 +113,16 @@ export function resolveOptions(options: MemberOptions): MemberSettings {
     electionMs,
     electionTicks: Math.round(electionMs / tickMs),
     snapshotCount: options.snapshotCount ?? null,
+    snapshotBytes: options.snapshotBytes ?? null,
     memoryBytes: options.memoryBytes ?? null,
     autoPromoteLearners: options.autoPromoteLearners ?? false,
     leaseCheckpointMs: interval(options.leaseCheckpointMs ?? 300_000),
     snapshotCatchUpEntries: options.snapshotCatchUpEntries ?? null,
-    historyKept: { revisions: options.keepRevisions ?? null, ms: options.keepHistoryMs ?? null },
+    historyKept: {
+      revisions: options.keepRevisions ?? null,
+      ms: options.keepHistoryMs ?? null,
+      bytes: options.historyBytesMax ?? null,
+    },
     corruptCheckMs: interval(options.corruptCheckMs ?? 0),
     watchProgressMs: interval(options.watchProgressMs ?? 600_000),
     audit: options.audit ?? null,

@@ -30,6 +30,7 @@ import { clusterText } from "./identity.js";
 import type { Start } from "./join.js";
 import { LeaderClient } from "./leader-client.js";
 import { LocalKeyValue } from "./local/local-key-value.js";
+import { logOptions } from "./log-options.js";
 import { MembershipStatus } from "./membership-status.js";
 import type { MemberSettings } from "./options.js";
 import { addressOf, resolveOptions, urlOf } from "./options.js";
@@ -204,7 +205,7 @@ async function openMember(
     clusterId: clusterText(clusterId),
     members: start.members ?? [firstMember(memberId, attributes)],
     join: start.join,
-    storage: start.storage ?? settings.storage,
+    ...logOptions(start.storage ?? settings.storage, settings),
     transport,
     stateMachine: store,
     codec: commandCodec,
@@ -213,10 +214,6 @@ async function openMember(
     maxCommandBytes: limits.maxRequestBytes + COMMAND_OVERHEAD_BYTES,
     requestTimeoutMs: limits.requestTimeoutMs,
     metrics,
-    ...(settings.snapshotCount === null ? {} : { snapshotEntries: settings.snapshotCount }),
-    ...(settings.snapshotCatchUpEntries === null
-      ? {}
-      : { keepEntries: settings.snapshotCatchUpEntries }),
   }).catch((error: unknown) => {
     audit?.close();
     throw error;

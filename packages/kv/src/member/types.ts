@@ -90,6 +90,11 @@ export interface MemberOptions {
   readonly electionMs?: number;
   readonly snapshotCount?: number;
   /**
+   * Bytes of log after which a snapshot is taken; 256 MiB by default, and more for a large store. The
+   * log takes about three times this on disk.
+   */
+  readonly snapshotBytes?: number;
+  /**
    * Interval in milliseconds at which the leader checkpoints the remaining TTL of long leases, so
    * that a new leader can resume from there; 300,000 by default. 0 disables it.
    */
@@ -105,6 +110,11 @@ export interface MemberOptions {
    * Milliseconds of history to keep, plus up to 5%. With `keepRevisions`, the longer one applies.
    */
   readonly keepHistoryMs?: number;
+  /**
+   * Compacts the history once its replaced and deleted values exceed both this many bytes and the size of
+   * the current data. It overrides `keepRevisions` and `keepHistoryMs`, but spares the last minute.
+   */
+  readonly historyBytesMax?: number;
   /**
    * Interval in milliseconds at which the leader compares the members' data and raises the CORRUPT
    * alarm on a mismatch. Off by default.

@@ -26,6 +26,7 @@ import { applyCommand } from "./apply.js";
 import { checkRange } from "./check.js";
 import { hashSteps } from "./hash.js";
 import { newChanges, visitHistory } from "./history/history.js";
+import { revisionFreeing } from "./history/history-size.js";
 import type { RevisionChanges } from "./history/revision-changes.js";
 import { inRange, keyBytes, toRange } from "./key-range.js";
 import { Keyspace } from "./keyspace.js";
@@ -147,6 +148,16 @@ export class MvccStore implements Store, WatchSource, LeaseSource {
 
   get sizeBytes(): number {
     return this.#keyspace.table.bytes;
+  }
+
+  /** The part of `sizeBytes` that the current keys and values take. The rest is history. */
+  get liveBytes(): number {
+    return this.#keyspace.index.liveBytes({ from: "", to: null });
+  }
+
+  /** Returns the revision to compact to, in order to free about this many bytes of history. */
+  revisionFreeing(bytes: number): number {
+    return revisionFreeing(this.#keyspace, bytes);
   }
 
   /**

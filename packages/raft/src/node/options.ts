@@ -48,7 +48,10 @@ export interface RaftGroupOptions<Command, Result> {
    * Maximum bytes of uncommitted proposals; 64 MiB by default. More fail with `proposal-dropped`.
    */
   readonly maxUncommittedBytes?: number;
-  /** Bytes of applied entries that trigger a snapshot; 256 MiB by default. */
+  /**
+   * Bytes of applied entries that trigger a snapshot; 256 MiB by default. After a snapshot of more
+   * than 64 MiB, it is at least half of that one's size.
+   */
   readonly snapshotBytes?: number;
   /** Maximum command size; 16 MiB by default. Larger ones fail with `proposal-dropped`. */
   readonly maxCommandBytes?: number;

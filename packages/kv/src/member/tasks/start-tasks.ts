@@ -18,7 +18,7 @@ export function startTasks(
   settings: MemberSettings,
 ): readonly BackgroundTask[] {
   const { historyKept, leaseCheckpointMs, autoPromoteLearners, corruptCheckMs } = settings;
-  const keepsAll = historyKept.revisions === null && historyKept.ms === null;
+  const keepsAll = Object.values(historyKept).every((limit) => limit === null);
   return [
     new Expiry(backend),
     new SpaceCheck(backend),

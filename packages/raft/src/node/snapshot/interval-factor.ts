@@ -11,3 +11,12 @@ const FACTOR_MAX = 4;
 export function intervalFactorFor(snapshotBytes: number): number {
   return Math.min(FACTOR_MAX, Math.max(1, snapshotBytes / SMALL_BYTES));
 }
+
+/**
+ * Returns the bytes of log after which the next snapshot is due. For a large state, that is at least
+ * half its size, so that a low setting cannot make snapshots the bulk of all writes.
+ */
+export function intervalBytesFor(snapshotBytes: number, configuredBytes: number): number {
+  if (snapshotBytes <= SMALL_BYTES) return configuredBytes;
+  return Math.max(configuredBytes * intervalFactorFor(snapshotBytes), snapshotBytes / 2);
+}

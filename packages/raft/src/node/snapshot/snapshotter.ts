@@ -3,7 +3,7 @@ import { type ConfState, type MemoryStorage, RaftError } from "../../index.js";
 import { encodeMembers } from "../group/members.js";
 import type { Clock, Member, OpenStoredState, StateChunks, StateMachine } from "../types.js";
 import type { DurableLog, SnapshotPoint } from "../wal/types.js";
-import { intervalFactorFor } from "./interval-factor.js";
+import { intervalBytesFor, intervalFactorFor } from "./interval-factor.js";
 import type { SnapshotStore } from "./snapshot-store.js";
 import { abandon, checkChunk, checkState } from "./state-chunks.js";
 
@@ -158,7 +158,7 @@ export class Snapshotter {
     const { entries, bytes, clock } = this.#options;
     const factor = intervalFactorFor(this.#size);
     if (index - this.#index >= entries * factor) return true;
-    if (index !== this.#index && this.#bytes >= bytes * factor) return true;
+    if (index !== this.#index && this.#bytes >= intervalBytesFor(this.#size, bytes)) return true;
     // A snapshot taken since the request already satisfies it.
     if (this.newest >= index) this.#wanted = false;
     return this.#wanted && clock.now() >= this.#notBefore;
