@@ -10,6 +10,7 @@ import { DeploymentController } from "../../src/features/deployments/controller/
 import { ProjectReader } from "../../src/features/deployments/plan/project-reader.js";
 import { DeploymentLog } from "../../src/features/deployments/queue/deployment-log.js";
 import { workingGroups } from "../../src/features/deployments/rollback/working-groups.js";
+import { Sweep } from "../../src/features/deployments/sweep/sweep.js";
 import { PodController } from "../../src/features/pods/controller/pod-controller.js";
 import { Confinement } from "../../src/features/projects/confinement/index.js";
 import { Ownership } from "../../src/features/projects/ownership.js";
@@ -18,6 +19,7 @@ import { RevisionLog } from "../../src/features/projects/revisions/revision-log.
 import { SourceStore } from "../../src/features/projects/sources/source-store.js";
 import { RestartController } from "../../src/features/restarts/controller/restart-controller.js";
 import { newClusterKey, seal, unseal } from "../../src/features/secrets/cluster-key.js";
+import { Vault } from "../../src/features/secrets/vault.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
 import { launchOf } from "../../src/state/launch.js";
 import { withOriginPin } from "../../src/state/origin-pin.js";
@@ -105,6 +107,8 @@ export async function startWorld() {
     unseal: async (storeKey, sealed) => unseal(clusterKey, storeKey, sealed),
   };
   parts.sources = new SourceStore(state, parts.sealer, parts.revisions);
+  parts.vault = new Vault(parts);
+  parts.sweep = new Sweep(parts);
   const deployer = new Deployer(parts);
   const more = { controllers: () => [] };
   /** Such as `start db@1 v1`, `up db@1 v1` and `stop db@1`, in order. */
@@ -225,6 +229,7 @@ export async function startWorld() {
   await changeLeader();
   return {
     ...parts,
+    clock,
     deployer,
     effects,
     more,

@@ -33,7 +33,7 @@ import { type ProjectData, projectData } from "./checkpoints/project-data.js";
 import { CopyController } from "./controller/copy-controller.js";
 import { DeclarationController } from "./controller/declarations.js";
 import { DeploymentController } from "./controller/deployment-controller.js";
-import { clusterEffects, lastFilesLeftovers } from "./controller/effects.js";
+import { clusterEffects } from "./controller/effects.js";
 import { copyGrants } from "./copies/plan-copy.js";
 import { COPIES_CAPABILITY, copyResolver } from "./copies/rules.js";
 import { templateOf } from "./plan/names.js";
@@ -47,6 +47,7 @@ import { QUEUE_CAPABILITY, QUEUE_KINDS } from "./queue/queue.js";
 import { DEPLOYMENT_KINDS, DEPLOYMENTS_CAPABILITY } from "./records.js";
 import { workingGroups } from "./rollback/working-groups.js";
 import { deploymentRoutes } from "./routes.js";
+import { Sweep } from "./sweep/sweep.js";
 
 export { instanceLike, templateOf } from "./plan/names.js";
 export type { ProjectUnit } from "./plan/project-reader.js";
@@ -122,6 +123,8 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
 
   const deployments = new DeploymentLog(context);
   const reader = new ProjectReader({ view, models, planner, ownership });
+  const now = (): number => performance.now();
+  const sweep = new Sweep({ store, keys, view, models, log, ownership, deployments, vault, now });
   const checkpoints = openCheckpoints(context);
   const deployer: Deployments["deployer"] = (resolvers) =>
     new Deployer({
@@ -157,8 +160,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     engine.addController("copies", copies);
     engine.addController("route holds", holdController({ store, keys, view, deployments }));
 
-    const now = (): number => performance.now();
-    const effects = clusterEffects(context, { ownership, revisions, vault, coordinator });
+    const effects = clusterEffects(context, { ownership, revisions, coordinator });
     const controller = new DeploymentController({
       store,
       keys,
@@ -172,6 +174,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       sources,
       deployments,
       reader,
+      sweep,
       effects,
       now,
     });
@@ -189,6 +192,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       now,
     });
     engine.addController("declarations", declarations);
+    engine.addController("sweep", sweep);
   }
 
   // The resolvers of all features are known only at the start.
@@ -206,7 +210,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       IMAGE_RESERVATIONS.contribute(reservationsOf(deployments, view)),
       RESERVED_ROUTES.contribute(() => reservedRoutes(view)),
       PROJECT_LEFTOVERS.contribute(copyGrants({ view, writer })),
-      PROJECT_LEFTOVERS.contribute(lastFilesLeftovers(context, { ownership, vault })),
+      PROJECT_LEFTOVERS.contribute({ remove: (project) => sweep.beforeRemoval(project) }),
       PROJECT_LEFTOVERS.contribute(deploymentLeftovers(context, deployments)),
     ],
     capabilities: context.member.isWorker

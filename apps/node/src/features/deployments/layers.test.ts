@@ -7,6 +7,7 @@ const LAYERS = [
   "index",
   "routes",
   "controller",
+  "sweep",
   "api",
   "accept",
   "protection",

@@ -25,7 +25,7 @@ export { findTmpfs } from "./memory-directory.js";
 export { referencesOf } from "./references.js";
 export { type Sealer, unsealWith } from "./sealer.js";
 export { currentVersion, referenceOf, usesOf, valueId } from "./usage.js";
-export { type Vault, valueKey } from "./vault.js";
+export { noNewUses, removalOps, type Vault, valueKey } from "./vault.js";
 
 /** How soon values that no unit on this machine needs are deleted from tmpfs. */
 const PRUNE_MS = 2_000;

@@ -41,6 +41,12 @@ export function noNewUses(keys: RegistryKeys, view: ClusterView): Compare[] {
   }));
 }
 
+/** Returns the operations that delete a secret or config file with all its versions. */
+export function removalOps(keys: RegistryKeys, kind: SecretKind, name: string): RequestOp[] {
+  const { key, rangeEnd = key } = noneUnder(valueKey(keys, valueId(referenceOf(kind, name), "")));
+  return [deleteOp(keys.of(kind, name)), { type: "delete", request: { key, rangeEnd } }];
+}
+
 /** The error for a secret or config file that does not exist. */
 export function unknownSecret(kind: SecretKind, name: string): NodeError {
   return new NodeError("not-found", `${kind} ${name} does not exist`, {
@@ -129,14 +135,8 @@ export class Vault {
   }
 
   /** Removes all versions. Throws NodeError if a unit or a deployment uses it or, without `force`, a rollback would. */
-  async remove(
-    kind: SecretKind,
-    name: string,
-    force: boolean,
-    fence: readonly Compare[] = [],
-  ): Promise<void> {
+  async remove(kind: SecretKind, name: string, force: boolean): Promise<void> {
     const { store, keys, view } = this.#options;
-    const reference = referenceOf(kind, name);
     const key = keys.of(kind, name);
     for (let attempt = 0; attempt < ATTEMPTS; attempt++) {
       await view.refresh();
@@ -145,23 +145,24 @@ export class Vault {
       for (const guard of this.#options.removalGuards ?? []) guard(kind, name);
       refuseInUse(`${kind} ${name}`, claimsOn(view, `${kind}:${name}`), force);
       const claims = claimFence(this.#options);
-      const { key: start, rangeEnd } = noneUnder(valueKey(keys, valueId(reference, "")));
       const result = await store.txn({
-        compare: [
-          unchanged(key, known.modRevision),
-          ...noNewUses(keys, view),
-          ...fence,
-          claims.compare,
-        ],
-        success: [
-          claims.write,
-          deleteOp(key),
-          { type: "delete", request: { key: start, ...(rangeEnd && { rangeEnd }) } },
-        ],
+        compare: [unchanged(key, known.modRevision), ...noNewUses(keys, view), claims.compare],
+        success: [claims.write, ...removalOps(keys, kind, name)],
       });
       if (result.succeeded) return await view.reaches(result.revision);
     }
     throw contended(kind, name);
+  }
+
+  /** Tells whether another feature's settings need a secret or config file. */
+  isGuarded(kind: SecretKind, name: string): boolean {
+    try {
+      for (const guard of this.#options.removalGuards ?? []) guard(kind, name);
+      return false;
+    } catch (error) {
+      if (!NodeError.is(error)) throw error;
+      return true;
+    }
   }
 
   /** A version that cannot be decrypted differs from every value, so that `set` repairs it. */

@@ -28,7 +28,8 @@ export async function submitUp(
   const { project } = plan;
   const { id } = ticket;
   const after = read.deployments.at(-1)?.id ?? "";
-  if (!needsPreparation(plan)) {
+  const files = services.flatMap((service) => service.files);
+  if (!needsPreparation(plan) && stored.keepsAll(files)) {
     const submitted = await submit(api, project, id, { request, after });
     ticket.markUsed();
     return submitted;
@@ -47,7 +48,7 @@ export async function submitUp(
     await data.warnOfAnonymousVolumes(services, () => true);
   }
   signal.throwIfAborted();
-  await stored.store(services.flatMap((service) => service.files));
+  await stored.store(files);
 
   // The submitted plan chooses the machine of each new volume. The deployment waits until they are filled.
   const hasNewVolumes = plan.binds.some((bind) => bind.isNew);

@@ -50,6 +50,10 @@ export async function finishDeployment(
   await revisions.confirm(project, working);
   if (action === "up" && phase === "done") await confirmRevision(project, program, options);
 
+  // The new revision has pushed out the oldest. Other actions leave no file unused.
+  const freesFiles = deploysFiles || action === "down" || action === "rm";
+  if (freesFiles && phase === "done") await options.sweep.afterSuccess(stored);
+
   const change: Partial<DeploymentRecord> = {
     tasks,
     phase,

@@ -2,6 +2,7 @@ import type { FeatureContext } from "../../feature.js";
 import type { Projects } from "../../projects/index.js";
 import type { ProjectReader } from "../plan/project-reader.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
+import type { Sweep } from "../sweep/sweep.js";
 import type { Effects } from "./step-run.js";
 
 /** The parts of the daemon that the leader uses to run deployments. */
@@ -10,6 +11,7 @@ export interface DeploymentControllerOptions
     Pick<Projects, "confinement" | "revisions" | "sources" | "ownership"> {
   readonly deployments: DeploymentLog;
   readonly reader: ProjectReader;
+  readonly sweep: Sweep;
   readonly effects: Effects;
   /** A monotonic clock in milliseconds. */
   readonly now: () => number;

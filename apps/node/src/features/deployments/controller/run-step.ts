@@ -32,7 +32,7 @@ export function failureOf({ code, message, hint, diagnostics }: NodeError): Depl
 
 /** Evaluates a step that waits for the cluster, or for an effect that it starts once. */
 function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: StepRun): Outcome {
-  const { view, memory, effects, project, fence } = run;
+  const { view, memory, effects, project, origin } = run;
   const awaitEffect = (work: () => Promise<unknown>): Outcome =>
     memory.answer("", work) ? { type: "next" } : { type: "wait", ms: ANSWER_MS };
   switch (step.type) {
@@ -53,7 +53,7 @@ function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: Ste
     case "await-restart":
       return awaitRestart(step.unit, run);
     case "clean-up":
-      return awaitEffect(() => effects.cleanUp(project, step, fence));
+      return awaitEffect(() => effects.cleanUp(project, step, origin.deployment));
     case "stop-timeout":
       return awaitEffect(async () => {
         for (const unit of step.units) {

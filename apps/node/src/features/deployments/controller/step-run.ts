@@ -36,11 +36,11 @@ export interface Effects {
   setStopTimeout(unit: string, machine: string, timeoutMs: number): Promise<void>;
   /** Never rejects. */
   prepareData(job: DataJob, origin: Origin, isTrial: boolean): Promise<Prepared>;
-  /** `fence` holds while the deployment is at this step. */
+  /** Deletes volumes and keys, for as long as the deployment `PROJECT/ID` is running. */
   cleanUp(
     project: string,
     step: Extract<Step, { type: "clean-up" }>,
-    fence: readonly Compare[],
+    deployment: string,
   ): Promise<void>;
 }
 
@@ -55,7 +55,6 @@ export interface StepRun
   readonly origin: Origin;
   readonly task: Task;
   readonly files: Program["files"];
-  readonly fence: readonly Compare[];
   readonly memory: StepMemory;
   /** The time of a monotonic clock. */
   readonly nowMs: number;

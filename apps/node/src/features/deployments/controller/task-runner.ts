@@ -1,7 +1,6 @@
 import type { DeploymentFailure } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
-import { unchanged } from "../../../state/registry.js";
 import { refuseUnconfined } from "../accept/admission.js";
 import { usesStaged } from "../accept/staged-images.js";
 import { isWrite, type Program, type Task } from "../plan/program.js";
@@ -131,7 +130,7 @@ export class TaskRunner {
     index: number,
     position: number,
   ): Outcome {
-    const { project, id, key, modRevision } = stored;
+    const { project, id } = stored;
     const step = task.steps[position];
     if (step === undefined) return { type: "next" };
 
@@ -164,7 +163,6 @@ export class TaskRunner {
       origin: { deployment: `${project}/${id}`, term: this.#leadership },
       task,
       files,
-      fence: [unchanged(key, modRevision)],
       memory,
       nowMs,
     };
@@ -213,14 +211,6 @@ function mayTakeStep(pass: Pass, index: number, task: Task): boolean {
   if (gate === "skip" || hasNothingToUndo) {
     const state = hasNothingToUndo ? "done" : "skipped";
     pass.tasks = pass.tasks.with(index, { ...record, state });
-    return false;
-  }
-
-  // The record fences the cleanup, and must not change while that runs. So save all changes first.
-  const isSaved = record.state !== "waiting" && pass.tasks === pass.stored.record.tasks;
-  if (task.steps[record.step]?.type === "clean-up" && !isSaved) {
-    pass.tasks = pass.tasks.with(index, { ...record, state: "applying" });
-    pass.waitMs = 0;
     return false;
   }
   return true;

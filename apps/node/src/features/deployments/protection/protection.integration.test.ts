@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { isActiveDeployment } from "@flotilla/client";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
 import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { capabilityUsers } from "../../../daemon/features.js";
@@ -14,9 +14,7 @@ import { ingressResolver } from "../../ingress/resolver.js";
 import { unitFence } from "../../ingress/route-fence.js";
 import { routeFor } from "../../ingress/route-table.js";
 import { whyClosed } from "../../ingress/status.js";
-import { Vault } from "../../secrets/vault.js";
 import { CopyController } from "../controller/copy-controller.js";
-import { clusterEffects } from "../controller/effects.js";
 import { COPIES_CAPABILITY, copyResolver } from "../copies/rules.js";
 import { holdController } from "./holds.js";
 import { reservedRoutes } from "./reserve-routes.js";
@@ -80,16 +78,6 @@ async function start() {
     return new Registry(world).putUnit(name, content, "inactive", { replace: true, fencing });
   }
   return { ...world, routes, answer, watch, deployIn, putUnit };
-}
-
-/** Gives a world the real clean-up. Returns a `deploy` whose simulated clock waits for it. */
-function withCleanUp(world, vault) {
-  const cleanUp = vi.fn(clusterEffects(world, { ...world, vault }).cleanUp);
-  world.effects.cleanUp = cleanUp;
-  return async (request) => {
-    const { id } = await world.submit(request);
-    return world.finish(id, () => cleanUp.mock.results.at(-1)?.value);
-  };
 }
 
 describe("a protected path", () => {
@@ -226,15 +214,9 @@ describe("a protected path", () => {
     await world.up([web]);
     await world.up([serving("web", [`a.test 80 basic-auth=${held}`], { act: "fail" })]);
 
-    const removed = [];
-    const vault = {
-      list: (kind) =>
-        kind === "secret" ? [held, unused].map((name) => ({ name, units: [] })) : [],
-      remove: async (_, name) => removed.push(name),
-    };
-    const deploy = withCleanUp(world, vault);
-    await deploy({ action: "up", services: [service("db")], partial: true });
-    expect(removed).toEqual([unused]);
+    await world.put("secret", unused, { versions: ["1"], createdAt: 0, updatedAt: 0 });
+    await world.up([service("db")], { partial: true });
+    expect([held, unused].filter((name) => world.view.records.secret.has(name))).toEqual([held]);
   });
 
   it("stays closed after rm, because the project still declares it", async () => {
@@ -555,11 +537,7 @@ describe("a rollback", () => {
 
   it("finds the uploads of the only service after that was renamed", async () => {
     const world = await start();
-    const vault = {
-      list: (kind) => new Vault(world).list(kind),
-      remove: (kind, name) => world.remove(kind, name),
-    };
-    const deploy = withCleanUp(world, vault);
+    const { deploy } = world;
     for (const [index, name] of ["web", "site"].entries()) {
       const upload = `compose.shop.users.${String(index).repeat(12)}`;
       await world.put("secret", upload, { versions: ["1"], createdAt: 0, updatedAt: 0 });
