@@ -210,8 +210,8 @@ describe("a protected path", () => {
   it("keeps the uploaded users of a failed update through another service's clean-up", async () => {
     const world = await start();
     const [held, unused] = ["a", "b"].map((digit) => `compose.shop.users.${digit.repeat(12)}`);
-    await world.put("secret", held, { versions: ["1"], createdAt: 0, updatedAt: 0 });
     await world.up([web]);
+    await world.put("secret", held, { versions: ["1"], createdAt: 0, updatedAt: 0 });
     await world.up([serving("web", [`a.test 80 basic-auth=${held}`], { act: "fail" })]);
 
     await world.put("secret", unused, { versions: ["1"], createdAt: 0, updatedAt: 0 });
