@@ -5,7 +5,7 @@ import { PassLoop } from "./pass-loop.js";
 const log = pino({ level: "silent" });
 
 function loop(pass: () => Promise<void>): PassLoop {
-  const made = new PassLoop({ pass, intervalMs: 1_000_000, log });
+  const made = new PassLoop({ task: "work", pass, intervalMs: 1_000_000, log });
   onTestFinished(() => made[Symbol.asyncDispose]());
   return made;
 }
@@ -56,7 +56,7 @@ it("a paced loop pauses in a burst of costly passes, and loses no wake", async (
     while (performance.now() < start + 20);
     if (passes.push({ start, end: performance.now() }) < 6) paced.wake();
   };
-  await using paced = new PassLoop({ pass, intervalMs: 1_000_000, log, paced: true });
+  await using paced = new PassLoop({ task: "work", pass, intervalMs: 1_000_000, log, paced: true });
   paced.wake();
   await expect.poll(() => passes.length, { timeout: 10_000 }).toBe(6);
   expect(passes[5].start - passes[4].end).toBeGreaterThan(60);

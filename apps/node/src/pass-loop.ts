@@ -1,8 +1,10 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
+import { backgroundTask } from "./background-task.js";
 
 export interface PassLoopOptions {
+  /** Describes the work in logs and findings. It follows "cannot", and is unique in the daemon. */
+  readonly task: string;
   /** Reconciles the actual state with the desired state. Called again after every wake. */
   readonly pass: () => Promise<void>;
   /** The interval between passes when nothing wakes the loop, in milliseconds. */
@@ -26,7 +28,8 @@ const EARLY_MS = 2;
 
 /**
  * Runs a pass periodically and whenever it is woken. Passes never overlap: any number of wakes
- * during a pass cause one more. A failed pass is retried at the next wake.
+ * during a pass cause one more. A failed pass is retried at the next wake, and becomes a
+ * finding if it keeps failing.
  */
 export class PassLoop implements AsyncDisposable {
   readonly #options: PassLoopOptions;
@@ -77,10 +80,12 @@ export class PassLoop implements AsyncDisposable {
       if (pauseMs >= PAUSE_MS_MIN) await delay(pauseMs);
       if (this.#stopped) return;
       this.#again = false;
+      const task = backgroundTask(this.#options.log, this.#options.task);
       try {
         await (this.#options.paced ? this.#pacedPass() : this.#options.pass());
+        task.succeeded();
       } catch (error) {
-        this.#options.log.warn({ reason: messageOf(error) }, "reconciliation failed; retrying");
+        task.failed(error);
         return;
       }
     }

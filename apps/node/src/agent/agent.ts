@@ -1,5 +1,6 @@
 import { messageOf } from "@flotilla/internal";
 import { parseUnitName, type UnitModel } from "@flotilla/units";
+import { backgroundTask } from "../background-task.js";
 import { PassLoop } from "../pass-loop.js";
 import { type DependentsOptions, withDependents, withStarters } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
@@ -65,7 +66,13 @@ export class Agent implements AsyncDisposable {
   constructor(options: AgentOptions) {
     this.#options = options;
     const { intervalMs, log, view, machineId } = options;
-    this.#loop = new PassLoop({ pass: () => this.#reconcile(), intervalMs, log, paced: true });
+    this.#loop = new PassLoop({
+      task: "reconcile this machine's units",
+      pass: () => this.#reconcile(),
+      intervalMs,
+      log,
+      paced: true,
+    });
     this.#stopListening = [
       view.onChange((concerned) => {
         if (this.#isWaiting || concerned.has(machineId)) this.#loop.wake();
@@ -325,10 +332,12 @@ export class Agent implements AsyncDisposable {
       const file = template && fileOn(view, template, machineId);
       if (template && file) needed.set(template, file);
     }
+    const task = backgroundTask(log, "load the templates of sockets");
     try {
       await this.#templates.settle(needed);
+      task.succeeded();
     } catch (error) {
-      log.warn({ reason: messageOf(error) }, "a template cannot be loaded");
+      task.failed(error);
     }
   }
 

@@ -1,10 +1,10 @@
 import { execFile } from "node:child_process";
 import { existsSync } from "node:fs";
 import { promisify } from "node:util";
-import { messageOf } from "@flotilla/internal";
 import { BUILTIN_TARGETS } from "@flotilla/supervisor";
 import { isValidUnitName, NEEDS, namedBy, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
+import { backgroundTask } from "../background-task.js";
 
 /** A unit starts only on an answer that is at most this old, in milliseconds. */
 const FRESH_MS = 1_000;
@@ -34,7 +34,6 @@ export class HostUnits {
   #states: ReadonlyMap<string, HostUnitState> = new Map();
   #answeredAt = Number.NEGATIVE_INFINITY;
   #isQuerying = false;
-  #isFailing = false;
 
   constructor(options: HostUnitsOptions) {
     this.#options = options;
@@ -87,14 +86,12 @@ export class HostUnits {
     const { log, onAnswer } = this.#options;
     this.#isQuerying = true;
     let found: readonly HostUnitState[] = [];
+    const task = backgroundTask(log, "read the state of the host's systemd units");
     try {
       found = await systemctlShow(names);
-      this.#isFailing = false;
+      task.succeeded();
     } catch (error) {
-      const reason = messageOf(error);
-      if (!this.#isFailing)
-        log.warn({ reason }, "cannot read the state of the host's systemd units");
-      this.#isFailing = true;
+      task.failed(error);
     }
     // After a failure, the last known states remain.
     const before = this.#states;

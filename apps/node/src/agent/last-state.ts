@@ -4,6 +4,7 @@ import { messageOf } from "@flotilla/internal";
 import { syncPath } from "@flotilla/internal/node";
 import type { Logger } from "pino";
 import * as v from "valibot";
+import { backgroundTask } from "../background-task.js";
 import type { SavedRecord } from "../state/cluster-view.js";
 import { recordsToSave, type SavedRecordsSource } from "../state/saved-records.js";
 
@@ -55,7 +56,6 @@ export class LastStateWriter {
   /** The write that waits for the current one. There is at most one. */
   #queued: Promise<void> | undefined;
   #written: string | undefined;
-  #isFailing = false;
   #isClosed = false;
 
   constructor(options: LastStateOptions) {
@@ -106,6 +106,7 @@ export class LastStateWriter {
     if (!view.listed || !view.machines.has(machineId)) return;
     const file = join(dataDirectory, FILE);
     const draft = `${file}.new`;
+    const task = backgroundTask(log, "save the state");
     try {
       const text = JSON.stringify({ format: 1, records: recordsToSave(this.#options) });
       if (text === this.#written) return;
@@ -113,10 +114,9 @@ export class LastStateWriter {
       await rename(draft, file);
       await syncPath(dataDirectory);
       this.#written = text;
-      this.#isFailing = false;
+      task.succeeded();
     } catch (error) {
-      if (!this.#isFailing) log.warn({ file, reason: messageOf(error) }, "cannot save the state");
-      this.#isFailing = true;
+      task.failed(error);
       this.#written = undefined;
       // An outdated file could start a unit whose data has moved away since.
       await Promise.allSettled([rm(file, { force: true }), rm(draft, { force: true })]);

@@ -1,6 +1,6 @@
-import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
+import { backgroundTask } from "../background-task.js";
 import { withLimit } from "../limited.js";
 import { RetryDelay } from "../retry-delay.js";
 import { textOf } from "../state/records.js";
@@ -98,6 +98,7 @@ export class MachineEndpoints {
       const { lease } = presence;
       if (state === "stored" || lease === undefined || this.#closing.signal.aborted) return;
       entry.state = "stored";
+      const task = backgroundTask(log, `update the discovery record ${key}`);
       try {
         await withLimit(this.#closing.signal, WRITE_MS, async (signal) => {
           if (state === "doubtful") {
@@ -108,10 +109,11 @@ export class MachineEndpoints {
           else await store.delete(key, { signal });
         });
         this.#retryDelay.reset();
+        task.succeeded();
       } catch (error) {
         // A worker may not delete a key that does not exist, so the next attempt looks first.
         if (entry.state === "stored") entry.state = value === undefined ? "doubtful" : "changed";
-        log.debug({ key, reason: messageOf(error) }, "cannot update discovery; retrying");
+        task.failed(error);
         this.#retryLater();
       }
     });

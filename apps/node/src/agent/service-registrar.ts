@@ -1,10 +1,10 @@
 import { isIPv6 } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { encodeEndpoint, instanceKey } from "@flotilla/discovery";
-import { messageOf } from "@flotilla/internal";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { FlotillaSection } from "@flotilla/units";
 import type { Logger } from "pino";
+import { backgroundTask } from "../background-task.js";
 import type { MachineEndpoints } from "./machine-endpoints.js";
 import { unitStatus } from "./unit-status.js";
 
@@ -118,6 +118,7 @@ export class ServiceRegistrar implements AsyncDisposable {
       if (key !== undefined) await endpoints.set(key, undefined);
       return undefined;
     }
+    const task = backgroundTask(log, `register ${unit} in discovery`);
     try {
       const endpoint = endpointOf(unit);
       if (key !== undefined || endpoint === undefined) return key;
@@ -126,9 +127,10 @@ export class ServiceRegistrar implements AsyncDisposable {
       const made = instanceKey(endpoint.service, id, domain);
       await endpoints.set(made, record);
       log.info({ unit, host, ...endpoint, config: undefined }, "registered in discovery");
+      task.succeeded();
       return made;
     } catch (error) {
-      log.warn({ unit, reason: messageOf(error) }, "discovery registration failed");
+      task.failed(error);
       return key;
     }
   }

@@ -1,8 +1,9 @@
 import { isDeepStrictEqual } from "node:util";
-import { messageOf, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import type { Compare, KeyValue } from "@flotilla/kv";
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import type { Logger } from "pino";
+import { backgroundTask } from "../background-task.js";
 import { withLimit } from "../limited.js";
 import { RetryDelay } from "../retry-delay.js";
 import type { ClusterView } from "../state/cluster-view.js";
@@ -183,19 +184,18 @@ export class StatePublisher implements AsyncDisposable {
       const { writes } = guardedLimits(txnOpsMax(this.#options.store));
       const names = [...this.#dirty].slice(0, Math.min(AT_ONCE, writes));
       for (const name of names) this.#dirty.delete(name);
+      const task = backgroundTask(this.#options.log, "publish unit states");
       try {
         const refused = await this.#publish(names, lease, signal);
         retry.reset();
+        task.succeeded();
         if (refused.length === 0) continue;
         // Their records changed concurrently. The view will show that shortly.
         for (const name of refused) this.#dirty.add(name);
       } catch (error) {
         if (signal.aborted) return;
         for (const name of names) this.#dirty.add(name);
-        this.#options.log.debug(
-          { units: names, reason: messageOf(error) },
-          "cannot publish unit states; retrying",
-        );
+        task.failed(error);
       }
       await sleep(retry.next((this.#options.presence.ttlSeconds * 1_000) / 4), signal);
     }

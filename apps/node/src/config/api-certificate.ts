@@ -1,4 +1,6 @@
 import { statSync } from "node:fs";
+import type { Logger } from "pino";
+import { backgroundTask } from "../background-task.js";
 import { type ApiTls, readApiTls } from "./api-access.js";
 import type { Config } from "./options.js";
 
@@ -8,13 +10,15 @@ const CHECK_MS = 500;
 /** The API's current certificate. It is read again when its files change. */
 export class ApiCertificate {
   readonly #config: Config;
+  readonly #log: Logger;
   #tls: ApiTls | undefined;
   #stamp: string;
   #checkedAt = performance.now();
 
   /** Throws NodeError `bad-option` if the files are unusable. */
-  constructor(config: Config) {
+  constructor(config: Config, log: Logger) {
     this.#config = config;
+    this.#log = log;
     this.#stamp = stampOf(config);
     this.#tls = readApiTls(config);
   }
@@ -24,12 +28,15 @@ export class ApiCertificate {
     const now = performance.now();
     if (this.#tls === undefined || now - this.#checkedAt < CHECK_MS) return this.#tls;
     this.#checkedAt = now;
+    const task = backgroundTask(this.#log, "reload the API's certificate");
     try {
       const stamp = stampOf(this.#config);
       if (stamp !== this.#stamp) this.#tls = readApiTls(this.#config);
       this.#stamp = stamp;
-    } catch {
-      // A half-written file: keep the old certificate until the next check.
+      task.succeeded();
+    } catch (error) {
+      // A file may be half-written, so keep the old certificate until the next check.
+      task.failed(error);
     }
     return this.#tls;
   }

@@ -6,6 +6,7 @@ import type { MachineUnits } from "../agent/machine-units.js";
 import { offlineFindings } from "../agent/offline-findings.js";
 import { startMachineUnits } from "../agent/start-machine-units.js";
 import type { Checks } from "../api/doctor/checks.js";
+import { reportingTo } from "../background-task.js";
 import { type Closer, closeAll } from "../closers.js";
 import { checkReach } from "../config/check-reach.js";
 import type { Engine } from "../engine/engine.js";
@@ -13,6 +14,7 @@ import { startEngine } from "../engine/start-engine.js";
 import type { Feature, FeatureContext, RunningParts } from "../features/feature.js";
 import { clusterSize } from "../state/cluster-size.js";
 import type { MachineRecord } from "../state/records.js";
+import { TaskFailures } from "../task-failures.js";
 import { VERSION } from "../version.js";
 import { capabilityUsers, FEATURES } from "./features.js";
 import { startDns } from "./listen-dns.js";
@@ -44,7 +46,8 @@ export async function createNode(options: NodeOptions): Promise<FlotillaNode> {
 /** Starts the components in order, and adds each to `closers`, which a shutdown runs in reverse. */
 async function assemble(options: NodeOptions, closers: Closer[]): Promise<FlotillaNode> {
   checkReach(options.config);
-  const core = await openCore(options, closers);
+  const failures = new TaskFailures(() => performance.now());
+  const core = await openCore({ ...options, log: reportingTo(failures, options.log) }, closers);
   const { context } = core;
   const { config, store, view, machineId, log } = context;
   const features = await openFeatures(FEATURES, context, closers);
@@ -54,6 +57,7 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const health = (): Health => healthOf(machineId, presence, isUp);
   const checks: Checks[] = [
     { machine: () => coreFindings(core, running) },
+    { machine: () => failures.findings(config.name, view.engine?.value === machineId) },
     { machine: () => dns?.findings() ?? [] },
   ];
   const alsoOnLoopback = options.apiOnLoopback === true;

@@ -92,7 +92,7 @@ export async function openCore(options: NodeOptions, closers: Closer[]): Promise
   const store = adapted.keyValue;
 
   // Create the view. A reload may replace the certificate, so its users ask for it each time.
-  const certificate = new ApiCertificate(config);
+  const certificate = new ApiCertificate(config, log);
   const tls = (): ApiCertificate["tls"] => certificate.tls;
   const feed = isWorker
     ? workerFeed({ store, keys, machineId, ttlMs: () => ttl.ms, log, view: listedView, tls })

@@ -1,8 +1,9 @@
 import { hostname } from "node:os";
-import { anySignal, messageOf, sleep } from "@flotilla/internal";
+import { anySignal, sleep } from "@flotilla/internal";
 import { publishMachineName } from "../agent/machine-name.js";
 import type { MachinePresence } from "../agent/machine-presence.js";
 import { newPeerKey, PeerKey } from "../api/auth/peer-key.js";
+import { backgroundTask } from "../background-task.js";
 import type { Closer } from "../closers.js";
 import type { RunningParts } from "../features/feature.js";
 import { claimCluster, firstValue } from "../state/claim-cluster.js";
@@ -100,12 +101,14 @@ export class Registration {
     }
 
     while (!this.#signal.aborted) {
+      const task = backgroundTask(log, "publish the machine's name");
       try {
         await this.announce(running);
         this.complete(running);
+        task.succeeded();
         return;
       } catch (error) {
-        log.warn({ reason: messageOf(error) }, "cannot publish the machine's name; retrying");
+        task.failed(error);
         await sleep(RETRY_MS, this.#signal);
       }
     }

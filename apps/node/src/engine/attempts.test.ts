@@ -4,7 +4,7 @@ import { Attempts } from "./attempts.js";
 
 it("retries failed items with backoff, without blocking other items", async () => {
   let now = 0;
-  const attempts = new Attempts(pino({ level: "silent" }), () => now);
+  const attempts = new Attempts("handle", pino({ level: "silent" }), () => now);
   let tried: string[] = [];
   let isBroken = true;
   const round = async (...names: string[]) => {

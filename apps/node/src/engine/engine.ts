@@ -85,13 +85,19 @@ export class Engine implements AsyncDisposable {
     this.#options = options;
     const { intervalMs, log } = options;
     this.#requestBytes = options.requestBytes ?? REQUEST_BYTES;
-    this.#attempts = new Attempts(log);
-    this.#loop = new PassLoop({ pass: () => this.#pass(), intervalMs, log, paced: true });
+    this.#attempts = new Attempts("run the controller for", log);
+    this.#loop = new PassLoop({
+      task: "run the engine",
+      pass: () => this.#pass(),
+      intervalMs,
+      log,
+      paced: true,
+    });
     this.#stopListening = options.view.onChange(() => this.#loop.wake());
     options.presence.onRegistered(() => this.#loop.wake());
   }
 
-  /** Adds a controller. Its failures are logged under `name`, and do not block the others. */
+  /** Adds a controller. Its failures are reported under `name`, and do not block the others. */
   addController(name: string, controller: Controller): void {
     this.#controllers.set(name, controller);
     this.#loop.wake();
@@ -111,11 +117,6 @@ export class Engine implements AsyncDisposable {
     if (this.#failures.count > 1) return this.#failures.reason;
     const isPaused = performance.now() < this.#pausedUntil;
     return isPaused ? "the store rejects every decision as outdated" : undefined;
-  }
-
-  /** The controllers that keep failing. */
-  get failingControllers(): Attempts["failing"] {
-    return this.#attempts.failing;
   }
 
   /** Stops deciding and lets another engine lead at once. */

@@ -102,6 +102,7 @@ export const FINDING_CODES = {
     "no-engine": "No manager places units.",
     "placement-stalled": "Placements are not being written.",
     "controller-failing": "One of the leader's controllers keeps failing.",
+    "task-failing": "A machine's background task keeps failing.",
   },
   Ingress: {
     "ingress-conflict":

@@ -13,6 +13,7 @@ const WITHOUT_QUORUM: readonly FindingCode[] = [
   "store-write-refused",
   "placement-stalled",
   "controller-failing",
+  "task-failing",
   "check-failed",
 ];
 

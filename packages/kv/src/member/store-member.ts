@@ -116,6 +116,7 @@ export class RunningMember implements StoreMember {
       inSync: group.isLeader ? membersInSync(status).map(publicId) : [],
       alarms: backend.store.alarms.list(),
       diskFull,
+      ...(status.snapshotError && { snapshotError: status.snapshotError.message }),
     };
   }
 

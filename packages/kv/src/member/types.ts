@@ -273,4 +273,6 @@ export interface StoreStatus {
   readonly alarms: readonly RaisedAlarm[];
   /** True while the log disk is full. The member cannot write until space is freed. */
   readonly diskFull: boolean;
+  /** The reason, if the last snapshot has failed. The log grows until one succeeds. */
+  readonly snapshotError?: string;
 }

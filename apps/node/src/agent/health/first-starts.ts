@@ -2,12 +2,12 @@ import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { mkdir, readdir, rename, rm, stat, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { messageOf } from "@flotilla/internal";
 import { isUploadSource } from "@flotilla/internal/compose";
 import type { PreparationHook, PreparationRequest, PreparedImage } from "@flotilla/supervisor";
 import { type ContainerSection, healthTestCommand, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import * as v from "valibot";
+import { backgroundTask } from "../../background-task.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { isTemporaryPath } from "../../state/local-data.js";
 import { isFromCompose } from "../../state/unit-models.js";
@@ -168,11 +168,10 @@ export class FirstStarts implements PreparationHook {
       await rename(`${path}.new`, path);
       await this.#prune();
     };
+    const task = backgroundTask(log, "record the start of a container");
     const done: Promise<void> = (this.#writes.get(unit) ?? Promise.resolve())
       .then(write)
-      .catch((error: unknown) => {
-        log.warn({ unit, reason: messageOf(error) }, "cannot record the start of a container");
-      })
+      .then(task.succeeded, task.failed)
       .finally(() => this.#writes.get(unit) === done && this.#writes.delete(unit));
     this.#writes.set(unit, done);
     return done;

@@ -1,7 +1,7 @@
-import { messageOf } from "@flotilla/internal";
 import type { KeyValue, KeyValuePair } from "@flotilla/kv";
 import type { Logger } from "pino";
 import * as v from "valibot";
+import { backgroundTask } from "../../background-task.js";
 import { withLimit } from "../../limited.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
@@ -101,10 +101,12 @@ export class EventTimes {
     if (this.#options.isWorker || signal.aborted || this.#timer !== undefined) return;
     if (this.#clock.newest <= this.#saved) return;
     this.#timer = setTimeout(async () => {
+      const task = backgroundTask(this.#options.log, "store the times of events");
       try {
         await withLimit(signal, STORE_MS, (limit) => this.#save(limit));
+        task.succeeded();
       } catch (error) {
-        this.#options.log.debug({ reason: messageOf(error) }, "cannot store the times of events");
+        if (!signal.aborted) task.failed(error);
       }
       this.#timer = undefined;
       this.#schedule();

@@ -37,7 +37,7 @@ export class ExitController implements Controller {
 
   constructor(options: ExitControllerOptions) {
     this.#options = options;
-    this.#attempts = new Attempts(options.log);
+    this.#attempts = new Attempts("handle the exit of", options.log);
     // A timer may adopt a run that has already ended.
     this.#outdated = (["states", "units"] as const).map(
       (records) => new TrackedNames(options.view, records, (name) => this.#isOutdated(name)),

@@ -43,7 +43,7 @@ export class RetryController implements Controller {
   constructor(options: RetryControllerOptions) {
     this.#options = options;
     this.#now = options.now ?? Date.now;
-    this.#attempts = new Attempts(options.log);
+    this.#attempts = new Attempts("reschedule", options.log);
     const { view } = options;
     this.#givenUp = new TrackedNames(view, "states", (name) =>
       [...(view.states.get(name)?.values() ?? [])].some(

@@ -56,7 +56,7 @@ export class RolloutController implements Controller {
   constructor(options: RolloutControllerOptions) {
     this.#options = options;
     this.#observer = new Observer(options);
-    this.#attempts = new Attempts(options.log, options.now);
+    this.#attempts = new Attempts("roll out", options.log, options.now);
   }
 
   run(leadership: number): Promise<number | undefined> {

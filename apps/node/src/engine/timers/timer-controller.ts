@@ -35,7 +35,7 @@ export class TimerController implements Controller {
   constructor(options: TimerControllerOptions) {
     this.#options = options;
     this.#now = options.now ?? Date.now;
-    this.#attempts = new Attempts(options.log);
+    this.#attempts = new Attempts("run the timer", options.log);
     this.#timers = new TrackedNames(
       options.view,
       "units",

@@ -81,8 +81,12 @@ async function openAlerts(context: FeatureContext, { secrets }: Needs): Promise<
   }
 
   // The loops start now, because a machine that boots without a quorum may never get to `start`.
-  const loops = (member.isWorker ? [] : [sendAlerts, reportOutage]).map(
-    (pass) => new PassLoop({ pass, intervalMs: PASS_MS, log }),
+  const tasks = [
+    { task: "send alerts", pass: sendAlerts },
+    { task: "watch for a lost quorum", pass: reportOutage },
+  ];
+  const loops = (member.isWorker ? [] : tasks).map(
+    (work) => new PassLoop({ ...work, intervalMs: PASS_MS, log }),
   );
   if (member.isWorker) outages.setReceivers([]);
 

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import type { Finding } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import * as v from "valibot";
+import { backgroundTask } from "../../background-task.js";
 import { readJsonFile, writeJsonFile } from "../../pki/files.js";
 import type { FeatureContext } from "../feature.js";
 import { Outbox } from "./outbox.js";
@@ -85,12 +86,15 @@ export class OutageWatch {
     const content = this.#entries.map(({ target, outbox }) => ({ ...target, state: outbox.state }));
     const text = JSON.stringify(content);
     if (text === this.#saved) return;
+    const task = backgroundTask(this.#options.log, "save the receivers of alerts");
     try {
       if (content.length === 0) rmSync(this.#file, { force: true });
       else writeJsonFile(this.#file, content);
       this.#saved = text;
-    } catch {
-      // A full disk has a finding of its own and must not stop alerts. The next call tries again.
+      task.succeeded();
+    } catch (error) {
+      // A full disk must not stop alerts. The next call tries again.
+      task.failed(error);
     }
   }
 }

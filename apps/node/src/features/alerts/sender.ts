@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { Finding } from "@flotilla/client";
+import { backgroundTask } from "../../background-task.js";
 import { withLimit } from "../../limited.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { encodeRecord } from "../../state/records.js";
@@ -102,6 +103,7 @@ export class Sender {
     };
     // A shutdown does not cancel this write, or the next sender would repeat the last message.
     // If it fails, the next pass tries again.
-    await store.txn(request, { signal: AbortSignal.timeout(STORE_MS) }).catch(() => undefined);
+    const saving = store.txn(request, { signal: AbortSignal.timeout(STORE_MS) });
+    await backgroundTask(log, `save the state of the alert receiver ${name}`).watch(saving);
   }
 }

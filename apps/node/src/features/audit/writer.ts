@@ -1,5 +1,5 @@
-import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../background-task.js";
 import { withLimit } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
 import type { AuditQueue } from "./queue.js";
@@ -22,13 +22,17 @@ export class AuditWriter {
   readonly #loop: PassLoop;
   readonly #closing = new AbortController();
   #writing: Promise<void> | undefined;
-  #isFailing = false;
 
   constructor(queue: AuditQueue, sink: Sink, log: Logger) {
     this.#queue = queue;
     this.#sink = sink;
     this.#log = log;
-    this.#loop = new PassLoop({ pass: () => this.flush(), intervalMs: PASS_MS, log });
+    this.#loop = new PassLoop({
+      task: "flush the audit queue",
+      pass: () => this.flush(),
+      intervalMs: PASS_MS,
+      log,
+    });
   }
 
   /** Writes a batch of the entries that wait now. If that fails, they keep waiting. */
@@ -54,6 +58,7 @@ export class AuditWriter {
 
   async #write(records: readonly AuditRecord[], signal: AbortSignal, ms: number): Promise<void> {
     if (records.length === 0) return;
+    const task = backgroundTask(this.#log, "store audit entries");
     try {
       await withLimit(signal, ms, async (limit) => {
         for (let at = 0; at < records.length; at += BATCH) {
@@ -62,11 +67,10 @@ export class AuditWriter {
           this.#queue.written(batch);
         }
       });
-      this.#isFailing = false;
+      task.succeeded();
     } catch (error) {
-      if (signal.aborted || this.#isFailing) return;
-      this.#isFailing = true;
-      this.#log.warn({ reason: messageOf(error) }, "cannot store audit entries; retrying");
+      if (signal.aborted) return;
+      task.failed(error);
     }
   }
 }

@@ -1,4 +1,4 @@
-import { messageOf } from "@flotilla/internal";
+import { backgroundTask } from "../../background-task.js";
 import type { Controller } from "../../engine/engine.js";
 import { backupsFeature, isPaused } from "../backups/index.js";
 import { dataFeature } from "../data/index.js";
@@ -90,13 +90,14 @@ function autoUpdateController(options: UpdaterOptions): Controller {
         .sort((a, b) => (next.get(a) ?? 0) - (next.get(b) ?? 0));
       for (const project of due.slice(0, CONCURRENT_MAX - running)) {
         next.set(project, Infinity);
+        const task = backgroundTask(log, `update the images of project ${project}`);
         const failed = (error: unknown): number => {
-          if (!signal.aborted)
-            log.warn({ project, reason: messageOf(error) }, "cannot update images");
+          if (!signal.aborted) task.failed(error);
           return RETRY_MS;
         };
         void new Updater(options, project, leadership)
           .step()
+          .then(task.succeeded)
           .then(() => STEP_MS, failed)
           .then((pauseMs) => next.set(project, performance.now() + pauseMs));
       }

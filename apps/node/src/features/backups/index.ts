@@ -105,7 +105,7 @@ async function openBackups(given: FeatureContext, needs: BackupNeeds): Promise<F
         recorded = version;
         await startWhatIsDue(director, Date.now());
       };
-      loop = new PassLoop({ pass, intervalMs: SCHEDULE_MS, log });
+      loop = new PassLoop({ task: "schedule backups", pass, intervalMs: SCHEDULE_MS, log });
     },
     async close() {
       closing.abort(new NodeError("failed", `flotillad on ${config.name} is stopping`));

@@ -73,7 +73,13 @@ function maintainQuotas({ member, view, models, keys }: FeatureContext, log: Log
     );
     for (const name of added) done.add(name);
   };
-  const loop = new PassLoop({ pass, intervalMs: QUOTA_MS, log, paced: true });
+  const loop = new PassLoop({
+    task: "set the quotas of containers' stores",
+    pass,
+    intervalMs: QUOTA_MS,
+    log,
+    paced: true,
+  });
   view.onChange(() => loop.wake());
   return (): Promise<void> => {
     closing.abort();

@@ -36,6 +36,7 @@ export class MachineEndpoint {
   constructor(context: FeatureContext, network: MachineNetwork, log: Logger) {
     this.#context = context;
     this.#loop = new PassLoop({
+      task: "serve the store to containers",
       pass: () => this.#update(),
       intervalMs: PASS_MS,
       log,

@@ -28,7 +28,12 @@ export class PlaceReports implements AsyncDisposable {
     const { view, log, machineId } = this.#context;
     this.#reporter = new PlaceReporter(this.#context, units.supervisor);
     const pass = (): Promise<void> => this.refresh([machineId]);
-    this.#loop = new PassLoop({ pass, intervalMs: INTERVAL_MS, log });
+    this.#loop = new PassLoop({
+      task: "report the places of data",
+      pass,
+      intervalMs: INTERVAL_MS,
+      log,
+    });
     router.on(ROUTE, async ({ response }) => {
       await pass();
       sendJson(response, 200, { revision: view.lastChange });

@@ -43,7 +43,7 @@ async function openDevices(context: FeatureContext, { images }: Needs): Promise<
     hooks: [hook],
     start({ presence }) {
       const pass = async (): Promise<void> => presence.advertise(cdiCapability(""), await scan());
-      scans = new PassLoop({ pass, intervalMs: SCAN_MS, log });
+      scans = new PassLoop({ task: "scan the devices", pass, intervalMs: SCAN_MS, log });
     },
     async close() {
       await scans?.[Symbol.asyncDispose]();

@@ -1,7 +1,8 @@
 import { readFile, statfs } from "node:fs/promises";
 import { freemem, totalmem } from "node:os";
-import { messageOf, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../background-task.js";
 import type { HistoryFiles } from "./files.js";
 import { MACHINE, METRICS, type Sample } from "./sample.js";
 import { kib, type UnitMeter } from "./unit-meter.js";
@@ -26,7 +27,6 @@ const RESTARTS = METRICS.indexOf("restarts");
 export async function record(options: RecorderOptions, signal: AbortSignal): Promise<void> {
   const { files, units, dataDirectory, intervalMs, log } = options;
   let before = await busyTime();
-  let hasFailed = false;
   let end = 0;
   await units.sample();
   while (!signal.aborted) {
@@ -36,6 +36,7 @@ export async function record(options: RecorderOptions, signal: AbortSignal): Pro
     end = next === end ? next + intervalMs : next;
     await sleep(end - Date.now(), signal);
     if (signal.aborted) return;
+    const task = backgroundTask(log, "record the history");
     try {
       const [busy, disk] = await Promise.all([busyTime(), statfs(dataDirectory)]);
       const samples = await units.sample();
@@ -51,10 +52,9 @@ export async function record(options: RecorderOptions, signal: AbortSignal): Pro
       ];
       const own: Sample = { subject: MACHINE, values };
       await files.append(end - intervalMs, [own, ...samples]);
-      hasFailed = false;
+      task.succeeded();
     } catch (error) {
-      if (!hasFailed) log.warn({ reason: messageOf(error) }, "cannot record the history");
-      hasFailed = true;
+      task.failed(error);
     }
   }
 }

@@ -5,6 +5,7 @@ import { ContainerError, type DockerEngine } from "@flotilla/container";
 import { messageOf, sleep } from "@flotilla/internal";
 import type { PreparationHook, PreparationRequest } from "@flotilla/supervisor";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../background-task.js";
 import { JobError } from "../../job-error.js";
 import { limited } from "../../limited.js";
 import { lackingInEngine } from "../../state/docker-engine.js";
@@ -66,9 +67,10 @@ export class EngineImages {
     if (performance.now() < this.#pruneAt) return;
     let pauseMs = 0;
     this.#pruneAt = Number.POSITIVE_INFINITY;
+    const task = backgroundTask(log, "remove images from the Docker Engine");
     const postpone = (error: unknown): void => {
       pauseMs = PRUNE_RETRY_MS;
-      log.debug({ reason: messageOf(error) }, "cannot remove images from the Docker Engine");
+      task.failed(error);
     };
     this.#loaded ??= await engine.images().then(
       (digests) => new Set(digests),
@@ -78,6 +80,7 @@ export class EngineImages {
       if (existsSync(local.blobPath(digest))) continue;
       await engine.removeImage(digest).then(() => this.#loaded?.delete(digest), postpone);
     }
+    if (pauseMs === 0) task.succeeded();
     this.#pruneAt = performance.now() + pauseMs;
   }
 

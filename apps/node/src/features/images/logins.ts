@@ -1,8 +1,8 @@
 import type { CredentialsByRegistry, RegistryCredentials } from "@flotilla/client";
 import { tryParseReference } from "@flotilla/image/reference";
-import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import type { ClusterView } from "../../state/cluster-view.js";
@@ -84,6 +84,7 @@ export class Logins {
     const { store, view, sealer, log } = this.#options;
     if (sealer === undefined) return {};
     const logins = new Map<string, RegistryCredentials>();
+    const task = backgroundTask(log, "read the cluster's registry logins");
     try {
       const signal = limited(new AbortController().signal, READ_MS);
       const prefix = only === undefined;
@@ -94,8 +95,9 @@ export class Logins {
         const plain = await sealer.unseal(this.#prefix + registry, value);
         logins.set(registry, JSON.parse(Buffer.from(plain).toString()));
       }
+      task.succeeded();
     } catch (error) {
-      log.warn({ reason: messageOf(error) }, "cannot read the cluster's registry logins");
+      task.failed(error);
     }
     return Object.fromEntries(logins);
   }

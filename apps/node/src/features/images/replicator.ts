@@ -1,5 +1,6 @@
 import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../background-task.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import type { Catalog } from "./catalog.js";
@@ -89,16 +90,18 @@ export class Replicator {
     if (this.#fetching.has(digest)) return;
     this.#fetching.add(digest);
     void (async () => {
+      const task = backgroundTask(log, `copy the image ${digest} to this machine`);
       try {
         await local.hold(digest, { reference, signal });
         this.#retries.delete(digest);
         log.info({ digest }, "image copied to this machine");
+        task.succeeded();
       } catch (error) {
         if (signal.aborted) return;
         const last = this.#retries.get(digest)?.pauseMs ?? RETRY_FIRST_MS / 2;
         const pauseMs = Math.min(last * 2, RETRY_MAX_MS);
         this.#retries.set(digest, { pauseMs, atMs: this.#now() + pauseMs });
-        log.warn({ digest, reason: messageOf(error) }, "cannot copy an image to this machine");
+        task.failed(error);
         // If the store is unavailable too, the next attempt reports it.
         await local.announceFailure(digest, messageOf(error)).catch(() => undefined);
       } finally {

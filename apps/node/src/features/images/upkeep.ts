@@ -1,4 +1,4 @@
-import { messageOf, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { PassLoop } from "../../pass-loop.js";
 import type { ClusterView } from "../../state/cluster-view.js";
@@ -31,13 +31,13 @@ export function startUpkeep(options: UpkeepOptions): void {
   let isChecked = false;
   // Two loops, so that a slow deletion never delays a rollout.
   const loops = [
-    loop(async () => {
+    loop("replicate images", async () => {
       await collector.report();
       if (!isChecked) await local.withdrawLost();
       isChecked = true;
       replicator.pass();
     }),
-    loop(async () => {
+    loop("delete unused images and layers", async () => {
       // A sweep that fails on a full disk must not hold back the collection.
       await sweep().finally(() => collector.collect());
     }),
@@ -50,17 +50,17 @@ export function startUpkeep(options: UpkeepOptions): void {
     for (const each of loops) void each[Symbol.asyncDispose]();
   });
 
-  function loop(work: () => Promise<void>): PassLoop {
+  function loop(task: string, work: () => Promise<void>): PassLoop {
     const pass = async (): Promise<void> => {
       try {
         if (view.connected) await work();
       } catch (error) {
         if (signal.aborted) return;
-        log.warn({ reason: messageOf(error) }, "image upkeep failed; retrying");
         await sleep(RETRY_MS, signal);
+        throw error;
       }
       await sleep(PAUSE_MS, signal);
     };
-    return new PassLoop({ pass, intervalMs: INTERVAL_MS, log });
+    return new PassLoop({ task, pass, intervalMs: INTERVAL_MS, log });
   }
 }

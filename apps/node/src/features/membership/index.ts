@@ -1,4 +1,5 @@
-import { messageOf, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
+import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import type { Authority } from "../../pki/authority.js";
 import { Enrollment } from "../../pki/enrollment.js";
@@ -73,16 +74,19 @@ async function openMembership(context: FeatureContext, { secrets }: Needs): Prom
   async function writePendingRecords(): Promise<void> {
     const { signal } = closing;
     while (!signal.aborted) {
+      const task = backgroundTask(log, "write the records of the set-up");
       try {
         for (const [key, value] of Object.entries(readPendingRecords(enrollment))) {
           await store.put(key, value, { signal });
         }
         clearPendingRecords(enrollment);
         const own = { id: machineId, addresses: enrollment.state.addresses };
-        return await recordOwnAddresses(member, table, own, signal);
+        await recordOwnAddresses(member, table, own, signal);
+        task.succeeded();
+        return;
       } catch (error) {
         if (signal.aborted) return;
-        log.warn({ reason: messageOf(error) }, "cannot write the records of the set-up; retrying");
+        task.failed(error);
         await sleep(RETRY_MS, signal);
       }
     }

@@ -1,5 +1,6 @@
 import { gatewayAddress, type HostNetwork, type HostState, HostWatch } from "@flotilla/network";
 import type { PreparedNetwork } from "@flotilla/supervisor";
+import { backgroundTask } from "../../background-task.js";
 import type { Records } from "../../state/records.js";
 import type { AttachRequest } from "./attach-request.js";
 import { type Attachment, hasOtherReplica } from "./attachments.js";
@@ -62,7 +63,8 @@ export class MachineNetwork {
     });
     void this.#sync.started
       .then(() => {
-        this.#repair = setInterval(() => void this.#check().catch(() => undefined), REPAIR_MS);
+        const task = backgroundTask(log, "repair the container network");
+        this.#repair = setInterval(() => void task.watch(this.#check()), REPAIR_MS);
       })
       .catch(() => undefined);
   }

@@ -29,6 +29,7 @@ const WRITE_FAILURES: readonly FindingCode[] = [
   "discovery-refused",
   "placement-stalled",
   "controller-failing",
+  "task-failing",
 ];
 
 const HINTS: Partial<Record<KvErrorCode, string>> = {

@@ -1,6 +1,7 @@
 import type { KnownFinding } from "@flotilla/client";
 import type { Supervisor } from "@flotilla/supervisor";
 import type { Engine } from "../../engine/engine.js";
+import { PassLoop } from "../../pass-loop.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { compactionController } from "./controller.js";
 import {
@@ -16,6 +17,8 @@ import { SharedOomKills } from "./shared-oom-kills.js";
 
 export { checkPorts, type PortCheck } from "./port-check/check-ports.js";
 
+const SNAPSHOT_CHECK_MS = 60_000;
+
 /** Doctor's checks of the store, the engine and memory, the port check, and the compaction of an external etcd. */
 export const operationsFeature: FeatureDefinition = {
   name: "operations",
@@ -23,7 +26,7 @@ export const operationsFeature: FeatureDefinition = {
 };
 
 async function openOperations(context: FeatureContext): Promise<Feature> {
-  const { config, member, store, keys, view } = context;
+  const { config, member, store, keys, view, log } = context;
   const { refused, isForeign } = context.adapted;
   const client = isForeign ? member.client : undefined;
   const sharedKills = new SharedOomKills();
@@ -43,12 +46,25 @@ async function openOperations(context: FeatureContext): Promise<Feature> {
     return (await Promise.all(checks)).flat();
   }
 
+  // The store has no logger, and only notes that its last snapshot has failed.
+  async function checkSnapshot(): Promise<void> {
+    const reason = member.member?.status().snapshotError;
+    if (reason !== undefined) throw new Error(reason);
+  }
+  const snapshots = new PassLoop({
+    task: "take a snapshot of the store",
+    pass: checkSnapshot,
+    intervalMs: SNAPSHOT_CHECK_MS,
+    log,
+  });
+
   return {
+    close: () => snapshots[Symbol.asyncDispose](),
     checks: {
       cluster,
       machine: async () => [
         ...refusalFindings(refused.list(), config.name),
-        ...engineFindings(engine),
+        ...engineFindings(engine, config.name),
         ...memoryFindings(
           supervisor?.list() ?? [],
           await sharedKills.latest(Date.now()),
@@ -69,16 +85,12 @@ async function openOperations(context: FeatureContext): Promise<Feature> {
   };
 }
 
-function engineFindings(engine: Engine | undefined): KnownFinding[] {
-  if (engine?.leading !== true) return [];
+function engineFindings(engine: Engine | undefined, machine: string): KnownFinding[] {
+  if (engine?.leading !== true || engine.stall === undefined) return [];
   const hint =
     "fix any problem of the store first, then check the log of the machine that flotilla cluster shows as engine";
   const where = "cluster";
-  const findings = engine.failingControllers.map(({ name, reason }): KnownFinding => {
-    const what = `the ${name} controller keeps failing: ${reason}`;
-    return { severity: "warning", code: "controller-failing", where, key: name, what, hint };
-  });
-  if (engine.stall === undefined) return findings;
   const what = `placement has stalled, so units do not start or move: ${engine.stall}`;
-  return [{ severity: "error", code: "placement-stalled", where, what, hint }, ...findings];
+  const explains = [{ codes: ["task-failing" as const], where: machine }];
+  return [{ severity: "error", code: "placement-stalled", where, what, hint, explains }];
 }

@@ -128,7 +128,12 @@ async function openSecrets(
       secretRoutes(parts.router, { view, vault, ring, rotation, resolvers });
       secretPeerRoutes(parts.router, { view, ring, delivery });
       engine?.addController("secrets", new SecretController({ store, keys, view, resolvers, log }));
-      pruning = new PassLoop({ pass: prune, intervalMs: PRUNE_MS, log });
+      pruning = new PassLoop({
+        task: "delete unused secrets from tmpfs",
+        pass: prune,
+        intervalMs: PRUNE_MS,
+        log,
+      });
     },
     async close() {
       await Promise.all([rotation, ring, pruning].map((part) => part?.[Symbol.asyncDispose]()));

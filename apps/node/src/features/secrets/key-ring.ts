@@ -1,4 +1,4 @@
-import { messageOf, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { NodeError } from "../../errors.js";
@@ -65,7 +65,6 @@ export class KeyRing implements Sealer, AsyncDisposable {
   #loop: PassLoop | undefined;
   /** Serializes changes to the key file. */
   #changes: Promise<unknown> = Promise.resolve();
-  #problem: string | undefined;
 
   constructor(options: KeyRingOptions) {
     this.#options = options;
@@ -76,7 +75,12 @@ export class KeyRing implements Sealer, AsyncDisposable {
   start(lease: () => bigint | undefined): void {
     const { view, log } = this.#options;
     this.#lease = lease;
-    const loop = new PassLoop({ pass: () => this.#pass(), intervalMs: RETRY_MS, log });
+    const loop = new PassLoop({
+      task: "synchronize the cluster key",
+      pass: () => this.#pass(),
+      intervalMs: RETRY_MS,
+      log,
+    });
     this.#loop = loop;
     let seen = "";
     const stop = view.onChange(() => {
@@ -321,17 +325,11 @@ export class KeyRing implements Sealer, AsyncDisposable {
   }
 
   async #pass(): Promise<void> {
-    const { view, log } = this.#options;
-    if (!view.connected) return;
+    if (!this.#options.view.connected) return;
     try {
       await this.#exclusively(() => this.#reconcile());
-      this.#problem = undefined;
     } catch (error) {
-      const reason = messageOf(error);
-      if (reason === this.#problem || this.#closing.signal.aborted) return;
-      this.#problem = reason;
-      const hint = NodeError.is(error) ? error.hint : undefined;
-      log.warn({ reason, hint }, "cannot synchronize the cluster key; retrying");
+      if (!this.#closing.signal.aborted) throw error;
     }
   }
 

@@ -63,7 +63,7 @@ async function openUpdates(given: FeatureContext, { images }: Needs): Promise<Fe
     start({ router, engine, presence, units, capabilityUsers }) {
       updateRoutes(router, context, releases, capabilityUsers);
       const pass = (): Promise<void> => releases.collect();
-      tasks.push(new PassLoop({ pass, intervalMs: COLLECT_MS, log }));
+      tasks.push(new PassLoop({ task: "delete old releases", pass, intervalMs: COLLECT_MS, log }));
       if (slots !== undefined) {
         const isJoined = (): boolean => presence.validMs > 0;
         const statuses = () => units.supervisor.list();

@@ -65,7 +65,12 @@ export class UpdateAgent implements AsyncDisposable {
     this.#options = options;
     this.#predecessor = options.predecessor;
     const { view, log } = options;
-    this.#loop = new PassLoop({ pass: () => this.#pass(), intervalMs: 5_000, log });
+    this.#loop = new PassLoop({
+      task: "check for this machine's update",
+      pass: () => this.#pass(),
+      intervalMs: 5_000,
+      log,
+    });
     let seen: Update | undefined;
     this.#stopListening = view.onChange(() => {
       if (latestUpdate(view) !== seen) this.#loop.wake();

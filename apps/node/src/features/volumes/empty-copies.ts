@@ -41,7 +41,7 @@ export function watchEmptyCopies(context: VolumeContext, local: LocalVolumes): A
     }
   }
 
-  return new PassLoop({ pass, intervalMs: INTERVAL_MS, log });
+  return new PassLoop({ task: "mark empty volumes", pass, intervalMs: INTERVAL_MS, log });
 }
 
 /** Tells whether a machine has a volume that is marked as empty and not yet discarded. */

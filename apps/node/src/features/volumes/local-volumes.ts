@@ -1,4 +1,5 @@
 import { messageOf, sleep } from "@flotilla/internal";
+import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { PassLoop } from "../../pass-loop.js";
 import { encodeRecord, type Records } from "../../state/records.js";
@@ -43,7 +44,12 @@ export class LocalVolumes implements AsyncDisposable {
   /** Starts the upkeep. `uses` must be complete by then. */
   start(): void {
     const { view, log, machineId } = this.#context;
-    const loop = new PassLoop({ pass: () => this.#upkeep(), intervalMs: UPKEEP_MS, log });
+    const loop = new PassLoop({
+      task: "maintain this machine's volumes",
+      pass: () => this.#upkeep(),
+      intervalMs: UPKEEP_MS,
+      log,
+    });
     this.#loop = loop;
     view.onChange(() => {
       for (const [key, { value }] of view.records.volumeCopy) {
@@ -96,14 +102,16 @@ export class LocalVolumes implements AsyncDisposable {
     while (!signal.aborted) {
       const known = view.records.volumeCopy.get(name);
       if (known === undefined || known.value.precopied === id) return;
+      const task = backgroundTask(log, `record the volume ${copy.name}`);
       try {
         const { revision } = await store.txn({
           compare: [unchanged(key, known.modRevision)],
           success: [putOp(key, encodeRecord("volumeCopy", { ...known.value, precopied: id }))],
         });
         await view.reaches(revision, signal);
+        task.succeeded();
       } catch (error) {
-        log.warn({ volume: copy.name, reason: messageOf(error) }, "cannot record a volume");
+        task.failed(error);
         await sleep(1_000, signal);
       }
     }

@@ -65,7 +65,7 @@ export class MachineVolumes {
     this.capturer = new Capturer(disk.pool, this.local, (unit) => this.#mainPidOf(unit));
     this.#memory = new MemoryVolumes(resolve(directory.path, "memory-volumes"));
     this.hook = new VolumeHook(context, this.local, this.#memory, directory.directoryId, waits);
-    this.sizes = new VolumeSizes(disk, closing.signal);
+    this.sizes = new VolumeSizes(disk, closing.signal, context.log);
   }
 
   /** Takes over the volumes of adopted containers, serves snapshots and sizes, and starts the background tasks. */
@@ -82,6 +82,7 @@ export class MachineVolumes {
     const snapshots = new UserSnapshots(context, this.local, this.capturer);
     snapshotRoutes(router, peerContext, snapshots);
     const snapshotReports = new PassLoop({
+      task: "report volume snapshots",
       pass: () => snapshots.report(),
       intervalMs: SNAPSHOT_REPORT_MS,
       log,

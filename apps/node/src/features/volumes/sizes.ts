@@ -1,8 +1,10 @@
 import { json } from "node:stream/consumers";
 import type { VolumeInfo } from "@flotilla/client";
 import { sleep } from "@flotilla/internal";
+import type { Logger } from "pino";
 import { sendJson } from "../../api/http-errors.js";
 import type { Router } from "../../api/router.js";
+import { backgroundTask } from "../../background-task.js";
 import type { CopyName } from "./copies.js";
 import type { PeerContext } from "./routes/peer-routes.js";
 import { startProgram } from "./run-program.js";
@@ -21,6 +23,7 @@ const STALE_MS_MAX = 6 * 3_600_000;
 export class VolumeSizes {
   readonly #disk: VolumeDisk;
   readonly #signal: AbortSignal;
+  readonly #log: Logger;
   /** By `NAME@ID`. */
   #sizes: Record<string, number> = {};
   #running: Promise<void> | undefined;
@@ -28,7 +31,8 @@ export class VolumeSizes {
   readonly #staleAt = new Map<string, number>();
   #refreshing: Promise<void> | undefined;
 
-  constructor(disk: VolumeDisk, signal: AbortSignal) {
+  constructor(disk: VolumeDisk, signal: AbortSignal, log: Logger) {
+    this.#log = log;
     this.#disk = disk;
     this.#signal = signal;
   }
@@ -37,8 +41,8 @@ export class VolumeSizes {
   serve(router: Router): void {
     router.on(ROUTE, async ({ response, signal }) => {
       if (performance.now() >= this.#nextAt) {
-        this.#running ??= this.#measure()
-          .catch(() => undefined)
+        this.#running ??= backgroundTask(this.#log, "measure the volumes")
+          .watch(this.#measure())
           .finally(() => {
             this.#running = undefined;
           });
@@ -60,7 +64,9 @@ export class VolumeSizes {
       for (const [key, copy] of byKey) {
         const startedAt = performance.now();
         if (startedAt < (this.#staleAt.get(key) ?? 0)) continue;
-        await this.#measureCopy(copy).catch(() => undefined);
+        if (this.#signal.aborted) return;
+        const task = backgroundTask(this.#log, `measure the volume ${copy.name}`);
+        await task.watch(this.#measureCopy(copy));
         const pauseMs = (ageMs * (performance.now() - startedAt)) / (BUDGET_MS / byKey.size);
         this.#staleAt.set(key, startedAt + Math.max(ageMs, Math.min(pauseMs, STALE_MS_MAX)));
       }

@@ -5,6 +5,7 @@ import type { BackupRepository, PutBackupSettings } from "@flotilla/client";
 import type { RequestOp } from "@flotilla/kv";
 import * as v from "valibot";
 import type { Report } from "../../../api/job-stream.js";
+import { backgroundTask } from "../../../background-task.js";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -39,7 +40,7 @@ export async function configure(
   request: PutBackupSettings,
   report: Report,
 ): Promise<void> {
-  const { view, keys, operations, secrets, store } = director;
+  const { view, keys, operations, secrets, store, log } = director;
   const {
     repository,
     schedule = "daily",
@@ -92,10 +93,17 @@ export async function configure(
         putOp(keys.of("backupSettings", SETTINGS), encodeRecord("backupSettings", settings)),
         ...(isSame ? [] : [deleteAll(keys.of("backupResult", ""))]),
       ]);
-      await recordItems(director, Date.now()).catch(() => undefined);
-      if (!isSame) await recordEarlier(director, operation).catch(() => undefined);
+      await backgroundTask(log, "record the items to back up").watch(
+        recordItems(director, Date.now()),
+      );
+      if (!isSame) {
+        await backgroundTask(log, "read the earlier backups").watch(
+          recordEarlier(director, operation),
+        );
+      }
     } finally {
-      await deleteUnusedCredentials(director, operation).catch(() => undefined);
+      const deletion = deleteUnusedCredentials(director, operation);
+      await backgroundTask(log, "delete unused backup credentials").watch(deletion);
     }
   });
 }

@@ -1,4 +1,4 @@
-import { messageOf } from "@flotilla/internal";
+import { backgroundTask } from "../../../background-task.js";
 import { claimsOn, operationsOf } from "../../../state/claims.js";
 import { downMachines } from "../../../state/roster.js";
 import { type CheckpointRecord, isOfLiveProject, machinesOf } from "../records.js";
@@ -106,9 +106,10 @@ export class Settler {
     const key = `${id}/${machine}`;
     if (this.#retryAt.has(key) || this.#settling.has(key)) return;
 
-    this.#settle(id, machine, term).catch((error: unknown) => {
+    const task = backgroundTask(log, `settle the checkpoint ${id} on machine ${machine}`);
+    this.#settle(id, machine, term).then(task.succeeded, (error: unknown) => {
       this.#retryAt.set(key, now() + RETRY_MS);
-      log.warn({ id, machine, reason: messageOf(error) }, "cannot settle a checkpoint; retrying");
+      task.failed(error);
     });
   }
 

@@ -39,7 +39,7 @@ export class CopyController implements Controller {
 
   constructor(options: CopyControllerOptions) {
     this.#options = options;
-    this.#attempts = new Attempts(options.log);
+    this.#attempts = new Attempts("maintain the copy", options.log);
   }
 
   async run(leadership: number): Promise<number | undefined> {

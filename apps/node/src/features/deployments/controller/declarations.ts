@@ -52,7 +52,7 @@ export class DeclarationController implements Controller {
 
   constructor(options: DeclarationControllerOptions) {
     this.#options = options;
-    this.#attempts = new Attempts(options.log, options.now);
+    this.#attempts = new Attempts("update the declaration of", options.log, options.now);
   }
 
   async run(leadership: number): Promise<number | undefined> {

@@ -36,7 +36,7 @@ export class DeploymentController implements Controller {
 
   constructor(options: DeploymentControllerOptions) {
     this.#options = options;
-    this.#attempts = new Attempts(options.log, options.now);
+    this.#attempts = new Attempts("advance the deployment", options.log, options.now);
   }
 
   run(leadership: number): Promise<number | undefined> {

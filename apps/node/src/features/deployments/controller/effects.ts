@@ -1,4 +1,5 @@
 import { readText, type UnitStatusReport } from "@flotilla/client";
+import { backgroundTask } from "../../../background-task.js";
 import { NodeError } from "../../../errors.js";
 import { removeStoreKeys } from "../../container-store/index.js";
 import { type Coordinator, holderOfDeployment } from "../../data/index.js";
@@ -61,8 +62,11 @@ export function clusterEffects(context: FeatureContext, options: EffectsOptions)
       // A link that cannot be removed now stays for the next deployment.
       const revisions = await options.revisions.stored(project);
       const data = listData(project, { view, models, ownership });
-      for (const link of unusedCheckoutLinks(data, revisions))
-        await removeOwnVolume(link).catch(ignoreRefusal);
+      for (const link of unusedCheckoutLinks(data, revisions)) {
+        await backgroundTask(context.log, `remove the unused link ${link}`).watch(
+          removeOwnVolume(link),
+        );
+      }
 
       if (keys && (await isCurrent())) await removeStoreKeys(project, context);
     },

@@ -1,6 +1,6 @@
 import { isActiveDeployment } from "@flotilla/client";
-import { messageOf } from "@flotilla/internal";
 import type { Compare } from "@flotilla/kv";
+import { backgroundTask } from "../../../background-task.js";
 import type { Controller } from "../../../engine/engine.js";
 import { claimFence, claimsByName } from "../../../state/claims.js";
 import { deleteOp, noneUnder, unchanged } from "../../../state/registry.js";
@@ -68,12 +68,8 @@ export class Sweep implements Controller {
     // A newer file may be that of a one-off container which is about to be submitted.
     const isDue = ({ modRevision }: GeneratedFile): boolean =>
       modRevision < createRevision && deployments.find(project, id)?.record.phase === "running";
-    try {
-      await this.#sweepNow({ project, succeeded: id }, isDue);
-    } catch (error) {
-      // The periodic pass tries again, and its failures become a finding.
-      log.warn({ project, reason: messageOf(error) }, "cannot delete unused files; retrying later");
-    }
+    const task = backgroundTask(log, `delete the unused files of project ${project}`);
+    await task.watch(this.#sweepNow({ project, succeeded: id }, isDue));
   }
 
   /** Deletes the files of a project that is being removed, including those that `down` has kept. */

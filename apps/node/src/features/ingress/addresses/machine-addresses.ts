@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
-import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../../background-task.js";
 import type { Config } from "../../../config/options.js";
 import { withLimit } from "../../../limited.js";
 import { PassLoop } from "../../../pass-loop.js";
@@ -46,11 +46,15 @@ export class MachineAddresses {
   readonly #stopListening: () => void;
   #host = { links: [] as Link[], hasArping: false, readAt: Number.NEGATIVE_INFINITY };
   #healthyAt = performance.now();
-  #failure: string | undefined;
 
   constructor(options: MachineAddressesOptions) {
     this.#options = options;
-    this.#loop = new PassLoop({ pass: () => this.#pass(), intervalMs: PASS_MS, log: options.log });
+    this.#loop = new PassLoop({
+      task: "check the floating addresses",
+      pass: () => this.#pass(),
+      intervalMs: PASS_MS,
+      log: options.log,
+    });
     this.#stopListening = options.view.onChange(() => this.#loop.wake());
     this.#loop.wake();
   }
@@ -88,12 +92,12 @@ export class MachineAddresses {
       ]),
     ).catch((): PromiseSettledResult<void>[] => []);
     const failed = results.find((result) => result.status === "rejected");
-    const reason = failed && messageOf(failed.reason);
     if (this.#closing.signal.aborted) return;
-    if (reason && reason !== this.#failure)
-      log.warn({ reason }, "cannot update floating addresses");
-    this.#failure = reason;
-    if (failed) setTimeout(() => this.#loop.wake(), RETRY_MS).unref();
+
+    const task = backgroundTask(log, "update floating addresses");
+    if (failed === undefined) return task.succeeded();
+    task.failed(failed.reason);
+    setTimeout(() => this.#loop.wake(), RETRY_MS).unref();
   }
 
   async #observeHost(): Promise<void> {

@@ -1,6 +1,7 @@
 import { messageOf, sleep } from "@flotilla/internal";
 import type { IngressRule } from "@flotilla/units";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../../background-task.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { isTrial } from "../../../state/trial.js";
@@ -110,10 +111,11 @@ export class CertificateController implements Controller {
     if (running.length >= JOBS_MAX) return;
     const abort = new AbortController();
     this.#jobs.set(host, { isOrder, attempt: wanted?.attempt, leadership, abort });
+    const task = backgroundTask(this.#options.log, `update the certificate of ${host}`);
     void work(abort.signal)
-      .catch(async (error: unknown) => {
+      .then(task.succeeded, async (error: unknown) => {
         if (abort.signal.aborted) return;
-        this.#options.log.warn({ host, reason: messageOf(error) }, "cannot update a certificate");
+        task.failed(error);
         await sleep(PAUSE_MS, abort.signal);
       })
       .finally(() => this.#jobs.delete(host));

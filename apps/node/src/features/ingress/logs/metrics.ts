@@ -44,7 +44,12 @@ export class RequestMetrics {
   /** Returns the metrics in Prometheus's text format. */
   async render(): Promise<string> {
     const { log } = this.#options;
-    this.#loop ??= new PassLoop({ pass: () => this.#read(), intervalMs: READ_MS, log });
+    this.#loop ??= new PassLoop({
+      task: "read the access log",
+      pass: () => this.#read(),
+      intervalMs: READ_MS,
+      log,
+    });
     await this.#read();
     const all = [...this.#counts].map(([name, counts]) => ({
       route: `route="${name}"`,

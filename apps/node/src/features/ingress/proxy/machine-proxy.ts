@@ -118,8 +118,11 @@ export class MachineProxy {
   /** Starts the background tasks. `lease` returns the machine's current lease. */
   start(supervisor: Supervisor, lease: () => bigint | undefined): void {
     const { view, network, log } = this.#options;
-    const passes = [() => this.#updateBackends(), () => this.#configure(lease)];
-    this.#loops = passes.map((pass) => new PassLoop({ pass, intervalMs: RETRY_MS, log }));
+    const tasks = [
+      { task: "update the proxy's backends", pass: () => this.#updateBackends() },
+      { task: "configure the proxy", pass: () => this.#configure(lease) },
+    ];
+    this.#loops = tasks.map((work) => new PassLoop({ ...work, intervalMs: RETRY_MS, log }));
     const wake = (): void => {
       for (const loop of this.#loops) loop.wake();
     };

@@ -24,7 +24,7 @@ export function startCaRotation(
       part.pass().catch((error: unknown) => {
         if (!signal.aborted) throw error;
       });
-    return new PassLoop({ pass, intervalMs: PASS_MS, log });
+    return new PassLoop({ task: "rotate the CA", pass, intervalMs: PASS_MS, log });
   });
   let seen = 0;
   const stop = view.onChange(() => {

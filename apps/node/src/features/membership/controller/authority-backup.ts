@@ -1,6 +1,7 @@
-import { messageOf, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../../background-task.js";
 import type { Authority } from "../../../pki/authority.js";
 import type { Enrollment } from "../../../pki/enrollment.js";
 import { generationOf } from "../../../pki/succession.js";
@@ -50,6 +51,7 @@ export async function backUpAuthority(options: {
   const { store, keys, sealer, enrollment, log, signal } = options;
   let pauseMs = RETRY_MS_FIRST;
   while (!signal.aborted) {
+    const task = backgroundTask(log, "store the encrypted copy of the CA");
     try {
       const { authority } = enrollment;
       const unseal: Sealer["unseal"] = (label, sealed) => sealer.unseal(label, sealed);
@@ -67,9 +69,10 @@ export async function backUpAuthority(options: {
         await store.put(authorityBackupKey(keys), sealed, { signal });
       }
       pauseMs = RETRY_MS_MAX;
+      task.succeeded();
     } catch (error) {
       if (signal.aborted) return;
-      log.warn({ reason: messageOf(error) }, "cannot store the encrypted copy of the CA; retrying");
+      task.failed(error);
       pauseMs = Math.min(pauseMs * 2, RETRY_MS_MAX);
     }
     await sleep(pauseMs, signal);

@@ -39,7 +39,12 @@ export class VoterController implements AsyncDisposable {
       this.#pass().catch((error: unknown) => {
         if (!this.#abort.signal.aborted) throw error;
       });
-    this.#loop = new PassLoop({ pass, intervalMs: INTERVAL_MS, log: options.log });
+    this.#loop = new PassLoop({
+      task: "adjust the store's voters",
+      pass,
+      intervalMs: INTERVAL_MS,
+      log: options.log,
+    });
     this.#stopWatching = options.view.onChange(() => this.#wakeSoon());
     this.#wakeSoon();
   }

@@ -33,7 +33,7 @@ export class PodController implements Controller {
   constructor(options: PodControllerOptions) {
     const { view, log } = options;
     this.#options = options;
-    this.#attempts = new Attempts(log);
+    this.#attempts = new Attempts("reconcile the pod", log);
     const isPod = (name: string): boolean => podNameOf(name) !== undefined && view.units.has(name);
     this.#pods = new TrackedNames(view, "units", isPod);
     this.#containers = new TrackedNames(view, "units", (name) => this.#podOf(name) !== undefined);

@@ -1,4 +1,4 @@
-import { messageOf } from "@flotilla/internal";
+import { backgroundTask } from "../../../background-task.js";
 import type { Controller } from "../../../engine/engine.js";
 import { PoolReconciler, type ReconcilerOptions } from "./reconciler.js";
 
@@ -47,10 +47,11 @@ export class PoolController implements Controller {
     const { log, signal } = this.#options;
     const dueAt = performance.now() + PASS_MS;
     worker.dueAt = Infinity;
+    const task = backgroundTask(log, `reconcile the pool ${pool}`);
     const pass = worker.reconciler
       .pass()
-      .catch((error: unknown) => {
-        if (!signal.aborted) log.warn({ pool, reason: messageOf(error) }, "pool failed; retrying");
+      .then(task.succeeded, (error: unknown) => {
+        if (!signal.aborted) task.failed(error);
       })
       .finally(() => {
         worker.dueAt = dueAt;

@@ -46,7 +46,7 @@ export class RestartController implements Controller {
   constructor(options: RestartControllerOptions) {
     this.#options = options;
     this.#now = options.now ?? (() => performance.now());
-    this.#attempts = new Attempts(options.log, options.now);
+    this.#attempts = new Attempts("restart", options.log, options.now);
   }
 
   run(leadership: number): Promise<number | undefined> {

@@ -1,6 +1,6 @@
 import type { AutoscaleStatus } from "@flotilla/client";
-import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
+import { backgroundTask } from "../../../background-task.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { RegistryKeys } from "../../../state/keys.js";
@@ -58,9 +58,8 @@ export class AutoscaleController implements Controller {
       const entry = this.#entries.get(template) ?? (await this.#add(template, leadership));
       if (now() - entry.startedMs >= policy.intervalMs) {
         entry.startedMs = now();
-        entry.running ??= entry.loop
-          .evaluate()
-          .catch((error) => log.warn({ template, reason: messageOf(error) }, "autoscaling failed"))
+        entry.running ??= backgroundTask(log, `autoscale ${template}`)
+          .watch(entry.loop.evaluate())
           .finally(() => {
             entry.running = undefined;
           });

@@ -39,7 +39,7 @@ export class SecretController implements Controller {
 
   constructor(options: SecretControllerOptions) {
     this.#options = options;
-    this.#attempts = new Attempts(options.log);
+    this.#attempts = new Attempts("update the secrets of", options.log);
   }
 
   async run(leadership: number): Promise<number | undefined> {

@@ -31,7 +31,12 @@ export class KeyRotation implements AsyncDisposable {
   constructor(options: KeyRotationOptions) {
     const { view, log } = options;
     this.#options = options;
-    this.#loop = new PassLoop({ pass: () => this.#pass(), intervalMs: PASS_MS, log });
+    this.#loop = new PassLoop({
+      task: "rotate the cluster key",
+      pass: () => this.#pass(),
+      intervalMs: PASS_MS,
+      log,
+    });
     const stop = view.onChange(() => {
       if (view.records.secretKey.get(CURRENT_KEY)?.value.rotation) this.#loop.wake();
     });

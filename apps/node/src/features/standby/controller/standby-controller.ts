@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto";
-import { messageOf } from "@flotilla/internal";
 import type { Compare, RequestOp } from "@flotilla/kv";
+import { backgroundTask } from "../../../background-task.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { claimFence } from "../../../state/claims.js";
@@ -47,10 +47,8 @@ export class StandbyController implements Controller {
       const unfitMs = (standby: string): number => this.#unfitMs(group, standby, unfitSince);
       const facts = observe(this.#context, group, Date.now(), unfitMs);
       if (facts === undefined) continue;
-      await this.#take(nextStep(facts), group, facts.primary === "leaving", leadership).catch(
-        (error: unknown) =>
-          log.warn({ volume: name, reason: messageOf(error) }, "cannot update a standby; retrying"),
-      );
+      const step = this.#take(nextStep(facts), group, facts.primary === "leaving", leadership);
+      await backgroundTask(log, `update the standby of ${name}`).watch(step);
     }
     this.#unfitSince = unfitSince;
   }

@@ -52,6 +52,7 @@ export class Shipper implements AsyncDisposable {
     this.#keeper = keeper;
     this.#isInUse = isInUse;
     this.#loop = new PassLoop({
+      task: "schedule transfers to standbys",
       pass: async () => {
         await this.#freeSpace();
         this.#pass();

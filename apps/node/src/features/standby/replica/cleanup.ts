@@ -47,5 +47,10 @@ export function startCleanup(
     seenIn = new Map([...[...seenIn].filter(([name]) => names.has(name)), ...known]);
   }
 
-  return new PassLoop({ pass, intervalMs: INTERVAL_MS, log });
+  return new PassLoop({
+    task: "delete obsolete standby copies",
+    pass,
+    intervalMs: INTERVAL_MS,
+    log,
+  });
 }

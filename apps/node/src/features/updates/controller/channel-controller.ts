@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from "node:util";
 import { anySignal, messageOf } from "@flotilla/internal";
 import { compareVersions, isSelected } from "@flotilla/update";
 import type { ChannelSource, Outcome } from "@flotilla/update/channels";
+import { backgroundTask } from "../../../background-task.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { limited } from "../../../limited.js";
@@ -50,10 +51,8 @@ export class ChannelController implements Controller {
       this.#attempts.set(name, { at: performance.now(), revision });
       // Downloads must not delay the engine.
       this.#isWorking = true;
-      void this.#work(name, value, revision, leadership)
-        .catch((error) =>
-          log.warn({ channel: name, reason: messageOf(error) }, "cannot save a channel"),
-        )
+      void backgroundTask(log, `save the channel ${name}`)
+        .watch(this.#work(name, value, revision, leadership))
         .finally(() => {
           this.#isWorking = false;
         });

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto";
-import { messageOf } from "@flotilla/internal";
+import { backgroundTask } from "../../../background-task.js";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { RolloutGate } from "../../../engine/rollouts/gate.js";
@@ -39,9 +39,7 @@ export class Converter implements Controller, RolloutGate {
     ]);
     for (const name of this.#tried.keys()) if (!wanted.has(name)) this.#tried.delete(name);
     for (const name of wanted) {
-      await this.#begin(name, leadership).catch((error: unknown) =>
-        log.warn({ volume: name, reason: messageOf(error) }, "cannot convert a volume"),
-      );
+      await backgroundTask(log, `convert the volume ${name}`).watch(this.#begin(name, leadership));
     }
   }
 
