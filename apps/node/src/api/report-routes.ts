@@ -1,6 +1,5 @@
-import { readFile, statfs } from "node:fs/promises";
+import { statfs } from "node:fs/promises";
 import { availableParallelism, freemem, loadavg, totalmem } from "node:os";
-import { join } from "node:path";
 import {
   ClientError,
   type ClusterInfo,
@@ -12,6 +11,7 @@ import {
 } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { Supervisor } from "@flotilla/supervisor";
+import { cgroupControllers } from "../cgroup-controllers.js";
 import { exposedListeners } from "../config/api-access.js";
 import type { MisspeltVariable } from "../config/misspelt-variables.js";
 import type { Config } from "../config/options.js";
@@ -118,7 +118,7 @@ async function ownReport(options: ReportRoutesOptions): Promise<Omit<OwnReport, 
     statfs(dataDirectory),
     certificateDates(config),
     Promise.all(supervisor.list().map((unit) => usageOf(unit.name, supervisor))),
-    controllers(machine),
+    cgroupControllers(machine),
     Promise.all(urls.map(isReachable)),
   ]);
   return {
@@ -166,30 +166,4 @@ async function usageOf(
       ...(tasks === undefined ? {} : { tasks }),
     },
   ];
-}
-
-const CONTROLLERS = ["cpu", "memory", "pids"];
-
-/**
- * Returns the cgroup controllers that can limit units: those of this machine's v2 cgroup, plus the
- * v1 controllers if running as root (cgroups(7)).
- */
-async function controllers(machine: string): Promise<string[]> {
-  const read = (path: string): Promise<string> => readFile(path, "utf8").catch(() => "");
-  const mounts = (await read("/proc/self/mounts")).split("\n");
-  // A daemon that is not root has its units below its own cgroup.
-  const [, own = "/"] = /^0::(.*)$/m.exec(await read("/proc/self/cgroup")) ?? [];
-  const found = new Set<string>();
-  for (const mount of mounts) {
-    const [, path = "", type, options = ""] = mount.split(" ");
-    if (type === "cgroup" && process.getuid?.() === 0) {
-      for (const name of options.split(",")) found.add(name);
-    } else if (type === "cgroup2") {
-      for (const parent of [path, join(path, own)]) {
-        const names = await read(join(parent, "flotilla", machine, "cgroup.controllers"));
-        for (const name of names.trim().split(" ")) found.add(name);
-      }
-    }
-  }
-  return CONTROLLERS.filter((name) => found.has(name));
 }

@@ -110,7 +110,9 @@ export const stats: Verb<ListOptions & { stream: boolean }> = async (
         ({ unit, machine }) => unit === one.unit.name && machine === report?.name,
       );
       const { cpuPercent: cpu = 0, memoryBytes: memory = 0, tasks = 0 } = own ?? {};
-      const limit = one.model.service?.memoryMaxBytes ?? report?.memory.totalBytes;
+      const isEnforced = report?.cgroups.includes("memory") ?? true;
+      const ownLimit = isEnforced ? one.model.service?.memoryMaxBytes : undefined;
+      const limit = ownLimit ?? report?.memory.totalBytes;
       return { ...one, cpu, memory, tasks, limit: limit ?? 0 };
     });
     if (options.stream && process.stdout.isTTY) process.stdout.write("\x1b[H\x1b[J");

@@ -78,7 +78,7 @@ export function socketRoutes(router: Router, parts: Parts): void {
       USAGE_ROUTE,
       async ({ request, response }) => {
         const units = checked(UnitNames, await readJson(request));
-        sendJson(response, 200, await readUsage(supervisor, units));
+        sendJson(response, 200, await readUsage(parts.machineId, supervisor, units));
       },
       { workers: true },
     );

@@ -13,6 +13,7 @@ import {
   sharedDomainFindings,
 } from "./findings.js";
 import { portCheckRoute } from "./port-check/route.js";
+import { limitResolver } from "./resolver.js";
 import { SharedOomKills } from "./shared-oom-kills.js";
 
 export { checkPorts, type PortCheck } from "./port-check/check-ports.js";
@@ -60,6 +61,7 @@ async function openOperations(context: FeatureContext): Promise<Feature> {
 
   return {
     close: () => snapshots[Symbol.asyncDispose](),
+    resolver: limitResolver(context.machineId, config.name),
     checks: {
       cluster,
       machine: async () => [

@@ -56,7 +56,7 @@ function statsObject({ details }: Entry, limit: number, usage?: Usage, previous?
     usage: usage.memoryBytes,
     // Clients subtract one of these from the usage, which has lost the idle cache already.
     stats: { cache: 0, inactive_file: 0, total_inactive_file: 0 },
-    limit: limit || usage.machineBytes,
+    limit: limit && !usage.ignoresMemoryLimit ? limit : usage.machineBytes,
   };
   return {
     name: `/${details.name}`,

@@ -3,6 +3,7 @@ import { totalmem } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { readText } from "@flotilla/client";
 import type { Supervisor } from "@flotilla/supervisor";
+import { lacksMemoryController } from "../../../cgroup-controllers.js";
 import type { FeatureContext } from "../../feature.js";
 
 /** Gives the counters of the named containers of one machine. */
@@ -19,6 +20,7 @@ export interface Usage {
   /** Without the page cache that the kernel would reclaim first. */
   readonly memoryBytes: number;
   readonly machineBytes: number;
+  readonly ignoresMemoryLimit?: boolean;
   readonly tasks: number;
   /** The 16 columns of /proc/net/dev, by interface. */
   readonly interfaces: Readonly<Record<string, readonly number[]>>;
@@ -37,8 +39,13 @@ const SOON_MS = 10;
 const PEER_MS = 2_000;
 
 /** Reads the counters of this machine's running containers. */
-export async function readUsage(supervisor: Supervisor, units: readonly string[]): Promise<Usages> {
+export async function readUsage(
+  machineId: string,
+  supervisor: Supervisor,
+  units: readonly string[],
+): Promise<Usages> {
   const usages: [string, Usage][] = [];
+  const ignoresMemoryLimit = await lacksMemoryController(machineId);
   let machine = machineCounters();
   for (const [index, unit] of units.entries()) {
     if (index % BATCH === BATCH - 1) machine = await nextTurn().then(machineCounters);
@@ -46,7 +53,8 @@ export async function readUsage(supervisor: Supervisor, units: readonly string[]
     if (!status?.mainPid) continue;
     const { cpuUsec = 0, memoryBytes = 0, tasks = 0, mainPid, address } = status;
     const interfaces = address === undefined ? {} : interfacesOf(mainPid);
-    usages.push([unit, { ...machine, cpuNs: cpuUsec * 1_000, memoryBytes, tasks, interfaces }]);
+    const counters = { cpuNs: cpuUsec * 1_000, memoryBytes, tasks, interfaces };
+    usages.push([unit, { ...machine, ...counters, ignoresMemoryLimit }]);
   }
   return Object.fromEntries(usages);
 }
@@ -119,7 +127,7 @@ export class UsageSampler {
 
   async #read(machine: string, units: readonly string[]): Promise<Usages> {
     const { peers, machineId } = this.#options;
-    if (machine === machineId) return readUsage(this.#supervisor, units);
+    if (machine === machineId) return readUsage(machineId, this.#supervisor, units);
     const request = { route: USAGE_ROUTE, body: units, timeoutMs: PEER_MS } as const;
     const signal = AbortSignal.timeout(2 * PEER_MS);
     return JSON.parse(await readText(await peers.open(machine, { ...request, signal }))) as Usages;
