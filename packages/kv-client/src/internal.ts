@@ -26,6 +26,7 @@ export { toBytes, toInterval } from "./client/keys.js";
 export { Namespace } from "./client/namespace.js";
 export { checkPem, readPem } from "./client/pem.js";
 export * from "./client/requests.js";
+export { ResponseTimes } from "./client/response-times.js";
 export { WatchQueue } from "./client/watch-queue.js";
 export * from "./codec/index.js";
 export { readPairFields, writePairFields } from "./codec/pair.js";

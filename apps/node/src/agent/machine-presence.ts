@@ -221,11 +221,14 @@ export class MachinePresence {
     for (const listener of this.#beatListeners) listener();
   }
 
+  get #hasGrown(): boolean {
+    return this.ttlSeconds > this.#options.ttlSeconds;
+  }
+
   /** Frequent heartbeats leave more of a configured TTL for an election. One that has grown saves work instead. */
   get #intervalMs(): number {
     const ttlMs = this.ttlSeconds * 1_000;
-    const hasGrown = this.ttlSeconds > this.#options.ttlSeconds;
-    return hasGrown ? ttlMs / 4 : Math.min(ttlMs / 4, Math.max(1_000, ttlMs / 10));
+    return this.#hasGrown ? ttlMs / 4 : Math.min(ttlMs / 4, Math.max(1_000, ttlMs / 10));
   }
 
   get #writeMs(): number {
@@ -260,7 +263,9 @@ export class MachinePresence {
       await withLimit(signal, this.ttlSeconds * 1_000, async (attempt) => {
         await this.#options.follows?.(attempt);
         const sent = performance.now();
-        await lease.renew(attempt);
+        // Each further member that is tried gets the same work.
+        const attemptMs = this.#hasGrown ? this.#intervalMs / 2 : undefined;
+        await lease.renew({ signal: attempt, attemptMs });
         this.#contact(sent);
       });
 

@@ -14,6 +14,7 @@ import { startEngine } from "../engine/start-engine.js";
 import type { Feature, FeatureContext, RunningParts } from "../features/feature.js";
 import { clusterSize } from "../state/cluster-size.js";
 import type { MachineRecord } from "../state/records.js";
+import { hasAdaptiveTtl } from "../store/lease-ttl.js";
 import { TaskFailures } from "../task-failures.js";
 import { VERSION } from "../version.js";
 import { capabilityUsers, FEATURES } from "./features.js";
@@ -136,7 +137,7 @@ function createPresence(
   const { config, member: nodeStore, store, keys, view, log } = context;
   const { leases } = context.adapted;
   const maxSeconds = config["machine-ttl-max"];
-  const adapts = maxSeconds > config["machine-ttl"];
+  const adapts = hasAdaptiveTtl(config);
   const presence = new MachinePresence({
     store,
     keys,

@@ -7,6 +7,7 @@ import type { Config } from "../config/options.js";
 import { NodeError } from "../errors.js";
 import { firstMembers } from "./first-members.js";
 import { FullDisk } from "./full-disk.js";
+import { hasAdaptiveTtl } from "./lease-ttl.js";
 import { describeMember, type NodeStore } from "./node-store.js";
 import { storeTls } from "./store-tls.js";
 import { whySilent } from "./why-silent.js";
@@ -23,6 +24,9 @@ const REQUEST_BYTES = 4 * 2 ** 20;
 
 /** Managers wait as learners until they can make an odd number of voters. */
 const LEARNERS_MAX = 8;
+
+/** Under overload, the election timeout grows to this many milliseconds. A fixed TTL could not outlast that. */
+const ELECTION_MS_MAX = 5_000;
 
 /** A store member in this process. */
 export async function openEmbeddedStore(
@@ -54,6 +58,9 @@ export async function openEmbeddedStore(
     maxRequestBytes: REQUEST_BYTES,
     heartbeatMs: config["heartbeat-interval"],
     electionMs: config["election-timeout"],
+    maxElectionStretch: hasAdaptiveTtl(config)
+      ? Math.max(1, ELECTION_MS_MAX / config["election-timeout"])
+      : 1,
   });
   const disk = new FullDisk({ member, directory, log });
   return {

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import { connect, type KeyValueClient } from "@flotilla/kv/client";
 import type { Config } from "../config/options.js";
 import { NodeError } from "../errors.js";
+import { hasAdaptiveTtl } from "./lease-ttl.js";
 import { MemberFollower } from "./member-follower.js";
 import {
   describeMember,
@@ -11,6 +12,11 @@ import {
 } from "./node-store.js";
 
 const PING_TIMEOUT_MS_MIN = 2_000;
+/**
+ * Workers are many, so their handshakes would keep a slow store down. They can wait longer, because
+ * their view depends on no watch, and their calls turn to other members anyway.
+ */
+const WORKER_PING_TIMEOUT_MS_MIN = 10_000;
 /** The part of --store-request-timeout that a ping may take. */
 const PING_SHARE = 0.4;
 
@@ -25,6 +31,7 @@ function endpointsOf({ store }: Config): string[] {
 export function connectExternal(
   config: Config,
   endpoints: readonly string[] = endpointsOf(config),
+  pingTimeoutMsMin: number = PING_TIMEOUT_MS_MIN,
 ): KeyValueClient {
   const files = {
     caFile: config["store-ca-file"],
@@ -38,7 +45,7 @@ export function connectExternal(
     endpoints,
     timeoutMs,
     // A manager that loses its connection lists the store again, and so do all its workers.
-    pingTimeoutMs: Math.max(PING_TIMEOUT_MS_MIN, timeoutMs * PING_SHARE),
+    pingTimeoutMs: Math.max(pingTimeoutMsMin, timeoutMs * PING_SHARE),
     ...(config.store.startsWith("etcds:") ? { tls } : {}),
     ...(username === "" ? {} : { auth: { username, password: config["store-password"] } }),
   });
@@ -59,13 +66,15 @@ export function openExternalStore(
     fail = reject;
   });
   failed.catch(() => {});
+  const pingMs =
+    isWorker && hasAdaptiveTtl(config) ? WORKER_PING_TIMEOUT_MS_MIN : PING_TIMEOUT_MS_MIN;
   const follower = new MemberFollower({
     configured: endpointsOf(config),
     file: join(directory.path, "store-endpoints.json"),
     isWorker: !isForeign,
     ttlSeconds: config["machine-ttl"],
     presentTtlMs: options.ttlMs,
-    connect: (urls) => connectExternal(config, urls),
+    connect: (urls) => connectExternal(config, urls, pingMs),
     onLockedOut: (cause) => {
       const hint =
         "to bring it back, move its data directory aside (it may hold volumes) and run flotillad join with a new token";

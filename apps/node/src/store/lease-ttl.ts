@@ -1,3 +1,5 @@
+import type { Config } from "../config/options.js";
+
 /** The range of a lease's TTL. If the two are equal, the TTL is fixed. */
 export interface TtlBounds {
   readonly minSeconds: number;
@@ -66,4 +68,9 @@ export class LeaseTtl {
     const step = STEP_SECONDS * 2 ** Math.ceil(Math.log2(seconds / STEP_SECONDS));
     return Math.max(minSeconds, Math.min(step, maxSeconds));
   }
+}
+
+/** Whether a machine's TTL may grow. The store's other time limits may then be longer, too. */
+export function hasAdaptiveTtl(config: Config): boolean {
+  return config["machine-ttl-max"] > config["machine-ttl"];
 }

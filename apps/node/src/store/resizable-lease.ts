@@ -1,6 +1,8 @@
 import { abortable } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 
+type RenewOptions = Parameters<KeyValue["leaseKeepAlive"]>[1];
+
 /** One of the store's leases. */
 export interface Grant {
   readonly id: bigint;
@@ -61,10 +63,10 @@ export class ResizableLease {
   }
 
   /** Renews the lease. Rejects with `lease-not-found` if keys may have expired. */
-  async renew(signal: AbortSignal): Promise<void> {
+  async renew(options: RenewOptions): Promise<void> {
     // The TTL counts from when the store receives the request, which may be right after this.
     const sent = this.#backend.now();
-    await Promise.all(this.#grants.map((grant) => this.#renew(grant, sent, signal)));
+    await Promise.all(this.#grants.map((grant) => this.#renew(grant, sent, options)));
     this.#extendValidity();
   }
 
@@ -115,9 +117,9 @@ export class ResizableLease {
     return [this.#previous, this.#current, this.#next].filter((grant) => grant !== undefined);
   }
 
-  async #renew(grant: Grant, sent: number, signal: AbortSignal): Promise<void> {
+  async #renew(grant: Grant, sent: number, options: RenewOptions): Promise<void> {
     try {
-      await this.#backend.store.leaseKeepAlive(grant.id, { signal });
+      await this.#backend.store.leaseKeepAlive(grant.id, options);
       grant.expiresAt = sent + grant.ttlSeconds * 1_000;
     } catch (error) {
       if (grant === this.#current || grant === this.#previous) throw error;

@@ -130,6 +130,10 @@ export class Caller {
       tried.add(endpoint);
       if (tried.size < this.endpoints.all.length) continue;
       tried.clear();
+      // If no server has answered in time, they are more likely slow than down.
+      if (attemptMs !== undefined && error.code === "timeout") {
+        this.endpoints.responseTimes.note(this.#limitMs(attemptMs), performance.now());
+      }
       await this.#pause(backoffMs, signal);
       if (performance.now() >= deadline) throw error;
       backoffMs = Math.min(BACKOFF_MS_MAX, backoffMs * 2);

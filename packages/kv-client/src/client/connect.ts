@@ -214,9 +214,12 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     throw new KvError("not-capable", message);
   }
 
-  async leaseKeepAlive(id: LeaseId, options?: CallOptions): Promise<number> {
+  async leaseKeepAlive(
+    id: LeaseId,
+    options?: Parameters<KeyValue["leaseKeepAlive"]>[1],
+  ): Promise<number> {
     return await this.#caller.run(
-      { idempotent: true, attemptMs: KEEP_ALIVE_MS, signal: options?.signal },
+      { idempotent: true, attemptMs: options?.attemptMs ?? KEEP_ALIVE_MS, signal: options?.signal },
       (channel, settings) => leaseKeepAliveOnce(channel, id, settings),
     );
   }

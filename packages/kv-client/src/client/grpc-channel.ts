@@ -21,7 +21,8 @@ const KEEPALIVE_MS = 6000;
 const PING_TIMEOUT_MS = 2000;
 /**
  * A client that has had no connection for this long is replaced. gRPC sets no limit on connecting, and
- * the kernel doubles the pause between unanswered SYNs up to a minute.
+ * the kernel doubles the pause between unanswered SYNs up to a minute. A client that allows more time
+ * for a ping does so for a handshake too.
  */
 const DIAL_MS = 5000;
 
@@ -105,7 +106,8 @@ export class GrpcChannel {
       return this.#client;
     }
     this.#dialingSince ??= performance.now();
-    if (performance.now() - this.#dialingSince < DIAL_MS) return this.#client;
+    if (performance.now() - this.#dialingSince < Math.max(DIAL_MS, 1.5 * this.#pingTimeoutMs))
+      return this.#client;
     this.#dialingSince = undefined;
     this.#client.close();
     this.#client = this.#connect();

@@ -133,7 +133,13 @@ export interface KeyValue {
     options?: LeaseGrantOptions,
   ): Promise<{ readonly id: LeaseId; readonly ttl: number }>;
   /** Renews once; resolves to the remaining seconds, or rejects with `lease-not-found`. */
-  leaseKeepAlive(id: LeaseId, options?: CallOptions): Promise<number>;
+  leaseKeepAlive(
+    id: LeaseId,
+    options?: CallOptions & {
+      /** Milliseconds until a remote client tries the next server; 400 by default. A long lease can afford more. */
+      readonly attemptMs?: number | undefined;
+    },
+  ): Promise<number>;
   /** Revokes a lease and deletes its keys. Rejects with `lease-not-found` if it does not exist. */
   leaseRevoke(id: LeaseId, options?: CallOptions): Promise<void>;
 }

@@ -3,7 +3,7 @@ import { Agent as HttpsAgent } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { LeaseId } from "@flotilla/kv-client";
 import { KvError, type KvErrorCode } from "@flotilla/kv-client";
-import { CLUSTER_ID, unlessAborted, untilAny } from "@flotilla/kv-client/internal";
+import { CLUSTER_ID, ResponseTimes, unlessAborted, untilAny } from "@flotilla/kv-client/internal";
 import type { TlsOptions } from "@flotilla/raft/node";
 import { isSecureUrl } from "../api/urls.js";
 import type { LeaseTime } from "../lease/types.js";
@@ -44,6 +44,8 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   readonly #agents = { plain: new HttpAgent(CONNECTIONS), secure: new HttpsAgent(CONNECTIONS) };
   /** An agent's own queue opens a connection even for a request that was aborted while it waited. */
   readonly #slots = new Slots(CONNECTIONS.maxSockets);
+  /** An attempt that times out costs a TLS handshake, so later requests allow for a slow leader. */
+  readonly #times = new ResponseTimes();
   #closed = false;
 
   /** `tls` is called for each connection. It is null for plaintext. */
@@ -115,7 +117,19 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     const url = this.#leaderUrl(attempt);
     if (url === undefined || this.#closed) throw new KvError("no-leader");
     const ends = [this.#backend.leadership.leaderSignal];
-    return await untilAny(ends, (signal) => this.#requestAt(url, path, request, signal));
+    const began = performance.now();
+    const stretchedMs = Math.min(
+      this.#times.limitMs(0, began),
+      this.#backend.limits.requestTimeoutMs,
+    );
+    const attemptMs = Math.max(request.attemptMs, stretchedMs);
+    try {
+      return await untilAny(ends, (signal) =>
+        this.#requestAt(url, path, { ...request, attemptMs }, signal),
+      );
+    } finally {
+      this.#times.note(Math.min(performance.now() - began, attemptMs), performance.now());
+    }
   }
 
   async #requestAt(

@@ -59,6 +59,7 @@ export interface MemberSettings {
   readonly tickMs: number;
   readonly electionMs: number;
   readonly electionTicks: number;
+  readonly maxElectionStretch: number;
   readonly snapshotCount: number | null;
   readonly snapshotBytes: number | null;
   readonly memoryBytes: number | null;
@@ -112,6 +113,7 @@ export function resolveOptions(options: MemberOptions): MemberSettings {
     tickMs,
     electionMs,
     electionTicks: Math.round(electionMs / tickMs),
+    maxElectionStretch: options.maxElectionStretch ?? 1,
     snapshotCount: options.snapshotCount ?? null,
     snapshotBytes: options.snapshotBytes ?? null,
     memoryBytes: options.memoryBytes ?? null,

@@ -128,7 +128,9 @@ async function startGroup(
     isPlainPeer(known.members(), to) && !(isMixed && failures % 2 === 1);
   const tlsTo = (to?: string, failures = 0): TlsOptions | undefined =>
     usesPlaintext(to, failures) ? undefined : tls?.();
+  const { maxElectionStretch, electionMs } = settings;
   const dialling = {
+    ...(maxElectionStretch > 1 && { keepaliveMs: Math.ceil(maxElectionStretch * electionMs) }),
     clusterId: clusterText(clusterId),
     id: memberId,
     listen: peers,
@@ -211,6 +213,7 @@ async function openMember(
     codec: commandCodec,
     tickMs: settings.tickMs,
     electionTicks: settings.electionTicks,
+    maxElectionStretch: settings.maxElectionStretch,
     maxCommandBytes: limits.maxRequestBytes + COMMAND_OVERHEAD_BYTES,
     requestTimeoutMs: limits.requestTimeoutMs,
     metrics,

@@ -88,6 +88,11 @@ export interface MemberOptions {
   readonly bcryptCost?: number;
   readonly heartbeatMs?: number;
   readonly electionMs?: number;
+  /**
+   * The factor by which the election timeout may grow while ticks or heartbeats are late, so that an
+   * overloaded cluster keeps its leader; 1 by default. Above 1, a silent peer also keeps its connections for that long.
+   */
+  readonly maxElectionStretch?: number;
   readonly snapshotCount?: number;
   /**
    * Bytes of log after which a snapshot is taken; 256 MiB by default, and more for a large store. The

@@ -22,7 +22,7 @@ import {
 } from "./ready/storage-messages.js";
 import { type BasicStatus, basicStatusOf, type Status, statusOf } from "./status.js";
 import { step } from "./step/step.js";
-import { tick } from "./step/tick.js";
+import { tick, tickHeartbeat } from "./step/tick.js";
 import { checkMessage } from "./step/validate.js";
 import {
   type ConfChange,
@@ -85,6 +85,15 @@ export class RawNode {
   /** Advances the logical clock by one tick. */
   tick(): void {
     tick(this.#raft);
+  }
+
+  /**
+   * Replaces a {@link tick} to lengthen the election timeout: only a leader's heartbeat timer advances.
+   * Leases depend on the clock, so this is an ordinary tick unless `Config.readOnly` is `safe`.
+   */
+  tickHeartbeat(): void {
+    if (this.#raft.config.readOnly === "safe") tickHeartbeat(this.#raft);
+    else tick(this.#raft);
   }
 
   /** Replaces `Config.priority` from the next election on. Throws `invalid-config`. */

@@ -25,6 +25,11 @@ export interface RaftGroupOptions<Command, Result> {
   readonly tickMs?: number;
   /** Election timeout in ticks, randomized within [n, 2n); 10 by default. */
   readonly electionTicks?: number;
+  /**
+   * The factor by which the election timeout may grow while ticks or heartbeats are late, so that an
+   * overloaded group keeps its leader; 1 by default.
+   */
+  readonly maxElectionStretch?: number;
   /** Ticks between heartbeats; 1 by default. */
   readonly heartbeatTicks?: number;
   /**

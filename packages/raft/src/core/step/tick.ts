@@ -26,7 +26,6 @@ export function hup(raft: Raft): void {
 
 function tickLeader(raft: Raft): void {
   raft.lease.tick();
-  raft.heartbeatElapsed++;
   raft.electionElapsed++;
   if (raft.electionElapsed >= raft.config.electionTick) {
     raft.electionElapsed = 0;
@@ -34,7 +33,13 @@ function tickLeader(raft: Raft): void {
     // Abort a transfer that took a whole election timeout, and accept proposals again.
     if (raft.role === Role.Leader) raft.leadTransferee = NONE;
   }
+  tickHeartbeat(raft);
+}
+
+/** Advances only a leader's heartbeat timer. */
+export function tickHeartbeat(raft: Raft): void {
   if (raft.role !== Role.Leader) return;
+  raft.heartbeatElapsed++;
   if (raft.heartbeatElapsed >= raft.config.heartbeatTick) {
     raft.heartbeatElapsed = 0;
     renewLease(raft);

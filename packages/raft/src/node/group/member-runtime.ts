@@ -11,6 +11,7 @@ import {
 import type { OpenedStorage } from "../storage/storage.js";
 import type { Member, TransportHandlers } from "../types.js";
 import { Driver, type DriverHost } from "./driver.js";
+import { ElectionPace } from "./election-pace.js";
 import { ProposalQueue } from "./proposal-queue.js";
 import { Proposals } from "./proposals.js";
 import { Reads } from "./reads.js";
@@ -42,6 +43,7 @@ export class MemberRuntime<Command, Result> {
   /** Null before start and after stop. */
   #ticker: Ticker | null = null;
   readonly #succession: Succession;
+  readonly #electionPace: ElectionPace;
   #soft: SoftState = { lead: NONE, role: Role.Follower };
   #failure: RaftError | null = null;
   #diskFull = false;
@@ -99,6 +101,8 @@ export class MemberRuntime<Command, Result> {
       this.driver.schedule();
     });
     this.#succession = new Succession(id, raw);
+    const electionMs = settings.electionTicks * settings.tickMs;
+    this.#electionPace = new ElectionPace(electionMs, settings.maxElectionStretch);
     this.silence = new Silence({
       id,
       electionTicks: settings.electionTicks,
@@ -251,6 +255,7 @@ export class MemberRuntime<Command, Result> {
     return {
       receive: (messages) => {
         this.silence.received(messages);
+        this.#electionPace.received(messages, this.settings.clock.now());
         this.driver.receive(messages);
       },
       unreachable: (id) => this.driver.unreachable(id),
@@ -273,15 +278,16 @@ export class MemberRuntime<Command, Result> {
 
   readonly #tick = (lateMs: number): void => {
     this.settings.metrics?.observe("tick_late_seconds", Math.max(0, lateMs) / 1000);
+    const now = this.settings.clock.now();
     try {
-      this.driver.raw.tick();
+      if (this.#electionPace.tick(lateMs, now)) this.driver.raw.tick();
+      else this.driver.raw.tickHeartbeat();
       this.#succession.tick();
       this.silence.tick();
     } catch (error) {
       this.driver.fail(error);
       return;
     }
-    const now = this.settings.clock.now();
     this.driver.snapshotter.limitReading(this.settings.requestTimeoutMs / 2);
     this.proposals.expire(now, this.driver.snapshotter.reading ? PAUSED_BY_SNAPSHOT : "");
     this.reads.tick(now, READ_RETRY_TICKS);

@@ -14,7 +14,8 @@ interface Waiter {
 /**
  * Batches linearizable reads into ReadIndex rounds. All reads waiting at the start of a round share
  * it. Later reads wait for the next round, because a round that began before a read cannot confirm
- * it. An unanswered round is retried with a new token.
+ * it. An unanswered round is retried with a new token. The earlier ones stay valid, because they
+ * were sent for the same reads, and a slow group would otherwise never confirm any.
  */
 export class Reads {
   readonly #requestReadIndex: (context: Uint8Array) => void;
@@ -23,7 +24,7 @@ export class Reads {
   readonly #epoch: number = randomInt(2 ** 47);
   #sequence = 0;
   #next: Waiter[] = [];
-  #round: { waiters: Waiter[]; token: string; ticks: number } | null = null;
+  #round: { waiters: Waiter[]; tokens: string[]; ticks: number } | null = null;
   /** Confirmed, waiting for the state machine. */
   #confirmed: { index: number; waiters: Waiter[] }[] = [];
 
@@ -77,15 +78,15 @@ export class Reads {
     if (round.waiters.length === 0) this.#round = null;
     else if (++round.ticks >= retryTicks) {
       this.#metrics?.count("reads_slow", 1);
-      this.#start(round.waiters);
+      this.#start(round.waiters, round.tokens);
     }
     this.begin();
   }
 
-  /** Handles the result of a round. Results for earlier tokens are ignored. */
+  /** Handles the result of a round. Results of earlier rounds are ignored. */
   confirm(state: ReadState, applied: number): void {
     const round = this.#round;
-    if (!round || tokenOf(state.context) !== round.token) return;
+    if (!round?.tokens.includes(tokenOf(state.context))) return;
     this.#round = null;
     this.#confirmed.push({ index: state.index, waiters: round.waiters });
     this.applied(applied);
@@ -111,13 +112,13 @@ export class Reads {
     for (const waiter of all) finish(waiter, error);
   }
 
-  #start(waiters: Waiter[]): void {
+  #start(waiters: Waiter[], earlier: readonly string[] = []): void {
     const context = new Uint8Array(24);
     const view = new DataView(context.buffer);
     setUint64(view, 0, this.#origin);
     setUint64(view, 8, this.#epoch);
     setUint64(view, 16, ++this.#sequence);
-    this.#round = { waiters, token: tokenOf(context), ticks: 0 };
+    this.#round = { waiters, tokens: [...earlier, tokenOf(context)], ticks: 0 };
     this.#requestReadIndex(context);
   }
 

@@ -24,6 +24,7 @@ export function resolveSettings<Command, Result>(
   const electionTicks = options.electionTicks ?? 10;
   const settings = {
     heartbeatTicks: 1,
+    maxElectionStretch: 1,
     priority: 0,
     snapshotEntries: 50_000,
     snapshotBytes: 256 * MEBIBYTE,
@@ -50,6 +51,7 @@ export function resolveSettings<Command, Result>(
 
 const POSITIVE = [
   "tickMs",
+  "maxElectionStretch",
   "snapshotEntries",
   "snapshotBytes",
   "keepEntries",

@@ -150,7 +150,7 @@ export class GrpcLane {
   #renew(): void {
     const tls = this.#options.tls?.(this.#options.address, this.#failures);
     const isStuck =
-      performance.now() - this.#dialedAt > DIAL_MS &&
+      performance.now() - this.#dialedAt > Math.max(DIAL_MS, 2 * this.#options.keepaliveMs) &&
       this.#client.getChannel().getConnectivityState(false) !== connectivityState.READY;
     if (tls === this.#tls && !isStuck) return;
     let client: Client;

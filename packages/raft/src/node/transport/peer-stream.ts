@@ -14,6 +14,7 @@ import {
 } from "./handshake.js";
 import { decodeUnknownGroups } from "./wire.js";
 
+/** A handshake gets as long as a ping does, and at least this. */
 const HANDSHAKE_MS = 2_000;
 /** How long to wait for the peer to close its side. */
 const CLOSE_MS = 500;
@@ -68,7 +69,10 @@ export class PeerStream {
     const { client, path } = options;
     const call = client.makeBidiStreamRequest<Buffer, Buffer>(path, asIs, asIs);
     this.#call = call;
-    const timer = setTimeout(() => call.cancel(), HANDSHAKE_MS).unref();
+    const timer = setTimeout(
+      () => call.cancel(),
+      Math.max(HANDSHAKE_MS, options.keepaliveMs),
+    ).unref();
     call.once("data", (bytes: Buffer) => {
       clearTimeout(timer);
       this.#greeted(bytes);
@@ -161,7 +165,7 @@ export class PeerStream {
   /** Dials the direct socket, falling back to gRPC. If it breaks later, the whole stream ends. */
   #openDirect(): void {
     const { address, tls, maxMessageBytes, keepaliveMs } = this.#options;
-    const timer = setTimeout(() => direct.destroy(), HANDSHAKE_MS).unref();
+    const timer = setTimeout(() => direct.destroy(), Math.max(HANDSHAKE_MS, keepaliveMs)).unref();
     const direct = dialDirect({
       address,
       tls,

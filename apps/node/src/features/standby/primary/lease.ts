@@ -227,7 +227,7 @@ export class VolumeLease implements AsyncDisposable {
     }
 
     if (this.#lease === undefined) this.#lease = await this.#acquire(signal);
-    else await this.#lease.renew(signal);
+    else await this.#lease.renew({ signal });
 
     const [, handover] = leaseNames(machineId);
     const leaseEnd = steadyNow() + Math.floor(this.#lease.validMs) - MARGIN_MS;

@@ -1,0 +1,32 @@
+import { expect, it, onTestFinished, vi } from "vitest";
+import { KvError } from "../api/errors.js";
+import { Caller } from "./caller.js";
+
+it("remembers that all servers are slow, instead of repeating each renewal", async () => {
+  const clock = vi.spyOn(performance, "now").mockReturnValue(1);
+  onTestFinished(() => clock.mockRestore());
+
+  // No connection is made, because the call below ignores its channel, and no probe becomes due.
+  const caller = new Caller(["127.0.0.1:1", "127.0.0.1:2"], {
+    timeoutMs: 60_000,
+    requireLeader: false,
+  });
+  onTestFinished(() => caller.close());
+
+  async function attemptsOfRenewal(): Promise<number> {
+    let attempts = 0;
+    await caller.run({ idempotent: true, attemptMs: 400 }, async (_, { timeoutMs }) => {
+      attempts++;
+      if (timeoutMs >= 900) return;
+      throw {
+        error: new KvError("timeout"),
+        unexecuted: true,
+        endpointDown: true,
+        permanent: false,
+      };
+    });
+    return attempts;
+  }
+
+  expect([await attemptsOfRenewal(), await attemptsOfRenewal()]).toEqual([5, 1]);
+});
