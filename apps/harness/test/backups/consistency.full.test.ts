@@ -9,7 +9,7 @@ import {
   type NetworkMachine,
   startNetworkCluster,
 } from "../network/cluster.js";
-import { canBackUp, passwordFile, RESTICS } from "./support.js";
+import { canBackUp, HOST_PROGRAMS, passwordFile, RESTICS } from "./support.js";
 
 const [MMAP, CLOCK_GETTIME] = process.arch === "arm64" ? [222, 113] : [9, 228];
 /** Keeps the time in a mapped file. After SIGTERM, it copies that file to an ordinary one. */
@@ -17,9 +17,6 @@ const MAPPER = `open F, "+>", "/data/mapped"; truncate F, 4096; unlink "/data/at
 my $page = syscall ${MMAP}, 0, 4096, 3, 1, fileno F, 0; $SIG{TERM} = sub { $stop = 1 };
 until ($stop) { syscall ${CLOCK_GETTIME}, 0, $page; select undef, undef, undef, 0.02 }
 exec "/bin/cp", "/data/mapped", "/data/at-stop"`;
-const HOST_PROGRAMS = ["/usr", "/lib", ...(process.arch === "x64" ? ["/lib64"] : [])].map(
-  (path) => `${path}:${path}:ro`,
-);
 /** Looks like a server that keeps its data in memory and cannot be asked to save it, so backups stop it. */
 const UNSAVED = `printf "#!/bin/sh\\nsleep 100000; exit" >/dragonfly; chmod +x /dragonfly; /dragonfly`;
 const STOPPED = { "x-flotilla": { backup: "stop" } };

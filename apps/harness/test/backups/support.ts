@@ -1,4 +1,4 @@
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
@@ -18,6 +18,11 @@ export const RESTICS = installedBuilds("restic").map(({ version, PATH }) => ({
   restic: `restic ${version}`,
   PATH,
 }));
+
+/** Mounts that let a container run the machine's programs. */
+export const HOST_PROGRAMS = ["/usr", "/lib", ...(process.arch === "x64" ? ["/lib64"] : [])].map(
+  (path) => `${path}:${path}:ro`,
+);
 
 /** Without credentials, restic would ask a cloud's metadata service. */
 export const S3_CREDENTIALS = {
@@ -46,4 +51,37 @@ export async function startS3(cluster: NetworkCluster) {
   });
   await waitFor("the S3 server", () => server.output().includes(address));
   return { location: `s3:http://${address}/backups`, server };
+}
+
+/** Returns a script that prints the counters of a process, which include those of its finished children. */
+export const printUsage = (pid: string) => `cat /proc/${pid}/stat /proc/${pid}/io`;
+
+/** Reads that output. The bytes are those of all system calls, so they include pipes and cached files. */
+export function parseUsage(output: string) {
+  const ticks = output.slice(output.lastIndexOf(")")).split(" ").slice(12, 16);
+  const counter = (name: string) => Number(new RegExp(`^${name}: (\\d+)`, "m").exec(output)[1]);
+  return {
+    cpuSeconds: ticks.reduce((sum, count) => sum + Number(count), 0) / 100,
+    readBytes: counter("rchar"),
+    writtenBytes: counter("wchar"),
+  };
+}
+
+/** Runs a backup, and returns what it has cost the first machine's daemon and its programs. */
+export async function costOfBackup(cluster: NetworkCluster) {
+  const script = printUsage(`${cluster.machines[0].daemonPid}`);
+  const usage = () => parseUsage(execFileSync("sh", ["-c", script], { encoding: "utf8" }));
+  const before = usage();
+  const start = performance.now();
+  await cluster.api.backups.run();
+  const seconds = (performance.now() - start) / 1_000;
+  const after = usage();
+  const differences = Object.keys(after).map((name) => [name, after[name] - before[name]]);
+  return { seconds, ...Object.fromEntries(differences) };
+}
+
+/** Waits until a backup trusts the times of the files that were just written. */
+export async function settleFiles(): Promise<void> {
+  const settledAt = Date.now() + 2_100;
+  await waitFor("the files' times to be old", () => Date.now() > settledAt);
 }

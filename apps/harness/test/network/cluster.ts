@@ -88,9 +88,14 @@ export class NetworkMachine extends Machine {
     return run(first, rest, { env: this.env });
   }
 
-  /** Signals flotillad and waits for its exit. `daemon` is only the `nsenter` around it. */
+  /** The PID of flotillad, if it runs. `daemon` is only the `nsenter` around it. */
+  get daemonPid(): number | undefined {
+    return this.daemon?.running ? childOf(this.daemon.pid) : undefined;
+  }
+
+  /** Signals flotillad and waits for its exit. */
   async endDaemon(signal: NodeJS.Signals): Promise<void> {
-    const pid = this.daemon?.running ? childOf(this.daemon.pid) : undefined;
+    const pid = this.daemonPid;
     if (pid !== undefined) process.kill(pid, signal);
     await this.daemon?.exited;
   }

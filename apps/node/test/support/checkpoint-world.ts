@@ -74,9 +74,14 @@ export async function startCheckpointWorld() {
       },
     };
     const filters = new Set<(model) => boolean>();
+    // A thaw leaves the stopped writers stopped.
+    let pauses = 0;
     const pause = () => {
+      pauses++;
       paused.add(machineId);
-      return () => void paused.delete(machineId);
+      return () => {
+        if (--pauses === 0) paused.delete(machineId);
+      };
     };
     const holds = {
       running: () => [],
@@ -93,7 +98,17 @@ export async function startCheckpointWorld() {
       return { thaw: async () => resume() ?? 1 };
     };
     const closing = new AbortController();
-    const options = { view, models, machineId, disk, holds, freeze, closing: closing.signal };
+    const layerOf = (unit) => `/nonexistent/${unit}`;
+    const options = {
+      view,
+      models,
+      machineId,
+      layerOf,
+      disk,
+      holds,
+      freeze,
+      closing: closing.signal,
+    };
     const isHeld = (unit) => [...filters].some((one) => one(modelOf(unit, view, models)));
     machines[machineId] = { closing, isHeld, sessions: new Sessions(options) };
   }

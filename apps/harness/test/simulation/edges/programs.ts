@@ -73,8 +73,8 @@ async function freezer(call, words: string[]): Promise<void> {
   }
 }
 
-/** Keeps the tree as it is at the step `last`, and writes it at the step `finish`. */
-async function liveCopy({ args: [, source, target, ...excluded], stdin, stdout, process }) {
+/** Keeps the tree as it is at the step `last`, and writes it at the step `finish`. It keeps no skeleton. */
+async function liveCopy({ args: [, source, target, , ...excluded], stdin, stdout, process }) {
   const { disk } = process.host;
   let tree: unknown;
   for await (const chunk of stdin) {
@@ -83,9 +83,13 @@ async function liveCopy({ args: [, source, target, ...excluded], stdin, stdout, 
     await process.sleep(step === "live" ? COPY_MS : 50);
     if (step === "finish") {
       disk.unpack(target, tree);
-      for (const path of excluded) disk.remove(posix.join(target, posix.relative(source, path)));
+      for (const path of excluded.filter(posix.isAbsolute)) {
+        disk.remove(posix.join(target, posix.relative(source, path)));
+      }
     }
-    stdout.write("0\n");
+    const bytes = step === "measure" ? sizeOf(disk.get(source)) : undefined;
+    const answer = bytes === undefined ? 0 : { inodes: 0, bytes, leastBytes: bytes };
+    stdout.write(`${JSON.stringify(answer)}\n`);
   }
 }
 

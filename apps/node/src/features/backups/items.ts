@@ -19,7 +19,6 @@ import {
   canFreeze,
   choiceOf,
   DataMap,
-  databaseFileWriters,
   declaredPathOf,
   type Entry,
   entriesOf,
@@ -30,9 +29,9 @@ import {
   machineOfData,
   type Nested,
   nest,
+  planPause,
   redisOf,
   splitName,
-  stopsToSave,
   type Use,
   usesOfUnit,
 } from "../data/index.js";
@@ -280,11 +279,13 @@ function toItem(known: Known, map: DataMap, { entry, merged, excluded }: Nested<
 
   // Stop the writers if a freeze could miss data: that of a database file, or the keys of a Redis.
   const commands = beforeCommands(members);
-  const mustStop =
-    databaseFileWriters(known, data).length > 0 ||
-    stopsToSave(known, { ...data, ...(owner && { owner }), ...commands });
   let method = preferredMethod(known, entry, merged);
-  if (method === "freeze" && mustStop) method = "stop";
+  const choice = planPause(
+    known,
+    { ...data, ...(owner && { owner }), ...commands },
+    method === "freeze",
+  );
+  if (method === "freeze") method = choice.pause;
 
   // Save a local path live if it has no writer, so that it need not wait for jobs or deployments.
   const isReadOnly = !members.some((member) => member.isWritten);
@@ -294,7 +295,7 @@ function toItem(known: Known, map: DataMap, { entry, merged, excluded }: Nested<
 
   const couldFreeze =
     method === "stop" &&
-    !mustStop &&
+    choice.reason === "settings" &&
     !backup.method &&
     !!project &&
     !owner &&

@@ -40,6 +40,11 @@ it("keeps the newest backup of 7 days, 4 weeks and 6 months", () => {
   ]);
 });
 
+it("keeps the last backup that lacks no journal", () => {
+  const all = days(5).map((day) => snapshot("volume:db", day, day > 1 && { partial: "yes" }));
+  expect(ids(kept(all, { keep: { last: 1 } }))).toEqual(["volume:db@1", "volume:db@4"]);
+});
+
 it("keeps the earlier backups of the same day by default", () => {
   const all = [0.1, 0.2, 0.3].flatMap((day) => [
     snapshot("cluster", day),

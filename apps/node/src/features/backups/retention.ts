@@ -55,6 +55,7 @@ export function expired(all: readonly Snapshot[], facts: RetentionFacts): Snapsh
     if (isOver) continue;
     for (const one of byPolicy(snapshots, facts.keep)) kept.add(one);
     for (const one of newestByMount(snapshots)) kept.add(one);
+    kept.add(snapshots.find(({ partial }) => !partial));
     for (const { time } of states) kept.add(snapshots.find((one) => one.time <= time));
   }
   return own.filter((one) => !kept.has(one));

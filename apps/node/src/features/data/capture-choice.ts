@@ -3,6 +3,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { DOCKER_ENGINE } from "../../state/docker-engine.js";
 import { modelOf } from "../../state/ties.js";
 import type { FeatureContext } from "../feature.js";
+import { databaseFileWriters } from "./database-files.js";
 import type { Entry } from "./entries.js";
 import type { RedisFacts } from "./machine/capture/flusher.js";
 import { DataMap, type DataRef } from "./map.js";
@@ -31,24 +32,55 @@ export function redisOf(view: ClusterView, machine: string, unit: string): Redis
   return view.records.dataPlaces.get(machine)?.value.redis?.find((redis) => redis.unit === unit);
 }
 
-/**
- * Tells whether a writer of this data would lose keys in a freeze, so that a copy must stop it. The machine
- * checks again when it captures.
- */
-export function stopsToSave(
+/** Data on one machine, with the commands that precede its capture. */
+export interface CapturedData extends DataRef {
+  readonly machine: string;
+  readonly before?: readonly BeforeCommand[] | undefined;
+}
+
+/** The facts that decide how the writers of some data pause while its files are copied. */
+export interface PauseFacts {
+  /** The data's settings and its machine allow a freeze. */
+  readonly mayFreeze: boolean;
+  /** The writers with a Redis that cannot be asked to save. */
+  readonly unsavedKeys: readonly string[];
+  /** The writers that mount a database's file without its directory. */
+  readonly databaseFiles: readonly string[];
+}
+
+/** How writers pause. */
+export interface PauseChoice {
+  readonly pause: "freeze" | "stop";
+  /** Why they stop. With `settings`, a freeze would lose nothing. */
+  readonly reason?: "unsaved-keys" | "database-file" | "settings";
+  /** The writers whose data reaches the files only if they stop. */
+  readonly mustStop: readonly string[];
+}
+
+/** Chooses between a freeze and a stop. A plan calls it with reported facts, and the machine again with fresh ones. */
+export function choosePause({ mayFreeze, unsavedKeys, databaseFiles }: PauseFacts): PauseChoice {
+  const mustStop = [...unsavedKeys, ...databaseFiles];
+  if (unsavedKeys.length > 0) return { pause: "stop", reason: "unsaved-keys", mustStop };
+  if (databaseFiles.length > 0) return { pause: "stop", reason: "database-file", mustStop };
+  return mayFreeze
+    ? { pause: "freeze", mustStop }
+    : { pause: "stop", reason: "settings", mustStop };
+}
+
+/** Calls {@link choosePause} with the facts that the data's machine has reported. */
+export function planPause(
   known: Pick<FeatureContext, "view" | "models">,
-  data: DataRef & {
-    readonly machine: string;
-    readonly before?: readonly BeforeCommand[] | undefined;
-  },
-): boolean {
+  data: CapturedData,
+  mayFreeze: boolean,
+): PauseChoice {
   const { view, models } = known;
   const { redis = [] } = view.records.dataPlaces.get(data.machine)?.value ?? {};
-  return redis.some(({ unit, mustStop }) => {
-    if (!mustStop || data.before?.some((command) => command.unit === unit)) return false;
+  const unsavedKeys = redis.flatMap(({ unit, mustStop }) => {
+    if (!mustStop || data.before?.some((command) => command.unit === unit)) return [];
     const model = modelOf(unit, view, models);
-    return model !== undefined && new DataMap(known).writes(model, [data]);
+    return model !== undefined && new DataMap(known).writes(model, [data]) ? unit : [];
   });
+  return choosePause({ mayFreeze, unsavedKeys, databaseFiles: databaseFileWriters(known, data) });
 }
 
 /** Lists the `before` commands of entries, each with the containers of the service that has set it. */

@@ -7,7 +7,7 @@ import { ADMIN, service } from "../../../test/support/deployment-world.js";
 import { modelOf } from "../../state/ties.js";
 import { listItems } from "../backups/items.js";
 import { COPIES_CAPABILITY } from "../deployments/copies/rules.js";
-import { CaptureShare } from "./machine/capture/share.js";
+import { checkpointCapture } from "./machine/checkpoint-capture.js";
 import { PlaceReporter } from "./machine/place-reporter.js";
 
 const DATABASE = "SQLite format 3\0";
@@ -68,10 +68,10 @@ it.for([
 it("stops the writer even if the plan is older than its machine's report", async () => {
   const { world, name, report } = await start({});
   const parts = [{ name, machine: "m1", method: "copy", pause: "freeze" }];
-  const machine = { disk: { openCopy: async () => undefined }, holds: { running: () => [] } };
+  const machine = { holds: { running: () => [] } };
   const { signal } = new AbortController();
-  const share = new CaptureShare({ ...world, ...machine }, "id", { parts }, signal);
+  const capture = checkpointCapture({ ...world, ...machine }, "id", { parts }, signal);
   await report();
-  await share.precopy();
-  expect(share.stops(modelOf(UNIT, world.view, world.models))).toBe(true);
+  await capture.reviewPauses();
+  expect(capture.stops(modelOf(UNIT, world.view, world.models))).toBe(true);
 });

@@ -1,5 +1,6 @@
 // A database keeps its journal in further files of its directory, such as SQLite's `-wal`. If only its main
-// file is mounted, the journal is in the container's own layer, so no freeze captures it. A stop merges it.
+// file is mounted, the journal is in the container's own layer, so no freeze captures it. A clean
+// exit merges it, and `findJournal` notices if it has not.
 import type { FeatureContext } from "../feature.js";
 import { DataMap, type DataRef } from "./map.js";
 

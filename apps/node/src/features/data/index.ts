@@ -15,7 +15,7 @@
  * - To *stop* a writer is to restart it and hold its start back (`Holds`). To *freeze* it is to suspend
  *   its cgroup. Either is a *pause*. A pause is only in a machine's memory, so a crash ends it.
  * - To *capture* data is to copy it while its writers run, pause them for the last changes, and let them
- *   continue (`machine/capture`). Backups use the same steps.
+ *   continue (`machine/capture`). Backups and checkpoints share the class `Capture`.
  * - A *part* is the captured data of one place. A *checkpoint* is the parts of a project from one instant.
  * - A *target* is a place that gets other data: as a new volume copy, or *in place*, which replaces the
  *   files in a directory that must stay in use.
@@ -49,6 +49,7 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
+import { type Images, imagesFeature } from "../images/index.js";
 import { localPathsFeature } from "../local-paths/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
 import { VOLUME_WAITS, type Volumes, volumesFeature } from "../volumes/index.js";
@@ -57,6 +58,7 @@ import { dataConstraint } from "./constraint.js";
 import { Coordinator } from "./controller/coordinator.js";
 import { type Replacement, replaceData } from "./controller/replace-data.js";
 import { Flusher } from "./machine/capture/flusher.js";
+import type { CaptureMachine } from "./machine/capture/writers.js";
 import { CheckpointDisk } from "./machine/checkpoint-disk.js";
 import { Holds } from "./machine/holds.js";
 import { askMachines, sessionRoute } from "./machine/routes.js";
@@ -77,8 +79,8 @@ export {
   beforeCommands,
   canFreeze,
   isFrozenForCopy,
+  planPause,
   redisOf,
-  stopsToSave,
 } from "./capture-choice.js";
 export { commitWrites } from "./controller/commit-writes.js";
 export {
@@ -87,14 +89,14 @@ export {
   type Origin,
   type Prepared,
 } from "./controller/coordinator.js";
-export { databaseFileWriters } from "./database-files.js";
 export { choiceOf, type Entry, entriesOf, hasChoice, splitName } from "./entries.js";
 export { isBatchOrOneOff, runningJobs } from "./jobs.js";
-export { type Copy, openCopy } from "./machine/capture/copy.js";
+export { Capture, type CaptureSource } from "./machine/capture/capture.js";
+export { type Copy, copyInSteps } from "./machine/capture/copy.js";
 export { whileInUse } from "./machine/capture/mapped-writes.js";
-export { Pause } from "./machine/capture/pause.js";
-export { erase, moveContents, resolvePath } from "./machine/files.js";
-export type { Hold, UnitFilter } from "./machine/holds.js";
+export { choosePauseNow } from "./machine/capture/writers.js";
+export { copyFiles, erase, moveContents, resolvePath } from "./machine/files.js";
+export type { Hold } from "./machine/holds.js";
 export { InPlace, type Source } from "./machine/in-place.js";
 export { NOT_DATA, requireWhole } from "./machine/marks.js";
 export { mountsWithin } from "./machine/mounts.js";
@@ -126,6 +128,8 @@ export interface Data extends Feature {
   readonly places: Pick<PlaceReports, "refresh">;
   /** Has this machine's containers save what they keep in memory. */
   readonly flusher: Flusher;
+  /** The parts of this machine that a `Capture` needs. */
+  readonly machine: CaptureMachine;
   /** Runs the attempts of deployments, on the leader. */
   readonly coordinator: Coordinator;
   /** Runs {@link replaceData} on this manager. */
@@ -135,6 +139,7 @@ export interface Data extends Feature {
 }
 
 interface Needs {
+  readonly images: Images;
   readonly projects: Projects;
   readonly volumes: Volumes;
 }
@@ -144,12 +149,20 @@ export const dataFeature: FeatureDefinition<Data, Needs> = {
   name: "data",
   kinds: CHECKPOINT_KINDS,
   constraint: dataConstraint,
-  needs: { localPaths: localPathsFeature, projects: projectsFeature, volumes: volumesFeature },
+  needs: {
+    images: imagesFeature,
+    localPaths: localPathsFeature,
+    projects: projectsFeature,
+    volumes: volumesFeature,
+  },
   capabilityUsers: DATA_CAPABILITY_USERS,
   open: openData,
 };
 
-async function openData(context: FeatureContext, { projects, volumes }: Needs): Promise<Data> {
+async function openData(
+  context: FeatureContext,
+  { images, projects, volumes }: Needs,
+): Promise<Data> {
   const { directory, store, keys, view, models, peers, machineId } = context;
   const { ownership } = projects;
   const log = context.log.child({ part: "data" });
@@ -159,16 +172,8 @@ async function openData(context: FeatureContext, { projects, volumes }: Needs): 
   const holds = new Holds(log);
   const disk = new CheckpointDisk(volumes.local, resolve(directory.path));
   const flusher = new Flusher(directory.commands);
-  const sessions = new Sessions({
-    view,
-    models,
-    machineId,
-    disk,
-    holds,
-    flusher,
-    freeze: volumes.freeze,
-    closing: closing.signal,
-  });
+  const machine = { view, models, holds, flusher, freeze: volumes.freeze, layerOf: images.layerOf };
+  const sessions = new Sessions({ ...machine, machineId, disk, closing: closing.signal });
   const places = new PlaceReports({
     store,
     keys,
@@ -196,6 +201,7 @@ async function openData(context: FeatureContext, { projects, volumes }: Needs): 
     holds,
     places,
     flusher,
+    machine,
     coordinator,
     sessions,
     replace: (replacement) =>

@@ -26,7 +26,7 @@ export const OPERATIONS = [
   "copy",
   /** Prepares the targets' data, without changing what units see. */
   "stage",
-  /** Keeps the session open. Without it, the writers continue after {@link SESSION_MS}. */
+  /** Keeps the session open. Without it, the writers continue: see {@link SESSION_MS}. */
   "renew",
   /** Installs or drops the targets, and deletes the parts of a discarded checkpoint. */
   "settle",
@@ -56,5 +56,8 @@ export type AskMachine = (
   signal: AbortSignal,
 ) => Promise<Report>;
 
-/** How long a machine waits for a leader that has fallen silent, in milliseconds. */
+/** A machine ends a session after this much silence if it has lost the store, or the attempt is over. */
 export const SESSION_MS = 10_000;
+
+/** How long the leader and a machine wait for each other while nothing shows that the other is more than slow. */
+export const SILENCE_MS_MAX = 120_000;

@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { readdir } from "node:fs/promises";
+import { join } from "node:path";
 import type { ContainerChange, PostCommit, RunProgress } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
 import { sleep } from "@flotilla/internal";
@@ -89,6 +90,11 @@ export class Containers {
 
   constructor(options: ContainersOptions) {
     this.#options = options;
+  }
+
+  /** Returns the upper directory of a unit's writable layer. */
+  layerOf(unit: string): string {
+    return join(this.#options.directory, idOf(unit), "upper");
   }
 
   async changes(unit: string, options: JobOptions): Promise<ContainerChange[]> {

@@ -95,6 +95,8 @@ export interface Images extends Feature {
   readonly tags: ImageTags;
   /** Returns an image's OCI `config` object. It asks other machines if this one lacks the image. */
   configOf(digest: string, signal: AbortSignal): Promise<Readonly<Record<string, unknown>>>;
+  /** Returns the directory with the files that a unit's container has written outside its mounts. It may be missing. */
+  readonly layerOf: (unit: string) => string;
   /** Returns the digests of the images that only the cluster has. */
   withoutRegistry(): string[];
   /** Fetches an image to this machine, and passes its archive to `read`. */
@@ -249,6 +251,7 @@ async function openImages(
       const credentials = await logins.for(image.origin);
       return (await service.run("describe", { image, credentials }, { signal: cancel })).config;
     },
+    layerOf: (unit) => containers.layerOf(unit),
     withoutRegistry: () => imagesWithoutRegistry(view),
     async save(digest, cancel, read) {
       await local.hold(digest, { signal: cancel });

@@ -86,21 +86,48 @@ async function saveAll(
   restic: Restic,
   backup: { tags: BackupTags; items: readonly Item[]; earlier: readonly Snapshot[] },
   operation: Operation,
-): Promise<(ItemOutcome & { readonly problem?: string })[]> {
+): Promise<ItemOutcome[]> {
   const { tags, items } = backup;
   const newest = newestByItem(backup.earlier, { ...tags, time: Number.POSITIVE_INFINITY });
   const parents = new Map(
     [...newest].flatMap(([key, { id, format }]) => (format ? [[key, id] as const] : [])),
   );
   const earlier = backup.earlier.filter(({ lineage }) => lineage === tags.lineage);
-  const data = await saveItems(director, { tags, items, parents }, operation);
+  const outcomes = await saveItems(director, { tags, items, parents }, operation);
+
+  const removed = removedMeanwhile(director, items, outcomes);
+  for (const { name } of removed) {
+    await operation.report({
+      type: "status",
+      text: `skipped ${name}, which was removed meanwhile`,
+    });
+  }
+  const data = outcomes.filter(({ key }) => !removed.some((item) => item.key === key));
+  const lastTags = { ...tags, items: String(Number(tags.items) - removed.length) };
+
   // The data has waited for jobs and deployments, so only a later state knows their results.
-  const state = await saveCluster(director, restic, { tags, earlier }, operation).then(
+  const state = await saveCluster(director, restic, { tags: lastTags, earlier }, operation).then(
     (saved) => [{ key: CLUSTER, ...saved }],
     (error: unknown) => [{ key: CLUSTER, error: errorText(error) }],
   );
   operation.signal.throwIfAborted();
   return [...state, ...data];
+}
+
+/** Lists the items that could not be saved because a command has removed them since the backup began. */
+function removedMeanwhile(
+  director: Director,
+  items: readonly Item[],
+  outcomes: readonly ItemOutcome[],
+): Item[] {
+  const { view } = director;
+  const failed = outcomes.filter((one) => ("error" in one ? !one.isDeleted : one.incomplete));
+  if (failed.length === 0 || view.unreadable.size > 0) return [];
+
+  const listed = new Set(listItems(director).map(({ key }) => key));
+  // The data of a machine that is gone is lost, and not removed.
+  const gone = items.filter(({ key, machine }) => !listed.has(key) && view.machines.has(machine));
+  return gone.filter(({ key }) => failed.some((one) => one.key === key));
 }
 
 /** Tells whether another checkout's path has taken an item's place. Its deletion then needs no warning. */
@@ -136,7 +163,7 @@ async function recordMissing(
 
 /** Only a snapshot that this manager finds in the repository counts. Returns the errors by key. */
 async function recordAll(
-  outcomes: readonly (ItemOutcome & { readonly problem?: string })[],
+  outcomes: readonly ItemOutcome[],
   present: readonly Snapshot[],
   { record, startedAt }: Operation,
 ): Promise<Map<string, string>> {
@@ -146,7 +173,7 @@ async function recordAll(
     return record(key, { error: errorText(error), ...(incomplete && { incomplete }) });
   };
   for (const outcome of outcomes) {
-    const { key, problem } = outcome;
+    const { key } = outcome;
     if ("error" in outcome) {
       await fail(key, outcome.error);
       continue;
@@ -156,7 +183,7 @@ async function recordAll(
       await fail(key, "its machine wrote to another repository at the same location");
     } else if (outcome.incomplete !== undefined) {
       await fail(key, `the copy is incomplete: ${outcome.incomplete}`, found.id);
-    } else if (problem !== undefined) await fail(key, problem);
+    } else if (outcome.problem !== undefined) await fail(key, outcome.problem);
     else {
       const { id: snapshot, method = "" } = found;
       const { bytes, isRemote } = outcome;

@@ -1,11 +1,12 @@
 import { readdir } from "node:fs/promises";
 import { unitStatus } from "../../../agent/unit-status.js";
 import { NodeError } from "../../../errors.js";
-import { databaseFileWriters } from "../../data/index.js";
+import { choosePauseNow } from "../../data/index.js";
 import type { Item } from "../items.js";
 import { copyOf, livePathOf } from "./item-files.js";
 import type { Method, SaverParts } from "./save-task.js";
-import { runningServices, runningWriters } from "./writers.js";
+import { Skeletons } from "./skeletons.js";
+import { runningWriters } from "./writers.js";
 
 /**
  * Returns the method that an item gets now. That is the one which the manager has planned, unless the state
@@ -26,9 +27,13 @@ export async function chooseMethod(
   if (await isUnusedAnonymousVolume(machine, item, path, signal)) return "live";
   if (item.method !== "freeze") return item.method as Method;
 
-  // With no writer running, `stop` interrupts nothing, and needs no local copy.
-  if (runningWriters(machine, [item]).length === 0) return "stop";
-  return (await freezeLosesData(machine, item, signal)) ? "stop" : "freeze";
+  // With no writer running, `stop` interrupts nothing, and needs no local copy. But after a backup from a
+  // skeleton, restic would take all live files for new ones.
+  if (runningWriters(machine, [item]).length === 0) {
+    const skeleton = await new Skeletons(machine.directory.path).read(item.key);
+    return skeleton ? "freeze" : "stop";
+  }
+  return (await choosePauseNow(machine.data.machine, item, signal)).pause;
 }
 
 /** Throws unless a btrfs snapshot would have all of an item's files. */
@@ -63,19 +68,6 @@ async function isUnusedAnonymousVolume(
   // Redis writes its first file only when it is asked to save.
   const redis = await machine.data.flusher.describeRedis(unit, signal);
   return !redis?.keepsKeys;
-}
-
-/** Tells whether a writer has data that reaches the item's files only when it stops. */
-async function freezeLosesData(
-  machine: SaverParts,
-  item: Item,
-  signal: AbortSignal,
-): Promise<boolean> {
-  if (databaseFileWriters(machine, item).length > 0) return true;
-  for (const unit of runningServices(machine, [item])) {
-    if (await machine.data.flusher.mustStop(unit, item.before ?? [], signal)) return true;
-  }
-  return false;
 }
 
 function isActive({ supervisor }: SaverParts, unit: string): boolean {

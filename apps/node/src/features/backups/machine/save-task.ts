@@ -30,18 +30,15 @@ export const RESUMED = "resumed";
 
 /**
  * The outcome for one item. `isDeleted` marks the error of a path that no unit mounts, and whose files
- * are gone. Its disk may only be unmounted.
+ * are gone. Its disk may only be unmounted. A snapshot with a `problem` is kept, but counts as a failure.
  */
 export type ItemOutcome = { readonly key: string; readonly isDeleted?: boolean } & (
-  | (Saved & { readonly isRemote?: boolean })
+  | (Saved & { readonly isRemote?: boolean; readonly problem?: string })
   | { readonly error: string }
 );
 
 /** How an item is saved. */
 export type Method = Exclude<Item["method"], "none">;
-
-/** The items of one group, by the method that their machine has chosen. */
-export type ItemsByMethod = Readonly<Record<Method, Item[]>>;
 
 /** The parts of a machine that saving depends on. */
 export interface SaverParts extends BackupContext {

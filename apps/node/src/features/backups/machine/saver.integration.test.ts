@@ -1,93 +1,112 @@
-import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import { spawnSync } from "node:child_process";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
-import { Readable } from "node:stream";
-import { expect, it, onTestFinished, vi } from "vitest";
-import { startBackupState } from "../../../../test/support/backup-state.js";
-import { modelOf } from "../../../state/ties.js";
-import { listItems } from "../items.js";
-import { LocalCopies } from "./local-copies.js";
-import { Saver } from "./saver.js";
+import { canMount } from "@flotilla/test-support/abilities";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { startBackupMachine } from "../../../../test/support/backup-machine.js";
+import { canCopyLive, LiveCopy, RESERVE_BYTES } from "../../volumes/index.js";
 
-const nothing = async () => {};
+const canSave =
+  canMount && spawnSync("restic", ["version"]).status === 0 && (await canCopyLive(tmpdir()));
+if (!canSave) console.warn("skipped: needs root, restic, and ext4, XFS or btrfs in /tmp");
 
-/** A machine whose unit `db` writes to the volume `data`. `steps` lists the calls that a backup makes. */
-async function start() {
-  const cluster = await startBackupState();
-  await cluster.unit("db", "Volume=data:/data");
-  const root = realpathSync(mkdtempSync(join(tmpdir(), "flotilla-saver-")));
-  onTestFinished(() => rmSync(root, { recursive: true }));
-  const source = join(root, "data");
-  writeFileSync(source, "rows");
-  const steps: string[] = [];
-  const step = (name: string, result?: unknown) => async () => {
-    steps.push(name);
-    return result;
-  };
-  const parts = {
-    ...cluster,
-    directory: { path: join(root, "node") },
-    supervisor: { list: () => [], status: () => undefined },
-    holds: {
-      running: (matches) => [modelOf("db.service", cluster.view, cluster.models)].filter(matches),
-      block: () => ({ [Symbol.dispose]: () => {} }),
-      spawned: nothing,
-      hold: step("stop", { units: [], since: 0, [Symbol.dispose]: () => steps.push("start") }),
-    },
-    data: {
-      sessions: { isInstalling: () => false },
-      flusher: { mustStop: async () => false, flush: step("flush") },
-    },
-    volumes: {
-      local: { recordOf: () => ({}), expect: async () => source },
-      pool: { holds: () => true, unshippable: () => [], pathOf: () => source, delete: nothing },
-      capture: step("snapshot", [{ name: "data" }]),
-      freeze: step("freeze", { thaw: step("thaw", 1) }),
-    },
-  };
-  const restic = {
-    scratch: root,
-    location: join(root, "repository"),
-    async run(_args, { read }) {
-      steps.push("upload");
-      await read(Readable.from('{"snapshot_id":"1"}\n'), nothing);
-      return { status: 0, errors: [] };
-    },
-  };
-  const job = { signal: new AbortController().signal, report: nothing };
-  const save = (method: string) => {
-    const items = listItems(cluster).map((item) => ({ ...item, method }));
-    return new Saver(parts, restic, { tags: {}, items, parents: {} }, job).run();
-  };
-  return { cluster, steps, save };
-}
+const SAVED = { key: expect.any(String), snapshot: expect.any(String), bytes: expect.any(Number) };
+/** These tests are about the order of the steps, so they restore nothing. */
+const start = (options = {}) => startBackupMachine({ hasRepository: false, ...options });
 
-it("has writers save the data in their memory before it takes a snapshot", async () => {
-  const { steps, save } = await start();
-  await save("snapshot");
-  expect(steps).toEqual(["flush", "snapshot", "upload"]);
-});
-
-it("thaws the writers and fails if the last step of a local copy takes 15 minutes", async () => {
-  const { steps, save } = await start();
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"], shouldClearNativeTimers: true });
-  onTestFinished(() => void vi.useRealTimers());
-  const { copyLast } = LocalCopies.prototype;
-  using _slow = vi.spyOn(LocalCopies.prototype, "copyLast").mockImplementation(function (limit) {
-    const copying = copyLast.call(this, limit);
-    vi.advanceTimersByTime(15 * 60_000);
-    return copying;
+describe.runIf(canSave)("a machine's share of a backup", { timeout: 120_000 }, () => {
+  it.for([
+    ["snapshot", ["flush", "snapshot", "upload"]],
+    ["freeze", ["flush", "freeze", "thaw", "upload"]],
+    ["stop", ["draft", "stop", "upload", "start"]],
+    ["live", ["upload"]],
+  ])("takes the steps of the method %s", async ([method, expected]) => {
+    const { steps, save } = await start();
+    expect(await save(method)).toEqual({ data: SAVED });
+    expect(steps).toEqual(expected);
   });
-  expect(await save("freeze")).toMatchObject([
-    { error: expect.stringContaining("paused for more than 15 minutes") },
-  ]);
-  expect(steps).toEqual(["flush", "freeze", "thaw"]);
-});
 
-it("stops the writer of a single database file, although the manager has asked for a freeze", async () => {
-  const { cluster, steps, save } = await start();
-  const databaseFiles = [{ unit: "db.service", name: "data/content" }];
-  await cluster.put("dataPlaces", "m2", { links: {}, moved: [], databaseFiles });
-  await save("freeze");
-  expect(steps).toEqual(["flush", "upload", "stop", "upload", "start"]);
+  it("thaws the writers and fails if the last step of a local copy takes 15 minutes", async () => {
+    const { steps, save } = await start();
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"], shouldClearNativeTimers: true });
+    onTestFinished(() => void vi.useRealTimers());
+    const { copyLast } = LiveCopy.prototype;
+    using _slow = vi.spyOn(LiveCopy.prototype, "copyLast").mockImplementation(function () {
+      const copying = copyLast.call(this);
+      vi.advanceTimersByTime(15 * 60_000);
+      return copying;
+    });
+    expect((await save()).data.error).toContain("paused for more than 15 minutes");
+    expect(steps).toEqual(["flush", "freeze", "thaw"]);
+  });
+
+  it("stops the writer of a single database file, although the manager has asked for a freeze", async () => {
+    const { cluster, steps, save } = await start();
+    const databaseFiles = [{ unit: "db.service", name: "data/content" }];
+    await cluster.put("dataPlaces", "m2", { links: {}, moved: [], databaseFiles });
+    await save();
+    expect(steps).toEqual(["draft", "stop", "upload", "start"]);
+  });
+
+  it.for([
+    ["freeze", "flush"],
+    ["freeze", "freeze"],
+    ["stop", "draft"],
+    ["stop", "stop"],
+  ])("saves one volume by %s if another vanishes at the step %s", async ([method, step]) => {
+    const { hooks, save, sh } = await start({ volumes: ["config", "media"] });
+    hooks[step] = () => sh("rm -rf media");
+    const { config, media } = await save(method);
+    expect([config, media.error]).toEqual([SAVED, expect.stringContaining("/media")]);
+  });
+
+  it("fails only the volume whose before command fails", async () => {
+    const { hooks, save } = await start({ volumes: ["config", "keys"] });
+    hooks.flush = () => Promise.reject(new Error("cannot flush"));
+    const before = [{ unit: "db.service", command: "false" }];
+    const { config, keys } = await save("freeze", { keys: { before } });
+    expect([config, keys.error]).toEqual([SAVED, "cannot flush"]);
+  });
+
+  it("keeps nothing from a freeze during which a writer ran", async () => {
+    const { hooks, save, mountTmpfs } = await start({ volumes: ["copied", "uploaded"] });
+    mountTmpfs("uploaded/disk");
+    hooks.thaw = () => Promise.reject(new Error("it ran"));
+    expect(await save()).toMatchObject({
+      copied: { error: "it ran" },
+      uploaded: { incomplete: "it ran" },
+    });
+  });
+
+  it("makes no local copy of a directory that has another disk mounted below it", async () => {
+    const { steps, save, mountTmpfs } = await start();
+    mountTmpfs("data/media");
+    await save();
+    expect(steps).toEqual(["draft", "flush", "freeze", "upload", "thaw"]);
+  });
+
+  it("shares the free space among copies that write nothing before the pause", async () => {
+    const volumes = ["first", "second"];
+    const { steps, save, sh, mountTmpfs } = await start({
+      volumes,
+      diskBytes: RESERVE_BYTES + (8 << 20),
+    });
+    for (const name of volumes) mountTmpfs(name);
+    sh("head -c 3M /dev/urandom | tee first/file >second/file");
+    await save();
+    expect(steps).toEqual(["draft", "flush", "freeze", "upload", "thaw", "upload"]);
+  });
+
+  it.for([
+    ["a log", "printf '\\067\\177\\006\\202' >layer/data-wal", true],
+    ["a rollback journal", "printf '\\331\\325\\005\\371' >layer/data-journal", true],
+    ["an empty log", ": >layer/data-wal", false],
+    ["a finished journal", "head -c 512 /dev/zero >layer/data-journal", false],
+    ["a pipe", "mkfifo layer/data-wal", false],
+    ["a link", "printf '\\067\\177\\006\\202' >log; ln -s ../log layer/data-wal", false],
+  ])("judges %s that a stopped container has beside a mount", async ([, script, isPartial]) => {
+    const { hooks, save, sh } = await start({ volumes: ["data", "other"] });
+    hooks.stop = () => sh(script);
+    const problem = isPartial ? expect.stringContaining("the latest changes to /data") : undefined;
+    expect(await save("stop")).toEqual({ data: { ...SAVED, problem }, other: SAVED });
+  });
 });

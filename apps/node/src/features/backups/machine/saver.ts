@@ -1,90 +1,63 @@
-/**
- * Saves a machine's share of a backup. Items that have a writer in common form a group, which is saved from
- * one instant. To keep the writers' pause short, each method does most of its work outside it:
- *
- * | Method   | Before the pause  | During the pause      | After the pause       |
- * | -------- | ----------------- | --------------------- | --------------------- |
- * | stop     | upload a draft    | upload the changes    |                       |
- * | freeze   | make a local copy | copy the changes      | upload the local copy |
- * | snapshot |                   | take a btrfs snapshot | upload the snapshot   |
- *
- * A draft is an upload of files that are in use. It is never restored, but the next upload can skip the
- * files that are unchanged. A `freeze` item that can have no local copy gets a draft instead. The methods
- * `live` and `dump` need no pause.
- */
-import { join } from "node:path";
 import { NodeError } from "../../../errors.js";
-import { Pause } from "../../data/index.js";
+import { Capture } from "../../data/index.js";
 import { errorText, type Job } from "../context.js";
 import { groupsOf } from "../groups.js";
 import type { Item } from "../items.js";
 import type { Restic } from "../restic/restic.js";
 import { chooseMethod } from "./choose-method.js";
 import { isEmpty, isMissing } from "./host-paths.js";
-import { hostPathOf, livePathOf } from "./item-files.js";
-import { LocalCopies } from "./local-copies.js";
-import { withPauseLimit } from "./pause-limit.js";
-import { awaitReturn, conditionOf } from "./return.js";
+import { ItemCopies, type ItemSource } from "./item-copies.js";
+import { hostPathOf } from "./item-files.js";
 import {
   type Drafts,
   type ItemOutcome,
-  type ItemsByMethod,
   type Method,
   RESUMED,
   type SaverParts,
   type SaveTask,
 } from "./save-task.js";
+import { Skeletons } from "./skeletons.js";
 import { Uploader } from "./uploader.js";
-import { VolumeSnapshots } from "./volume-snapshots.js";
-import { flushWriters, runningWriters, writerFilter } from "./writers.js";
+import { snapshotSources } from "./volume-snapshots.js";
+import { awaitReturn, conditionOf, runningWriters } from "./writers.js";
 
-/** Each restic takes a while to start, so several run at once while a service is paused. */
-const PAUSED_UPLOADS_MAX = 3;
+/** Nobody watches a backup, so its writers continue after this long, and the items that are left fail. */
+const PAUSE_MS_MAX = 15 * 60_000;
 
-/** A group whose work before the pause is done. */
-interface PreparedGroup {
-  readonly items: ItemsByMethod;
-  /** The running writers of the `stop` items. */
-  readonly unitsToStop: readonly string[];
-  readonly snapshots: VolumeSnapshots;
-  readonly localCopies: LocalCopies;
-  /** The `freeze` items that have no local copy. */
-  readonly uncopied: readonly Item[];
-  /** The IDs of the drafts, by the items' keys. */
-  readonly drafts: ReadonlyMap<string, string>;
-}
-
-/** Carries out one `draft` or `save` task of a manager. */
+/**
+ * Carries out one `draft` or `save` task of a manager. Items that have a writer in common form a group, which
+ * one `Capture` saves from one instant.
+ */
 export class Saver {
   readonly #machine: SaverParts;
   readonly #task: SaveTask;
   readonly #job: Job;
   readonly #uploader: Uploader;
-  readonly #copiesDirectory: string;
+  readonly #copies: ItemCopies;
 
   constructor(machine: SaverParts, restic: Restic, task: SaveTask, job: Job) {
     this.#machine = machine;
     this.#task = task;
     this.#job = job;
     this.#uploader = new Uploader(machine, restic, task, job);
-    this.#copiesDirectory = join(restic.scratch, "copies");
+    this.#copies = new ItemCopies(machine, this.#uploader, restic.scratch, job);
   }
 
   /**
    * Uploads drafts of the items whose writers will stop. This is a task of its own, so that the manager
-   * keeps deployments waiting only for the stop itself.
+   * keeps deployments waiting only for the stop itself. If an item fails, `run` tries again and reports why.
    */
   async draft(): Promise<Drafts> {
-    const stopItems: Item[] = [];
-    for (const item of this.#task.items) {
-      // If an item cannot be saved, `run` reports why.
-      const method = await this.#methodOf(item).catch(() => undefined);
-      if (method === "stop") stopItems.push(item);
-    }
+    const uploader = this.#uploader;
+    const { stop } = await this.#byMethod(this.#task.items);
+    const hasWriters = runningWriters(this.#machine, stop).length > 0;
 
-    const hasWriters = runningWriters(this.#machine, stopItems).length > 0;
-    const drafts = await this.#uploader.uploadDrafts(hasWriters ? stopItems : []);
-    return { stops: stopItems.length > 0, snapshots: Object.fromEntries(drafts) };
+    const snapshots: Record<string, string> = {};
+    for (const item of hasWriters ? stop : []) {
+      const draft = await uploader.attempt(item, () => uploader.uploadDraft(item));
+      if (draft !== undefined) snapshots[item.key] = draft.snapshot;
+    }
+    return { stops: stop.length > 0, snapshots };
   }
 
   /** Saves all items, and returns their outcomes. The failure of one does not stop the others. */
@@ -99,9 +72,13 @@ export class Saver {
       }
     }
 
-    for (const group of groupsOf(present)) {
-      await this.#uploader.attempt(group, () => this.#saveGroup(group));
-    }
+    for (const group of groupsOf(present)) await this.#saveGroup(group);
+    await new Skeletons(this.#machine.directory.path).sweep(Date.now()).catch((error: unknown) =>
+      this.#job.report({
+        type: "warning",
+        text: `cannot delete unused skeletons: ${errorText(error)}`,
+      }),
+    );
     return [...vanished, ...this.#uploader.outcomes.values()];
   }
 
@@ -119,175 +96,89 @@ export class Saver {
     return item.users.length === 0 && hadFiles && (await isEmpty(path));
   }
 
+  async #byMethod(items: readonly Item[]): Promise<Record<Method, Item[]>> {
+    const sorted: Record<Method, Item[]> = {
+      snapshot: [],
+      stop: [],
+      freeze: [],
+      live: [],
+      dump: [],
+    };
+    for (const item of items) {
+      const method = await this.#uploader.attempt(item, () =>
+        chooseMethod(this.#machine, item, this.#job.signal),
+      );
+      if (method !== undefined) sorted[method].push(item);
+    }
+    return sorted;
+  }
+
   async #saveGroup(group: readonly Item[]): Promise<void> {
     const uploader = this.#uploader;
-    const items: ItemsByMethod = { snapshot: [], stop: [], freeze: [], live: [], dump: [] };
-    for (const item of group) {
-      await uploader.attempt([item], async () => {
-        const method = await this.#methodOf(item);
-        items[method].push(item);
-      });
-    }
+    const items = await this.#byMethod(group);
+    const { volumes } = this.#machine;
 
-    await this.#saveFromOneInstant(items);
-    for (const item of items.live) {
-      await uploader.attempt([item], async () => {
-        await this.#flush([item]);
-        await uploader.uploadFiles(item, "live");
-      });
-    }
-    for (const item of items.dump) {
-      await uploader.attempt([item], () => uploader.uploadDump(item));
-    }
+    // The drafts come first, so that the local copies are fresh at the pause.
+    await this.#capture([
+      ...(await this.#stopSources(items.stop)),
+      ...items.freeze.map((item) => this.#copies.frozen(item)),
+      ...snapshotSources(volumes, uploader, items.snapshot, items.freeze.length > 0),
+    ]);
+    for (const item of items.live) await this.#capture([this.#copies.live(item)]);
+    for (const item of items.dump) await uploader.attempt(item, () => uploader.uploadDump(item));
   }
 
-  /** Saves a group's `stop`, `freeze` and `snapshot` items. */
-  async #saveFromOneInstant(items: ItemsByMethod): Promise<void> {
-    const uploader = this.#uploader;
-    await using snapshots = new VolumeSnapshots(this.#machine.volumes, uploader, items.snapshot);
+  async #stopSources(items: readonly Item[]): Promise<ItemSource[]> {
+    const { drafts } = this.#task;
+    const hasWriters = runningWriters(this.#machine, items).length > 0;
 
-    const needPause = [...items.stop, ...items.freeze];
-    if (needPause.length > 0) {
-      await uploader.attempt(needPause, () => this.#saveWithPause(items, snapshots));
-    }
-
-    // There was no pause, or it failed before it reached the snapshots.
-    if (!snapshots.wereAttempted) {
-      await uploader.attempt(items.snapshot, async () => {
-        await this.#flush(items.snapshot);
-        await snapshots.takeTogether();
-      });
-    }
-
-    this.#reportResumed();
-    await snapshots.upload();
-  }
-
-  /** Saves the `stop` and `freeze` items. It takes the snapshots in the same pause, but does not upload them. */
-  async #saveWithPause(items: ItemsByMethod, snapshots: VolumeSnapshots): Promise<void> {
-    const uploader = this.#uploader;
-    const unitsToStop = runningWriters(this.#machine, items.stop);
     // The manager takes the claim for a stop only if `draft` has announced one.
-    if (unitsToStop.length > 0 && this.#task.drafts?.stops === false) {
-      throw new NodeError("failed", "its units changed while it was saved", { hint: "try again" });
+    if (hasWriters && drafts?.stops === false) {
+      const error = new NodeError("failed", "its units changed while it was saved", {
+        hint: "try again",
+      });
+      for (const item of items) await this.#uploader.fail(item, error);
+      return [];
     }
-
-    // Copy as much as possible while the writers run.
-    await using localCopies = new LocalCopies(this.#copiesDirectory, this.#job.signal);
-    for (const item of items.freeze) {
-      const path = await livePathOf(this.#machine, item);
-      await localCopies.add(item.key, path, uploader.excludedPaths(item, path));
-    }
-    await this.#flush([...items.stop, ...items.freeze, ...items.snapshot]);
-    await localCopies.catchUp();
-
-    const uncopied = items.freeze.filter((item) => localCopies.pathOf(item.key) === undefined);
-    const needDrafts = unitsToStop.length > 0 ? [...items.stop, ...uncopied] : uncopied;
-    const drafts = await uploader.uploadDrafts(needDrafts);
-
-    await this.#pauseAndCapture({ items, unitsToStop, snapshots, localCopies, uncopied, drafts });
-    this.#reportResumed();
-
-    await localCopies.finish();
-    for (const item of items.freeze) {
-      const localCopy = localCopies.pathOf(item.key);
-      if (localCopy === undefined) continue;
-      await uploader.attempt([item], () => uploader.uploadFiles(item, "freeze", { localCopy }));
-    }
-  }
-
-  /** Pauses the writers, captures the last changes, and waits until the stopped writers serve again. */
-  async #pauseAndCapture(group: PreparedGroup): Promise<void> {
-    const { items, unitsToStop, snapshots, drafts } = group;
-    const machine = this.#machine;
-    const { signal, report } = this.#job;
-    const writers = {
-      stopped: writerFilter(machine, items.stop),
-      frozen: writerFilter(machine, [...items.freeze, ...items.snapshot]),
-      reason: "its data is being backed up",
-    };
-    const pause = new Pause({ holds: machine.holds, freeze: machine.volumes.freeze }, writers);
-
-    const stopsUnits = unitsToStop.length > 0;
-    if (stopsUnits) await report({ type: "status", text: `stopping ${unitsToStop.join(", ")}` });
-    const serving = unitsToStop.filter((unit) => conditionOf(machine, unit) === "serving");
-    // Even if no writer runs, the hold keeps them from starting.
-    const hold = items.stop.length > 0 ? await pause.stop(signal) : undefined;
-
-    try {
-      if (items.freeze.length > 0) await this.#freezeAndCapture(pause, group);
-      else await snapshots.takeTogether();
-
-      const upload = (limit: AbortSignal): Promise<void> =>
-        this.#uploadChanges(items.stop, "stop", drafts, limit);
-      if (stopsUnits) await withPauseLimit(signal, upload);
-      else await upload(signal);
-    } finally {
-      await pause.resume().catch(() => undefined);
-      if (hold) await awaitReturn(machine, hold, serving, this.#job);
-    }
-  }
-
-  /** Freezes the writers that still run, captures the `freeze` and `snapshot` items, and thaws the writers. */
-  async #freezeAndCapture(pause: Pause, group: PreparedGroup): Promise<void> {
-    const { snapshots, localCopies, uncopied, drafts } = group;
-    const { signal, report } = this.#job;
-
-    await pause.settle(signal);
-    const frozenUnits = await pause.freeze();
-    await withPauseLimit(signal, async (limit) => {
-      await snapshots.takeWhileFrozen();
-      await localCopies.copyLast(limit);
-      await this.#uploadChanges(uncopied, "freeze", drafts, limit);
-    });
-
-    let frozenMs: number;
-    try {
-      frozenMs = await pause.thaw();
-    } catch (error) {
-      // A writer ran meanwhile, so the uploads may be inconsistent.
-      for (const item of uncopied) await this.#uploader.invalidate(item, errorText(error));
-      throw error;
-    }
-
-    if (frozenUnits.length === 0) return;
-    const summary = `froze ${frozenUnits.join(", ")} for ${(frozenMs / 1_000).toFixed(1)} s`;
-    const causes = uncopied.map(
-      (item) => `${item.name} had no local copy, so it was uploaded meanwhile`,
+    return items.map((item) =>
+      this.#copies.stopped(item, { hasWriters, draft: drafts?.snapshots[item.key] }),
     );
-    void report({ type: "status", text: [summary, ...causes].join("; ") });
   }
 
-  /** Uploads items whose writers are paused. Of an item with a draft, only the changed files are read. */
-  async #uploadChanges(
-    items: readonly Item[],
-    method: Method,
-    drafts: ReadonlyMap<string, string>,
-    signal: AbortSignal,
-  ): Promise<void> {
+  /** Saves sources from one instant, and records an outcome for each. */
+  async #capture(sources: readonly ItemSource[]): Promise<void> {
+    const machine = this.#machine;
     const uploader = this.#uploader;
-    // The loops share this iterator, so each item is uploaded by one of them.
-    const queue = items.values();
-    const drainQueue = async (): Promise<void> => {
-      for (const item of queue) {
-        const draft = drafts.get(item.key);
-        const options = draft ? { signal, parent: draft, isUrgent: true } : { signal };
-        await uploader.attempt([item], () => uploader.uploadFiles(item, method, options));
-      }
-    };
-    await Promise.all(Array.from({ length: PAUSED_UPLOADS_MAX }, drainQueue));
-  }
+    const { signal, report } = this.#job;
+    await using capture = new Capture<Item>(machine.data.machine, {
+      sources,
+      signal,
+      reason: "its data is being backed up",
+      pauseMsMax: PAUSE_MS_MAX,
+      onFailure: (item, error) => uploader.fail(item, error),
+      onJournal: ({ key }, error) => void uploader.problems.set(key, errorText(error)),
+    });
+    await capture.precopy();
 
-  /** Notifies the manager that the stop is over, so that deployments need not wait for the uploads. */
-  #reportResumed(): void {
-    if (this.#task.drafts?.stops) void this.#job.report({ type: RESUMED } as never);
-  }
+    const stopping = machine.holds
+      .running((model) => capture.stops(model))
+      .map(({ name }) => name.name);
+    const serving = stopping.filter((unit) => conditionOf(machine, unit) === "serving");
+    if (stopping.length > 0)
+      await report({ type: "status", text: `stopping ${stopping.join(", ")}` });
 
-  #methodOf(item: Item): Promise<Method> {
-    return chooseMethod(this.#machine, item, this.#job.signal);
-  }
+    const hold = await capture.stop();
+    const frozen = await capture.freeze();
+    await capture.snapshot();
+    await capture.copyLast();
 
-  #flush(items: readonly Item[]): Promise<void> {
-    return flushWriters(this.#machine, items, this.#job.signal);
+    if (frozen.length > 0) {
+      const seconds = (capture.frozenMs / 1_000).toFixed(1);
+      void report({ type: "status", text: `froze ${frozen.join(", ")} for ${seconds} s` });
+    }
+    if (hold) await awaitReturn(machine, hold, serving, this.#job);
+    // Deployments need not wait for the uploads.
+    if (this.#task.drafts?.stops) void report({ type: RESUMED } as never);
+    await capture.finish();
   }
 }

@@ -15,6 +15,7 @@ import type { Restic } from "../restic/restic.js";
 import { type StageTask, stageHere } from "./restore-data.js";
 import type { Drafts, ItemOutcome, SaverParts, SaveTask } from "./save-task.js";
 import { Saver } from "./saver.js";
+import { Skeletons } from "./skeletons.js";
 import { SNAPSHOT_GROUP } from "./volume-snapshots.js";
 
 /** What a manager may ask of a machine during an operation. */
@@ -46,7 +47,7 @@ interface Request {
 
 const ROUTE = "POST /flotilla/v1/local/backups/tasks";
 /** A machine that is busy with its disk may be slow to respond. */
-const RESPONSE_MS = 20_000;
+const RESPONSE_MS = 120_000;
 
 /** Returns the ID of a repository. */
 export async function repositoryId(restic: Restic, signal: AbortSignal): Promise<string> {
@@ -127,6 +128,7 @@ export function startTasks(router: Router, parts: SaverParts): RunTask {
 async function clearLeftovers({ volumes: { pool }, directory, log }: BackupContext): Promise<void> {
   try {
     await clearScratch(directory.path);
+    await new Skeletons(directory.path).sweep(Date.now());
     for (const snapshot of await pool.list(SNAPSHOT_GROUP)) await pool.delete(snapshot);
   } catch (error) {
     log.warn({ reason: messageOf(error) }, "cannot delete the leftovers of a backup");

@@ -8,7 +8,7 @@ import type { Item } from "../items.js";
 import { excludesTag } from "../layers.js";
 import { isNetworkMount } from "../location.js";
 import type { Restic } from "../restic/restic.js";
-import type { Tags } from "../restic/snapshots.js";
+import { isAmong, listSnapshots, type Tags } from "../restic/snapshots.js";
 import {
   escapePattern,
   type Saved,
@@ -22,12 +22,17 @@ import { hostPathOf, livePathOf } from "./item-files.js";
 import { parentsTag } from "./parent-directories.js";
 import type { ItemOutcome, Method, SaverParts, SaveTask } from "./save-task.js";
 
-type Overrides = Partial<Pick<SaveOptions, "signal" | "parent" | "isUrgent">>;
+type Overrides = Partial<Pick<SaveOptions, "signal" | "parent" | "isUrgent" | "placeholders">> & {
+  /** A copy of the item's files, which is read in their place. */
+  readonly localCopy?: string;
+};
 
 /** Uploads the items of one task to the repository, and records the outcome of each. It pauses no unit. */
 export class Uploader {
   /** By the items' keys. */
   readonly outcomes: Map<string, ItemOutcome> = new Map();
+  /** Why an upload of all of an item's files still lacks data, by the item's key. */
+  readonly problems: Map<string, string> = new Map();
   readonly #machine: SaverParts;
   readonly #restic: Restic;
   readonly #task: SaveTask;
@@ -40,46 +45,50 @@ export class Uploader {
     this.#job = job;
   }
 
-  /** Runs `work`. If it fails, its error becomes the outcome of those items that have none yet. */
-  async attempt(items: readonly Item[], work: () => Promise<void>): Promise<void> {
+  /** Returns the result of `work`. If it fails, so does the item. */
+  async attempt<T>(item: Item, work: () => Promise<T>): Promise<T | undefined> {
     try {
-      await work();
+      return await work();
     } catch (error) {
-      this.#job.signal.throwIfAborted();
-      for (const { key } of items) {
-        if (!this.outcomes.has(key)) this.outcomes.set(key, { key, error: errorText(error) });
-      }
+      await this.fail(item, error);
+      return undefined;
     }
   }
 
-  /** Uploads a draft of each item, unless the task has one. Returns their IDs by the items' keys. */
-  async uploadDrafts(items: readonly Item[]): Promise<Map<string, string>> {
-    const drafts = new Map<string, string>();
-    for (const item of items) {
-      let draft = this.#task.drafts?.snapshots[item.key];
-      if (draft === undefined) {
-        const path = await livePathOf(this.#machine, item);
-        const saved = await this.#upload(item, path, { ...this.#task.tags, item: "draft" });
-        draft = saved.snapshot;
-      }
-      drafts.set(item.key, draft);
+  /** Records an item's first failure. If it has an upload, that is never restored. Rejects if the task is aborted. */
+  async fail(item: Item, error: unknown): Promise<void> {
+    this.#job.signal.throwIfAborted();
+    const { key } = item;
+    const outcome = this.outcomes.get(key);
+    if (outcome === undefined) this.outcomes.set(key, { key, error: errorText(error) });
+    else if ("snapshot" in outcome && outcome.incomplete === undefined) {
+      this.outcomes.set(key, { ...outcome, incomplete: errorText(error) });
+      await this.#uploadRejection(item, outcome.snapshot);
     }
-    return drafts;
   }
 
-  /** Uploads an item's live files, or else their `localCopy`. */
-  async uploadFiles(
-    item: Item,
-    method: Method,
-    { localCopy, ...overrides }: Overrides & { readonly localCopy?: string } = {},
-  ): Promise<void> {
+  /** Tells whether the repository has a snapshot of an item, given its ID or the beginning of that. */
+  async hasSnapshot({ key }: Item, id: string): Promise<boolean> {
+    if (this.#task.parents[key]?.startsWith(id)) return true;
+    const all = await listSnapshots(this.#restic, this.#job.signal);
+    return all.some((snapshot) => isAmong(snapshot, [id]));
+  }
+
+  /** Uploads a draft. It is never restored, but the next upload can skip the files that are unchanged. */
+  async uploadDraft(item: Item, overrides: Overrides = {}): Promise<Saved> {
+    const path = await livePathOf(this.#machine, item);
+    return this.#upload(item, path, { ...this.#task.tags, item: "draft" }, overrides);
+  }
+
+  /** Uploads an item's files. */
+  async uploadFiles(item: Item, method: Method, overrides: Overrides = {}): Promise<Saved> {
     const livePath = await livePathOf(this.#machine, item);
     let tags = this.#tagsOf(item, method);
     const hostPath = hostPathOf(item);
     if (hostPath) {
       tags = { ...tags, mounts: await mountsTag(livePath), parents: await parentsTag(hostPath) };
     }
-    const saved = await this.#upload(item, localCopy ?? livePath, tags, overrides);
+    const saved = await this.#upload(item, livePath, tags, overrides);
 
     // The files may have been deleted or replaced while they were read.
     const stillExists = await livePathOf(this.#machine, item).then(Boolean, () => false);
@@ -88,6 +97,7 @@ export class Uploader {
       method,
       stillExists ? saved : { ...saved, incomplete: "it was moved" },
     );
+    return saved;
   }
 
   /** Uploads an item from its `path` in a btrfs snapshot. */
@@ -110,14 +120,6 @@ export class Uploader {
     await this.#record(item, "dump", saved);
   }
 
-  /** Marks an item's upload as incomplete, if it has one, so that it is never restored. */
-  async invalidate(item: Item, reason: string): Promise<void> {
-    const outcome = this.outcomes.get(item.key);
-    if (outcome === undefined || "error" in outcome) return;
-    this.outcomes.set(item.key, { ...outcome, incomplete: reason });
-    await this.#uploadRejection(item, outcome.snapshot);
-  }
-
   /** Lists what is in `path` but no part of the item: other items, the daemon's files and the repository. */
   excludedPaths(item: Item, path: string): string[] {
     return [resolve(this.#machine.directory.path), this.#restic.location]
@@ -126,12 +128,27 @@ export class Uploader {
       .concat(item.excluded ?? []);
   }
 
-  async #upload(item: Item, path: string, tags: Tags, overrides: Overrides = {}): Promise<Saved> {
-    const excluded = this.excludedPaths(item, path).map(escapePattern);
-    const isRestoredInPlace = item.type === "path" || item.path || item.owner;
-    if (isRestoredInPlace) excluded.push(...NOT_DATA);
-    const parent = this.#task.parents[item.key];
-    const options = { ...this.#job, label: item.name, tags, parent, excluded, ...overrides };
+  /** Lists patterns for the names that are no part of an item. Only a restore in place leaves such files. */
+  excludedNames({ type, path, owner }: Item): readonly string[] {
+    return type === "path" || path || owner ? NOT_DATA : [];
+  }
+
+  async #upload(
+    item: Item,
+    path: string,
+    tags: Tags,
+    { localCopy, ...overrides }: Overrides = {},
+  ): Promise<Saved> {
+    const excluded = [
+      ...this.excludedPaths(item, path).map(escapePattern),
+      ...this.excludedNames(item).map((name) => `**/${name}`),
+    ];
+    const common = { ...this.#job, label: item.name, tags, excluded, ...overrides };
+    if (localCopy !== undefined) return savePath(this.#restic, localCopy, common);
+
+    // Programs of the machine may write to its paths, and no pause stops them.
+    const mayVanish = tags.method === "live" || hostPathOf(item) !== undefined;
+    const options = { parent: this.#task.parents[item.key], mayVanish, ...common };
 
     // With a parent, restic skips the files whose times are unchanged. Not every file system updates them.
     if (!(await tracksWrites(path))) {
@@ -149,6 +166,7 @@ export class Uploader {
       [type]: name,
       method,
       format: "2",
+      ...(this.problems.has(key) && { partial: "yes" }),
       ...(project && { project }),
       ...(excluded && { excludes: excludesTag(excluded) }),
     };
@@ -157,7 +175,13 @@ export class Uploader {
   async #record(item: Item, method: Method, saved: Saved): Promise<void> {
     const { key, name } = item;
     const isRemote = await isNetworkMount(this.#restic.location);
-    this.outcomes.set(key, { key, ...saved, ...(isRemote && { isRemote }) });
+    const problem = this.problems.get(key);
+    this.outcomes.set(key, {
+      key,
+      ...saved,
+      ...(problem && { problem }),
+      ...(isRemote && { isRemote }),
+    });
 
     if (saved.incomplete !== undefined) return this.#uploadRejection(item, saved.snapshot);
     void this.#job.report({ type: "status", text: `saved ${name} (${method})` });

@@ -1,39 +1,57 @@
-import { isOneOf } from "@flotilla/internal";
-import { DataMap, isBatchOrOneOff, type UnitFilter } from "../../data/index.js";
+import type { LocalSupervisor } from "@flotilla/supervisor";
+import { unitStatus } from "../../../agent/unit-status.js";
+import { DataMap, type Hold } from "../../data/index.js";
+import { waitUntil } from "../../volumes/index.js";
+import type { BackupContext, Job } from "../context.js";
 import type { Item } from "../items.js";
 import type { SaverParts } from "./save-task.js";
 
-/** Selects the units that can write to any of these items. */
-export function writerFilter(machine: SaverParts, items: readonly Item[]): UnitFilter {
-  const map = new DataMap(machine);
-  return (model) => map.writes(model, items);
-}
+type Machine = Pick<BackupContext, "view" | "machineId"> & { readonly supervisor: LocalSupervisor };
+
+/** How long a service may take to become healthy again before the backup continues. */
+const RETURN_MS = 5 * 60_000;
 
 /** Lists the writers of these items that run on this machine. */
 export function runningWriters(machine: SaverParts, items: readonly Item[]): string[] {
-  return machine.holds.running(writerFilter(machine, items)).map((model) => model.name.name);
+  const map = new DataMap(machine);
+  return machine.holds.running((model) => map.writes(model, items)).map(({ name }) => name.name);
 }
 
-/** Like {@link runningWriters}, without pods, jobs and one-off containers. */
-export function runningServices(machine: SaverParts, items: readonly Item[]): string[] {
-  return machine.holds
-    .running(writerFilter(machine, items))
-    .filter((model) => model.container !== undefined && !isBatchOrOneOff(model))
-    .map((model) => model.name.name);
-}
-
-/** Has the writers of these items put the data in their memory on the disk. */
-export async function flushWriters(
-  machine: SaverParts,
-  items: readonly Item[],
-  signal: AbortSignal,
+/**
+ * Waits for the stopped units that were `serving`, and reports their whole pause. The next replica must not
+ * stop before this one serves again.
+ */
+export async function awaitReturn(
+  machine: Machine,
+  { units, since }: Hold,
+  serving: readonly string[],
+  { signal, report }: Job,
 ): Promise<void> {
-  const commands = items.flatMap((item) => item.before ?? []);
-  // A writer that stops does this by itself.
-  const unflushed = items.filter(
-    (item) => item.before !== undefined || isOneOf(item.method, ["freeze", "snapshot"]),
-  );
-  for (const unit of runningServices(machine, unflushed)) {
-    await machine.data.flusher.flush(unit, commands, signal);
+  const awaited = units.filter((unit) => serving.includes(unit));
+  const deadline = performance.now() + RETURN_MS;
+  await waitUntil(machine.view, signal, () => {
+    const isComing = awaited.some((unit) => conditionOf(machine, unit) === "coming");
+    return !isComing || performance.now() > deadline;
+  });
+  const seconds = ((performance.now() - since) / 1_000).toFixed(1);
+  for (const unit of awaited) {
+    void report(
+      conditionOf(machine, unit) === "serving"
+        ? { type: "status", text: `${unit} is back after ${seconds} s` }
+        : { type: "warning", text: `${unit} is not back after ${seconds} s` },
+    );
   }
+}
+
+/** Other machines go by the published state, which must be of the present process. */
+export function conditionOf(
+  { view, supervisor, machineId }: Machine,
+  unit: string,
+): "serving" | "coming" | "down" {
+  const { active = "inactive", mainPid } = unitStatus(supervisor, unit) ?? {};
+  if (active === "inactive" || active === "failed") return "down";
+  const state = view.states.get(unit)?.get(machineId)?.value;
+  if (active !== "active" || state?.active !== active || state.mainPid !== mainPid) return "coming";
+  const { health = "healthy" } = state;
+  return health === "healthy" ? "serving" : health === "unhealthy" ? "down" : "coming";
 }

@@ -11,7 +11,7 @@ export const BACKEND_HINT =
 
 /** Earlier versions exit with status 0 after a failed restore. */
 const VERSION_MIN = 12;
-const VERSION_MS = 20_000;
+const VERSION_MS = 120_000;
 
 /** Returns the version of the installed restic: 14 for 0.14, and 100 for 1.0. Throws if it is unusable. */
 export async function resticVersion(): Promise<number> {

@@ -194,12 +194,14 @@ export class Restic implements AsyncDisposable {
 
   async #command(
     args: readonly string[],
-    { mount, isUrgent }: RunOptions,
+    { mount, isUrgent, limitMs = QUICK_MS }: RunOptions,
     host: string | undefined,
   ): Promise<{ readonly argv: readonly string[]; readonly cwd: string }> {
     // A restic that outlived the daemon could save a snapshot of a service that runs again.
     const argv = ["setpriv", "--pdeathsig", "KILL"];
-    if (!isUrgent) argv.push("nice", "-n", "15", "ionice", "-t", "-c", "2", "-n", "7");
+    // At a low priority, a busy machine would make a quick command miss its limit.
+    if (!isUrgent && limitMs > QUICK_MS)
+      argv.push("nice", "-n", "15", "ionice", "-t", "-c", "2", "-n", "7");
     // If memory runs out, the kernel is to kill restic before any application.
     argv.push("sh", "-c", OOM_SCRIPT, "sh", String(Math.min(1_000, workloadOomScore() + 500)));
     if (host !== undefined) {

@@ -33,6 +33,8 @@ export interface Tags {
   readonly parents?: string;
   /** The relative paths that it leaves to other items, URL-encoded and separated by spaces. */
   readonly excludes?: string;
+  /** Present if it has all files of its item, but not the journal of a database among them. */
+  readonly partial?: string;
   /** Present if the item is a single file. */
   readonly file?: string;
   /** The digest of an image; or, for the cluster's state, of all its images, separated by spaces. */
@@ -103,7 +105,7 @@ export function backupsOf(snapshots: readonly Snapshot[]): BackupInfo[] {
     id,
     time: own[0]!.time,
     clusterId: own[0]!.cluster,
-    complete: own.length >= Number(own[0]!.items),
+    complete: isComplete(own),
     items: own.map((one) => ({
       type: one.item.split(":")[0] as BackupItemStatus["type"],
       name: one.volume ?? one.path ?? CLUSTER,
@@ -111,6 +113,12 @@ export function backupsOf(snapshots: readonly Snapshot[]): BackupInfo[] {
       snapshot: one.id,
     })),
   }));
+}
+
+function isComplete(snapshots: readonly Snapshot[]): boolean {
+  // The cluster's state is saved last, so its count leaves out the items that were removed meanwhile.
+  const { items } = snapshots.find(({ item }) => item === CLUSTER) ?? snapshots[0]!;
+  return snapshots.length >= Number(items) && !snapshots.some(({ partial }) => partial);
 }
 
 /** Returns a snapshot of the backup with this ID. Throws `not-found`. */

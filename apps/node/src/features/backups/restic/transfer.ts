@@ -22,6 +22,10 @@ export interface SaveOptions extends Job {
   /** The snapshot whose unchanged files need not be read. */
   readonly parent?: string | undefined;
   readonly isUrgent?: boolean;
+  /** Programs that are not paused may delete files meanwhile, so that is no error. */
+  readonly mayVanish?: boolean;
+  /** The number of files whose content only `parent` has. Unless restic skips just these, the snapshot is incomplete. */
+  readonly placeholders?: number;
 }
 
 /** A backup is given up if it reads nothing for this long. */
@@ -37,22 +41,25 @@ const Message = v.looseObject({
   percent_done: v.optional(v.number(), 0),
   bytes_done: v.optional(v.number(), 0),
   files_done: v.optional(v.number(), 0),
+  files_unmodified: v.optional(v.number(), 0),
   total_bytes_processed: v.optional(v.number(), 0),
   snapshot_id: v.optional(v.string()),
 });
 
-/** Saves a directory or a file. Files that vanish meanwhile are an error, unless the copy is `live`. */
+/** Saves a directory or a file. */
 export async function savePath(
   restic: Restic,
   source: string,
   options: SaveOptions & { readonly excluded?: readonly string[] },
 ): Promise<Saved> {
-  const { tags, parent, excluded = [] } = options;
+  const { tags, parent, placeholders, excluded = [] } = options;
   const entry = await stat(source);
   const isFile = !entry.isDirectory();
   const args = [
     ...tagArguments({ ...tags, ...(isFile && { file: "yes" }) }),
     ...(parent === undefined ? ["--force"] : ["--parent", parent]),
+    // A placeholder keeps its inode, whereas the copy of a changed file has a new one.
+    ...(placeholders === undefined ? [] : ["--ignore-ctime"]),
     ...excluded.flatMap((path) => ["--exclude", `${restic.scratch}/*/${ROOT}/${path}`]),
     ROOT,
   ];
@@ -78,17 +85,21 @@ export function saveStream(
 async function save(
   restic: Restic,
   args: readonly string[],
-  { label, tags, signal, report, isUrgent = false }: SaveOptions,
+  { label, signal, report, isUrgent = false, mayVanish = false, placeholders }: SaveOptions,
   source: Pick<RunOptions, "mount" | "write">,
 ): Promise<Saved> {
   let saved: Saved | undefined;
+  let skipped = 0;
   async function read(output: Readable, touch: () => void): Promise<void> {
     let done = 0;
     for await (const line of createInterface({ input: output })) {
       if (!line.startsWith("{")) continue;
       const message = v.parse(Message, JSON.parse(line));
       const { snapshot_id: snapshot, bytes_done, files_done, percent_done } = message;
-      if (snapshot !== undefined) saved = { snapshot, bytes: message.total_bytes_processed };
+      if (snapshot !== undefined) {
+        saved = { snapshot, bytes: message.total_bytes_processed };
+        skipped = message.files_unmodified;
+      }
       if (bytes_done + files_done <= done) continue;
       done = bytes_done + files_done;
       touch();
@@ -100,13 +111,21 @@ async function save(
   const options = { ...source, signal, read, isUrgent, limitMs: STALL_MS, accepted: [INCOMPLETE] };
   const { status, errors } = await restic.run(["backup", "--json", ...args], options);
   if (saved === undefined) throw new NodeError("failed", "restic reported no snapshot");
-  if (status === 0) return saved;
-  const mayVanish = tags.method === "live" && errors.length < LINES_MAX;
-  const lasting = errors
-    .filter((line) => !/retrying|at least one source file/.test(line))
-    .find((line) => !(mayVanish && /no such file or directory/.test(line)));
-  if (lasting === undefined && mayVanish) return saved;
-  return { ...saved, incomplete: lasting ?? "some files cannot be read" };
+
+  let incomplete = status === 0 ? undefined : firstReadError(errors, mayVanish);
+  if (placeholders !== undefined && skipped !== placeholders) {
+    incomplete ??= `the previous backup has ${skipped} of ${placeholders} unchanged files; the next one reads all files again`;
+  }
+  return incomplete === undefined ? saved : { ...saved, incomplete };
+}
+
+/** Returns why a backup that restic calls incomplete is so, unless only files that may vanish have done that. */
+function firstReadError(errors: readonly string[], mayVanish: boolean): string | undefined {
+  const causes = errors.filter((line) => !/retrying|at least one source file/.test(line));
+  if (mayVanish && errors.length < LINES_MAX) {
+    return causes.find((line) => !/no such file or directory/.test(line));
+  }
+  return causes[0] ?? "some files cannot be read";
 }
 
 /** Restores a snapshot of files into an existing directory. A single file becomes its `content`. */

@@ -1,11 +1,17 @@
-import { once } from "node:events";
+import { once, setMaxListeners } from "node:events";
 import { anySignal, sleep } from "@flotilla/internal";
 import { NodeError } from "../../../errors.js";
 import { toJobError } from "../../../job-error.js";
 import { withLimit } from "../../../limited.js";
 import { nameOfMachine } from "../../../state/roster.js";
 import type { FeatureContext } from "../../feature.js";
-import { type AskMachine, type Operation, type Report, SESSION_MS } from "../protocol.js";
+import {
+  type AskMachine,
+  type Operation,
+  type Report,
+  SESSION_MS,
+  SILENCE_MS_MAX,
+} from "../protocol.js";
 import { type CheckpointRecord, machinesOf } from "../records.js";
 
 /** The parts of the daemon that direct machines. */
@@ -43,13 +49,22 @@ export class Lockstep implements Disposable {
     this.#id = id;
     this.#record = record;
     this.signal = anySignal([signal, this.#abort.signal]);
+    // Each machine's requests and renewals listen to it.
+    setMaxListeners(0, this.signal);
   }
 
   /** Sends `prepare`, and keeps the sessions open from then on. The record must be in the store. */
-  open(): Promise<Map<string, Report>> {
-    const prepared = this.all("prepare");
-    void this.#renew();
-    return prepared;
+  async open(): Promise<Map<string, Report>> {
+    const abort = (error: unknown): void => this.#abort.abort(error);
+    this.#watch().catch(abort);
+    const answers = machinesOf(this.#record).map(async (machine) => {
+      let isPrepared = false;
+      this.#renew(machine, () => isPrepared).catch(abort);
+      const reports = await this.all("prepare", [machine]);
+      isPrepared = true;
+      return [...reports];
+    });
+    return new Map((await Promise.all(answers)).flat());
   }
 
   /** Sends a request to machines, and returns their answers by machine. Rejects if one fails. */
@@ -129,25 +144,35 @@ export class Lockstep implements Disposable {
     this.#abort.abort();
   }
 
-  /** Renews the machines' sessions until the attempt ends. Aborts the attempt if that fails. */
-  async #renew(): Promise<void> {
-    const { view } = this.#options;
-    const { signal } = this;
-    try {
-      while (true) {
-        await sleep(RENEW_MS, signal);
-        if (signal.aborted) return;
-
-        const isTaking = view.records.checkpoint.get(this.#id)?.value.state === "taking";
-        if (!isTaking || !view.connected) throw new Error("it was interrupted");
-        const gone = machinesOf(this.#record).find((machine) => !view.machines.has(machine));
-        if (gone) throw machineDownError(nameOfMachine(view, gone));
-
-        await this.all("renew");
-      }
-    } catch (error) {
-      this.#abort.abort(error);
+  /** Renews one machine's session until the attempt ends, so that a slow machine delays no other's renewal. */
+  async #renew(machine: string, isPrepared: () => boolean): Promise<void> {
+    while (await this.#nextRound()) {
+      // Until it has answered `prepare`, a busy machine may not have opened the session.
+      const mustHaveSession = isPrepared();
+      await this.all("renew", [machine]).catch((error: unknown) => {
+        if (mustHaveSession) throw error;
+      });
     }
+  }
+
+  /** Rejects once the attempt cannot succeed: it is discarded, a machine is down, or the store stays away. */
+  async #watch(): Promise<void> {
+    const { view } = this.#options;
+    let disconnectedMs = 0;
+    while (await this.#nextRound()) {
+      disconnectedMs = view.connected ? 0 : disconnectedMs + RENEW_MS;
+      const isTaking = view.records.checkpoint.get(this.#id)?.value.state === "taking";
+      if (!isTaking || disconnectedMs >= SESSION_MS) throw new Error("it was interrupted");
+
+      const gone = machinesOf(this.#record).find((machine) => !view.machines.has(machine));
+      if (gone) throw machineDownError(nameOfMachine(view, gone));
+    }
+  }
+
+  /** Waits for the next renewal. Returns false if the attempt has ended. */
+  async #nextRound(): Promise<boolean> {
+    await sleep(RENEW_MS, this.signal);
+    return !this.signal.aborted;
   }
 }
 
@@ -165,7 +190,7 @@ export function askMachine(
   // Renewals have a time limit, because a machine that has lost power leaves its connections open.
   const answer =
     operation === "renew"
-      ? withLimit(signal, SESSION_MS, (limit) => ask(machine, operation, id, record, limit))
+      ? withLimit(signal, SILENCE_MS_MAX, (limit) => ask(machine, operation, id, record, limit))
       : ask(...request);
   return answer.catch((error: unknown) => {
     const { code, message, hint } = toJobError(error);

@@ -7,12 +7,13 @@ import {
   diskUsage,
   FILE_ENTRY,
   ifMissing,
+  LiveCopy,
   type LocalVolumes,
   type Snapshot,
 } from "../../volumes/index.js";
 import { below, isWithin } from "../places.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
-import { type Copy, estimatePause, openCopy } from "./capture/copy.js";
+import { type Copy, estimatePause } from "./capture/copy.js";
 import { copyFiles, erase, linkFiles, resolvePath, syncAll, typeOf } from "./files.js";
 import { InPlace, type Source } from "./in-place.js";
 import { isSameMount, mountsWithin } from "./mounts.js";
@@ -179,7 +180,9 @@ export class CheckpointDisk {
     const { path } = await this.#liveFilesOf(part);
     if (isReplaced(part, targets) || !(await canCopyLive(path))) return undefined;
     const excluded = (part.excluded ?? []).map((inner) => join(path, inner));
-    return openCopy(path, this.#capturedPathOf(id, part), excluded, signal);
+    const target = this.#capturedPathOf(id, part);
+    await mkdir(target, { recursive: true });
+    return new LiveCopy(path, target, excluded, signal);
   }
 
   /**

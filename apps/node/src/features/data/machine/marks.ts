@@ -12,8 +12,8 @@ export const EARLIER = ".before-restore-";
 /** A directory has this file while its files are neither the earlier nor the new ones. */
 export const UNFINISHED = ".flotilla-restoring";
 
-/** Patterns for the files that are no part of the data around them. */
-export const NOT_DATA: readonly string[] = [`**/${EARLIER}*`, `**/*${STAGED}*`];
+/** Patterns for the names of files that are no part of the data around them. */
+export const NOT_DATA: readonly string[] = [`${EARLIER}*`, `*${STAGED}*`];
 
 /** Throws if the files at a path are half replaced. The hint restores `name`. */
 export async function requireWhole(path: string, name: string = path): Promise<void> {

@@ -4,7 +4,7 @@ import { checked } from "../../../api/checked.js";
 import { streamJob } from "../../../api/job-stream.js";
 import { type Router, readJson } from "../../../api/router.js";
 import type { FeatureContext } from "../../feature.js";
-import { type AskMachine, OPERATIONS, SESSION_MS } from "../protocol.js";
+import { type AskMachine, OPERATIONS, SILENCE_MS_MAX } from "../protocol.js";
 import { CheckpointSchema } from "../records.js";
 import type { Sessions } from "./sessions.js";
 
@@ -31,7 +31,7 @@ export function askMachines(
 ): AskMachine {
   return async (machine, operation, id, record, signal) => {
     if (machine === machineId) return own.run(operation, id, record, signal);
-    const request = { body: { operation, id, record }, signal, timeoutMs: SESSION_MS };
+    const request = { body: { operation, id, record }, signal, timeoutMs: SILENCE_MS_MAX };
     return readOutcome(await peers.open(machine, { route: ROUTE, ...request }));
   };
 }

@@ -5,16 +5,22 @@ import type { FeatureContext } from "../../feature.js";
 import { isBatchOrOneOff } from "../jobs.js";
 import { DataMap } from "../map.js";
 import { isWithin } from "../places.js";
-import { type Operation, type Report, SESSION_MS } from "../protocol.js";
+import { type Operation, type Report, SESSION_MS, SILENCE_MS_MAX } from "../protocol.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
 import { Serial } from "../serial.js";
 import { replacedBy } from "../targets.js";
-import { CaptureShare, PAUSED, REPLACING, type ShareOptions } from "./capture/share.js";
+import type { Capture } from "./capture/capture.js";
+import {
+  type CheckpointMachine,
+  checkpointCapture,
+  PAUSED,
+  REPLACING,
+} from "./checkpoint-capture.js";
 import type { UnitFilter } from "./holds.js";
 import type { Source } from "./in-place.js";
 
 /** The parts of the daemon that {@link Sessions} uses. */
-export interface SessionOptions extends Pick<FeatureContext, "machineId">, ShareOptions {
+export interface SessionOptions extends Pick<FeatureContext, "machineId">, CheckpointMachine {
   /** Aborts when the daemon ends. */
   readonly closing: AbortSignal;
 }
@@ -24,9 +30,11 @@ interface Session {
   readonly abort: AbortController;
   /** Closes the session if the leader falls silent. */
   readonly timer: NodeJS.Timeout;
+  /** The time since the leader's last request, in steps of the timer. A stall of this process adds only one. */
+  silentMs: number;
   /** Resolves once the latest request has ended. It never rejects. */
   work: Promise<unknown>;
-  readonly capture: CaptureShare;
+  readonly capture: Capture;
   /** Keeps jobs from starting until the writers have stopped. */
   jobBlock?: Disposable | undefined;
 }
@@ -75,6 +83,7 @@ export class Sessions {
     if (operation === "prepare") this.#openSession(id, record);
     const session = this.#open.get(id);
     if (session === undefined || session.abort.signal.aborted) throw interrupted();
+    session.silentMs = 0;
     session.timer.refresh();
     if (operation === "renew") return {};
 
@@ -128,10 +137,21 @@ export class Sessions {
   /** Opens the session of a checkpoint, unless it has one or is settled. */
   #openSession(id: string, record: CheckpointRecord): void {
     if (this.#settled.includes(id) || this.#open.has(id)) return;
-    const timer = setTimeout(() => void this.#close(id), SESSION_MS).unref();
+    const timer = setInterval(() => this.#onSilence(id), SESSION_MS).unref();
     const abort = new AbortController();
-    const capture = new CaptureShare(this.#options, id, record, abort.signal);
-    this.#open.set(id, { abort, timer, work: Promise.resolve(), capture });
+    const capture = checkpointCapture(this.#options, id, record, abort.signal);
+    this.#open.set(id, { abort, timer, silentMs: 0, work: Promise.resolve(), capture });
+  }
+
+  /** Closes a session whose leader is gone. One that is only slow keeps its record, which a successor discards. */
+  #onSilence(id: string): void {
+    const { view } = this.#options;
+    const session = this.#open.get(id)!;
+    session.silentMs += SESSION_MS;
+    // A view that lags may not have the record yet.
+    const { state = "taking" } = view.records.checkpoint.get(id)?.value ?? {};
+    const mayBeSlow = view.connected && state === "taking" && session.silentMs < SILENCE_MS_MAX;
+    if (!mayBeSlow) void this.#close(id);
   }
 
   /** Carries out a request that belongs to a session. */
@@ -154,27 +174,32 @@ export class Sessions {
         return { jobs: holds.running(isAwaited).map(({ name }) => name.name) };
       }
       case "precopy":
+        await capture.reviewPauses();
         await capture.precopy();
         return {};
       case "stop-workers":
-        await capture.stopWorkers();
+        await capture.stopEarly(record.workers ?? []);
         return {};
-      case "stop":
+      case "stop": {
         // Read the record that blocks the units, so that they stay stopped if this session ends.
         if (restore) await view.refresh({ signal });
-        await capture.stop();
+        const hold = await capture.stop();
+        // Publish the stops, or the deployment would take a stopped writer for a failed or ready one.
+        if (parts.length > 0) await Promise.all([disk.flush(parts), hold && holds.published()]);
         return {};
+      }
       case "freeze":
         await capture.freeze();
         return {};
       case "snapshot":
         await capture.snapshot();
         return {};
-      case "copy": {
-        const pausedMs = await capture.copy();
+      case "copy":
+        await capture.copyLast();
+        await capture.finish();
+        if (parts.some(({ method }) => method === "copy")) await disk.sync(signal);
         await resume(session);
-        return { pausedMs };
-      }
+        return { pausedMs: Math.ceil(capture.pausedMs) };
       default:
         // Only `stage` is left.
         for (const target of staged.targets) await disk.stage(id, staged.from, target, signal);
@@ -214,14 +239,14 @@ export class Sessions {
   async #close(id: string): Promise<void> {
     const session = this.#open.get(id);
     if (session === undefined) return;
-    clearTimeout(session.timer);
+    clearInterval(session.timer);
     session.abort.abort(interrupted());
 
     // Resume before and after the wait: the work may hang, and it may also pause writers just before it ends.
     await resume(session).catch(() => undefined);
     await session.work;
     await resume(session).catch(() => undefined);
-    await session.capture.close();
+    await session.capture[Symbol.asyncDispose]();
     this.#open.delete(id);
   }
 

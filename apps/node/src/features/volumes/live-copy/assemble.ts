@@ -1,7 +1,7 @@
 import { linkSync, lstatSync, renameSync, utimesSync } from "node:fs";
 import type { Piece } from "./copy-batch.js";
 import { run } from "./programs.js";
-import { bytesOf, isDirectory, type Listing, rawPath, splitPath, type Version } from "./scan.js";
+import { bytesOf, isDirectory, type Listing, rawPath, type Version } from "./scan.js";
 
 /** The times of a directory in seconds. Node would read a negative number as the present time. */
 type Times = readonly [accessed: string, modified: string];
@@ -16,8 +16,6 @@ export async function assemble(
   const directories = new Map<string, Times>();
   const placed = new Map<Version, Buffer>();
   for (const [path, version] of listing) {
-    // Only a program of the machine can have changed the tree during the last scan.
-    if (path !== "" && !directories.has(splitPath(path)[0])) throw changedError(path);
     const piece = pieces.get(version)!;
     const to = bytesOf(`${root}/${path}`);
     const first = placed.get(version);
@@ -36,11 +34,6 @@ export async function assemble(
   }
   await run(["rm", "-rf", "--one-file-system", "--", work]);
   for (const [path, times] of directories) utimesSync(bytesOf(`${root}/${path}`), ...times);
-}
-
-/** Returns the error for an entry that changed although its writers were paused. */
-export function changedError(path: string): Error {
-  return new Error(`${bytesOf(path)} was changed by a process that is not paused`);
 }
 
 async function copyAttributes({ path }: Piece, to: string, work: string): Promise<void> {

@@ -4,7 +4,7 @@ import { TAR_METADATA } from "../archive.js";
 import { copyWithParents, listOf } from "./copy-with-parents.js";
 import { updateLargeFile } from "./large-file.js";
 import { DESCRIPTORS, OpenDirectories } from "./open-directories.js";
-import { ProgramError, run } from "./programs.js";
+import { hasVanished, ProgramError, run } from "./programs.js";
 import { bytesOf, factsOf, isDirectory, type Listing, rawPath, type Version } from "./scan.js";
 
 /** The copy of one version. A directory's copy is empty. */
@@ -91,12 +91,18 @@ function copyFiles(option: string): Copy {
       await copyWithParents(names, target, option);
       return true;
     } catch (error) {
+      if (error instanceof ProgramError && error.lines.every(wasNotCopied)) return true;
       if (!isLive || !(error instanceof ProgramError)) throw error;
       if (error.lines.some((line) => /No space left|Disk quota/.test(line))) throw error;
       // After any other error, the next pass repeats the batch.
-      return error.lines.every((line) => line.endsWith("No such file or directory"));
+      return false;
     }
   };
+}
+
+/** Tells whether cp has left out a file that is no longer there. Programs of the machine cause that even in a pause. */
+function wasNotCopied(line: string): boolean {
+  return hasVanished(line) || line.endsWith("as it was replaced while being copied");
 }
 
 /** cp cannot copy a directory without its entries. tar exits with 1 if one changes meanwhile. */

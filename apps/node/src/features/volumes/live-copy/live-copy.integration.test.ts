@@ -117,7 +117,7 @@ describe.runIf(canCopy)("a live copy", { timeout: 120_000 }, () => {
   const trees = new Map();
 
   beforeAll(async () => {
-    for (const name of [...SEEDS, "links"]) {
+    for (const name of [...SEEDS, "links", "skeleton"]) {
       const tree = empty();
       sh(tree, TREE);
       const writeOnce = mapFile(join(tree, "mapped-once"));
@@ -183,6 +183,45 @@ describe.runIf(canCopy)("a live copy", { timeout: 120_000 }, () => {
     await copy.copyLast();
     await copy.finish();
     expect(manifest(target)).toEqual(manifest(tree));
+  });
+
+  it("has every lasting file although a program that is not paused renames and deletes others", async () => {
+    const tree = empty();
+    sh(tree, "echo photo >lasting");
+    const receive = `$| = 1; print 1; for my $n (1 .. 60_000) {
+      mkdir "d$n"; for (".$n.part", "d$n/file") { open F, ">", $_; print F "photo\\n"; close F }
+      select undef, undef, undef, 0.002; rename ".$n.part", "lasting"; unlink "d$n/file"; rmdir "d$n" }`;
+    const receiver = spawn("perl", ["-e", receive], { cwd: tree });
+    onTestFinished(() => void receiver.kill("SIGKILL"));
+    await once(receiver.stdout, "data");
+    for (let round = 0; round < 3; round++) {
+      const target = empty();
+      await using copy = new LiveCopy(tree, target, [], signal);
+      await copy.catchUp();
+      await copy.copyLast();
+      await copy.finish();
+      expect(sh(target, "cat lasting")).toBe("photo\n");
+    }
+  });
+
+  it("takes over a skeleton's files, except those that were too recent to trust", async () => {
+    const { tree } = trees.get("skeleton");
+    const skeleton = empty();
+    async function copyAgain(beforePause = "") {
+      const target = empty();
+      await using copy = new LiveCopy(tree, target, [], signal, skeleton);
+      await copy.catchUp();
+      sh(tree, beforePause);
+      await copy.copyLast();
+      await copy.finish();
+      const withContent = sh(target, "grep -l '[a-f0-9]' b/? c/? | xargs");
+      const metadata = (path) => manifest(path).filter((line) => /^[.#]/.test(line));
+      expect(metadata(target)).toEqual(metadata(tree));
+      await copy.keep(true);
+      return withContent;
+    }
+    await copyAgain("echo 1 >b/1");
+    expect(await copyAgain("echo 2 >c/2; rm c/3")).toBe("b/1 c/2\n");
   });
 
   it("leaves out excluded paths, whatever their names", async () => {

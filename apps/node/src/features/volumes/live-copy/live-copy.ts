@@ -2,6 +2,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { type Program, startProgram } from "../run-program.js";
+import type { Demand } from "./demand.js";
 
 /** Further passes gain little once one is this quick, or is not much quicker than the one before. */
 const QUICK_MS = 200;
@@ -22,11 +23,21 @@ export class LiveCopy implements AsyncDisposable {
   readonly #signal: AbortSignal;
   readonly #end = (): void => void this.#program.stdin.end();
 
-  /** `source` and `excluded` are real paths. `target` is an empty directory, which the caller deletes after a failure. */
-  constructor(source: string, target: string, excluded: readonly string[], signal: AbortSignal) {
+  /**
+   * `source` is a real path. `excluded` has real paths, and patterns for names. `target` is an empty directory,
+   * which the caller deletes after a failure. With a `skeleton`, which is a directory on the target's file
+   * system, the files that are unchanged since {@link LiveCopy.keep} are only placeholders in the target.
+   */
+  constructor(
+    source: string,
+    target: string,
+    excluded: readonly string[],
+    signal: AbortSignal,
+    skeleton = "",
+  ) {
     signal.throwIfAborted();
     const root = dirname(createRequire(import.meta.url).resolve("@flotilla/node/package.json"));
-    const command = [process.execPath, join(root, "dist/live-copy.js"), source, target];
+    const command = [process.execPath, join(root, "dist/live-copy.js"), source, target, skeleton];
     // Killing it would leave its own children running.
     this.#program = startProgram([...command, ...excluded], new AbortController().signal);
     this.#answers = createInterface({ input: this.#program.stdout })[Symbol.asyncIterator]();
@@ -34,11 +45,21 @@ export class LiveCopy implements AsyncDisposable {
     signal.addEventListener("abort", this.#end);
   }
 
+  /** Returns the room that the copy needs. It can only be the first step. */
+  measure(): Promise<Demand> {
+    return this.#step("measure");
+  }
+
+  /** Copies only some of the measured files, while the writers run. {@link LiveCopy.finish} must follow. */
+  async copyPortion(roomBytes: number): Promise<void> {
+    await this.#step(`portion ${roomBytes}`);
+  }
+
   /** Copies while the writers run, until few changes are left. It can be repeated. */
   async catchUp(): Promise<void> {
     let previousMs = Infinity;
     for (let pass = 0; pass < PASSES_MAX; pass++) {
-      const ms = await this.#step("live");
+      const ms = await this.#step<number>("live");
       if (ms < QUICK_MS || ms > previousMs * PROGRESS) return;
       previousMs = ms;
     }
@@ -49,9 +70,14 @@ export class LiveCopy implements AsyncDisposable {
     await this.#step("last");
   }
 
-  /** Completes the target, without reading the source. It does not sync. */
-  async finish(): Promise<void> {
-    await this.#step("finish");
+  /** Completes the target without reading the source, and returns its number of placeholders. It does not sync. */
+  finish(): Promise<number> {
+    return this.#step("finish");
+  }
+
+  /** Turns the finished target into the skeleton. `isSaved` tells whether its new content is stored elsewhere now. */
+  async keep(isSaved: boolean): Promise<void> {
+    await this.#step(`keep ${isSaved}`);
   }
 
   /** Resolves once nothing writes to the target. */
@@ -61,12 +87,12 @@ export class LiveCopy implements AsyncDisposable {
     await this.#program.done.catch(() => undefined);
   }
 
-  async #step(step: string): Promise<number> {
+  async #step<Result>(step: string): Promise<Result> {
     this.#signal.throwIfAborted();
     this.#program.stdin.write(`${step}\n`);
     const answer = await this.#answers.next();
     this.#signal.throwIfAborted();
-    if (!answer.done) return Number(answer.value);
+    if (!answer.done) return JSON.parse(answer.value) as Result;
     await this.#program.done;
     throw new Error("the copy was ended");
   }

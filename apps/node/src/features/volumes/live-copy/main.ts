@@ -1,13 +1,13 @@
 /**
- * Copies the tree SOURCE into the empty directory TARGET, without the further paths among its arguments.
- * Each line of its input names a step of `TreeCopier`, and gets the step's result as a line.
+ * Copies a tree for `LiveCopy`. Its arguments are the source, the target, the skeleton or "", and the exclusions.
+ * Each line of its input names a step of `TreeCopier`, and gets the step's result as a line of JSON.
  */
 import { createInterface } from "node:readline";
 import { messageOf } from "@flotilla/internal";
 import { endPrograms } from "./programs.js";
 import { TreeCopier } from "./tree-copier.js";
 
-const [source = "", target = "", ...excluded] = process.argv.slice(2);
+const [source = "", target = "", skeleton, ...excluded] = process.argv.slice(2);
 const lines = createInterface({ input: process.stdin });
 
 // The input also ends if flotillad is killed. No cp may then write to a directory that is being deleted.
@@ -16,14 +16,21 @@ process.stdin.once("end", () => {
   process.exit();
 });
 
+function runStep(copier: TreeCopier, line: string): Promise<unknown> {
+  const [step, value] = line.split(" ");
+  if (step === "measure") return copier.measure();
+  if (step === "live") return copier.copyLive();
+  if (step === "portion") return copier.copyPortion(Number(value));
+  if (step === "last") return copier.copyLast();
+  if (step === "keep") return copier.keep(value === "true");
+  return copier.finish();
+}
+
 try {
-  const copier = new TreeCopier(source, target, excluded);
-  for await (const step of lines) {
-    let result = 0;
-    if (step === "live") result = await copier.copyLive();
-    else if (step === "last") await copier.copyLast();
-    else await copier.finish();
-    process.stdout.write(`${result}\n`);
+  const copier = new TreeCopier(source, target, excluded, skeleton || undefined);
+  for await (const line of lines) {
+    const result = await runStep(copier, line);
+    process.stdout.write(`${JSON.stringify(result ?? null)}\n`);
   }
 } catch (error) {
   endPrograms();

@@ -16,12 +16,26 @@ export class ProgramError extends Error {
   }
 }
 
+interface RunOptions {
+  readonly input?: Buffer;
+  readonly cwd?: string;
+  /** The exit statuses that are no failure. */
+  readonly accepted?: number[];
+  /** Any other status is no failure either if this accepts each line of the error output. */
+  readonly tolerates?: (line: string) => boolean;
+}
+
+/** Tells whether a line of error output is about a file that no longer exists. */
+export function hasVanished(line: string): boolean {
+  return line.includes("No such file or directory");
+}
+
 /** Runs a program, and returns its output. Rejects with ProgramError unless its exit status is accepted. */
 export async function run(
   [command = "", ...args]: readonly string[],
-  options: { readonly input?: Buffer; readonly cwd?: string; readonly accepted?: number[] } = {},
+  options: RunOptions = {},
 ): Promise<Buffer> {
-  const { input, cwd, accepted = [0] } = options;
+  const { input, cwd, accepted = [0], tolerates } = options;
   const child = spawn(command, args, { cwd, detached: true });
   const { pid } = child;
   if (pid !== undefined) groups.add(pid);
@@ -33,7 +47,9 @@ export async function run(
   ]);
   if (accepted.includes(status)) return output;
   const reason = errors.trim() || `${command} ended with ${killedBy ?? `status ${status}`}`;
-  throw new ProgramError(reason.split("\n"));
+  const lines = reason.split("\n");
+  if (killedBy === null && tolerates && lines.every(tolerates)) return output;
+  throw new ProgramError(lines);
 }
 
 /** Kills the programs that run, with their children. */

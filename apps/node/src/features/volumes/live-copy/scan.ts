@@ -1,4 +1,5 @@
-import { run } from "./programs.js";
+import { lstatSync } from "node:fs";
+import { hasVanished, run } from "./programs.js";
 
 /**
  * One state of an inode, as `TYPE DEVICE:INODE CTIME SIZE`. No program can set a ctime, and every write,
@@ -12,16 +13,36 @@ export type Version = string;
  */
 export type Listing = ReadonlyMap<string, Version>;
 
-/** Lists a tree, without the absolute paths in `excluded`. If it `isLive`, unreadable parts are left out. */
+/**
+ * Lists a tree. `excluded` has absolute paths, and patterns for names. Entries that vanish meanwhile are left
+ * out, and so are unreadable ones if the tree `isLive`.
+ */
 export async function scan(
   root: string,
   excluded: readonly string[],
   isLive: boolean,
-): Promise<Listing> {
+): Promise<Map<string, Version>> {
   const literal = (path: string): string => path.replaceAll(/[*?[\\]/g, "\\$&");
-  const pruned = excluded.flatMap((path) => ["-path", literal(path), "-prune", "-o"]);
+  const pruned = excluded.flatMap((word) => {
+    const test = word.startsWith("/") ? ["-path", literal(word)] : ["-name", word];
+    return [...test, "-prune", "-o"];
+  });
   const command = ["find", root, ...pruned, "-printf", "%y %D:%i %C@ %s\\0%P\\0"];
-  const output = await run(command, { accepted: isLive ? [0, 1] : [0] });
+  const output = await run(command, { accepted: isLive ? [0, 1] : [0], tolerates: hasVanished });
+  const listing = parseListing(output);
+  if (!listing.has("")) throw new Error(`${root} was moved or removed`);
+  return listing;
+}
+
+/** Returns the version of the regular file at an absolute path, if one is there. It equals none of a scan. */
+export function presentVersion(path: string): Version | undefined {
+  const stats = lstatSync(bytesOf(path), { bigint: true, throwIfNoEntry: false });
+  if (!stats?.isFile()) return undefined;
+  return `f ${stats.dev}:${stats.ino} ${Date.now() / 1_000} ${stats.size}`;
+}
+
+/** Reads pairs of a version and a path, each of which ends with a zero byte. */
+export function parseListing(output: Buffer): Map<string, Version> {
   const words = output.toString("latin1").split("\0");
   const listing = new Map<string, Version>();
   for (let index = 0; index + 1 < words.length; index += 2) {

@@ -1,14 +1,29 @@
 import { mkdirSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { assemble, changedError } from "./assemble.js";
+import { assemble } from "./assemble.js";
 import { copyBatch, type Piece } from "./copy-batch.js";
+import { type Demand, demandOf, portionOf } from "./demand.js";
 import { run } from "./programs.js";
-import { bytesOf, factsOf, type Listing, rawPath, scan, type Version } from "./scan.js";
+import {
+  bytesOf,
+  factsOf,
+  isDirectory,
+  type Listing,
+  presentVersion,
+  rawPath,
+  scan,
+  splitPath,
+  type Version,
+} from "./scan.js";
+import { Skeleton, type Survey } from "./skeleton.js";
 
 /** File times come from a coarse clock, some have whole seconds, and a write sets them when it begins. */
 const SLACK_MS = 2_000;
 /** Each entry of a batch may need an open directory. */
 const BATCH_ENTRIES = 900;
+/** How often the last pass looks again for a directory, and for a file, that a program of the machine has moved. */
+const RESCANS_MAX = 2;
+const REPLACEMENTS_MAX = 10;
 
 /**
  * Copies a tree in passes. Each pass copies the versions that it has no piece for, so a renamed directory
@@ -23,10 +38,16 @@ export class TreeCopier {
   readonly #pieces = new Map<Version, Piece>();
   /** The versions that were so recent when they were copied that they may stand for several contents. */
   readonly #unsettled = new Set<Version>();
-  #listing: Listing = new Map();
+  readonly #skeleton: Skeleton | undefined;
+  #survey: Survey = { listing: new Map(), changes: new Map() };
+  /** When the latest sync began. */
+  #syncedAt = 0;
+  /** The survey comes from {@link TreeCopier.measure}, and no pass has used it yet. */
+  #isMeasured = false;
   #batches = 0;
 
-  constructor(source: string, target: string, excluded: readonly string[]) {
+  constructor(source: string, target: string, excluded: readonly string[], skeleton?: string) {
+    this.#skeleton = skeleton === undefined ? undefined : new Skeleton(skeleton);
     this.#source = source;
     this.#target = target;
     this.#excluded = excluded;
@@ -36,61 +57,154 @@ export class TreeCopier {
     mkdirSync(this.#contents);
   }
 
-  /**
-   * Copies the changes while writers run. Returns how long a pause would have been, in milliseconds.
-   *
-   * A write to a mapped page that is dirty already changes no time. After a sync, a file can have such
-   * pages only if its ctime is later than the start of the sync.
-   */
+  /** Returns the room that the first pass needs. */
+  async measure(): Promise<Demand> {
+    await this.#sync();
+    await this.#scan(true);
+    this.#isMeasured = true;
+    return demandOf(rawPath(this.#source), this.#survey.changes, this.#syncedAt);
+  }
+
+  /** Copies the changes while writers run. Returns the milliseconds that this took, without the scan. */
   async copyLive(): Promise<number> {
-    const settledBefore = Date.now() - SLACK_MS;
-    await run(["sync", "--file-system", "--", this.#source]);
+    if (!this.#isMeasured) {
+      await this.#sync();
+      await this.#scan(true);
+    }
+    this.#isMeasured = false;
+
     const start = performance.now();
-    this.#listing = await scan(this.#source, this.#excluded, true);
     this.#deleteOutdated();
-    for (const version of await this.#copyMissing(true)) {
-      if (factsOf(version).changedAt >= settledBefore) this.#unsettled.add(version);
+    for (const version of await this.#copyMissing(this.#survey.changes, true)) {
+      if (!this.#isSettled(version)) this.#unsettled.add(version);
     }
     return performance.now() - start;
   }
 
-  /** Copies the last changes. The writers must be paused. */
+  /** Copies as much of what was measured as fits into `roomBytes`. It takes the place of all passes. */
+  async copyPortion(roomBytes: number): Promise<void> {
+    const { changes } = this.#survey;
+    await this.#copyMissing(
+      portionOf(rawPath(this.#source), changes, this.#syncedAt, roomBytes),
+      true,
+    );
+  }
+
+  /**
+   * Copies the last changes. The writers must be paused. Programs of the machine cannot be, so an entry
+   * that they delete or rename meanwhile is left out.
+   */
   async copyLast(): Promise<void> {
-    this.#listing = await scan(this.#source, this.#excluded, false);
     for (const version of this.#unsettled) this.#pieces.delete(version);
-    await this.#copyMissing(false);
+    for (let rescans = 0; rescans <= RESCANS_MAX; rescans++) {
+      await this.#scan(false);
+      await this.#copyMissing(this.#survey.changes, false);
+      // A directory may have many files, so it is worth finding under its new name.
+      if (!this.#missing().some(([, version]) => isDirectory(version))) break;
+    }
+    await this.#copyReplacements();
   }
 
-  /** Makes the target the tree that {@link TreeCopier.copyLast} saw. It does not sync. */
-  finish(): Promise<void> {
-    return assemble(this.#listing, this.#pieces, { target: this.#target, work: this.#work });
-  }
+  /** Makes the target the tree that the last pass saw, and returns its number of placeholders. It does not sync. */
+  async finish(): Promise<number> {
+    this.#forgetMissing();
+    const { listing, changes } = this.#survey;
+    const places = { target: this.#target, work: this.#work };
+    if (this.#skeleton) await this.#skeleton.assemble(this.#survey, this.#pieces, places);
+    else await assemble(listing, this.#pieces, places);
 
-  /** Returns the versions that it has copied. */
-  async #copyMissing(isLive: boolean): Promise<Version[]> {
-    const listing = this.#listing;
-    const missing = new Map<Version, string>();
+    let placeholders = 0;
     for (const [path, version] of listing) {
+      if (version.startsWith("f") && !changes.has(path)) placeholders++;
+    }
+    return placeholders;
+  }
+
+  /** Makes the finished target the skeleton. Unless its content `isSaved`, the next copy repeats the changes. */
+  async keep(isSaved: boolean): Promise<void> {
+    await this.#skeleton?.keep(
+      this.#survey,
+      this.#target,
+      (version) => isSaved && this.#isSettled(version),
+    );
+  }
+
+  async #sync(): Promise<void> {
+    this.#syncedAt = Date.now();
+    await run(["sync", "--file-system", "--", this.#source]);
+  }
+
+  /**
+   * Tells whether a version stands for only one content. A write to a mapped page that is dirty already
+   * changes no time. After a sync, a file can have such pages only if its ctime is later than the sync's start.
+   */
+  #isSettled(version: Version): boolean {
+    return factsOf(version).changedAt < this.#syncedAt - SLACK_MS;
+  }
+
+  async #scan(isLive: boolean): Promise<void> {
+    const listing = await scan(this.#source, this.#excluded, isLive);
+    this.#survey = { listing, changes: this.#skeleton?.changesIn(listing) ?? listing };
+  }
+
+  #missing(): [path: string, version: Version][] {
+    return [...this.#survey.changes].filter(([, version]) => !this.#pieces.has(version));
+  }
+
+  /** Copies the entries that have no piece. Returns the versions that it has copied. */
+  async #copyMissing(entries: Listing, isLive: boolean): Promise<Version[]> {
+    const { listing } = this.#survey;
+    const missing = new Map<Version, string>();
+    for (const [path, version] of entries) {
       if (!this.#pieces.has(version)) missing.set(version, path);
     }
+
     const all = [...missing.values()];
     const shared = { root: rawPath(this.#source), contents: this.#contents, listing, isLive };
     for (let start = 0; start < all.length; start += BATCH_ENTRIES) {
       const paths = all.slice(start, start + BATCH_ENTRIES);
       const directory = join(this.#work, `${this.#batches++}`);
       const pieces = await copyBatch({ ...shared, paths, directory });
-      for (const path of paths) {
-        const piece = pieces.get(path);
-        if (piece !== undefined) this.#pieces.set(listing.get(path)!, piece);
-        else if (!isLive) throw changedError(path);
-      }
+      for (const [path, piece] of pieces) this.#pieces.set(listing.get(path)!, piece);
     }
     return [...missing.keys()].filter((version) => this.#pieces.has(version));
   }
 
+  /** Copies the files that have taken the place of listed ones. A file that is saved by a rename never was absent. */
+  async #copyReplacements(): Promise<void> {
+    const { listing, changes } = this.#survey;
+    for (let round = 0; ; round++) {
+      const replaced = new Map<string, Version>();
+      for (const [path] of this.#missing()) {
+        const version = presentVersion(`${rawPath(this.#source)}/${path}`);
+        if (version === undefined) continue;
+        for (const entries of [listing, changes, replaced]) entries.set(path, version);
+      }
+
+      const [first] = replaced.keys();
+      if (first === undefined) return;
+      if (round === REPLACEMENTS_MAX) {
+        throw new Error(`a process that is not paused keeps replacing ${bytesOf(first)}`);
+      }
+      await this.#copyMissing(replaced, false);
+    }
+  }
+
+  /** Drops the changes that have no piece from the survey, with all that is below them. */
+  #forgetMissing(): void {
+    const { listing, changes } = this.#survey;
+    for (const [path, version] of changes.size > 0 ? listing : []) {
+      const isMissing = changes.has(path) && !this.#pieces.has(version);
+      if (!isMissing && isDirectory(listing.get(splitPath(path)[0]))) continue;
+      if (path === "") throw new Error(`${this.#source} was moved or removed`);
+      listing.delete(path);
+      changes.delete(path);
+    }
+  }
+
   /** Keeps the copy from needing much more room than the tree. */
   #deleteOutdated(): void {
-    const present = new Set(this.#listing.values());
+    const present = new Set(this.#survey.changes.values());
     for (const [version, { path }] of this.#pieces) {
       if (present.has(version) && !this.#unsettled.has(version)) continue;
       this.#pieces.delete(version);

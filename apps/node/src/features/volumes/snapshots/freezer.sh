@@ -11,9 +11,10 @@ trap 'for cgroup in $cgroups; do echo 0 >"$cgroup/cgroup.freeze" || :; done' EXI
 trap 'exit 1' HUP INT TERM PIPE
 for cgroup in $cgroups; do echo 1 >"$cgroup/cgroup.freeze"; done
 for cgroup in $cgroups; do
+  # A process freezes only once its system call returns, and a sync on a busy disk takes long.
   tries=0
   until grep -q '^frozen 1' "$cgroup/cgroup.events"; do
-    [ $((tries += 1)) -lt 500 ] || { echo "cannot freeze $cgroup" >&2; exit 1; }
+    [ $((tries += 1)) -lt 3000 ] || { echo "cannot freeze $cgroup" >&2; exit 1; }
     sleep 0.01
   done
 done

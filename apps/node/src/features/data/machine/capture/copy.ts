@@ -1,9 +1,14 @@
-import { mkdir } from "node:fs/promises";
-import { canCopyLive, LiveCopy, startProgram } from "../../../volumes/index.js";
-import { copyFiles } from "../files.js";
+import { canCopyLive, startProgram } from "../../../volumes/index.js";
 
-/** A copy of data that is in use. See {@link LiveCopy} for its steps. */
-export type Copy = Pick<LiveCopy, "catchUp" | "copyLast" | "finish" | typeof Symbol.asyncDispose>;
+/** A copy of data that is in use. Its destination may be a directory, a btrfs snapshot or a repository. */
+export interface Copy extends AsyncDisposable {
+  /** Copies while the writers run, so that little is left for the pause. It can be repeated. */
+  catchUp(): Promise<void>;
+  /** Copies the rest, while the writers are paused. */
+  copyLast(): Promise<void>;
+  /** Completes the destination after the pause, without reading the source. */
+  finish(): Promise<unknown>;
+}
 
 /** The speed that an estimate assumes, in bytes for each millisecond. */
 const BYTES_PER_MS = 500_000;
@@ -12,27 +17,10 @@ const RECENT_MINUTES = 5;
 /** The time to freeze and thaw, and to start the programs. */
 const FIXED_MS = 100;
 
-/**
- * Begins a copy of the real path `source` at `target`, whose directory must exist. Unless
- * {@link canCopyLive}, all is copied during the pause, and nothing can be `excluded`.
- */
-export async function openCopy(
-  source: string,
-  target: string,
-  excluded: readonly string[],
-  signal: AbortSignal,
-): Promise<Copy> {
-  if (await canCopyLive(source)) {
-    await mkdir(target, { recursive: true });
-    return new LiveCopy(source, target, excluded, signal);
-  }
+/** Returns a copy that has only the given steps. */
+export function copyInSteps(steps: Pick<Copy, "copyLast"> & Partial<Copy>): Copy {
   const nothing = async (): Promise<void> => {};
-  return {
-    catchUp: nothing,
-    copyLast: () => copyFiles(source, target, signal),
-    finish: nothing,
-    [Symbol.asyncDispose]: nothing,
-  };
+  return { catchUp: nothing, finish: nothing, [Symbol.asyncDispose]: nothing, ...steps };
 }
 
 /** Estimates how long the last step of a copy takes, in milliseconds. It reads no file. */

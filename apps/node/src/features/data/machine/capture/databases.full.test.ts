@@ -8,9 +8,9 @@ import { promisify } from "node:util";
 import { waitFor } from "@flotilla/test-support";
 import { canChangeUser, canCreateCgroups } from "@flotilla/test-support/abilities";
 import { afterAll, describe, expect, it, onTestFinished } from "vitest";
-import { canCopyLive } from "../../../volumes/index.js";
+import { startBackupMachine } from "../../../../../test/support/backup-machine.js";
+import { canCopyLive, LiveCopy } from "../../../volumes/index.js";
 import { freezeCgroups } from "../../../volumes/snapshots/freezer.js";
-import { openCopy } from "./copy.js";
 
 const CAPTURES = Number(process.env["CAPTURES"] ?? 50);
 const NOBODY = 65_534;
@@ -113,14 +113,37 @@ function instanceAt(database: Database, directory: string, cgroup?: string) {
   };
 }
 
+/** Returns a directory for data, and two ways to capture it. Each returns a directory with the result. */
+async function capturesOf(cgroup: string) {
+  const machine = await startBackupMachine();
+  const data = machine.pathOf("data");
+  fs.chmodSync(machine.root, 0o755);
+  machine.hooks.freeze = async () => {
+    machine.hooks.thaw = await freezeCgroups([cgroup]);
+  };
+  return {
+    data,
+    backUp: async () => machine.restore((await machine.save()).data),
+    async checkpoint() {
+      const target = fs.mkdtempSync(join(root, "copy-"));
+      await using copy = new LiveCopy(data, target, [], new AbortController().signal);
+      await copy.catchUp();
+      const thaw = await freezeCgroups([cgroup]);
+      await copy.copyLast().finally(thaw);
+      await copy.finish();
+      return target;
+    },
+  };
+}
+
 describe.runIf(canCapture).each(Object.entries(DATABASES))("%s under load", (_, database) => {
-  it.runIf(has(database.program))(
+  it.runIf(has(database.program) && has("restic"))(
     `recovers from each of ${CAPTURES} captures with every committed row`,
-    { timeout: 1_800_000 },
+    { timeout: 3_600_000 },
     async () => {
       const cgroup = fs.mkdtempSync(join(cgroups, "flotilla-test-"));
       onTestFinished(() => waitFor("an empty cgroup", () => fs.rmdirSync(cgroup) ?? true));
-      const data = fs.mkdtempSync(join(root, "data-"));
+      const { data, backUp, checkpoint } = await capturesOf(cgroup);
       await using live = instanceAt(database, data, cgroup);
       if (database.init) await live.run(database.init);
       await live.serve();
@@ -145,12 +168,7 @@ describe.runIf(canCapture).each(Object.entries(DATABASES))("%s under load", (_, 
         const earlier = committed;
         await waitFor("more rows", () => committed > earlier + 3);
         const wanted = committed;
-        const target = join(root, "copy");
-        await using copy = await openCopy(data, target, [], new AbortController().signal);
-        await copy.catchUp();
-        const thaw = await freezeCgroups([cgroup]);
-        await copy.copyLast().finally(thaw);
-        await copy.finish();
+        const target = await (capture % 5 === 4 ? checkpoint() : backUp());
         {
           // In a container, no other process has the server's ID.
           execFileSync("rm", ["-f", join(target, "postmaster.pid")]);

@@ -75,10 +75,17 @@ export class Flusher {
     return { mustStop, keepsKeys };
   }
 
-  /** Runs a unit's `before` commands. Without any, it has Redis save if it can. Throws if that fails. */
-  async flush(unit: string, before: readonly BeforeCommand[], signal: AbortSignal): Promise<void> {
+  /**
+   * Runs a unit's `before` commands. Without any, it has Redis save if it can. Returns false if there was
+   * nothing to run, and throws if a command fails.
+   */
+  async flush(
+    unit: string,
+    before: readonly BeforeCommand[],
+    signal: AbortSignal,
+  ): Promise<boolean> {
     // A container that is starting or between two runs has nothing in memory.
-    if (unitStatus(this.#supervisor!, unit)?.sub !== "running") return;
+    if (unitStatus(this.#supervisor!, unit)?.sub !== "running") return false;
 
     const commands = commandsOf(unit, before);
     for (const command of commands) {
@@ -89,12 +96,13 @@ export class Flusher {
       });
     }
 
-    if (commands.length > 0 || (await this.mustStop(unit, [], signal))) return;
+    if (commands.length > 0) return true;
+    if (await this.mustStop(unit, [], signal)) return false;
     const ports = (await this.#redisPorts(unit)).flatMap((port) => port ?? []);
-    if (ports.length === 0) return;
+    if (ports.length === 0) return false;
     const save = [REDIS_SCRIPT, "sh", "save", ...ports];
     const failure = await this.#run(unit, save, COMMAND_MS, signal);
-    if (failure === undefined) return;
+    if (failure === undefined) return true;
     throw new NodeError("failed", `the command that saves the keys of ${unit} ${failure}`, {
       hint: "its logs show why; x-flotilla: { backup: stop } on its volume stops it instead",
     });

@@ -2,7 +2,7 @@ import type { CheckpointData, VolumeInfo } from "@flotilla/client";
 import { NodeError } from "../../../../errors.js";
 import { requireUpdated } from "../../../../state/require-updated.js";
 import { nameOfMachine } from "../../../../state/roster.js";
-import { canFreeze, DataMap, type Entry, type Part, stopsToSave } from "../../../data/index.js";
+import { canFreeze, DataMap, type Entry, type Part, planPause } from "../../../data/index.js";
 import type { ProjectUnit } from "../../plan/project-reader.js";
 import type { PlanOptions } from "./select-data.js";
 
@@ -73,7 +73,7 @@ export function describeParts(
       ...(path && path !== name && { path }),
       ...(units.length > 0 &&
         pause === "stop" &&
-        stopsToSave(options, part) && { stopsToSave: true }),
+        planPause(options, part, false).reason === "unsaved-keys" && { stopsToSave: true }),
       writers: [...new Set([...own.map(({ service }) => service), ...others])],
     };
   });

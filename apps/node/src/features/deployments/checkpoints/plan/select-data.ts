@@ -7,7 +7,6 @@ import {
   below,
   DataMap,
   type DataRef,
-  databaseFileWriters,
   type Entry,
   entriesOf,
   hasChoice,
@@ -17,8 +16,8 @@ import {
   machineOfData,
   nest,
   type Part,
+  planPause,
   splitName,
-  stopsToSave,
   subpathIn,
   type Use,
   usesOfUnit,
@@ -132,8 +131,8 @@ export function selectData(
 
     const data = { ...entry, ...scope };
     const mayFreeze = isForCopy || isFrozenForCopy(options.view, entry, inner);
-    const mustStop = databaseFileWriters(options, data).length > 0 || stopsToSave(options, data);
-    const part = { ...partOf(entry, mayFreeze && !mustStop, options), ...scope };
+    const { pause } = planPause(options, data, mayFreeze);
+    const part = { ...partOf(entry, pause === "freeze", options), ...scope };
     const mergedNames = merged.map(({ name }) => name);
     return covering(part, mergedNames);
   });

@@ -1,0 +1,59 @@
+import { DataMap } from "../map.js";
+import type { CheckpointRecord, Part } from "../records.js";
+import { replacedBy } from "../targets.js";
+import { Capture } from "./capture/capture.js";
+import { type Copy, copyInSteps } from "./capture/copy.js";
+import type { CaptureMachine } from "./capture/writers.js";
+import type { CheckpointDisk } from "./checkpoint-disk.js";
+import type { Holds, UnitFilter } from "./holds.js";
+
+/** The parts of the daemon that capture a checkpoint. */
+export interface CheckpointMachine extends CaptureMachine {
+  readonly disk: CheckpointDisk;
+  readonly holds: CaptureMachine["holds"] & Pick<Holds, "published">;
+}
+
+/** The reason that a writer shows while its start waits. */
+export const PAUSED = "it was paused for a checkpoint";
+/** The same, while its data is replaced. */
+export const REPLACING = "its data is being put in place";
+
+/**
+ * Returns the capture of a record that has only this machine's parts. It fails as a whole, and also stops
+ * the users of files that are replaced in place.
+ */
+export function checkpointCapture(
+  machine: CheckpointMachine,
+  id: string,
+  { parts, staged, restore, revision }: CheckpointRecord,
+  signal: AbortSignal,
+): Capture {
+  const { disk } = machine;
+  const targets = staged?.targets ?? [];
+  const replaced = targets.filter((target) => target.inPlace).flatMap(replacedBy);
+  const usesReplaced: UnitFilter = (model) => new DataMap(machine).mustRestart(model, replaced);
+  const isRollback = staged !== undefined && revision !== undefined;
+
+  async function open(part: Part, signal: AbortSignal): Promise<Copy> {
+    if (part.method === "snapshot") return copyInSteps({ copyLast: () => disk.snapshot(id, part) });
+    const live = await disk.openCopy(id, part, signal, targets);
+    return live ?? copyInSteps({ copyLast: () => disk.copy(id, part, signal, targets) });
+  }
+
+  return new Capture(machine, {
+    sources: parts.map((part) => ({
+      data: part,
+      pause: part.pause,
+      isSnapshot: part.method === "snapshot",
+      open: (signal) => open(part, signal),
+    })),
+    signal,
+    reason: restore ? REPLACING : PAUSED,
+    alsoStops: replaced.length > 0 ? usesReplaced : undefined,
+    onFailure: (_part, error) => Promise.reject(error),
+    onJournal(_part, error) {
+      // A version that has crashed leaves its journal, and must not prevent its own rollback.
+      if (!isRollback) throw error;
+    },
+  });
+}
