@@ -2,6 +2,7 @@ import type {
   DockerSocketInfo,
   DockerSocketSettings,
   DockerSocketUser,
+  PostDockerSocketGrant,
   PostDockerSocketPlan,
 } from "./api/docker-socket.js";
 import { type CallOptions, call } from "./call.js";
@@ -23,6 +24,16 @@ export class DockerSocketClient {
   /** Changes the setting. It applies to each container from its next start. */
   async set(body: DockerSocketSettings, options: CallOptions = {}): Promise<void> {
     await call(this.#connection, "PUT /flotilla/v1/docker-socket", { ...options, body });
+  }
+
+  /** Gives a right to a service. It applies at once, also to running containers. */
+  async grant(body: PostDockerSocketGrant, options: CallOptions = {}): Promise<void> {
+    await call(this.#connection, "POST /flotilla/v1/docker-socket/grant", { ...options, body });
+  }
+
+  /** Takes a right away. Rejects with `not-found` unless it was granted. */
+  async revoke(body: PostDockerSocketGrant, options: CallOptions = {}): Promise<void> {
+    await call(this.#connection, "POST /flotilla/v1/docker-socket/revoke", { ...options, body });
   }
 
   /** Returns the access that unit files would get. It changes nothing. */

@@ -20,6 +20,7 @@ export interface ClientErrorOptions extends ErrorOptions {
  * - `bad-context`: a context is unknown or unusable, or a credential is damaged.
  * - `bad-contexts-file`: the file of saved contexts cannot be read.
  * - `no-tunnel`: a context's SSH tunnel could not be opened.
+ * - `timeout`: a container did not stop in time.
  * - `rollout-failed`, `deployment-failed`: the change that was waited for did not succeed.
  *
  * @example

@@ -12,6 +12,7 @@ export type * from "./api/deployments/progress.js";
 export type * from "./api/deployments/requests.js";
 export type * from "./api/deployments/routes.js";
 export type * from "./api/docker-socket.js";
+export { HOST_CONFIG_CAPABILITY } from "./api/docker-socket.js";
 export type { Diagnosis, Finding, FindingMatch, KnownFinding, KnownMatch } from "./api/doctor.js";
 export type { ErrorBody } from "./api/errors.js";
 export type * from "./api/events.js";

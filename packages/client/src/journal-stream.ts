@@ -47,7 +47,8 @@ export async function* readJournal(
     if (begun === undefined || canRepeat) return query;
     const times = [...last.values()].map(({ timestamp }) => timestamp);
     const since = Math.max(query.since ?? 0, readUntil(times, begun));
-    return { follow, since, ...(query.machine && { machine: query.machine }) };
+    const { machine, hash } = query;
+    return { follow, since, ...(machine && { machine }), ...(hash && { hash }) };
   }
 
   async function* open(): AsyncGenerator<JournalLine[] | undefined> {

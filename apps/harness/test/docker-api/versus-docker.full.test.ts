@@ -49,6 +49,28 @@ const ONLY_DOCKER = new RegExp(
   ].join("|"),
 );
 
+/** Flotilla leaves out the fields that it does not know. If it has one of these, the type must match. */
+const MAY_BE_ABSENT = [
+  // Containers
+  "ResolvConfPath HostnamePath HostsPath AppArmorProfile ExecIDs GraphDriver FailingStreak Log",
+  "AttachStdin AttachStdout AttachStderr StdinOnce Config.Volumes Source Propagation",
+  "VolumesFrom ConsoleSize CgroupnsMode IpcMode UsernsMode Runtime ShmSize MemorySwap SecurityOpt",
+  "Devices DeviceCgroupRules DeviceRequests Ulimits MaskedPaths ReadonlyPaths Links",
+  // Their networks
+  "MacAddress IPAMConfig DriverOpts GwPriority Bridge SandboxID SandboxKey HairpinMode",
+  "NetworkSettings.EndpointID LinkLocalIPv6Address LinkLocalIPv6PrefixLen",
+  "SecondaryIPAddresses SecondaryIPv6Addresses",
+  // Statistics
+  "usage_in_kernelmode usage_in_usermode throttling_data blkio_stats",
+  // Networks, volumes and images
+  "Created CreatedAt Comment DockerVersion Author Metadata",
+  // The engine
+  "BuildTime MemoryLimit SwapLimit CpuCfsPeriod CpuCfsQuota CPUShares CPUSet PidsLimit",
+  "IPv4Forwarding BridgeNfIptables BridgeNfIp6tables NFd NGoroutines NEventsListener OSVersion",
+  "HttpProxy HttpsProxy NoProxy Isolation InitBinary SecurityOptions CDISpecDirs GenericResources",
+  "ContainerdCommit RuncCommit InitCommit Runtimes DefaultRuntime",
+].flatMap((names) => names.split(" ").map((name) => new RegExp(`\\.${name}\\b`)));
+
 /** The keys of these objects are data. */
 const MAPS = /\.(Labels|Containers|Options)$/;
 
@@ -70,7 +92,8 @@ function differences(docker: unknown, flotilla: unknown): string[] {
     const found = own.get(path);
     const isEmpty = found === undefined && path.endsWith("[]") && own.has(path.slice(0, -2));
     const isNull = [type, found].includes("null") && found !== undefined;
-    return found === type || isEmpty || isNull || ONLY_DOCKER.test(path)
+    const isUnknown = found === undefined && MAY_BE_ABSENT.some((name) => name.test(path));
+    return found === type || isUnknown || isEmpty || isNull || ONLY_DOCKER.test(path)
       ? []
       : `${path}: ${found}, not ${type}`;
   });

@@ -1,12 +1,14 @@
 import { constants } from "node:os";
 import type { UnitStatus } from "@flotilla/supervisor";
 import type { StateRecord } from "../state/records.js";
+import type { CreationLog } from "./creation-log.js";
 
 type Times = NonNullable<StateRecord["container"]>;
 
 /** The dependencies of {@link ContainerTimes}. */
 export interface ContainerTimesOptions {
   readonly isContainer: (unit: string) => boolean;
+  readonly creations: Pick<CreationLog, "note">;
   /** Returns the state that this machine has published, which may be the previous daemon's. */
   readonly publishedOf: (unit: string) => StateRecord | undefined;
   /** Milliseconds since the epoch. */
@@ -17,6 +19,8 @@ interface Known {
   readonly hash: string;
   /** The process that `startedAt` refers to, or 0 if it has exited. */
   readonly pid: number;
+  /** The last change of state before the current process existed. */
+  readonly preparedAt?: number | undefined;
   readonly times: Times;
 }
 
@@ -38,12 +42,20 @@ export class ContainerTimes {
     const pid = isSettingUp ? 0 : status.mainPid;
     const exitCode = pid === 0 ? exitCodeOf(status) : undefined;
     const hasStarted = pid !== 0 && pid !== before.pid;
+    const hasExited = pid === 0 && before.pid !== 0;
+
+    // The report of a start may follow the program's first line, and viewers ask for the lines since it.
+    const preparedAt = status.mainPid === 0 ? status.stateChangedAt : before.preparedAt;
+    const startedAt = preparedAt ?? this.#options.now();
+
     const times = {
       ...before.times,
-      ...(hasStarted && { startedAt: this.#options.now(), ...(address && { address }) }),
+      ...(hasStarted && { startedAt, ...(address && { address }) }),
+      ...(hasExited && { finishedAt: status.stateChangedAt }),
       ...(exitCode !== undefined && { exitCode }),
+      oomKilledAt: status.oomKilledAt ?? before.times.oomKilledAt ?? 0,
     };
-    this.#known.set(name, { hash, pid, times });
+    this.#known.set(name, { hash, pid, times, preparedAt: hasStarted ? undefined : preparedAt });
     return times;
   }
 
@@ -52,15 +64,19 @@ export class ContainerTimes {
   }
 
   #first(unit: string, hash: string): Known | undefined {
-    const { isContainer, publishedOf, now } = this.#options;
+    const { isContainer, publishedOf, creations, now } = this.#options;
     if (!isContainer(unit)) return undefined;
     const state = publishedOf(unit);
-    if (state?.hash !== hash) return { hash, pid: 0, times: { loadedAt: now() } };
+    if (state?.hash !== hash) {
+      return { hash, pid: 0, times: { loadedAt: creations.note(unit, hash, now()) } };
+    }
+
     const pid = state.settingUp ? 0 : state.mainPid;
     // An earlier release publishes no times.
     const { changedAt } = state;
     const estimate = { loadedAt: changedAt, ...(pid !== 0 && { startedAt: changedAt }) };
-    return { hash, pid, times: state.container ?? estimate };
+    const times = state.container ?? estimate;
+    return { hash, pid, times: { ...times, loadedAt: creations.note(unit, hash, times.loadedAt) } };
   }
 }
 

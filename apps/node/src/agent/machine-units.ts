@@ -17,6 +17,7 @@ import type { UnitModels } from "../state/unit-models.js";
 import { Agent } from "./agent.js";
 import { completionOf, isDone } from "./completion.js";
 import { ContainerTimes } from "./container-times.js";
+import type { CreationLog, Lifetime } from "./creation-log.js";
 import { endpointOf } from "./endpoint.js";
 import { gaveUp } from "./gave-up.js";
 import type { FirstStarts } from "./health/first-starts.js";
@@ -69,6 +70,7 @@ const AGENT_INTERVAL_MS = 2_000;
 export interface Supervision {
   readonly host: UnitHost;
   readonly runLog: RunLog;
+  readonly creations: CreationLog;
   readonly heldStarts: HeldStarts;
   readonly failures: PreparationFailures;
   readonly hostUnits: HostUnits;
@@ -145,6 +147,7 @@ export class MachineUnits {
     // Publish the states. Times are noted at once, because a run may be over before it is published.
     this.#times = new ContainerTimes({
       isContainer: (name) => files.isContainer(name),
+      creations: supervision.creations,
       publishedOf: (name) => this.#publishedState(name),
       now: Date.now,
     });
@@ -191,6 +194,11 @@ export class MachineUnits {
   /** Returns the times and the last exit of a loaded container, also if they cannot be published. */
   containerOf(name: string): StateRecord["container"] {
     return this.#observeContainer(unitStatus(this.supervisor, name));
+  }
+
+  /** Returns the time in which a unit's container had this file here, if that is known. */
+  lifetimeOf(name: string, hash: string): Lifetime | undefined {
+    return this.#supervision.creations.lifetimeOf(name, hash, Date.now());
   }
 
   /** Keeps the units' health as it is until the result is disposed of, because they cannot answer. */
@@ -347,6 +355,7 @@ export class MachineUnits {
       onUnloaded: (name) => {
         failures.forget(name);
         this.#times.forget(name);
+        if (!view.units.has(name)) this.#supervision.creations.set(name, undefined);
       },
       onClaimed: () => {
         heldStarts.lookAgain();
@@ -489,9 +498,10 @@ export class MachineUnits {
     return hash ? this.#times.observe(status, hash) : undefined;
   }
 
-  #closeRuns(): Promise<void> {
+  async #closeRuns(): Promise<void> {
     this.#runs[Symbol.dispose]();
-    return this.#supervision.runLog.synced();
+    const { runLog, creations } = this.#supervision;
+    await Promise.all([runLog.synced(), creations.synced()]);
   }
 
   /** Moves the machine's records to a long lease. Returns the milliseconds that they remain valid. */

@@ -2,6 +2,7 @@ import { join } from "node:path";
 import type { PreparationHook } from "@flotilla/supervisor";
 import { ClusterView } from "../state/cluster-view.js";
 import { isElsewhere } from "../state/dependencies.js";
+import { CreationLog } from "./creation-log.js";
 import { FirstStarts } from "./health/first-starts.js";
 import { HeldStarts } from "./held-starts.js";
 import { HostUnits } from "./host-units.js";
@@ -29,6 +30,8 @@ export async function startMachineUnits(options: StartMachineUnitsOptions): Prom
   const { hooks = [], startHost = startUnitHost } = options;
   const { machineId } = directory;
   let units: MachineUnits | undefined;
+
+  const creations = await CreationLog.open(directory.path, log);
 
   // A new run log is filled from the saved view. Read that now, because the daemon soon replaces it.
   const runLog = await RunLog.open(directory.path, log);
@@ -76,6 +79,14 @@ export async function startMachineUnits(options: StartMachineUnitsOptions): Prom
     await recoverEarlierRuns(runLog, savedView, machineId, host.supervisor);
   }
 
-  units = new MachineUnits(options, { host, runLog, heldStarts, failures, hostUnits, firstStarts });
+  units = new MachineUnits(options, {
+    host,
+    runLog,
+    creations,
+    heldStarts,
+    failures,
+    hostUnits,
+    firstStarts,
+  });
   return units;
 }

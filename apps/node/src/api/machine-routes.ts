@@ -9,6 +9,7 @@ import {
 } from "@flotilla/client";
 import { anySignal } from "@flotilla/internal";
 import type { JobResult, Supervisor } from "@flotilla/supervisor";
+import type { Lifetime } from "../agent/creation-log.js";
 import { NodeError } from "../errors.js";
 import { limited } from "../limited.js";
 import { fileOn } from "../state/file-on.js";
@@ -31,6 +32,8 @@ export interface MachineRoutesOptions extends MachinesOfUnit {
   readonly supervisor: Supervisor;
   /** Gracefully restarts a unit on this machine. */
   readonly restart: (unit: string) => Promise<JobResult>;
+  /** Returns the time in which a container with this file existed on this machine. */
+  readonly lifetimeOf: (unit: string, hash: string) => Lifetime | undefined;
   readonly machineId: string;
   readonly publicIp: string;
   readonly peers: Peers;
@@ -172,9 +175,13 @@ function refuseWaiting(name: string, { view, models, machineId }: MachineRoutesO
 async function localJournal(call: Call, options: MachineRoutesOptions): Promise<void> {
   const { response, query, signal } = call;
   const { name } = unitName(call.parameters);
-  const [lines, afterCursor, sinceMs] = ["lines", "after", "since"].map((option) =>
+  const [lines, afterCursor, since] = ["lines", "after", "since"].map((option) =>
     numberOption(query, option),
   );
+  const hash = query.get("hash");
+  const lifetime = hash === null ? undefined : options.lifetimeOf(name, hash);
+  const sinceMs = lifetime ? Math.max(since ?? 0, lifetime.sinceMs) : since;
+
   const batches = localBatches(options.supervisor, name, {
     ...(lines === undefined ? {} : { lines }),
     ...(afterCursor === undefined ? {} : { afterCursor }),
@@ -188,9 +195,10 @@ async function localJournal(call: Call, options: MachineRoutesOptions): Promise<
   const sign = setInterval(() => response.write("\n"), KEEPALIVE_MS);
   try {
     for await (const batch of batches) {
+      const wanted = lifetime ? batch.filter((entry) => entry.timestamp < lifetime.untilMs) : batch;
       await sendLines(
         call,
-        batch.map((entry) => lineOf(options.machineId, entry)),
+        wanted.map((entry) => lineOf(options.machineId, entry)),
       );
       if (signal.aborted) break;
     }

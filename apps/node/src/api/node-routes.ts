@@ -63,7 +63,7 @@ export interface NodeRoutesOptions {
 
 /** The components that are available once the node is up. */
 export interface UpNode {
-  readonly units: Pick<MachineUnits, "supervisor" | "restart">;
+  readonly units: Pick<MachineUnits, "lifetimeOf" | "supervisor" | "restart">;
   readonly engine: Engine | undefined;
   readonly cluster: () => ClusterInfo;
 }
@@ -142,6 +142,7 @@ export class NodeRoutes {
     rebalanceRoute(router, { store, keys, view, models, planner });
     eventRoutes(router, { store, keys, view, events, times: this.#options.eventTimes });
     machineRoutes(router, {
+      lifetimeOf: (name, hash) => units.lifetimeOf(name, hash),
       view,
       models,
       supervisor,

@@ -73,7 +73,6 @@ export class UnitReader {
         done: _done,
         ended: _ended,
         run: _run,
-        container: _container,
         startedAt: _startedAt,
         ...state
       } = value;

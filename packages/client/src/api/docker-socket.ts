@@ -1,6 +1,26 @@
 /** The rights of a container on the socket that it mounts. `host` is the socket of a real Docker. */
 export type DockerAccess = "read" | "control" | "host";
 
+/**
+ * A right that an admin can give to a service, beyond those of its file. With `variables`, it also reads the
+ * variables that the cluster stores as secrets. Neither widens the set of containers that it sees.
+ */
+export type DockerRight = "control" | "variables";
+
+/** The rights that an admin has given to a Compose service. */
+export interface DockerSocketGrant {
+  readonly project: string;
+  readonly service: string;
+  readonly rights: readonly DockerRight[];
+}
+
+/** One right of a service. The service need not be deployed yet. */
+export interface PostDockerSocketGrant {
+  readonly project: string;
+  readonly service: string;
+  readonly right: DockerRight;
+}
+
 /** The meaning of a mount of `/var/run/docker.sock` in the whole cluster. */
 export interface DockerSocketSettings {
   /**
@@ -16,7 +36,11 @@ export interface DockerSocketUser {
   readonly unit: string;
   /** Its Compose service. */
   readonly service?: string;
+  /** The project of that service. Older nodes leave it out. */
+  readonly project?: string;
   readonly access: DockerAccess;
+  /** The rights that an admin has given to its service. `access` includes their effect. */
+  readonly granted?: readonly DockerRight[];
   /** The containers that it sees, unless its access is `host`. */
   readonly scope: "cluster" | "machine" | "project";
   /** Its file names the access. */
@@ -28,6 +52,8 @@ export interface DockerSocketUser {
 /** The cluster's setting, and the units that it has. */
 export interface DockerSocketInfo extends DockerSocketSettings {
   readonly users: readonly DockerSocketUser[];
+  /** Older nodes leave it out. */
+  readonly grants?: readonly DockerSocketGrant[];
 }
 
 /** Files that are about to be deployed. */
@@ -43,10 +69,33 @@ export interface DockerSocketRoutes {
   "GET /flotilla/v1/docker-socket": { role: "read"; gives: DockerSocketInfo };
   /** Changes the setting. It applies to each container from its next start. */
   "PUT /flotilla/v1/docker-socket": { role: "admin"; takes: DockerSocketSettings; gives: null };
+  /** Gives a right to a service. It applies at once, and lasts until it is revoked or the project is removed. */
+  "POST /flotilla/v1/docker-socket/grant": {
+    role: "admin";
+    takes: PostDockerSocketGrant;
+    gives: null;
+  };
+  /** Takes a granted right away. The service keeps the access that its file gives it. */
+  "POST /flotilla/v1/docker-socket/revoke": {
+    role: "admin";
+    takes: PostDockerSocketGrant;
+    gives: null;
+  };
   /** Returns the access that these files would get. It changes nothing. */
   "POST /flotilla/v1/docker-socket/plan": {
     role: "read";
     takes: PostDockerSocketPlan;
     gives: DockerSocketUser[];
   };
+}
+
+/** The capability of a machine that accepts {@link DeclaredHostConfig} in a deployment. */
+export const HOST_CONFIG_CAPABILITY = "host-config";
+
+/** The settings of a service that Docker's API shows, and that its unit does not keep. */
+export interface DeclaredHostConfig {
+  /** The entries of `volumes_from`, each `SERVICE` or `SERVICE:MODE`. */
+  readonly volumesFrom?: readonly string[];
+  /** Its restart policy is `unless-stopped`, which has the same unit as `always`. */
+  readonly unlessStopped?: boolean;
 }

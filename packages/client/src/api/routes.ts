@@ -54,6 +54,8 @@ export interface JournalQuery {
   readonly follow?: boolean;
   /** Skip lines before this time, in milliseconds since the epoch. */
   readonly since?: number;
+  /** Only the lines of the container whose unit file has this hash. Older machines ignore it. */
+  readonly hash?: string;
   /** Resume after the line with this cursor. */
   readonly after?: number;
   /** Read only the journal on the machine with this ID, even if the unit has left or is destroyed. */

@@ -108,6 +108,22 @@ export interface UnitStateInfo {
   readonly progress?: string;
   /** The settings of its container that the machine could not apply as they are. */
   readonly warnings?: readonly string[];
+  /** Absent for other units than containers, and on older nodes. */
+  readonly container?: ContainerHistory;
+}
+
+/** The latest events of a container on its machine. Times are milliseconds since the epoch. */
+export interface ContainerHistory {
+  /** The time at which it was created there. */
+  readonly loadedAt: number;
+  /** Its latest start, and the address that it had. */
+  readonly startedAt?: number;
+  readonly address?: string;
+  /** Its latest exit, also if it runs again. A signal counts as 128 plus its number. */
+  readonly exitCode?: number;
+  readonly finishedAt?: number;
+  /** The latest OOM kill of one of its processes, or 0 if there was none. Older machines leave it out. */
+  readonly oomKilledAt?: number;
 }
 
 /** A unit file and its desired state. */

@@ -1,5 +1,11 @@
 import { isUploadSource } from "@flotilla/internal/compose";
-import { type NetworkAttachment, oneOffOf, splitPins, type VolumeInfo } from "../index.js";
+import {
+  type DeclaredHostConfig,
+  type NetworkAttachment,
+  oneOffOf,
+  splitPins,
+  type VolumeInfo,
+} from "../index.js";
 import type { DockerContainer } from "./names.js";
 import { type DockerHealth, type DockerState, healthOf, stateOf } from "./state.js";
 
@@ -16,11 +22,17 @@ export interface ContainerDefinition {
   readonly readOnly: boolean;
   readonly health: { readonly command?: readonly string[] };
   readonly network: string;
-  readonly networks: readonly { readonly name: string }[];
+  readonly networks: readonly { readonly name: string; readonly internal?: boolean }[];
   readonly publishedPorts: readonly {
     readonly container: { readonly first: number; readonly last: number };
     readonly protocol: string;
   }[];
+  readonly groups?: readonly string[];
+  readonly addedCapabilities?: readonly string[];
+  readonly droppedCapabilities?: readonly string[];
+  readonly hosts?: readonly { readonly names: readonly string[]; readonly ip: string }[];
+  readonly dns?: Readonly<Record<"servers" | "search" | "options", readonly string[]>>;
+  readonly shmBytes?: number;
   readonly binds: readonly {
     readonly source: string;
     readonly destination: string;
@@ -53,15 +65,21 @@ export interface ContainerFacts<Section extends ContainerDefinition = ContainerD
   readonly section: Section;
   readonly config: ImageConfig;
   /** That of its pod, if it is in one. */
-  readonly attachment: Pick<NetworkAttachment, "address" | "networks" | "ports"> | undefined;
+  readonly attachment:
+    | Pick<NetworkAttachment, "address" | "networks" | "ports" | "ipv6Ports">
+    | undefined;
   /** Must include its anonymous volumes. */
   readonly volumes: readonly VolumeInfo[];
   /** The code of its last exit, if it has no process now. */
   readonly exitCode: number | undefined;
-  /** Milliseconds since the epoch. The default for a running container is its last change of state. */
+  /** Milliseconds since the epoch. The default comes from its state. */
   readonly startedAt?: number | undefined;
   /** The ports of Compose's `expose`, such as `80/tcp`. */
   readonly exposed?: readonly string[] | undefined;
+  /** The entries of Secret= and Config= in its [X-Flotilla] section. */
+  readonly files?: readonly { readonly options: Readonly<Record<string, string | true>> }[];
+  /** The settings that only its project's declaration has. Absent if the caller cannot read that. */
+  readonly declared?: DeclaredHostConfig | undefined;
 }
 
 /** A mount of a container. */
@@ -127,7 +145,8 @@ export function describeContainer<Section extends ContainerDefinition>(
       name.replace(/^default$/, "bridge"),
     ),
     health: healthOf(container, dockerState, check !== "NONE"),
-    startedAt: facts.startedAt ?? (isRunning ? state?.changedAt : undefined),
+    startedAt:
+      facts.startedAt ?? state?.container?.startedAt ?? (isRunning ? state?.changedAt : undefined),
     finishedAt:
       isRunning || dockerState === "created" ? undefined : (state?.changedAt ?? unit.finishedAt),
   };

@@ -1,4 +1,5 @@
 import { type DockerDetails, familiarImage } from "./details.js";
+import { networkId } from "./networks.js";
 
 const shortest = (image: string): string => familiarImage(image).replace(/:latest$/, "");
 
@@ -14,7 +15,10 @@ export const CONTAINER_FILTERS: Readonly<
   exited: ({ exitCode }, value) => `${exitCode}` === value,
   health: ({ health = "none" }, value) => health === value,
   id: ({ id }, value) => id.startsWith(value),
-  network: ({ networks }, value) => networks.includes(value),
+  network: ({ networks }, value) =>
+    networks.some(
+      (name) => name === value || (value.length >= 4 && networkId(name).startsWith(value)),
+    ),
   status: ({ dockerState }, value) => dockerState === value,
   volume: ({ mounts }, value) =>
     mounts.some(({ source, destination }) => source === value || destination === value),

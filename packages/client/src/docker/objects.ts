@@ -1,21 +1,25 @@
 import { type DockerDetails, type DockerMount, literal, programOf } from "./details.js";
+import { type DockerFields, each, timeField } from "./fields.js";
+import { hostConfigObject, settingOf } from "./host-config.js";
+import { endpointsOf, NO_IPV6 } from "./networks.js";
 import { exposedPorts, portsOf } from "./ports.js";
 
-type Fields = Readonly<Record<string, unknown>>;
+/** Go's zero time, which stands for an event that has not happened. */
+const NEVER = "0001-01-01T00:00:00Z";
 
-/** The fields of `docker inspect` that Flotilla knows. A time that it does not know is absent. */
-export interface ContainerInspection extends Fields {
-  readonly State: Fields & { readonly Health: { readonly Status: string } | undefined };
-  readonly Mounts: readonly Fields[];
-  readonly Config: Fields & {
-    /** It lacks the variables that the cluster stores as secrets. */
+/** The fields of `docker inspect` that Flotilla knows. The others are absent. */
+export interface ContainerInspection extends DockerFields {
+  readonly State: DockerFields & { readonly Health: { readonly Status: string } | undefined };
+  readonly Mounts: readonly DockerFields[];
+  readonly Config: DockerFields & {
+    /** It has the variables that the cluster stores as secrets only if the caller has passed them. */
     readonly Env: readonly string[];
     readonly Labels: Readonly<Record<string, string>>;
     readonly ExposedPorts?: Readonly<Record<string, object>>;
   };
-  readonly HostConfig: Fields;
+  readonly HostConfig: DockerFields;
   readonly NetworkSettings: {
-    readonly Ports: Readonly<Record<string, readonly Fields[] | null>>;
+    readonly Ports: Readonly<Record<string, readonly DockerFields[] | null>>;
     readonly IPAddress: string;
     readonly Networks: Readonly<Record<string, { readonly IPAddress: string }>>;
   };
@@ -29,30 +33,37 @@ export interface ContainerInspection extends Fields {
  * inspectContainer(details).Config.Labels["com.docker.compose.service"]; // "web"
  * ```
  */
-export function inspectContainer(details: DockerDetails): ContainerInspection {
-  const { id, name, digest, unit, state, command, networks, attachment, dockerState } = details;
-  const IPAddress = (dockerState === "running" && attachment?.address) || "";
-  const addressOn = (network: string): string =>
-    IPAddress &&
-    (attachment?.networks.find((one) => one.name === network)?.own?.address ?? IPAddress);
+export function inspectContainer(
+  details: DockerDetails,
+  secretVariables: Readonly<Record<string, string>> = {},
+): ContainerInspection {
+  const { id, name, digest, unit, state, command } = details;
+  const Ports = portMap(details);
+  const Networks = endpointsOf(details);
+  const bridge = Networks["bridge"];
+  const addresses = {
+    ...NO_IPV6,
+    IPAddress: bridge?.IPAddress ?? "",
+    Gateway: bridge?.["Gateway"] ?? "",
+    IPPrefixLen: bridge?.["IPPrefixLen"] ?? 0,
+  };
   return {
     Id: id,
     Name: `/${name}`,
+    ...timeField("Created", state?.container?.loadedAt),
     Path: command[0] ?? "",
     Args: command.slice(1),
     Image: digest,
+    Platform: "linux",
+    Driver: "overlay2",
+    // No file has its log in Docker's format, and it has no SELinux labels.
+    ...each("", "LogPath MountLabel ProcessLabel"),
     State: stateObject(details),
     RestartCount: state?.restarts ?? 0,
-    Mounts: details.mounts.map(mountObject),
-    Config: configObject(details),
-    HostConfig: hostConfigObject(details),
-    NetworkSettings: {
-      Ports: portMap(details),
-      IPAddress: networks.includes("bridge") ? IPAddress : "",
-      Networks: Object.fromEntries(
-        networks.map((network) => [network, { IPAddress: addressOn(network) }]),
-      ),
-    },
+    Mounts: [...details.mounts, ...fileMounts(details)].map(mountObject),
+    Config: configObject(details, secretVariables),
+    HostConfig: { ...hostConfigObject(details), ...portBindings(details, Ports) },
+    NetworkSettings: { ...addresses, Ports, Networks },
     Flotilla: { Unit: unit.name, Machine: state?.machine },
   };
 }
@@ -60,31 +71,45 @@ export function inspectContainer(details: DockerDetails): ContainerInspection {
 function stateObject(details: DockerDetails): ContainerInspection["State"] {
   const { dockerState: Status, state, status, health, exitCode, startedAt, finishedAt } = details;
   const Restarting = Status === "restarting";
+  const OOMKilled = wasOomKilled(details);
   return {
     Status,
     Running: Status === "running" || Restarting,
     Paused: false,
     Restarting,
+    ...(OOMKilled !== undefined && { OOMKilled }),
+    Dead: false,
     Pid: state?.mainPid ?? 0,
     ExitCode: exitCode ?? Number(status === "failed"),
-    ...(startedAt !== undefined && { StartedAt: new Date(startedAt).toISOString() }),
-    ...(finishedAt !== undefined && { FinishedAt: new Date(finishedAt).toISOString() }),
+    ...(Status === "running" && { Error: "", FinishedAt: NEVER }),
+    ...(Status === "created" && { StartedAt: NEVER, FinishedAt: NEVER }),
+    ...timeField("StartedAt", startedAt),
+    ...timeField("FinishedAt", state?.container?.finishedAt ?? finishedAt),
     Health: health && { Status: health },
   };
 }
 
-/** Returns the last value of a key that the Compose converter writes on one line. */
-function settingOf({ content }: DockerDetails, key: string): string | undefined {
-  const start = content.lastIndexOf(`\n${key}=`);
-  return start === -1 ? undefined : content.slice(start + key.length + 2).split("\n", 1)[0];
+/** Tells whether the kernel has killed a process of the latest run, or undefined if its machine does not know. */
+function wasOomKilled({ state, dockerState }: DockerDetails): boolean | undefined {
+  if (dockerState === "created") return false;
+  const { oomKilledAt, startedAt } = state?.container ?? {};
+  if (oomKilledAt === undefined || startedAt === undefined) return undefined;
+  return oomKilledAt >= startedAt;
 }
 
-function configObject(details: DockerDetails): ContainerInspection["Config"] {
+function configObject(
+  details: DockerDetails,
+  secretVariables: Readonly<Record<string, string>>,
+): ContainerInspection["Config"] {
   const { section, config, imageName, labels } = details;
   const variables = new Map((config.Env ?? []).map((line) => [line.replace(/=.*/s, ""), line]));
   for (const [name, value] of Object.entries(section.environment)) {
     if (value !== undefined) variables.set(name, `${name}=${literal(value)}`);
   }
+  for (const [name, value] of Object.entries(secretVariables)) {
+    variables.set(name, `${name}=${value}`);
+  }
+
   const { entrypoint: Entrypoint, command: Cmd } = programOf(details);
   const ports = exposedPorts(details).map((port) => [port, {}]);
   return {
@@ -98,23 +123,28 @@ function configObject(details: DockerDetails): ContainerInspection["Config"] {
     WorkingDir: section.workingDirectory ?? config.WorkingDir ?? "",
     Entrypoint,
     Labels: labels,
+    Domainname: "",
+    OnBuild: null,
   };
 }
 
-function hostConfigObject(details: DockerDetails): Fields {
-  const memory = settingOf(details, "MemoryMax");
-  return {
-    NetworkMode: details.networks[0],
-    Privileged: settingOf(details, "Privileged") === "true",
-    ReadonlyRootfs: details.section.readOnly,
-    Memory: Number(memory) || 0,
-    NanoCpus: Math.round(Number.parseFloat(settingOf(details, "CPUQuota") ?? "0") * 1e7),
-  };
+/** The ports of the machine are known only while the container runs. */
+function portBindings(
+  { dockerState, section }: DockerDetails,
+  ports: ContainerInspection["NetworkSettings"]["Ports"],
+): DockerFields {
+  if (dockerState !== "running" && section.publishedPorts.length > 0) return {};
+  const published = Object.entries(ports).flatMap(([port, bindings]) => {
+    // One entry of the file opens a port over both IPv4 and IPv6.
+    const requested = bindings?.filter(({ HostIp }, index) => index === 0 || HostIp !== "::");
+    return requested ? [[port, requested]] : [];
+  });
+  return { PortBindings: Object.fromEntries(published) };
 }
 
 /** Traefik takes a container's only port from here, so one that is not published is listed as null. */
 function portMap(details: DockerDetails): ContainerInspection["NetworkSettings"]["Ports"] {
-  const ports: Record<string, Fields[] | null> = {};
+  const ports: Record<string, DockerFields[] | null> = {};
   for (const { IP, PrivatePort, PublicPort, Type } of portsOf(details)) {
     const key = `${PrivatePort}/${Type}`;
     const binding = { HostIp: IP, HostPort: `${PublicPort}` };
@@ -123,11 +153,19 @@ function portMap(details: DockerDetails): ContainerInspection["NetworkSettings"]
   return ports;
 }
 
+/** Secrets, configs and single uploaded files are bind mounts in Docker. */
+function fileMounts({ files = [] }: DockerDetails): DockerMount[] {
+  return files.flatMap(({ options: { type = "mount", target } }): DockerMount | [] => {
+    if (type !== "mount" || typeof target !== "string") return [];
+    return { kind: "upload", source: undefined, destination: target, readOnly: true };
+  });
+}
+
 /** Only a path of the machine has a `Source`. Flotilla's own directories may be on any machine. */
-function mountObject({ kind, source, destination, readOnly }: DockerMount): Fields {
+function mountObject({ kind, source, destination, readOnly }: DockerMount): DockerFields {
   const origin =
     kind === "bind" || kind === "upload"
       ? { Type: "bind", Name: "", ...(kind === "bind" && { Source: source }) }
       : { Type: "volume", ...(source && { Name: source }), Driver: "local" };
-  return { ...origin, Destination: destination, RW: !readOnly };
+  return { ...origin, Destination: destination, Mode: readOnly ? "ro" : "rw", RW: !readOnly };
 }

@@ -36,7 +36,8 @@ export function portsOf(details: DockerDetails): DockerPort[] {
   const { attachment, dockerState, networks } = details;
   if (dockerState !== "running" || networks.includes("host") || networks.includes("none"))
     return [];
-  const published = (attachment?.ports ?? []).flatMap(({ ip = "0.0.0.0", host, ...inner }) =>
+  const ranges = [...(attachment?.ports ?? []), ...(attachment?.ipv6Ports ?? [])];
+  const published = ranges.flatMap(({ ip = "0.0.0.0", host, ...inner }) =>
     Array.from({ length: inner.count }, (_, at) => ({
       IP: ip,
       PrivatePort: inner.container + at,

@@ -27,6 +27,8 @@ export const FINDING_CODES = {
     "unit-unhealthy": "A unit fails its health check.",
     "unit-needs-quorum": "A unit does not start while its machine has no quorum.",
     "out-of-memory": "The kernel killed a process of a unit within the last 5 min.",
+    "docker-call-refused":
+      "Docker's socket refused a call within the last day, or the last week if it needs `control`.",
     "container-warning": "A container runs, but its runtime has a warning.",
     "grant-revoked": "A service still names a resource that its project may no longer use.",
   },

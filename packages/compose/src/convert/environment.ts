@@ -8,12 +8,6 @@ const VARIABLE_BYTES_MAX = 128 * 1024;
 const EXPOSED =
   "values from env_file and variables are stored in clear, because a machine is too old or cannot hold secrets";
 
-/** nginx-proxy and its companion read these from Docker's API. */
-const READ_BY_PROXY = /^(VIRTUAL_(HOST|PORT|PATH)|LETSENCRYPT_HOST)$/;
-
-const HIDDEN_FROM_PROXY =
-  "nginx-proxy cannot read it, because values from env_file and variables are secrets; write the value in the Compose file";
-
 /** Converts `environment`. Values from outside the Compose file go into one secret of the service. */
 export function writeEnvironment(context: ServiceContext): void {
   const { project, name: serviceName, service, unit, uploads, needs } = context;
@@ -34,9 +28,6 @@ export function writeEnvironment(context: ServiceContext): void {
     } else if (Buffer.byteLength(assignment) >= VARIABLE_BYTES_MAX) {
       unit.refuse(path, "the variable is larger than 128 KiB", "pass it as a secret file");
     } else hidden.push([name, value]);
-  }
-  for (const [name] of hidden.filter(([one]) => READ_BY_PROXY.test(one))) {
-    unit.warn(["environment", name], HIDDEN_FROM_PROXY);
   }
   if (isExposed && context.options.privateVariables === "unsupported") {
     unit.warn(["environment"], EXPOSED);

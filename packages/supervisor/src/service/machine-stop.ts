@@ -101,6 +101,8 @@ export abstract class StoppingMachine extends MachineState {
     if (this.idle || (this.oomKilled && !(continues && isNew))) return;
     this.oomKilled = true;
     this.log("A process of this unit has been killed by the OOM killer.");
+    // A container may survive the kill, and no later change of state would announce it.
+    if (policy === "main") this.changed(true);
     if (continues) return;
     switch (this.sub) {
       case "condition":

@@ -2,8 +2,10 @@ import type { Client } from "@flotilla/client";
 import { ClientError } from "@flotilla/client";
 import { CliError } from "../../errors.js";
 import { concurrently } from "../../units/concurrently.js";
-import { STOP_MS } from "./stop-containers.js";
 import { ClusterPoller } from "./up/cluster-poller.js";
+
+/** How long a stop may take, in milliseconds. */
+const STOP_MS = 600_000;
 
 /** Destroys the units of one-off containers, and waits until no machine has them. */
 export async function destroyAndWait(api: Client, names: readonly string[]): Promise<void> {

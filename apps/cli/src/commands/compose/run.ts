@@ -1,10 +1,11 @@
 import { randomBytes } from "node:crypto";
 import { posix } from "node:path";
+import { dockerContainers } from "@flotilla/client/docker";
 import type { Mount, Project } from "@flotilla/compose";
 import { type BindPlan, bindMountsOf } from "@flotilla/compose/convert";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { muted } from "../docker/shared.js";
+import { lifecycleOf } from "../docker/cluster-lifecycle.js";
 import { runOneOff } from "../images/one-off.js";
 import {
   type MountPlan,
@@ -19,7 +20,6 @@ import { type Invocation, loadWithSelection } from "./invocation.js";
 import { type Overrides, withOneOff } from "./one-off-service.js";
 import { ownMachine } from "./own-machine.js";
 import { type ProvidedService, provideService } from "./provide.js";
-import { startContainers } from "./start-containers.js";
 import type { ImageOptions } from "./up/images.js";
 import { up } from "./up/index.js";
 
@@ -173,12 +173,9 @@ async function detach(
   }
   if (await api.findUnit(unit)) throw new CliError(`unit ${unit} exists already`);
   await api.put(unit, { content, desired: "loaded" });
-  const created = await api.unit(unit);
-  const name = unit.replace(/\.service$/, "");
-  const container = { service, name, unit: created, state: undefined, isOneOff: true };
-  const services = [{ service, units: [created], instances: [created] }];
+  const created = dockerContainers(await api.unit(unit), []);
   try {
-    await startContainers(muted(context), services, [{ ...container, status: "stopped" }]);
+    await lifecycleOf(context).launch(created);
   } catch (error) {
     // A command that was reported as failed must not run once a machine turns up.
     await api.put(unit, { desired: "loaded" });

@@ -33,7 +33,8 @@ export async function withDetails(
     );
     const hasEnded = isStopped(container) || container.status === "restarting";
     const exitCode = hasEnded ? await exitCodeOf(api, container) : undefined;
-    const facts = { content, section, config, attachment, volumes, exitCode };
+    const files = [...(model.flotilla.secrets ?? []), ...(model.flotilla.configs ?? [])];
+    const facts = { content, files, section, config, attachment, volumes, exitCode };
     found.set(container, { ...describeContainer(container, facts), model });
   });
   return containers.flatMap((container) => found.get(container) ?? []);

@@ -1,5 +1,5 @@
 import { type Client, ClientError, type ImageDetail, type ImageRemoval } from "@flotilla/client";
-import type { ImageConfig } from "@flotilla/client/docker";
+import { inspectImage, isDanglingImage, referencePattern, splitTag } from "@flotilla/client/docker";
 import { isOneOf } from "@flotilla/internal";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
@@ -8,11 +8,12 @@ import { confirm } from "../compose/confirm.js";
 import { type BuildOptions, build as buildImage } from "../images/build.js";
 import { type LoginOptions, login as logIn } from "../images/login.js";
 import { transfer } from "../images/manage.js";
-import { familiar } from "../images/shared.js";
 import { type Listing, type ListOptions, printList } from "./listing.js";
-import { dockerSize, forEach, muted, sortedMap, type Verb } from "./shared.js";
+import { dockerSize, forEach, muted, type Verb } from "./shared.js";
 
-type Row = Pick<ImageDetail, "digest" | "createdAt" | "size" | "units"> & { name: string[] };
+type Row = Pick<ImageDetail, "digest" | "createdAt" | "size" | "tags" | "units"> & {
+  name: string[];
+};
 
 const IMAGES: Listing<Row> = {
   columns: {
@@ -31,23 +32,11 @@ const IMAGES: Listing<Row> = {
     Tag: ({ name }) => name[1] ?? "<none>",
   },
   filters: {
-    // An image that a unit or a rollback needs is not dangling.
-    dangling: ({ name, units }, value) =>
-      (name.length + units.length === 0) === /^(true|1)$/.test(value),
-    reference({ name }, pattern) {
-      const source = pattern.replace(/^docker\.io\/(library\/)?/, "").replaceAll(/[^\w*]/g, "\\$&");
-      const glob = new RegExp(`^${source.replaceAll("*", "[^/]*")}(:[^/]*)?$`);
-      return name.length > 0 && glob.test(name.join(":"));
-    },
+    dangling: (image, value) => isDanglingImage(image) === /^(true|1)$/.test(value),
+    reference: ({ name }, glob) =>
+      name.length > 0 && new RegExp(referencePattern(glob)).test(name.join(":")),
   },
 };
-
-/** Returns the repository as users write it, and the tag. */
-function splitTag(reference: string): string[] {
-  const [, name = "", tag = "latest"] =
-    /^(.*?)(?::([\w.-]+))?(@.*)?$/.exec(familiar(reference)) ?? [];
-  return [name, tag];
-}
 
 const withTag = (reference: string): string => splitTag(reference).join(":");
 
@@ -60,22 +49,10 @@ export function findImage(api: Client, name: string): Promise<ImageDetail | unde
   });
 }
 
-/** Returns the result of `image inspect`. As in Docker's containerd store, the ID is the digest. */
+/** Returns the result of `image inspect`. */
 export async function imageObject(api: Client, name: string): Promise<object | undefined> {
   const image = await findImage(api, name);
-  if (image === undefined) return undefined;
-  const { digest, tags, createdAt, size, config } = image;
-  const [Os, Architecture] = image.platform.split("/");
-  return {
-    Id: digest,
-    RepoTags: tags.map(withTag),
-    Architecture,
-    Os,
-    Size: size,
-    RepoDigests: [...new Set(tags.map((tag) => `${splitTag(tag)[0]}@${digest}`))],
-    ...(createdAt !== undefined && { Created: new Date(createdAt).toISOString() }),
-    Config: { ...config, Labels: sortedMap((config as ImageConfig).Labels) },
-  };
+  return image && inspectImage(image);
 }
 
 /** `flotilla docker images`. */

@@ -19,6 +19,16 @@ const KINDS = {
   network: networkObject,
 };
 
+const MAPS = [
+  "Containers",
+  "ExposedPorts",
+  "Labels",
+  "Networks",
+  "Options",
+  "PortBindings",
+  "Ports",
+];
+
 /** `flotilla docker inspect`, and the `inspect` of each kind of object. */
 export const inspect: Verb<{ format?: string; type?: string }> = async (
   invocation,
@@ -31,12 +41,24 @@ export const inspect: Verb<{ format?: string; type?: string }> = async (
   const objects: object[] = [];
   await forEach(invocation.context, names, async (name) => {
     for (const [kind, read] of Object.entries(KINDS)) {
-      const object = (type === "object" || type === kind) && (await read(api, name));
-      if (object) return render ? output.write(`${render(object)}\n`) : objects.push(object);
+      const found = (type === "object" || type === kind) && (await read(api, name));
+      if (!found) continue;
+      const object = withMaps(found);
+      return render ? output.write(`${render(object)}\n`) : objects.push(object);
     }
     throw new CliError(printable(`No such ${type}: ${name}`));
   }).finally(() => render ?? output.write(`${toJson(objects, format ? 0 : 4)}\n`));
 };
+
+/** Converts the fields that are maps in Go. A template may range over those, and ask them for any key. */
+function withMaps(object: object): object {
+  const entries = Object.entries(object).map(([key, value]) => {
+    const isPlain = value instanceof Object && Object.getPrototypeOf(value) === Object.prototype;
+    if (!isPlain) return [key, value];
+    return [key, MAPS.includes(key) ? sortedMap(value) : withMaps(value)];
+  });
+  return Object.fromEntries(entries);
+}
 
 /** A field that Flotilla does not know is left out. One that Docker leaves empty is undefined. */
 async function containerObject(api: Client, name: string): Promise<object | undefined> {
@@ -45,7 +67,6 @@ async function containerObject(api: Client, name: string): Promise<object | unde
   if (one === undefined) return undefined;
   const known = inspectContainer(one);
   const { Env, Labels: labels, ExposedPorts, ...Config } = known.Config;
-  const { Ports, IPAddress, Networks } = known.NetworkSettings;
   // The cluster never reveals the variables that it stores as secrets, and a script would miss them.
   const secrets = [...one.section.secrets, ...(one.model.flotilla.secrets ?? [])];
   const hasSecrets = secrets.some(
@@ -59,7 +80,6 @@ async function containerObject(api: Client, name: string): Promise<object | unde
       ExposedPorts: sortedMap(ExposedPorts),
       Labels: new Labels(sortedMap(labels)),
     },
-    NetworkSettings: { Ports: sortedMap(Ports), IPAddress, Networks: sortedMap(Networks) },
   };
 }
 

@@ -1,4 +1,4 @@
-import { oneOffOf } from "@flotilla/client";
+import { type ContainerChange, refusalOf } from "@flotilla/client/docker";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { requireUpdated } from "../../require-updated.js";
@@ -6,10 +6,8 @@ import { hasProcess, isStopped } from "../compose/containers.js";
 import { selectDeployed, timerOf } from "../compose/deployed.js";
 import { fetchPlan, printWarnings } from "../compose/deployment/plan.js";
 import { removePlanned } from "../compose/deployment/remove-planned.js";
-import { deploy } from "../compose/deployment/submit.js";
 import { destroyAndWait } from "../compose/destroy.js";
-import { stopContainers } from "../compose/stop-containers.js";
-import { stopTimeoutOf, timeoutOption } from "../compose/timeout-option.js";
+import { stopTimeoutOf } from "../compose/timeout-option.js";
 import {
   reachOf,
   requireReached,
@@ -19,10 +17,10 @@ import {
   withoutReport,
 } from "../compose/unreachable.js";
 import { removeAnonymousVolumes } from "../images/one-off.js";
+import { lifecycleOf } from "./cluster-lifecycle.js";
 import { warnOfLocalEdits } from "./local-edits.js";
 import { type DockerContainer, findContainer, getContainer, listContainers } from "./names.js";
 import { forEach, muted, type Verb } from "./shared.js";
-import { restartUnits, startUnits } from "./start-units.js";
 
 type Containers = readonly DockerContainer[];
 
@@ -30,7 +28,8 @@ type Containers = readonly DockerContainer[];
 async function change(
   context: Context,
   names: readonly string[],
-  action: (containers: Containers) => Promise<void>,
+  action: ContainerChange["action"],
+  apply: (containers: Containers) => Promise<void>,
   check?: (container: DockerContainer) => void | Promise<void>,
 ): Promise<void> {
   const all = await listContainers(context.api);
@@ -39,46 +38,37 @@ async function change(
   const chosen = new Map<string, DockerContainer>();
   const resolved = forEach(context, names, async (name) => {
     const container = getContainer(all, name);
-    // A global unit has one desired state for all machines.
-    if (!all.filter(({ unit }) => unit === container.unit).every(isNamed)) {
-      const hint = `name all containers of ${container.service}, or use flotilla compose`;
-      throw new CliError(`cannot change ${name} alone: its service is global`, { hint });
-    }
+    const isWholeUnit = all.filter(({ unit }) => unit === container.unit).every(isNamed);
+    const checked = action === "stop" ? container : await withFile(context, container);
+    const refusal = refusalOf(action, checked, isWholeUnit);
+    if (refusal) throw new CliError(refusal.message, { hint: refusal.hint });
     await check?.(container);
     chosen.set(name, container);
   });
   await resolved.finally(async () => {
-    await action([...new Set(chosen.values())]);
+    await apply([...new Set(chosen.values())]);
     for (const name of chosen.keys()) await context.output.write(`${name}\n`);
   });
 }
 
-/** Nothing would copy the writes of a second run back to the local paths. */
-async function refuseCopies({ api }: Context, one: DockerContainer): Promise<void> {
-  if (!one.isOneOff || !oneOffOf(await api.unit(one.unit.name))?.hasCopies) return;
-  const message = `cannot start ${one.name} again: it has only copies of its local paths`;
-  throw new CliError(message, { hint: "remove it, and repeat the run command" });
+/** An older node's listing lacks the facts of a one-off, which then come from its file. */
+async function withFile({ api }: Context, container: DockerContainer): Promise<DockerContainer> {
+  const { isOneOff, unit } = container;
+  return isOneOff && !unit.oneOff ? { ...container, unit: await api.unit(unit.name) } : container;
 }
 
 /** `flotilla docker start`. */
-export const start: Verb = (invocation, names) => {
-  const { context } = invocation;
-  return change(
-    context,
-    names,
-    async (containers) => {
-      await warnOfLocalEdits(invocation, "start", containers);
-      await launch(context, containers, { action: "start" });
-    },
-    (one) => (hasProcess(one) ? undefined : refuseCopies(context, one)),
-  );
-};
+export const start: Verb = (invocation, names) =>
+  change(invocation.context, names, "start", async (containers) => {
+    await warnOfLocalEdits(invocation, "start", containers);
+    await lifecycleOf(invocation.context).change(containers, { action: "start" });
+  });
 
 /** `flotilla docker stop`. */
 export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }) =>
-  change(context, names, async (containers) => {
+  change(context, names, "stop", async (containers) => {
     const findUnconfirmed = track(context.api, await reachOf(context.api, containers));
-    await stopContainers(context.api, containers, timeoutOption(timeout));
+    await lifecycleOf(context).change(containers, { action: "stop", ...stopTimeoutOf(timeout) });
     const unconfirmed = await findUnconfirmed();
     // One that may still run keeps its name and its volumes, so that the stop can be repeated.
     const temporary = containers.filter(
@@ -92,37 +82,18 @@ export const stop: Verb<{ timeout?: string }> = ({ context }, names, { timeout }
 /** `flotilla docker restart`. */
 export const restart: Verb<{ timeout?: string }> = (invocation, names, { timeout }) => {
   const { context } = invocation;
-  return change(
-    context,
-    names,
-    async (containers) => {
-      await warnOfLocalEdits(invocation, "restart", containers);
-      await launch(context, containers, { action: "restart", ...stopTimeoutOf(timeout) });
-    },
-    (one) => refuseCopies(context, one),
-  );
-};
+  return change(context, names, "restart", async (containers) => {
+    await warnOfLocalEdits(invocation, "restart", containers);
 
-/** The planner changes the containers of projects. Those of `docker run` belong to none. */
-async function launch(
-  context: Context,
-  containers: Containers,
-  request: { readonly action: "start" | "restart"; readonly stopTimeoutMs?: number },
-): Promise<void> {
-  for (const project of new Set(containers.flatMap((one) => one.project ?? []))) {
-    const own = containers.filter((one) => one.project === project);
-    const selected = { ...request, units: own.map(({ unit }) => unit.name), scope: {} };
-    const plan = await fetchPlan(context, project, selected);
-    if (request.action === "restart") {
-      const findMissed = track(context.api, withoutReport(plan.reaches));
+    // A project's plan tells which of its containers cannot be reached.
+    const unplanned = containers.filter(({ project }) => project === undefined);
+    if (unplanned.length > 0) {
+      const findMissed = track(context.api, withoutReport(await reachOf(context.api, unplanned)));
       requireReached("restart", await findMissed());
     }
-    await deploy(muted(context), project, selected);
-  }
-  const others = containers.filter(({ project }) => project === undefined);
-  if (request.action === "start") await startUnits(context, others);
-  else await restartUnits(context, others, request.stopTimeoutMs);
-}
+    await lifecycleOf(context).change(containers, { action: "restart", ...stopTimeoutOf(timeout) });
+  });
+};
 
 /** `flotilla docker rm`. It never deletes named volumes or the data of bind mounts. */
 export const rm: Verb<{ force?: boolean; volumes?: boolean }> = async (
@@ -161,13 +132,13 @@ export const rm: Verb<{ force?: boolean; volumes?: boolean }> = async (
       await requireUpdated(context.api, "remove the containers of a project");
     const running = containers.filter((one) => !isStopped(one));
     const findUnconfirmed = track(context.api, await reachOf(context.api, containers));
-    await stopContainers(context.api, running, 0);
+    await lifecycleOf(context).change(running, { action: "stop", stopTimeoutMs: 0 });
     const oneOffs = containers.filter(({ isOneOff }) => isOneOff);
     await removeOneOffs(context, oneOffs, volumes);
     await removeReplicas(context, containers, volumes);
     warnOfUnconfirmed(context, await findUnconfirmed());
   }
-  await change(context, names, remove, check);
+  await change(context, names, "stop", remove, check);
 };
 
 /** Destroys containers that belong to no service. */

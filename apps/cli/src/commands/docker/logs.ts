@@ -1,5 +1,6 @@
 import { once } from "node:events";
 import { type Client, ClientError, type JournalLine, type JournalQuery } from "@flotilla/client";
+import { logTimeText, ownLinesOf } from "@flotilla/client/docker";
 import { printableOutput } from "../../output/printable.js";
 import { isStopped, machineOf } from "../compose/containers.js";
 import { shownLines, TAIL_MARGIN } from "../compose/log-lines.js";
@@ -23,7 +24,7 @@ export const logs: Verb<LogsOptions> = async ({ context: { api } }, [name = ""],
   async function* read(query: JournalQuery): AsyncGenerator<JournalLine[]> {
     const seen = last;
     const from = seen?.timestamp ?? since;
-    const whole = { ...query, ...machine, ...(from && { since: from }) };
+    const whole = { ...query, ...ownLinesOf(container), ...machine, ...(from && { since: from }) };
     for await (const batch of api.journalBatches(container.unit.name, whole)) {
       const wanted: JournalLine[] = [];
       for (const line of batch) {
@@ -61,9 +62,9 @@ async function printLines(
   { timestamps }: LogsOptions,
 ): Promise<void> {
   let pending = "";
-  for (const [index, { source, message, timestamp }] of lines.entries()) {
+  for (const [index, { source, message, timestamp, cursor }] of lines.entries()) {
     const stream = source === "stdout" ? process.stdout : process.stderr;
-    const time = timestamps ? `${new Date(timestamp).toISOString()} ` : "";
+    const time = timestamps ? `${logTimeText({ timestamp, cursor })} ` : "";
     const text = (stream.isTTY ? printableOutput(message) : message).replace(/\n$/, "");
     pending += `${time}${source === "supervisor" ? "flotilla: " : ""}${text}\n`;
     if (lines[index + 1]?.source === source) continue;

@@ -1,21 +1,23 @@
 import type { Client, NetworkSubnet } from "@flotilla/client";
+import {
+  type DockerNetwork,
+  dockerNetworks,
+  findNetwork,
+  inspectNetwork,
+  NETWORK_RECORD_SUFFIX,
+  networkId,
+} from "@flotilla/client/docker";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { hasProcess } from "../compose/containers.js";
 import { ifAbsent } from "../compose/ownership.js";
-import { createdNetworks, RECORD } from "./created-networks.js";
-import { type Detailed, withDetails } from "./details.js";
-import { hasName, type Listing, type ListOptions, printList } from "./listing.js";
+import { createdNetworks } from "./created-networks.js";
+import { withDetails } from "./details.js";
+import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
 import { checkName, listContainers } from "./names.js";
-import { forEach, refuseName, sortedMap, type Verb } from "./shared.js";
-
-interface Network {
-  /** It also serves as the ID. */
-  readonly name: string;
-  readonly running: readonly Detailed[];
-  readonly pool: NetworkSubnet | undefined;
-}
+import { readOwners } from "./owners.js";
+import { forEach, refuseName, type Verb } from "./shared.js";
 
 interface CreateOptions {
   /** `dockerArguments` gives `--driver` this name. */
@@ -27,54 +29,34 @@ interface CreateOptions {
   readonly opt?: readonly string[];
 }
 
-const PREDEFINED = ["bridge", "host", "none"];
-
 const RESTRICTING_OPTION = /\.(?:host_binding_ipv4|enable_icc|enable_ip_masquerade)=/;
 
-const NETWORKS: Listing<Network> = {
+const NETWORKS: Listing<DockerNetwork> = {
   columns: { ID: "NETWORK ID", Name: "NAME", Driver: "DRIVER", Scope: "SCOPE" },
   fields: {
-    ID: ({ name }) => name,
-    Driver: driverOf,
+    ID: ({ id }, isShort) => (isShort ? id.slice(0, 12) : id),
+    Driver: ({ driver }) => driver,
     Name: ({ name }) => name,
     Scope: () => "local",
   },
-  filters: { name: hasName },
+  filters: { label: hasLabel, name: hasName },
 };
 
-function driverOf({ name, pool }: Network): string {
-  return pool?.driver ?? (name === "none" ? "null" : name === "host" ? name : "bridge");
+/** Lists the networks that Docker would have. */
+export async function listNetworks(api: Client): Promise<DockerNetwork[]> {
+  const [containers, created, { networks = [], range }, ownerOf] = await Promise.all([
+    listContainers(api).then((listed) => withDetails(api, listed)),
+    createdNetworks(api),
+    api.network(),
+    readOwners(api, "network"),
+  ]);
+  return dockerNetworks({ containers, created, networks, range, ownerOf });
 }
 
-async function listNetworks(api: Client): Promise<Network[]> {
-  const containers = await withDetails(api, await listContainers(api));
-  const [created, { networks = [] }] = await Promise.all([createdNetworks(api), api.network()]);
-  const pools = new Map(networks.flatMap(({ name, pool }) => (pool ? [[name, pool]] : [])));
-  const used = containers.flatMap(({ networks }) => networks);
-  return [...new Set([...PREDEFINED, ...created, ...pools.keys(), ...used])].sort().map((name) => ({
-    name,
-    pool: pools.get(name),
-    running: containers.filter((one) => hasProcess(one) && one.networks.includes(name)),
-  }));
-}
-
-/** Returns the result of `network inspect`. A network without a subnet has the cluster's range. */
-export async function networkObject(api: Client, Name: string): Promise<object | undefined> {
-  const network = (await listNetworks(api)).find(({ name }) => name === Name);
-  if (network === undefined) return undefined;
-  const { range } = await api.network();
-  const members = Object.fromEntries(network.running.map(({ id, name }) => [id, { Name: name }]));
-  const { subnet: Subnet = range, ipRange: IPRange, gateway: Gateway } = network.pool ?? {};
-  const config = { Subnet, ...(IPRange && { IPRange }), ...(Gateway && { Gateway }) };
-  const addresses = Subnet && { IPAM: { Config: [config] } };
-  return {
-    Name,
-    Id: Name,
-    Scope: "local",
-    Driver: driverOf(network),
-    ...addresses,
-    Containers: sortedMap(members),
-  };
+/** Returns the result of `network inspect`. */
+export async function networkObject(api: Client, given: string): Promise<object | undefined> {
+  const network = findNetwork(await listNetworks(api), given);
+  return network && inspectNetwork(network);
 }
 
 /** `flotilla docker network ls`. */
@@ -110,29 +92,31 @@ function poolOf({ warn }: Context, options: CreateOptions): NetworkSubnet | unde
 export const create: Verb<CreateOptions> = async ({ context }, [name = ""], options) => {
   const { api, output } = context;
   checkName("network", name);
-  if (await networkObject(api, name))
+  if ((await listNetworks(api)).some((network) => network.name === name))
     throw new CliError(`network with name ${name} already exists`);
   const pool = poolOf(context, options);
   if (pool !== undefined) await api.createNetwork(name, pool);
   await api.secrets
-    .set("config", name + RECORD, "Made by flotilla docker network create\n")
+    .set("config", name + NETWORK_RECORD_SUFFIX, "Made by flotilla docker network create\n")
     .catch((error) => refuseName(context, "network", name, error));
-  await output.write(`${name}\n`);
+  await output.write(`${networkId(name)}\n`);
 };
 
 /** `flotilla docker network rm`. */
 export const rm: Verb<{ force?: boolean }> = async ({ context }, names, { force }) => {
   const networks = await listNetworks(context.api);
-  await forEach(context, names, async (name) => {
-    const network = networks.find((one) => one.name === name);
-    const active = network?.running.map((one) => one.name);
-    if (active === undefined && force) return;
-    if (active === undefined) throw new CliError(printable(`network ${name} not found`));
-    if (PREDEFINED.includes(name)) throw new CliError(`cannot remove ${name}: it is predefined`);
+  await forEach(context, names, async (given) => {
+    const network = findNetwork(networks, given);
+    if (network === undefined && force) return;
+    if (network === undefined) throw new CliError(printable(`network ${given} not found`));
+
+    const { name, isPredefined, members } = network;
+    if (isPredefined) throw new CliError(`cannot remove ${name}: it is predefined`);
+    const active = members.filter(hasProcess).map((member) => member.name);
     const message = `network ${name} has active endpoints: ${active.join(", ")}`;
     if (active.length > 0) throw new CliError(message, { hint: "stop those containers first" });
-    if (network?.pool) await context.api.removeNetwork(name).catch(ifAbsent);
-    await context.api.secrets.remove("config", name + RECORD).catch(ifAbsent);
-    await context.output.write(`${name}\n`);
+    if (network.hasOwnSubnet) await context.api.removeNetwork(name).catch(ifAbsent);
+    await context.api.secrets.remove("config", name + NETWORK_RECORD_SUFFIX).catch(ifAbsent);
+    await context.output.write(`${given}\n`);
   });
 };

@@ -39,7 +39,8 @@ const PS: Listing<Detailed & { machine: string; ports: string[] }> = {
     Names: ({ name }) => name,
     Networks: ({ networks }) => networks.join(","),
     Ports: ({ ports }) => ports.join(", "),
-    RunningFor: ({ state }) => `${ago(Date.now() - (state?.changedAt ?? Date.now()))} ago`,
+    RunningFor: ({ state }) =>
+      `${ago(Date.now() - (state?.container?.loadedAt ?? state?.changedAt ?? Date.now()))} ago`,
     State: ({ dockerState }) => dockerState,
     Status: (one) => statusText(one, Date.now()),
   },

@@ -1,4 +1,5 @@
 import { randomBytes } from "node:crypto";
+import { findNetwork } from "@flotilla/client/docker";
 import { unitPrefix } from "@flotilla/internal/compose";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
@@ -11,15 +12,15 @@ import { transfer } from "../images/manage.js";
 import { runOneOff } from "../images/one-off.js";
 import { withRunExitCode } from "../images/run.js";
 import { credentialsFor, toCliError } from "../images/shared.js";
+import { lifecycleOf } from "./cluster-lifecycle.js";
 import { variablesOf } from "./exec.js";
 import { findImage } from "./images.js";
 import { removeOneOffs } from "./lifecycle.js";
 import { checkName, containersIn, getContainer, isExpired } from "./names.js";
-import { networkObject } from "./networks.js";
+import { listNetworks } from "./networks.js";
 import { mountsOf, planRunMounts } from "./run-mounts.js";
 import { type RunOptions, runUnit } from "./run-unit.js";
 import { muted, ownProject, type Verb } from "./shared.js";
-import { startUnits } from "./start-units.js";
 import { volumesFrom } from "./volumes-from.js";
 
 /** How long a machine may take to load a new container. */
@@ -36,7 +37,7 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
     const variables = await variablesOf(options, environment);
     const [project] = await Promise.all([ownProject(context), checkNames(context, options)]);
     const prefix = project ? `${project}_` : "";
-    const networks = (options.network ?? ["bridge"]).map((one) =>
+    const networks = (await networkNames(context, options)).map((one) =>
       one.replace(/^bridge$/, `${prefix}default`),
     );
     const image = await provideImage(invocation, reference, options);
@@ -69,7 +70,7 @@ export const run: Verb<RunOptions> = async (invocation, [reference = "", ...comm
 
 /** Removes the containers with `--rm` that have exited, and checks the names in the options. */
 async function checkNames(context: Context, options: RunOptions): Promise<void> {
-  const { name, link = [], network = [] } = options;
+  const { name, link = [] } = options;
   // The cluster refuses a name that is taken.
   if (name) await requireUpdated(context.api, "name a container");
   const all = containersIn(await readSnapshot(context.api));
@@ -77,11 +78,18 @@ async function checkNames(context: Context, options: RunOptions): Promise<void> 
   for (const one of [name ?? [], ...link.map((text) => text.split(":"))].flat())
     checkName("container", one);
   for (const one of link) getContainer(all, one.replace(/:.*/, ""));
-  for (const one of network) {
-    if (await networkObject(context.api, one)) continue;
+}
+
+/** Returns the names of the networks that `--network` gives by name or ID. */
+async function networkNames({ api }: Context, options: RunOptions): Promise<string[]> {
+  if (options.network === undefined) return ["bridge"];
+  const all = await listNetworks(api);
+  return options.network.map((given) => {
+    const network = findNetwork(all, given);
+    if (network !== undefined) return network.name;
     const hint = "flotilla docker network ls lists the networks";
-    throw new CliError(printable(`network ${one} not found`), { hint });
-  }
+    throw new CliError(printable(`network ${given} not found`), { hint });
+  });
 }
 
 /** Pulls the image as `--pull` says. Returns a name that a unit can use, which an ID is not. */
@@ -105,7 +113,7 @@ async function awaitDetached(context: Context, unit: string, starts: boolean): P
     const container = containersIn(await poller.next()).find((one) => one.unit.name === unit);
     if (container?.state !== undefined) {
       await output.write(`${container.id}\n`);
-      return starts ? startUnits(context, [container]) : undefined;
+      return starts ? lifecycleOf(context).launch([container]) : undefined;
     }
     const reason = container?.unit.unplaced;
     if (reason === undefined && performance.now() < deadline) continue;

@@ -139,10 +139,15 @@ const inspect = from(() => import("./inspect.js"), "inspect");
 /** The verbs of `flotilla docker`, by usage. */
 export const VERBS: Readonly<Record<string, Definition>> = {
   "link <directory>": ["write docker and docker-compose programs for scripts", link],
-  socket: [
-    "list the containers that mount Docker's socket, or choose which socket they get",
+  "socket [project/service]": [
+    "list the users of Docker's socket, grant rights to one, or choose which socket they get",
     socket,
-    { "--use <auto|flotilla>": "`flotilla`: Flotilla's socket, even where Docker runs" },
+    {
+      "--use <auto|flotilla>": "`flotilla`: Flotilla's socket, even where Docker runs",
+      "--grant <control|variables>":
+        "let the service control containers, or read their secret variables; repeatable",
+      "--revoke <control|variables>": "take a granted right away; repeatable",
+    },
   ],
   "run <image> [command...]": ["create and start a container", run, RUN],
   "create <image> [command...]": ["create a container without starting it", run, RUN],

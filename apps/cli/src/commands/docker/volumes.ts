@@ -1,17 +1,14 @@
 import { randomBytes } from "node:crypto";
-import type { Client, VolumeInfo } from "@flotilla/client";
-import { projectOfBindVolume } from "@flotilla/internal/compose";
+import type { Client } from "@flotilla/client";
+import { type DockerVolume, dockerVolumes, inspectVolume } from "@flotilla/client/docker";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
-import { ifAbsent } from "../compose/ownership.js";
 import { labelsText } from "../compose/ps.js";
 import { hasLabel, hasName, type Listing, type ListOptions, printList } from "./listing.js";
-import { forEach, refuseName, sortedMap, type Verb } from "./shared.js";
+import { readOwners } from "./owners.js";
+import { forEach, refuseName, type Verb } from "./shared.js";
 
-/** `units` has only those that exist. */
-type Volume = VolumeInfo & { readonly labels: Readonly<Record<string, string>> };
-
-const VOLUMES: Listing<Volume> = {
+const VOLUMES: Listing<DockerVolume> = {
   columns: { Driver: "DRIVER", Name: "VOLUME NAME" },
   fields: {
     Name: ({ name }) => name,
@@ -26,27 +23,20 @@ const VOLUMES: Listing<Volume> = {
   },
 };
 
-/** Leaves out orphaned copies, and the data of bind mounts, which no command of Docker deletes. */
-async function listVolumes(api: Client): Promise<Volume[]> {
-  const existing = new Set((await api.units()).map(({ name }) => name));
-  const projects = await Promise.all(
-    (await api.projects.list()).map(({ name }) => api.projects.get(name).catch(ifAbsent)),
-  );
-  const volumes: Record<string, Volume> = {};
-  for (const copy of await api.volumes.list()) {
-    const { name, state, units } = copy;
-    if (state === "orphaned" || state === "deleting" || projectOfBindVolume(name)) continue;
-    const project = projects.find((one) => one?.owns.volume?.includes(name))?.name;
-    const labels = project ? { "com.docker.compose.project": project } : {};
-    volumes[name] = { ...copy, labels, units: units.filter((unit) => existing.has(unit)) };
-  }
-  return [...sortedMap(volumes).values()];
+async function listVolumes(api: Client): Promise<DockerVolume[]> {
+  const [units, copies, ownerOf] = await Promise.all([
+    api.units(),
+    api.volumes.list(),
+    readOwners(api, "volume"),
+  ]);
+  const existing = new Set(units.map(({ name }) => name));
+  return dockerVolumes({ copies, ownerOf, hasUnit: (unit) => existing.has(unit) });
 }
 
-/** Returns the result of `volume inspect`. It has no `Mountpoint`: that may be on another machine. */
-export async function volumeObject(api: Client, Name: string): Promise<object | undefined> {
-  const volume = (await listVolumes(api)).find(({ name }) => name === Name);
-  return volume && { Driver: "local", Labels: sortedMap(volume.labels), Name, Scope: "local" };
+/** Returns the result of `volume inspect`. */
+export async function volumeObject(api: Client, given: string): Promise<object | undefined> {
+  const volume = (await listVolumes(api)).find(({ name }) => name === given);
+  return volume && inspectVolume(volume);
 }
 
 /** `flotilla docker volume ls`. */

@@ -1,3 +1,4 @@
+import { NETWORK_RECORD_SUFFIX } from "@flotilla/client/docker";
 import type { FollowerRules } from "../../api/feed/feed-records.js";
 import type { Audience } from "../../state/kinds/kind.js";
 import { ALL_MACHINES, EVERYONE, observerTopics } from "../../state/topics.js";
@@ -18,6 +19,7 @@ export const DOCKER_API_FOLLOWERS: FollowerRules = {
     const topics = mayMountSocket(content) ? [EVERYONE] : [];
     return { topics, links: [[ALL_CONTAINERS, observerTopics(name)]] };
   },
+  config: ({ name }) => (name.endsWith(NETWORK_RECORD_SUFFIX) ? FOLLOWED : { topics: [] }),
   declaration: () => FOLLOWED,
   owner: () => FOLLOWED,
   project: () => FOLLOWED,

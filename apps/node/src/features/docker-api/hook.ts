@@ -13,11 +13,10 @@ import type {
 import type { UnitModel } from "@flotilla/units";
 import { unitStatus } from "../../agent/unit-status.js";
 import { NodeError } from "../../errors.js";
-import type { UnitRecord } from "../../state/records.js";
 import { unitHash } from "../../state/registry.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { FeatureContext } from "../feature.js";
-import { clientOf, type DockerClient } from "./access/clients.js";
+import { type AccessSource, clientOf, type DockerClient } from "./access/clients.js";
 import {
   accessOf,
   type ContainerFile,
@@ -30,10 +29,10 @@ import { ContainerSocket } from "./sockets/container-socket.js";
 
 /** The dependencies of {@link SocketHook}. */
 export interface SocketHookOptions
-  extends Pick<FeatureContext, "view" | "directory" | "machineId" | "log"> {
+  extends AccessSource,
+    Pick<FeatureContext, "directory" | "machineId" | "log"> {
   /** Returns a server of Docker's API for one caller. It asks for the caller at each request. */
   readonly serverFor: (client: () => DockerClient) => Server;
-  readonly ownerOf: (unit: string, file: UnitRecord) => string | undefined;
   /** Tells whether a real Docker listens at a path of this machine. */
   readonly isDockerAt: (path: string) => Promise<boolean>;
 }
@@ -137,13 +136,11 @@ export class SocketHook implements PreparationHook {
   }
 
   async #serve({ name, model, content }: PreparationRequest, directory: string) {
-    const { machineId: machine, serverFor, ownerOf } = this.#options;
+    const { machineId: machine, serverFor } = this.#options;
     const { access = "read" } = socketMountOf({ model, content }) ?? {};
-    const file = { content, hash: unitHash(content) };
-    const client = clientOf({ model, content }, { access, machine, project: undefined });
-    // A worker learns the owners of units only when its socket is used.
-    const current = (): DockerClient =>
-      client.project === undefined ? client : { ...client, project: ownerOf(name, file) ?? "" };
+    const holder = { model, content, hash: unitHash(content), access, machine };
+    // Grants change, and a worker learns the owners of units only when its socket is used.
+    const current = (): DockerClient => clientOf(holder, this.#options);
     const socket = new ContainerSocket(directory, serverFor(current));
     this.#sockets.get(name)?.close();
     this.#sockets.set(name, socket);

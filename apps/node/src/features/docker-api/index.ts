@@ -1,5 +1,6 @@
 import type { Server } from "node:http";
 import { resolve } from "node:path";
+import { HOST_CONFIG_CAPABILITY } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { ProxyDrain } from "../../agent/leaving-units.js";
 import { CONFINED_PIN } from "../../state/confined.js";
@@ -9,18 +10,22 @@ import type { ResolveRequest } from "../../state/unit-resolver.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { networkFeature } from "../network/index.js";
-import { type Projects, projectsFeature } from "../projects/index.js";
+import { PROJECT_LEFTOVERS, type Projects, projectsFeature } from "../projects/index.js";
+import { SECRET_CONSUMERS, type Secrets, secretsFeature } from "../secrets/index.js";
 import { volumesFeature } from "../volumes/index.js";
 import { type DockerClient, MACHINE_CLIENT } from "./access/clients.js";
 import { containerDeputy } from "./access/deputy.js";
-import { ownerOf } from "./access/owner.js";
+import { listGrants } from "./access/grants.js";
 import { socketResolver } from "./access/resolver.js";
+import { grantedValues } from "./access/variables.js";
 import type { DockerApi } from "./endpoints/docker-api.js";
 import { socketFindings } from "./findings.js";
 import { DOCKER_API_FOLLOWERS } from "./followers.js";
+import { grantLeftovers, grantRoutes } from "./grant-routes.js";
 import { SocketHook } from "./hook.js";
 import { proxyDrain } from "./proxy-drain.js";
-import { CAPABILITY, DOCKER_API_KINDS, settingOf } from "./records.js";
+import { CAPABILITY, DOCKER_API_KINDS, GRANTS_CAPABILITY, settingOf } from "./records.js";
+import { Refusals } from "./refusals.js";
 import { socketRoutes } from "./routes.js";
 import { MachineSocket } from "./sockets/machine-socket.js";
 import { dockerServer } from "./sockets/server.js";
@@ -28,6 +33,7 @@ import { dockerServer } from "./sockets/server.js";
 interface Needs {
   readonly images: Images;
   readonly projects: Projects;
+  readonly secrets: Secrets;
 }
 
 /** Docker's API, for the containers that mount its socket and for each machine. */
@@ -39,22 +45,30 @@ export const dockerApiFeature: FeatureDefinition<Feature, Needs> = {
     images: imagesFeature,
     network: networkFeature,
     projects: projectsFeature,
+    secrets: secretsFeature,
     volumes: volumesFeature,
   },
   capabilityUsers: {
     [CAPABILITY]: (view) =>
       settingOf(view) === "auto" ? [] : ["flotilla docker socket --use flotilla"],
+    [GRANTS_CAPABILITY]: (view) =>
+      listGrants(view).map(({ project, service }) => `the grant to ${project}/${service}`),
   },
   open: openDockerApi,
 };
 
 async function openDockerApi(
   context: FeatureContext,
-  { images, projects }: Needs,
+  { images, projects, secrets }: Needs,
 ): Promise<Feature> {
   const { ownership } = projects;
-  const { config, directory, store, keys, view, models, peers, machineId } = context;
+  const { config, directory, store, keys, view, models, planner, peers, machineId } = context;
   const log = context.log.child({ part: "docker-api" });
+  const refusals = new Refusals({
+    view,
+    machine: { id: machineId, name: config.name },
+    now: Date.now,
+  });
   let markStarted: (running: RunningParts) => void = () => undefined;
   const started = new Promise<RunningParts>((resolve) => {
     markStarted = resolve;
@@ -72,7 +86,8 @@ async function openDockerApi(
       images,
       units,
       presence,
-      log,
+      secrets,
+      refusals,
     });
   }
   const serverFor = (caller: () => DockerClient): Server =>
@@ -94,17 +109,29 @@ async function openDockerApi(
     log,
     serverFor,
     isDockerAt: (path) => own.isDockerAt(path),
-    ownerOf: (unit, file) => ownerOf(unit, file, { models, ownership }),
+    models,
+    ownership,
   });
   const runsDocker = () => own.isDockerAt("/var/run/docker.sock");
   const choice = { view, models, peers, machineId, runsDocker };
   let drainOf: ProxyDrain | undefined;
   return {
-    capabilities: [CAPABILITY],
+    capabilities: [CAPABILITY, GRANTS_CAPABILITY, HOST_CONFIG_CAPABILITY],
+    contributions: [
+      PROJECT_LEFTOVERS.contribute(grantLeftovers(context)),
+      SECRET_CONSUMERS.contribute((machine) =>
+        grantedValues(machine, { view, models, planner, ownership }),
+      ),
+    ],
     hooks: [hook],
     proxyDrain: (unit) => drainOf?.(unit),
     resolver: socketResolver(choice, (request) => isScoped(request, projects)),
-    checks: { machine: () => socketFindings(config.name, requested ? own : undefined, hook) },
+    checks: {
+      machine: async () => [
+        ...(await socketFindings(config.name, requested ? own : undefined, hook)),
+        ...refusals.findings(),
+      ],
+    },
     start(running) {
       const { router, units } = running;
       router.deputize(containerDeputy({ view, models, machineId, ownership }));
@@ -118,6 +145,7 @@ async function openDockerApi(
         runsDocker,
         supervisor: units.supervisor,
       });
+      grantRoutes(router, context);
       drainOf = proxyDrain(context, units.supervisor);
       hook.start(units.supervisor).catch((error: unknown) => {
         log.warn({ reason: messageOf(error) }, "cannot delete the sockets of earlier containers");

@@ -6,17 +6,27 @@ import { fields } from "../../state/kinds/kind.js";
 /** The capability of a machine that serves Docker's API. */
 export const CAPABILITY = "docker-api";
 
+/** The capability of a machine that applies an admin's grants. */
+export const GRANTS_CAPABILITY = "docker-grants";
+
 /** The name of the only `dockerSocket` record. */
 export const SETTINGS_NAME = "cluster";
 
 /** The values of the cluster's setting. */
 export const USES = ["auto", "flotilla"] as const;
 
-/** The record kind of the cluster's setting. Docker's API itself stores nothing. */
+/** The record kinds of the cluster's setting and of grants. Docker's API itself stores nothing. */
 export const DOCKER_API_KINDS = {
   dockerSocket: {
     folder: "docker-socket",
     schema: fields({ use: v.picklist(USES) }),
+    writer: "manager",
+    followers: "all",
+  },
+  /** By `PROJECT/SERVICE/RIGHT`. Each right has a record, so that concurrent changes cannot undo each other. */
+  dockerGrant: {
+    folder: "docker-grants",
+    schema: fields({ project: v.string(), service: v.string() }),
     writer: "manager",
     followers: "all",
   },

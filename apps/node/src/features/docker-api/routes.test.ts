@@ -17,7 +17,11 @@ it.each([
   const machines = new Map([
     ["m1", { value: { id: "m1", capabilities: [CAPABILITY, "data-map"] } }],
   ]);
-  const view = { machines, units: new Map(), records: { dockerSocket: new Map() } };
+  const view = {
+    machines,
+    units: new Map(),
+    records: { dockerSocket: new Map(), dockerGrant: new Map() },
+  };
   const parts = { view, machineId: "m1", runsDocker: async () => hasDocker };
   const file = { name: "ci@.service", content: withPins(FILE, pins) };
   expect(await plannedUser(file, false, parts)).toMatchObject({ access, scope });

@@ -10,6 +10,7 @@ import { encodeRecord } from "../../state/records.js";
 import { nameOfMachine } from "../../state/roster.js";
 import { type ParsedUnit, parseUnit } from "../../state/unit-models.js";
 import type { FeatureContext } from "../feature.js";
+import { grantedTo, listGrants } from "./access/grants.js";
 import {
   accessOf,
   type ContainerFile,
@@ -52,7 +53,7 @@ export function socketRoutes(router: Router, parts: Parts): void {
           mayMountSocket(value.content) && !name.includes("@.") && models.get(name, value);
         return (parsed && userOf(parsed, value.content, parts)) || [];
       });
-      sendJson(response, 200, { use: settingOf(view), users });
+      sendJson(response, 200, { use: settingOf(view), users, grants: listGrants(view) });
     })
     .on("PUT /flotilla/v1/docker-socket", async ({ request, response }) => {
       const settings = checked(Settings, await readJson(request));
@@ -66,12 +67,11 @@ export function socketRoutes(router: Router, parts: Parts): void {
     .on("POST /flotilla/v1/docker-socket/plan", async ({ request, response, caller }) => {
       const { units, isCopy = false } = checked(Plan, await readJson(request));
       const isScoped = isCopy || caller.project !== undefined;
-      const users = await Promise.all(units.map((one) => plannedUser(one, isScoped, parts)));
-      sendJson(
-        response,
-        200,
-        users.flatMap((one) => one ?? []),
-      );
+      const planned = await Promise.all(units.map((one) => plannedUser(one, isScoped, parts)));
+      // A limited caller's file can name another project, whose grants it must not learn.
+      const isOwn = ({ project }: DockerSocketUser): boolean =>
+        caller.project === undefined || project === undefined || project === caller.project;
+      sendJson(response, 200, planned.filter((user) => user !== undefined).filter(isOwn));
     })
     .on(ENGINE_ROUTE, async ({ response }) => sendJson(response, 200, await runsDocker()))
     .on(
@@ -112,10 +112,12 @@ function userOf(
   const access = file && accessOf(file, use, "");
   if (file === undefined || access === undefined) return undefined;
   const hostOn = use === "auto" ? exceptionsOf(pinOf(file) ?? "") : [];
+  const granted = access === "host" ? [] : grantedTo(compose, view);
   return {
     unit: file.model.name.name,
-    ...(compose && { service: compose.service }),
-    access,
+    ...(compose && { service: compose.service, project: compose.project }),
+    access: granted.includes("control") ? "control" : access,
+    ...(granted.length > 0 && { granted }),
     scope: scopeOf(file),
     isExplicit: socketMountOf(file)?.requested !== undefined,
     ...(hostOn.length > 0 && { hostOn: hostOn.map((id) => nameOfMachine(view, id)) }),

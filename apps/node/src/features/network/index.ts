@@ -35,6 +35,7 @@ export type { MachineNetwork } from "./machine-network.js";
 export { reachableResolvers } from "./resolvers.js";
 export { networkSettings } from "./settings.js";
 export { soleContainers } from "./sole-containers.js";
+export { namedNetworks } from "./subnets/routes.js";
 
 const CAPABILITY = "network";
 

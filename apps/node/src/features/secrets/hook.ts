@@ -1,4 +1,3 @@
-import { isUtf8 } from "node:buffer";
 import { messageOf, sleep } from "@flotilla/internal";
 import type {
   PreparationHook,
@@ -6,11 +5,12 @@ import type {
   Prepared,
   PreparedFile,
 } from "@flotilla/supervisor";
-import type { SecretReference, UnitModel } from "@flotilla/units";
+import type { UnitModel } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { MemoryDirectory } from "./memory-directory.js";
 import { referencesOf, usesSecrets } from "./references.js";
 import { referenceOf, secretPins, valueId } from "./usage.js";
+import { variablesOf, variableText } from "./variables.js";
 
 /** The sources of values for {@link SecretHook}. */
 export interface SecretHookOptions {
@@ -19,8 +19,6 @@ export interface SecretHookOptions {
   readonly fetch: (id: string, signal: AbortSignal) => Promise<Uint8Array>;
 }
 
-/** Linux's MAX_ARG_STRLEN, which includes the name, `=` and the final NUL. */
-const VARIABLE_BYTES_MAX = 128 * 1024;
 const RETRY_MS = { first: 100, max: 3_000 };
 
 /** Gives a unit its secrets and config files before it starts. */
@@ -106,35 +104,4 @@ export class SecretHook implements PreparationHook {
 function withHint(error: unknown): string {
   const hint = NodeError.is(error) ? error.hint : undefined;
   return hint === undefined ? messageOf(error) : `${messageOf(error)}; hint: ${hint}`;
-}
-
-function variableText({ kind, name, target }: SecretReference, value: Uint8Array): string {
-  const refuse = (reason: string): never => {
-    throw new NodeError("bad-unit", `cannot put ${kind} ${name} into $${target}: ${reason}`, {
-      hint: "use type=mount or type=credential",
-    });
-  };
-  if (value.includes(0) || !isUtf8(value)) refuse("it is not UTF-8 text");
-  if (target.length + value.length + 2 > VARIABLE_BYTES_MAX) refuse("it is larger than 128 KiB");
-  return Buffer.from(value).toString("utf8");
-}
-
-/** Errors never quote the value, as those of JSON.parse do. */
-function variablesOf(reference: SecretReference, value: Uint8Array): [string, string][] {
-  const invalid = new NodeError(
-    "bad-unit",
-    `cannot read variables from ${reference.kind} ${reference.name}: it is not a JSON object of strings`,
-    { hint: 'set it to a value such as {"NAME": "value"}' },
-  );
-  let json: unknown;
-  try {
-    json = JSON.parse(Buffer.from(value).toString("utf8"));
-  } catch {
-    throw invalid;
-  }
-  if (typeof json !== "object" || json === null || Array.isArray(json)) throw invalid;
-  return Object.entries(json).map(([target, text]) => {
-    if (typeof text !== "string" || !/^[^=\0]+$/.test(target)) throw invalid;
-    return [target, variableText({ ...reference, target }, Buffer.from(text))];
-  });
 }

@@ -16,6 +16,7 @@ import { askThrough, secretPeerRoutes } from "./routes/peer-routes.js";
 import { secretRoutes } from "./routes/secret-routes.js";
 import type { Sealer } from "./sealer.js";
 import { secretClaims } from "./usage.js";
+import { type VariableSet, variablesOf } from "./variables.js";
 import { type RemovalGuard, Vault } from "./vault.js";
 
 export { type ClusterKey, clusterKeyPath, readClusterKeys } from "./cluster-key.js";
@@ -25,6 +26,7 @@ export { findTmpfs } from "./memory-directory.js";
 export { referencesOf } from "./references.js";
 export { type Sealer, unsealWith } from "./sealer.js";
 export { currentVersion, referenceOf, usesOf, valueId } from "./usage.js";
+export { variableSetsOf } from "./variables.js";
 export { noNewUses, removalOps, type Vault, valueKey } from "./vault.js";
 
 /** How soon values that no unit on this machine needs are deleted from tmpfs. */
@@ -41,6 +43,8 @@ export interface Secrets extends Feature {
   readonly sealer: Sealer;
   readonly vault: Vault;
   readonly delivery: Delivery;
+  /** Returns names and values. A worker gets only the sets that its units or consumers need. */
+  readVariables(set: VariableSet, signal: AbortSignal): Promise<[string, string][]>;
   /** Returns the text of the cluster key and the retired ones. Only a manager can. */
   exportKey(): Promise<string>;
 }
@@ -111,10 +115,20 @@ async function openSecrets(
     });
   }
 
+  /** The cache keeps a value available without a quorum. */
+  async function readValue(id: string, signal: AbortSignal): Promise<Uint8Array> {
+    const cached = await memory.read(id);
+    if (cached !== undefined) return cached;
+    const value = await delivery.fetch(id, signal);
+    await memory.write(id, value);
+    return value;
+  }
+
   return {
     sealer: ring,
     vault,
     delivery,
+    readVariables: async (set, signal) => variablesOf(set, await readValue(set.id, signal)),
     exportKey: () => ring.export(),
     capabilities: ["variable-sets", ...(tmpfs === undefined ? [] : ["secrets"])],
     hooks: [hook],

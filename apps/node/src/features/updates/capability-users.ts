@@ -28,6 +28,7 @@ const WITHOUT_USERS = [
   "context-cache",
   "docker-engine",
   "freezer",
+  "host-config",
   "images",
   "manager",
   "no-container-init",

@@ -250,6 +250,9 @@ const schemas = {
         address: v.exactOptional(v.string()),
         /** Its latest exit. A signal counts as 128 plus its number. */
         exitCode: v.exactOptional(v.number()),
+        finishedAt: v.exactOptional(v.number()),
+        /** The latest OOM kill of one of its processes, or 0 if there was none. */
+        oomKilledAt: v.exactOptional(v.number()),
       }),
     ),
     /** The container has a process, but its program has not started yet. */

@@ -3,6 +3,7 @@
 import type { MountBackup } from "../backups.js";
 import type { CheckpointPolicy } from "../checkpoints.js";
 import type { CopyRequest } from "../copies.js";
+import type { DeclaredHostConfig } from "../docker-socket.js";
 import type { PathMount } from "../paths.js";
 import type { ProjectResources } from "../projects.js";
 import type { ProjectSource } from "../sources.js";
@@ -75,6 +76,8 @@ export interface UpRequest {
     readonly profiles?: readonly string[];
     /** The entries of `expose`, if it has `profiles` here. */
     readonly exposed?: readonly string[];
+    /** Like `exposed`. The managers need the capability `host-config`. */
+    readonly hostConfig?: DeclaredHostConfig;
   }[];
   /**
    * The local paths that these services mount. Their treatments are stored once the deployment has

@@ -1,7 +1,7 @@
 import type { KilledContainer } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { printable } from "../../../output/printable.js";
-import { untilStopped } from "../stop-containers.js";
+import { lifecycleOf } from "../../docker/cluster-lifecycle.js";
 import { type FindUnconfirmed, stopLine } from "../unreachable.js";
 
 /** Waits until the containers that a signal stops are down, and prints a line for each. */
@@ -14,7 +14,7 @@ export async function reportKill(
   if (!killed.some(({ isSignalled }) => isSignalled)) context.warn("no container to kill");
 
   const stopped = new Set(killed.flatMap(({ unit, isStopped }) => (isStopped ? unit : [])));
-  if (stopped.size > 0) await untilStopped(context.api, stopped);
+  if (stopped.size > 0) await lifecycleOf(context).untilStopped(stopped);
 
   // The containers of a global service have one name, and share a line.
   const lines = new Set<string>();

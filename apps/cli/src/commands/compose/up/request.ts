@@ -1,4 +1,9 @@
-import type { UpRequest, WantedService } from "@flotilla/client";
+import {
+  type DeclaredHostConfig,
+  HOST_CONFIG_CAPABILITY,
+  type UpRequest,
+  type WantedService,
+} from "@flotilla/client";
 import type { Service } from "@flotilla/compose";
 import { resourcesOf } from "../ownership.js";
 import { keepsSources } from "../source/recorded.js";
@@ -95,12 +100,34 @@ function definesFailure(service: Service | undefined): boolean {
 }
 
 /** Lists every service with its profiles and exposed ports. A rollback needs those of inactive ones too. */
-function declaredServices({ project, data }: ReadProject): NonNullable<UpRequest["declared"]> {
+function declaredServices({
+  project,
+  data,
+  machines,
+}: ReadProject): NonNullable<UpRequest["declared"]> {
+  const takesHostConfig = machines.every(({ capabilities }) =>
+    capabilities?.includes(HOST_CONFIG_CAPABILITY),
+  );
   const known = new Map(Object.entries({ ...data.wholeProject?.services, ...project.services }));
   return [...Object.keys(project.services), ...project.disabledServices].map((service) => {
     const definition = known.get(service);
     if (definition === undefined) return { service };
     const { profiles = [], expose: exposed = [] } = definition;
-    return { service, profiles, ...(exposed.length > 0 && { exposed }) };
+    const hostConfig = takesHostConfig ? hostConfigOf(definition) : undefined;
+    return {
+      service,
+      profiles,
+      ...(exposed.length > 0 && { exposed }),
+      ...(hostConfig && { hostConfig }),
+    };
   });
+}
+
+function hostConfigOf({
+  volumes_from: volumesFrom = [],
+  restart,
+  deploy,
+}: Service): DeclaredHostConfig | undefined {
+  const unlessStopped = (deploy?.restart_policy?.condition ?? restart) === "unless-stopped";
+  return volumesFrom.length > 0 || unlessStopped ? { volumesFrom, unlessStopped } : undefined;
 }

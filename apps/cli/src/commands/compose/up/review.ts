@@ -1,6 +1,7 @@
 import type { Context } from "../../../context.js";
 import { pauseWarning } from "../checkpoints.js";
 import { printNotices } from "../notices.js";
+import { hiddenVariableRows } from "./hidden-variables.js";
 import { digestOf } from "./images.js";
 import { warnOfUnknownNetworks } from "./networks.js";
 import type { UpOptions } from "./options.js";
@@ -48,7 +49,8 @@ export async function review(
   const pathRows = data.hostPathRows(services);
   const platforms = platformRows(services, images, machines);
   const sockets = await socketRows(context, services, plan.copy !== undefined);
-  await output.say(planText(plan, deployments, [...pathRows, ...platforms, ...sockets]));
+  const hidden = await hiddenVariableRows(context, project, services);
+  await output.say(planText(plan, deployments, [...pathRows, ...platforms, ...sockets, ...hidden]));
 
   const pause = pauseWarning(plan);
   if (pause) context.warn(pause);

@@ -11,13 +11,17 @@ const SCOPES: Readonly<Record<DockerSocketUser["scope"], string>> = {
 };
 
 /** Describes what a container can do through its socket. */
-export function accessText({ access, scope, isExplicit, hostOn }: DockerSocketUser): string {
+export function accessText(user: DockerSocketUser): string {
+  const { access, scope, isExplicit, hostOn, granted = [] } = user;
   if (access === "host") {
     return `host: the machine's Docker, which makes it root there${isExplicit ? "" : `; ${SWITCH}`}`;
   }
   const verbs = access === "read" ? "sees" : "sees, stops, starts and enters";
   const others = hostOn ? `; host on ${hostOn.join(", ")}, where Docker runs; ${SWITCH}` : "";
-  return `${access}: ${verbs} ${SCOPES[scope]}${others}`;
+  const hidden =
+    access === "control" || granted.includes("variables") ? "" : ", without their secret variables";
+  const grants = granted.length > 0 ? `; granted: ${granted.join(", ")}` : "";
+  return `${access}: ${verbs} ${SCOPES[scope]}${hidden}${grants}${others}`;
 }
 
 /** A proxy or a log viewer that gets the machine's Docker by default starts, but finds nothing. */

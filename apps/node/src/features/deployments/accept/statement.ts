@@ -71,8 +71,8 @@ function settingsIn(service: WantedService): ServiceSettings {
 }
 
 function withProfiles(services: NonNullable<UnattendedUp["declared"]>): Statement["profiles"] {
-  return services.flatMap(({ service, profiles, exposed }) =>
-    profiles ? { service, profiles, ...(exposed && { exposed }) } : [],
+  return services.flatMap(({ service, profiles, ...shown }) =>
+    profiles ? { service, profiles, ...shown } : [],
   );
 }
 

@@ -120,7 +120,17 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     declared: optional(
       v.pipe(
         v.array(
-          v.strictObject({ service: name, profiles: optional(names), exposed: optional(names) }),
+          v.strictObject({
+            service: name,
+            profiles: optional(names),
+            exposed: optional(names),
+            hostConfig: optional(
+              v.strictObject({
+                volumesFrom: optional(names),
+                unlessStopped: optional(v.boolean()),
+              }),
+            ),
+          }),
         ),
         v.maxLength(NAMES_MAX),
       ),

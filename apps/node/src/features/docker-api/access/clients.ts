@@ -1,15 +1,28 @@
 import type { DockerDetails } from "@flotilla/client/docker";
 import { containerHostName } from "@flotilla/units";
 import { isConfined } from "../../../state/confined.js";
+import { isInCopy } from "../../../state/copy-pin.js";
+import { fileOn } from "../../../state/file-on.js";
+import type { FeatureContext } from "../../feature.js";
+import type { Ownership } from "../../projects/index.js";
+import { settingOf } from "../records.js";
 import type { Entry } from "../view/entries.js";
-import { type ContainerFile, scopeOf } from "./mount.js";
+import { grantedTo, type ServiceName } from "./grants.js";
+import { accessOf, type ContainerFile, scopeOf } from "./mount.js";
+import { ownerOf } from "./owner.js";
 
 /** The caller on one socket. */
 export interface DockerClient {
   readonly access: "read" | "control";
+  /** It also reads the variables that the cluster stores as secrets. */
+  readonly seesAllVariables?: boolean;
   /** Absent on the machine's own socket. */
   readonly container?: {
     readonly unit: string;
+    /** The hash of the file that it runs. */
+    readonly hash: string;
+    /** Absent unless it is a replica of a service. */
+    readonly service: ServiceName | undefined;
     readonly hostName: string;
     readonly networks: readonly string[];
     /** A limited credential has deployed it. */
@@ -24,51 +37,101 @@ export interface DockerClient {
 /** Root on the machine. */
 export const MACHINE_CLIENT: DockerClient = { access: "control" };
 
-/** Describes a container that has Flotilla's socket. `project` is the one that owns it. */
-export function clientOf(
-  file: ContainerFile,
-  facts: { access: DockerClient["access"]; machine: string; project: string | undefined },
-): DockerClient {
-  const { name, container, fleet } = file.model;
+/** The parts of the daemon that decide about a container's rights. */
+export interface AccessSource extends Pick<FeatureContext, "view" | "models"> {
+  readonly ownership: Pick<Ownership, "ownerOf">;
+}
+
+/** A container that has Flotilla's socket. */
+export interface SocketHolder extends ContainerFile {
+  readonly hash: string;
+  readonly machine: string;
+  /** The access that its file gives it. */
+  readonly access: DockerClient["access"];
+}
+
+/** Describes a container with the rights that it has now. */
+export function clientOf(holder: SocketHolder, source: AccessSource): DockerClient {
+  const { name, container, fleet } = holder.model;
+  const owner = ownerOf(name.name, holder, source);
+
+  // A file cannot gain the grants of another project by naming it.
+  const { compose } = source.models.get(name.name, holder);
+  const service = compose?.project === owner ? compose : undefined;
+  const granted = grantedTo(service, source.view);
+
   return {
-    access: facts.access,
+    access: granted.includes("control") ? "control" : holder.access,
+    seesAllVariables: granted.includes("variables"),
     container: {
       unit: name.name,
+      hash: holder.hash,
+      service,
       hostName: containerHostName(name, container ?? {}),
       networks: container?.networks.map((network) => network.name) ?? [],
-      isConfined: isConfined(file.content),
+      isConfined: isConfined(holder.content),
     },
-    ...(scopeOf(file) === "project" && { project: facts.project ?? "" }),
-    ...(fleet.global && { machine: facts.machine }),
+    ...(scopeOf(holder) === "project" && { project: owner ?? "" }),
+    ...(fleet.global && { machine: holder.machine }),
   };
 }
 
+/** Describes a unit as a client, if the cluster runs it on this machine with Flotilla's socket. */
+export function clientOn(
+  machine: string,
+  unit: string,
+  source: AccessSource,
+): DockerClient | undefined {
+  const { view, models } = source;
+  const stored = fileOn(view, unit, machine);
+  const model = stored && models.get(unit, stored).model;
+  if (stored === undefined || model === undefined) return undefined;
+
+  const isThere = model.fleet.global || view.schedule.get(unit)?.value.machine === machine;
+  const file = { ...stored, model };
+  const access = accessOf(file, settingOf(view), machine);
+  if (!isThere || access === undefined || access === "host") return undefined;
+  return clientOf({ ...file, access, machine }, source);
+}
+
 /** The facts that decide who sees a container. */
-export type Visibility = Pick<Entry, "owner" | "machine" | "isInCopy">;
+type Visibility = Pick<Entry, "owner" | "machine" | "isInCopy">;
 
 /**
  * Tells whether a container exists for a client. A copy exists only for itself: a proxy derives
  * routes from labels, variables and even the service's name, and the copy has production's.
  */
-export function sees(client: DockerClient, { owner, machine, isInCopy }: Visibility): boolean {
+function sees(client: DockerClient, { owner, machine, isInCopy }: Visibility): boolean {
   if (client.machine !== undefined && client.machine !== machine) return false;
   return client.project === undefined ? !isInCopy : client.project === owner;
 }
 
+/** Like {@link sees}, for a unit of the cluster. */
+export function seesUnit(client: DockerClient, unit: string, source: AccessSource): boolean {
+  const { view, models } = source;
+  const stored = view.units.get(unit)?.value;
+  if (stored === undefined) return false;
+  const { model, compose, oneOff } = models.get(unit, stored);
+  if (model?.container === undefined || (compose ?? oneOff) === undefined) return false;
+  const machine = model.fleet.global ? client.machine : view.schedule.get(unit)?.value.machine;
+  const owner = ownerOf(unit, stored, source);
+  return sees(client, { owner, machine, isInCopy: isInCopy(stored.content) });
+}
+
 /**
- * Returns a container as a client sees it. The labels and variables of a limited credential would
- * configure other projects' proxies and schedulers, so those get them only on a network that they share.
+ * Tells whether a client gets a container's labels and variables. Those of a limited credential would
+ * configure other projects' proxies and schedulers, so these get them only on a network that they share.
  */
+export function readsSettings({ container, project }: DockerClient, entry: Entry): boolean {
+  if (!entry.isConfined || container === undefined || project !== undefined) return true;
+  return entry.details.networks.some((name) => container.networks.includes(name));
+}
+
+/** Returns a container as a client sees it. */
 export function shownTo(client: DockerClient, entry: Entry): DockerDetails | undefined {
   if (!sees(client, entry)) return undefined;
   const { details, owner = "" } = entry;
-  const { container, project } = client;
-  const isTrusted =
-    !entry.isConfined ||
-    container === undefined ||
-    project !== undefined ||
-    details.networks.some((name) => container.networks.includes(name));
-  if (isTrusted) return details;
+  if (readsSettings(client, entry)) return details;
   return {
     ...details,
     labels: { "com.docker.compose.project": owner },

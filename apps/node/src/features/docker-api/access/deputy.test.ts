@@ -31,7 +31,7 @@ const deputy = containerDeputy({
   view: {
     units,
     rollouts: new Map(),
-    records: { dockerSocket: new Map() },
+    records: { dockerSocket: new Map(), dockerGrant: new Map() },
     schedule: new Map([...units.keys()].map((name) => [name, { value: { machine: "w1" } }])),
   },
   models: new UnitModels(),

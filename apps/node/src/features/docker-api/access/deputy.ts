@@ -4,19 +4,11 @@ import * as v from "valibot";
 import { liveManagers } from "../../../api/auth/managers.js";
 import { type Deputy, ON_BEHALF_HEADER, readJson } from "../../../api/router.js";
 import { NodeError } from "../../../errors.js";
-import { isInCopy } from "../../../state/copy-pin.js";
-import { fileOn } from "../../../state/file-on.js";
 import type { FeatureContext } from "../../feature.js";
-import type { Ownership } from "../../projects/index.js";
-import { settingOf } from "../records.js";
-import { clientOf, type DockerClient, sees } from "./clients.js";
-import { accessOf } from "./mount.js";
-import { ownerOf } from "./owner.js";
+import { type AccessSource, clientOn, type DockerClient, seesUnit } from "./clients.js";
 
 /** The parts of the daemon that decide about a container's requests. */
-export interface DeputyOptions extends Pick<FeatureContext, "view" | "models" | "machineId"> {
-  readonly ownership: Pick<Ownership, "ownerOf">;
-}
+export type DeputyOptions = AccessSource & Pick<FeatureContext, "machineId">;
 
 /** The requests of Flotilla's API that Docker's API needs, without the prefix. `*` stands for a name. */
 const ALLOWED: Readonly<Record<string, DockerClient["access"]>> = {
@@ -62,18 +54,6 @@ export function containerDeputy(options: DeputyOptions): Deputy {
   };
 }
 
-function clientOn(machine: string, unit: string, options: DeputyOptions): DockerClient | undefined {
-  const { view, models } = options;
-  const stored = fileOn(view, unit, machine);
-  const model = stored && models.get(unit, stored).model;
-  if (stored === undefined || model === undefined) return undefined;
-  const isThere = model.fleet.global || view.schedule.get(unit)?.value.machine === machine;
-  const file = { model, content: stored.content };
-  const access = accessOf(file, settingOf(view), machine);
-  if (!isThere || access === undefined || access === "host") return undefined;
-  return clientOf(file, { access, machine, project: ownerOf(unit, stored, options) });
-}
-
 async function mayMake(
   client: DockerClient,
   request: IncomingMessage,
@@ -94,17 +74,6 @@ async function mayMake(
   if (route === "PUT units/*" && !v.is(DesiredOnly, await readJson(request))) return false;
   if (kind === "deployments") return (client.project ?? name) === name;
   return kind !== "units" || seesUnit(client, name, options);
-}
-
-function seesUnit(client: DockerClient, unit: string, options: DeputyOptions): boolean {
-  const { view, models } = options;
-  const stored = view.units.get(unit)?.value;
-  if (stored === undefined) return false;
-  const { model, compose, oneOff } = models.get(unit, stored);
-  if (model?.container === undefined || (compose ?? oneOff) === undefined) return false;
-  const machine = model.fleet.global ? client.machine : view.schedule.get(unit)?.value.machine;
-  const owner = ownerOf(unit, stored, options);
-  return sees(client, { owner, machine, isInCopy: isInCopy(stored.content) });
 }
 
 /**

@@ -6,6 +6,8 @@ import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
 import { type DockerClient, shownTo } from "../access/clients.js";
 import { apiFor } from "../access/deputy.js";
+import type { VariableSource } from "../access/variables.js";
+import type { RefusedCall } from "../refusals.js";
 import type { Catalog } from "../view/catalog.js";
 import type { Entry } from "../view/entries.js";
 import type { UsageSampler } from "../view/usage.js";
@@ -16,10 +18,11 @@ export const API_VERSION = "1.51";
 
 /** The parts of the daemon that the endpoints use. */
 export interface Backend
-  extends Pick<
-    FeatureContext,
-    "config" | "directory" | "member" | "view" | "models" | "peers" | "machineId"
-  > {
+  extends VariableSource,
+    Pick<
+      FeatureContext,
+      "config" | "directory" | "member" | "view" | "models" | "peers" | "machineId"
+    > {
   readonly ownership: Pick<Ownership, "ownerOf">;
   readonly sampler: UsageSampler;
 }
@@ -55,6 +58,16 @@ export class DockerError extends Error {
   constructor(status: number, message: string) {
     super(message);
     this.status = status;
+  }
+}
+
+/** The error for a call that Docker would have served. It also becomes a finding. */
+export class Refusal extends DockerError {
+  readonly call: RefusedCall;
+
+  constructor(call: RefusedCall, status = 403) {
+    super(status, `${call.message}; ${call.hint}`);
+    this.call = call;
   }
 }
 

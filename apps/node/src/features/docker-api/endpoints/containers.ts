@@ -6,6 +6,8 @@ import {
   portsOf,
   statusText,
 } from "@flotilla/client/docker";
+import { readsSettings } from "../access/clients.js";
+import { readSecretVariables } from "../access/variables.js";
 import type { Entry } from "../view/entries.js";
 import {
   type DockerCall,
@@ -18,8 +20,6 @@ import {
   visible,
 } from "./call.js";
 import { byFlag, byLabel, byPattern, type FilterOf, readFilters, testOf } from "./filters.js";
-import { endpointsOf, networkId } from "./networks.js";
-import * as zero from "./zero-values.js";
 
 /** Clients ask for states that no container of Flotilla has. */
 const WORDS: Readonly<Record<string, readonly string[]>> = {
@@ -46,11 +46,18 @@ export const listContainers: Endpoint = (call) => {
 };
 
 /** `GET /containers/ID/json`. */
-export const inspect: Endpoint = (call) => {
+export const inspect: Endpoint = async (call) => {
+  const { client, backend, response, signal } = call;
   const entry = findContainer(call);
-  const text = inspections.get(entry) ?? `${JSON.stringify(inspectionOf(entry))}\n`;
-  inspections.set(entry, text);
-  replyWith(call.response, text);
+  if (client.seesAllVariables && readsSettings(client, entry)) {
+    const variables = await readSecretVariables(entry, backend, signal);
+    return reply(response, inspectionOf(call, entry, variables));
+  }
+
+  const text = inspections.get(entry) ?? `${JSON.stringify(inspectionOf(call, entry))}\n`;
+  // The IDs of other containers can change while this one does not.
+  if (!entry.details.declared?.volumesFrom?.length) inspections.set(entry, text);
+  replyWith(response, text);
 };
 
 function isUp({ dockerState }: DockerDetails): boolean {
@@ -75,8 +82,6 @@ function filtersOf(call: DockerCall): Record<string, FilterOf<Entry>> {
     ...Object.fromEntries(shared),
     name: byPattern(({ details: { name } }) => [name, `/${name}`]),
     label: byLabel(({ details }) => details.labels),
-    network: (value) => (entry) =>
-      entry.details.networks.some((name) => name === value || networkId(name).startsWith(value)),
     before: byAge(-1),
     since: byAge(1),
     "is-task": byFlag(() => false),
@@ -105,7 +110,7 @@ function summaryOf(entry: Entry): object {
   const { details, createdAt } = entry;
   const known = summaries.get(details);
   if (known !== undefined) return known;
-  const { Mounts, HostConfig } = inspectContainer(details);
+  const { Mounts, HostConfig, NetworkSettings } = inspectContainer(details);
   const summary = {
     Id: details.id,
     Names: [`/${details.name}`],
@@ -117,44 +122,33 @@ function summaryOf(entry: Entry): object {
     Labels: details.labels,
     State: details.dockerState,
     HostConfig: { NetworkMode: HostConfig["NetworkMode"] },
-    NetworkSettings: { Networks: endpointsOf(details) },
-    Mounts: Mounts.map((mount) => ({ ...zero.MOUNT, ...mount })),
+    NetworkSettings: { Networks: NetworkSettings.Networks },
+    Mounts,
   };
   summaries.set(details, summary);
   return summary;
 }
 
-function inspectionOf({ details, createdAt, hostName, restartPolicy }: Entry): object {
-  const known = inspectContainer(details);
-  const { Health } = known.State;
-  const published = Object.entries(known.NetworkSettings.Ports).filter(([, bindings]) => bindings);
+function inspectionOf(call: DockerCall, entry: Entry, variables?: Record<string, string>): object {
+  const { details, createdAt, hostName } = entry;
+  const known = inspectContainer(details, variables);
   return {
-    ...zero.CONTAINER,
     ...known,
     Created: new Date(createdAt).toISOString(),
-    State: {
-      ...zero.STATE,
-      ...known.State,
-      Health: Health && { ...Health, FailingStreak: 0, Log: [] },
-    },
-    Mounts: known.Mounts.map((mount) => ({ ...zero.MOUNT, ...mount })),
-    Config: { ...zero.CONFIG, ...known.Config, Hostname: hostName },
-    HostConfig: {
-      ...zero.HOST_CONFIG,
-      ...known.HostConfig,
-      AutoRemove: details.isTemporary,
-      Binds: details.mounts.flatMap(({ kind, source, destination, readOnly }) =>
-        kind === "bind" || kind === "volume"
-          ? `${source}:${destination}:${readOnly ? "ro" : "rw"}`
-          : [],
-      ),
-      PortBindings: Object.fromEntries(published),
-      RestartPolicy: { Name: restartPolicy, MaximumRetryCount: 0 },
-    },
-    NetworkSettings: {
-      ...zero.NETWORK_SETTINGS,
-      ...known.NetworkSettings,
-      Networks: endpointsOf(details),
-    },
+    Config: { ...known.Config, Hostname: hostName },
+    HostConfig: { ...known.HostConfig, VolumesFrom: volumesFrom(call, details) },
   };
+}
+
+/** Docker Compose replaces each service of `volumes_from` by the ID of its first container. */
+function volumesFrom(call: DockerCall, { declared, project }: DockerDetails): string[] | undefined {
+  if (!declared?.volumesFrom?.length) return undefined;
+  const replicas = visible(call)
+    .map(({ details }) => details)
+    .filter((other) => other.project === project && !other.isOneOff);
+
+  return declared.volumesFrom.flatMap((source) => {
+    const [service] = source.split(":");
+    return replicas.findLast((replica) => replica.service === service)?.id ?? [];
+  });
 }

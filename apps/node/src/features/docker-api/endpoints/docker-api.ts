@@ -1,13 +1,15 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import { ClientError } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
 import { describeError } from "../../../api/http-errors.js";
 import type { FeatureContext } from "../../feature.js";
 import type { DockerClient } from "../access/clients.js";
+import type { Refusals, RefusedCall } from "../refusals.js";
 import { CONNECTIONS_MAX } from "../sockets/files.js";
 import { Catalog, type CatalogOptions } from "../view/catalog.js";
 import { UsageSampler } from "../view/usage.js";
-import { API_VERSION, type Backend, DockerError, reply } from "./call.js";
+import { API_VERSION, type Backend, DockerError, Refusal, reply } from "./call.js";
 import { Execs } from "./execs.js";
 import { ping } from "./system.js";
 import { endpointFor } from "./table.js";
@@ -22,7 +24,9 @@ const HEADERS = new Map([
   ["Server", "Flotilla"],
 ]);
 
-type DockerApiOptions = CatalogOptions & Pick<FeatureContext, "log">;
+interface DockerApiOptions extends CatalogOptions, Pick<Backend, "secrets"> {
+  readonly refusals: Pick<Refusals, "note">;
+}
 
 /** A request as a server has received it. */
 export interface Exchange {
@@ -50,7 +54,7 @@ export class DockerApi {
     this.#options = options;
 
     const { config, directory, member, view, models, peers, machineId } = context;
-    const { ownership, units } = options;
+    const { ownership, secrets, units } = options;
     const sampler = new UsageSampler(context, units.supervisor);
     this.#backend = {
       config,
@@ -61,6 +65,7 @@ export class DockerApi {
       peers,
       machineId,
       ownership,
+      secrets,
       sampler,
     };
   }
@@ -76,6 +81,8 @@ export class DockerApi {
       await this.#answer(exchange);
     } catch (error) {
       const [status, message] = describe(error);
+      const refused = refusedCall(error, status);
+      if (refused !== undefined) this.#options.refusals.note(caller(), refused);
       if (response.headersSent) response.destroy();
       else reply(response, { message }, status);
     } finally {
@@ -101,7 +108,7 @@ export class DockerApi {
     const [, minor, path = "", search] =
       /^(?:\/v\d+\.(\d+))?([^?]*)\??(.*)$/s.exec(request.url ?? "") ?? [];
     if (path === "/_ping") return ping({ response });
-    const [endpoint, name] = endpointFor(`${request.method} ${path}`, caller().access);
+    const [endpoint, name] = endpointFor(`${request.method} ${path}`, caller());
     this.#catalog ??= new Catalog(this.#options);
     const catalog = this.#catalog;
     const entries = await catalog.read();
@@ -122,6 +129,15 @@ export class DockerApi {
       backend: this.#backend,
     });
   }
+}
+
+/** Describes an error that Docker would not have had. The cluster's access rules also cause some. */
+function refusedCall(error: unknown, status: number): RefusedCall | undefined {
+  if (error instanceof Refusal) return error.call;
+  if (status !== 403) return undefined;
+  const hint =
+    (ClientError.is(error) && error.hint) || "configure the program not to make this call";
+  return { kind: "unsupported", message: messageOf(error), hint };
 }
 
 /** Docker's errors have only a message, so it includes the hint. */

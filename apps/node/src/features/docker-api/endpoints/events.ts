@@ -1,10 +1,10 @@
 import { once } from "node:events";
+import { networkDriver, networkId } from "@flotilla/client/docker";
 import { limited } from "../../../limited.js";
 import { type DockerClient, shownTo } from "../access/clients.js";
 import type { LoggedChange } from "../view/event-log.js";
 import { type Endpoint, timeOf } from "./call.js";
 import { byLabel, type FilterOf, readFilters, testOf } from "./filters.js";
-import { driverOf, networkId } from "./networks.js";
 
 /** A client that has this many unread bytes is disconnected, so that it lists the containers again. */
 const UNREAD_BYTES_MAX = 4 * 1024 * 1024;
@@ -75,7 +75,7 @@ function eventOf(change: LoggedChange, client: DockerClient): DockerEvent | unde
   if (details === undefined) return undefined;
   const { id, name, imageName: image, labels } = details;
   if (network !== undefined) {
-    const Attributes = { container: id, name: network, type: driverOf(network) };
+    const Attributes = { container: id, name: network, type: networkDriver(details, network) };
     return { Type: "network", Action, Actor: { ID: networkId(network), Attributes } };
   }
   const Actor = { ID: id, Attributes: { ...labels, ...attributes, image, name } };

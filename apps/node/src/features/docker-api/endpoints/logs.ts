@@ -1,6 +1,8 @@
-import type { JournalLine, JournalQuery } from "@flotilla/client";
+import { ClientError, type JournalLine, type JournalQuery } from "@flotilla/client";
+import { logTime, logTimeText, ownLinesOf } from "@flotilla/client/docker";
 import { anySignal } from "@flotilla/internal";
 import { limited } from "../../../limited.js";
+import { departuresOf } from "../../../state/departures.js";
 import type { Entry } from "../view/entries.js";
 import {
   type DockerCall,
@@ -31,31 +33,34 @@ export const logs: Endpoint = async (call) => {
   const entry = findContainer(call);
   const { id, startedAt, dockerState } = entry.details;
   const isTerminal = entry.hasTerminal;
-  const [sinceMs = 0, untilMs = Infinity] = ["since", "until"].map((name) => {
-    const time = timeOf(call, name);
-    return time === undefined ? undefined : Number(time / 1_000n) / 1_000;
-  });
+  const earliest = timeOf(call, "since") ?? 0n;
+  const latest = timeOf(call, "until") ?? Infinity;
   const hasTimes = flag(call, "timestamps");
   response.setHeader("Content-Type", streamType(isTerminal, call.minor));
 
   async function print(batches: Batches): Promise<void> {
     for await (const batch of batches) {
-      const frames = batch.flatMap(({ source, timestamp, message }) => {
-        const stream = streams.find((one) => one === source);
-        if (stream === undefined || timestamp < sinceMs || timestamp > untilMs) return [];
-        const time = hasTimes ? new Date(timestamp).toISOString().replace("Z", "000000Z ") : "";
-        const line = `${time}${message.replace(/\n$/, "")}\n`;
-        return frameOf(stream, Buffer.from(line), isTerminal);
+      const frames = batch.flatMap((line) => {
+        const stream = streams.find((one) => one === line.source);
+        const time = logTime(line);
+        if (stream === undefined || time < earliest || time > latest) return [];
+        const prefix = hasTimes ? `${logTimeText(line)} ` : "";
+        const text = `${prefix}${line.message.replace(/\n$/, "")}\n`;
+        return frameOf(stream, Buffer.from(text), isTerminal);
       });
       if (frames.length > 0) await send(response, Buffer.concat(frames), signal);
     }
   }
 
-  const read = journalReader(call, entry, Math.floor(sinceMs));
+  const read = journalReader(call, entry, Number(earliest / 1_000_000n));
   const tail = /^\d+$/.test(query.get("tail") ?? "") ? Number(query.get("tail")) : undefined;
   const past = read(tail === undefined ? {} : { lines: tail + TAIL_MARGIN }, signal);
-  await print(tail === undefined || tail > TAIL_MAX ? past : lastLines(past, tail));
-  const leftMs = untilMs - Date.now();
+  await print(tail === undefined || tail > TAIL_MAX ? past : lastLines(past, tail)).catch(
+    (error: unknown) => {
+      if (!hasNeverStarted(call, entry, error)) throw error;
+    },
+  );
+  const leftMs = Math.ceil(Number(latest) / 1e6) - Date.now();
   if (flag(call, "follow") && dockerState === "running" && leftMs > 0) {
     response.flushHeaders();
     const exited = new AbortController();
@@ -76,6 +81,12 @@ export const logs: Endpoint = async (call) => {
   response.end();
 };
 
+/** Tells whether a read has failed only because no machine has had the container. Its log is then empty. */
+function hasNeverStarted({ backend }: DockerCall, { details }: Entry, error: unknown): boolean {
+  const hasNoMachine = ClientError.is(error) && error.code === "not-found";
+  return hasNoMachine && departuresOf(backend.view, details.unit.name).length === 0;
+}
+
 /** Returns a function that yields the container's own lines, apart from those that it has yielded before. */
 function journalReader(call: DockerCall, entry: Entry, sinceMs: number) {
   const { machine, details } = entry;
@@ -87,7 +98,12 @@ function journalReader(call: DockerCall, entry: Entry, sinceMs: number) {
     const isNew = ({ timestamp, cursor }: JournalLine): boolean =>
       seen === undefined || timestamp > seen.timestamp || cursor > seen.cursor;
     const since = seen?.timestamp ?? sinceMs;
-    const whole = { ...query, ...(machine && { machine }), ...(since > 0 && { since }) };
+    const whole = {
+      ...query,
+      ...ownLinesOf(details),
+      ...(machine && { machine }),
+      ...(since > 0 && { since }),
+    };
     const api = readingApi(call, entry);
     for await (const batch of api.journalBatches(details.unit.name, whole, { signal })) {
       last = batch.at(-1) ?? last;

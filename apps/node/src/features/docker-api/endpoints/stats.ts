@@ -11,7 +11,12 @@ import {
   reply,
 } from "./call.js";
 import { send } from "./frames.js";
-import { BLOCK_IO, NEVER } from "./zero-values.js";
+
+/** Go's zero time, which stands for a sample that was not taken. */
+const NEVER = "0001-01-01T00:00:00Z";
+
+/** No device is measured. Clients iterate over these lists without looking for them first. */
+const BLOCK_IO = { io_service_bytes_recursive: [], io_serviced_recursive: [] };
 
 /** `GET /containers/ID/stats`. */
 export const stats: Endpoint = async (call) => {
@@ -76,9 +81,8 @@ function statsObject({ details }: Entry, limit: number, usage?: Usage, previous?
 
 function cpuObject(usage: Usage | undefined): object {
   return {
-    cpu_usage: { total_usage: usage?.cpuNs ?? 0, usage_in_kernelmode: 0, usage_in_usermode: 0 },
+    cpu_usage: { total_usage: usage?.cpuNs ?? 0 },
     ...(usage && { system_cpu_usage: usage.systemNs, online_cpus: usage.cpus }),
-    throttling_data: { periods: 0, throttled_periods: 0, throttled_time: 0 },
   };
 }
 

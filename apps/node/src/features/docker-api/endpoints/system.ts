@@ -2,11 +2,42 @@ import { existsSync } from "node:fs";
 import { availableParallelism, machine, release, totalmem } from "node:os";
 import { VERSION } from "../../../version.js";
 import { API_VERSION, type DockerCall, type Endpoint, reply, visible } from "./call.js";
-import * as zero from "./zero-values.js";
 
 /** The release of Docker that has {@link API_VERSION}. Clients choose their workarounds by it. */
 const ENGINE_VERSION = "28.5.0+flotilla";
 const MIN_API_VERSION = "1.12";
+
+/** The fields of `/info` that are the same on every machine. Drivers have the names of Docker's equivalents. */
+const COMMON_INFO = {
+  ContainersPaused: 0,
+  Debug: false,
+  ExperimentalBuild: false,
+  OomKillDisable: false,
+  LiveRestoreEnabled: true,
+  Labels: [],
+  Warnings: null,
+  Driver: "overlay2",
+  DriverStatus: [],
+  LoggingDriver: "local",
+  CgroupDriver: "cgroupfs",
+  Plugins: {
+    Volume: ["local"],
+    Network: ["bridge", "host", "ipvlan", "macvlan", "null"],
+    Authorization: null,
+    Log: ["local"],
+  },
+  IndexServerAddress: "https://index.docker.io/v1/",
+  // Clients in Go dereference it.
+  RegistryConfig: {},
+  Swarm: {
+    NodeID: "",
+    NodeAddr: "",
+    Error: "",
+    LocalNodeState: "inactive",
+    ControlAvailable: false,
+    RemoteManagers: null,
+  },
+};
 
 /** `GET /_ping`. Its headers are those of every response. */
 export function ping({ response }: Pick<DockerCall, "response">): void {
@@ -25,7 +56,6 @@ export const version: Endpoint = ({ response, backend: { view, machineId } }) =>
     Os: "linux",
     Arch: own?.architecture ?? "",
     KernelVersion: release(),
-    BuildTime: zero.NEVER,
   };
   reply(response, {
     Platform: { Name: `Flotilla ${own?.version ?? VERSION}` },
@@ -43,7 +73,7 @@ export const info: Endpoint = (call) => {
   const all = visible(call).map(({ details }) => details);
   const running = all.filter(({ dockerState }) => dockerState === "running").length;
   reply(call.response, {
-    ...zero.INFO,
+    ...COMMON_INFO,
     ID: machineId,
     Name: config.name,
     ServerVersion: ENGINE_VERSION,

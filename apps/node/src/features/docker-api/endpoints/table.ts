@@ -1,15 +1,15 @@
 import type { DockerClient } from "../access/clients.js";
-import { DockerError, type Endpoint } from "./call.js";
+import { DockerError, type Endpoint, Refusal } from "./call.js";
 import { inspect, listContainers } from "./containers.js";
 import { events } from "./events.js";
 import { createExec, inspectExec, resizeExec, startExec } from "./exec.js";
-import { inspectImage, listImages } from "./images.js";
+import { getImage, listImages } from "./images.js";
 import { kill, restart, start, stop } from "./lifecycle.js";
 import { logs } from "./logs.js";
-import { inspectNetwork, listNetworks } from "./networks.js";
+import { getNetwork, listNetworks } from "./networks.js";
 import { stats, top } from "./stats.js";
 import { info, version } from "./system.js";
-import { inspectVolume, listDockerVolumes } from "./volumes.js";
+import { getVolume, listDockerVolumes } from "./volumes.js";
 
 /** A pattern for `METHOD PATH`. Its group is the name or ID. */
 type Route<T> = readonly [RegExp, T];
@@ -24,11 +24,11 @@ const READ: readonly Route<Endpoint>[] = [
   [/^GET \/info$/, info],
   [/^GET \/version$/, version],
   [/^GET \/networks\/?$/, listNetworks],
-  [/^GET \/networks\/(.+)$/, inspectNetwork],
+  [/^GET \/networks\/(.+)$/, getNetwork],
   [/^GET \/volumes$/, listDockerVolumes],
-  [/^GET \/volumes\/(.+)$/, inspectVolume],
+  [/^GET \/volumes\/(.+)$/, getVolume],
   [/^GET \/images\/json$/, listImages],
-  [/^GET \/images\/(.+)\/json$/, inspectImage],
+  [/^GET \/images\/(.+)\/json$/, getImage],
 ];
 
 const CONTROL: readonly Route<Endpoint>[] = [
@@ -61,6 +61,7 @@ const ALTERNATIVES: readonly Route<string>[] = [
   [/^POST \/(build|session|grpc)/, "flotilla docker build"],
   [/^POST \/auth$/, "flotilla docker login"],
   [/ \/(images|commit|distribution)/, "flotilla image"],
+  [/^GET \/system\/df$/, "flotilla docker system df"],
   [/ \/volumes/, "flotilla docker volume"],
   [/ \/networks/, "flotilla docker network, or the networks of a Compose file"],
 ];
@@ -76,22 +77,28 @@ function match<T>(routes: readonly Route<T>[], request: string): [T, string] | u
 }
 
 /** Returns the endpoint for `METHOD PATH`, and the name in the path. Throws if the client may not call it. */
-export function endpointFor(request: string, access: DockerClient["access"]): [Endpoint, string] {
+export function endpointFor(request: string, client: DockerClient): [Endpoint, string] {
   const found =
-    match(READ, request) ?? (access === "control" ? match(CONTROL, request) : undefined);
+    match(READ, request) ?? (client.access === "control" ? match(CONTROL, request) : undefined);
   if (found !== undefined) return found;
   if (match(CONTROL, request)) {
-    const fix =
-      "set x-flotilla.docker-api: control on its service, or mount the socket without :ro";
-    throw new DockerError(403, `cannot ${request}: this container may only read; ${fix}`);
+    const message = `cannot ${request}: this container may only read`;
+    throw new Refusal({ kind: "control", message, hint: controlHint(client) });
   }
   // Clients look for these words.
   if (SWARM.test(request)) throw new DockerError(503, "This node is not a swarm manager.");
   const [alternative] = match(ALTERNATIVES, request) ?? [];
   if (alternative === undefined) throw new DockerError(404, "page not found");
-  const fix = `use ${alternative}, or set x-flotilla.docker-api: host for the machine's own Docker`;
-  throw new DockerError(
-    403,
-    `cannot ${request}: Flotilla's Docker socket does not offer it; ${fix}`,
-  );
+  throw new Refusal({
+    kind: "unsupported",
+    message: `cannot ${request}: Flotilla's Docker socket does not offer it`,
+    hint: `use ${alternative}, or set x-flotilla.docker-api: host for the machine's own Docker`,
+  });
+}
+
+function controlHint({ container }: DockerClient): string {
+  if (container?.service === undefined) return "mount the socket without :ro";
+  const { project, service } = container.service;
+  const command = `flotilla docker socket ${project}/${service} --grant control`;
+  return `set x-flotilla.docker-api: control on its service, or run as an admin: ${command}`;
 }

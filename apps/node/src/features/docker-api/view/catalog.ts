@@ -1,4 +1,5 @@
 import type { VolumeInfo } from "@flotilla/client";
+import type { UnitSnapshot } from "@flotilla/client/docker";
 import { anySignal, sleep } from "@flotilla/internal";
 import { unitStatus } from "../../../agent/unit-status.js";
 import { UnitReader } from "../../../api/unit-info.js";
@@ -86,6 +87,16 @@ export class Catalog {
     for (let entry = this.peek(id); entry && !test(entry); entry = this.peek(id)) {
       await this.#nextChange(signal);
       signal.throwIfAborted();
+    }
+  }
+
+  /** Yields a unit with its states: at once, after each change, and at least once a second. */
+  async *watch(name: string): AsyncGenerator<UnitSnapshot> {
+    const { reader } = this.#source;
+    for (;;) {
+      const unit = reader.info(name);
+      yield { units: unit ? [unit] : [], states: reader.states(name) };
+      await this.#nextChange();
     }
   }
 

@@ -32,7 +32,6 @@ export interface Entry {
   readonly isInCopy: boolean;
   readonly hostName: string;
   readonly hasTerminal: boolean;
-  readonly restartPolicy: "no" | "always" | "on-failure";
   /** Milliseconds since the epoch. */
   readonly createdAt: number;
   /** The code of its latest exit, also if it runs again. */
@@ -99,17 +98,15 @@ function entryOf(
     section: model.container,
     config: images.get(digest) ?? {},
     // The record of an attachment may follow that of the start, and no event would announce it.
-    attachment: address ? { address, networks, ports: attached?.ports ?? [] } : undefined,
+    attachment: address ? { ports: [], ...attached, address, networks } : undefined,
+    files: [...(model.flotilla.secrets ?? []), ...(model.flotilla.configs ?? [])],
     volumes: source.volumes(),
     exitCode: isLeaving ? 0 : exitCodeOf(container, state, source),
-    startedAt: times?.startedAt,
-    exposed: exposedBy(container, source),
+    ...statedFacts(container, source),
   });
-  const restart = model.service?.restart;
   return {
     details,
     hasTerminal: composeSection?.tty === true,
-    restartPolicy: restart === "always" || restart === "on-failure" ? restart : "no",
     file,
     machine,
     isStopping,
@@ -134,16 +131,29 @@ function loadedFile(
   const wanted = fileOn(view, name, machine);
   if (state === undefined || state.hash === wanted?.hash) return wanted;
   if (state.hash === earlier?.file.hash) return earlier.file;
+  return fileInRollout(name, state.hash, view) ?? wanted;
+}
+
+/** Returns a version of a unit's file that its latest update has kept. */
+export function fileInRollout(
+  name: string,
+  hash: string,
+  view: EntrySource["view"],
+): UnitRecord | undefined {
   const rollout = view.rollouts.get(name) ?? view.rollouts.get(name.replace(/@.*\./, "@."));
-  const content = rollout?.value.contents[state.hash];
-  return content === undefined ? wanted : { hash: state.hash, content };
+  const content = rollout?.value.contents[hash];
+  return content === undefined ? undefined : { hash, content };
 }
 
 /** A proxy looks at a new container before its deployment has ended, so the pending request counts. */
-function exposedBy({ project, service }: DockerContainer, source: EntrySource): readonly string[] {
+function statedFacts(
+  { project, service }: DockerContainer,
+  source: EntrySource,
+): Pick<DockerDetails, "exposed" | "declared"> {
   const { applied, pending } = (project && storedDeclaration(project, source)) || {};
   const stated = [...(pending?.profiles ?? []), ...(applied?.services ?? [])];
-  return stated.find((one) => one.service === service)?.exposed ?? [];
+  const { exposed, hostConfig = {} } = stated.find((one) => one.service === service) ?? {};
+  return { exposed, declared: hostConfig };
 }
 
 /** Docker shows a container as running from the start of its program. */

@@ -37,12 +37,16 @@ function changesOf(old: Entry | undefined, entry: Entry): Change[] {
   const { startedAt, health } = entry.details;
   const isNewRun = startedAt !== undefined && !isSameRun(old, entry);
   const isStopped = isTold(entry);
+  const oomAt = newOomKill(old, entry);
+  const isOomOfNewRun = oomAt !== undefined && isNewRun && oomAt >= startedAt;
+  if (oomAt !== undefined && !isOomOfNewRun) changes.push({ entry, action: "oom" });
   if (old && isRunning(old)) {
     if (isStopped) changes.push(...signal(old, entry));
     if (isNewRun || !isRunning(entry)) changes.push(...exit(old, entry, isTold(old) || isStopped));
   }
   const hasStarted = isNewRun || (isRunning(entry) && !isRunning(old));
   if (hasStarted) changes.push(...ofNetworks(entry, "connect"), { entry, action: "start" });
+  if (isOomOfNewRun) changes.push({ entry, action: "oom" });
   if (hasStarted && !isRunning(entry)) changes.push(...exit(entry, entry, false));
   // As in Docker, only a change of health is an event, and `starting` is none.
   const isNewHealth = hasStarted || health !== old?.details.health;
@@ -50,6 +54,13 @@ function changesOf(old: Entry | undefined, entry: Entry): Change[] {
     changes.push({ entry, action: `health_status: ${health}` });
   }
   return changes;
+}
+
+/** Returns the time of an OOM kill that has not been announced. */
+function newOomKill(old: Entry | undefined, entry: Entry): number | undefined {
+  const { oomKilledAt = 0, loadedAt = 0 } = entry.details.state?.container ?? {};
+  const announcedAt = old?.details.state?.container?.oomKilledAt ?? 0;
+  return oomKilledAt > Math.max(announcedAt, loadedAt) ? oomKilledAt : undefined;
 }
 
 /** A machine of an earlier release publishes no time of the start. */

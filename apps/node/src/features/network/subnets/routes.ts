@@ -72,7 +72,10 @@ function newPool(name: string, text: string, source: PoolSource): NetworkPool {
 }
 
 /** Lists the networks that units join or that were created with a subnet. */
-export function namedNetworks(source: PoolSource, ownership: Ownership): NamedNetwork[] {
+export function namedNetworks(
+  source: PoolSource,
+  ownership: Pick<Ownership, "ownerOf">,
+): NamedNetwork[] {
   const { view, models } = source;
   const pools = poolsOf(view, storedUses(source));
   const restricted = networkRestrictions(source, ownership);

@@ -96,6 +96,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
     show: (info, scope) => ({
       ...info,
       users: info.users.filter(({ unit }) => scope.hasUnit(unit)),
+      grants: (info.grants ?? []).filter(({ project }) => project === scope.project),
     }),
   },
   // The handler answers a limited caller from the files alone.

@@ -5,6 +5,7 @@
 import type {
   BackupMethod,
   CheckpointPolicy,
+  DeclaredHostConfig,
   MountBackup,
   PathMount,
   ServiceUpdate,
@@ -53,6 +54,8 @@ export interface ServiceSpec {
   readonly profiles?: readonly string[];
   /** The entries of `expose`. They are stated together with the profiles, and only Docker's API shows them. */
   readonly exposed?: readonly string[];
+  /** Stated and shown like `exposed`. */
+  readonly hostConfig?: DeclaredHostConfig;
   /** The services that it waits for, except those in its own pod. */
   readonly dependsOn: readonly ServiceDependency[];
   /** Absent if they are unknown. The services of a pod share them. */
@@ -142,7 +145,7 @@ export interface Pending {
   readonly deployment: string;
   /** By the template or global unit that is deployed. */
   readonly settings: Readonly<Record<string, ServiceSettings>>;
-  readonly profiles: readonly (Pick<ServiceSpec, "service" | "exposed"> & {
+  readonly profiles: readonly (Pick<ServiceSpec, "service" | "exposed" | "hostConfig"> & {
     readonly profiles: readonly string[];
   })[];
   readonly checkpoints: CheckpointPolicy;
@@ -165,6 +168,7 @@ export interface DeclarationRecord extends Declaration {
 
 const optional = v.exactOptional;
 const names = v.array(v.string());
+const hostConfig = fields({ volumesFrom: optional(names), unlessStopped: optional(v.boolean()) });
 const rule = fields({
   host: v.string(),
   path: v.string(),
@@ -213,6 +217,7 @@ const service = fields({
   containerName: optional(v.string()),
   profiles: optional(names),
   exposed: optional(names),
+  hostConfig: optional(hostConfig),
   dependsOn: v.array(
     fields({
       service: v.string(),
@@ -280,7 +285,14 @@ export const DeclarationSchema: v.GenericSchema<DeclarationRecord> = fields({
     fields({
       deployment: v.string(),
       settings: v.record(v.string(), ServiceSettingsSchema),
-      profiles: v.array(fields({ service: v.string(), profiles: names, exposed: optional(names) })),
+      profiles: v.array(
+        fields({
+          service: v.string(),
+          profiles: names,
+          exposed: optional(names),
+          hostConfig: optional(hostConfig),
+        }),
+      ),
       checkpoints: PolicySchema,
       paths: optional(v.array(PathMountSchema)),
       inPlace: optional(v.record(v.string(), fields(treatedPath))),

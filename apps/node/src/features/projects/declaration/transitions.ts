@@ -39,12 +39,13 @@ export function withDeployed(known: Declaration, files: readonly ImportedService
   const changed = new Set<string>();
   for (const { spec } of files) {
     const before = services.get(spec.service);
-    const { profiles, exposed, settings } = before ?? {};
+    const { profiles, exposed, hostConfig, settings } = before ?? {};
     const pause = before ? before.pause : pending && ("freeze" as const);
     const kept = {
       ...spec,
       ...(profiles && { profiles }),
       ...(exposed && { exposed }),
+      ...(hostConfig && { hostConfig }),
       ...(settings && { settings }),
       ...(pause && { pause }),
     };
@@ -118,7 +119,7 @@ function withSource(applied: ProjectSpec, { source }: Pending): ProjectSpec {
 function withStated(service: ServiceSpec, pending: Pending): ServiceSpec {
   const settings = pending.settings[deployedUnit(service)];
   const stated = pending.profiles.find((one) => one.service === service.service);
-  const { exposed: _, ...unstated } = service;
+  const { exposed: _exposed, hostConfig: _hostConfig, ...unstated } = service;
   return { ...(stated ? { ...unstated, ...stated } : service), ...(settings && { settings }) };
 }
 

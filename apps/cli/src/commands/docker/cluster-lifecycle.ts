@@ -1,0 +1,53 @@
+import type { Client } from "@flotilla/client";
+import {
+  ContainerLifecycle,
+  type DockerContainer,
+  type LaunchRequest,
+} from "@flotilla/client/docker";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { exitCodeOf } from "../compose/containers.js";
+import { fetchPlan } from "../compose/deployment/plan.js";
+import { deploy } from "../compose/deployment/submit.js";
+import { requireReached, track, withoutReport } from "../compose/unreachable.js";
+import { ClusterPoller } from "../compose/up/cluster-poller.js";
+import { lastLines } from "../compose/up/last-lines.js";
+import { muted } from "./shared.js";
+
+/** Returns the operations that start and stop containers. They follow the cluster through its API. */
+export function lifecycleOf(context: Context): ContainerLifecycle {
+  const { api } = context;
+  return new ContainerLifecycle({
+    api,
+    async *watch() {
+      using poller = new ClusterPoller(api);
+      for (;;) yield await poller.next();
+    },
+    exitCodeOf: (container) => exitCodeOf(api, container),
+    startError: (container) => startError(api, container),
+    deploy: (project, request) => deployIfReachable(context, project, request),
+  });
+}
+
+async function deployIfReachable(
+  context: Context,
+  project: string,
+  request: LaunchRequest,
+): Promise<void> {
+  const plan = await fetchPlan(context, project, request);
+  if (request.action === "restart") {
+    const findMissed = track(context.api, withoutReport(plan.reaches));
+    requireReached("restart", await findMissed());
+  }
+  await deploy(muted(context), project, request);
+}
+
+async function startError(api: Client, container: DockerContainer): Promise<CliError> {
+  const { name, service, status, unit } = container;
+  const { awaits, unplaced } = await api.unit(unit.name);
+  return new CliError(`cannot start ${name}: ${unplaced ?? awaits ?? `it is ${status}`}`, {
+    code: "service-failed",
+    details: await lastLines(api, unit.name, { replaced: false }),
+    hint: `flotilla ${service ? `compose logs ${service}` : `status ${unit.name}`} shows more`,
+  });
+}
