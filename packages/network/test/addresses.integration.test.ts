@@ -101,6 +101,21 @@ describe.skipIf(!canRun)("containers with further addresses", () => {
     }
   });
 
+  it("do not see relayed clients in a subnet through which their ports are not published", async () => {
+    const ports = [{ host: 8085, container: 80, count: 1, protocol: "tcp" }];
+    const endpoints = [{}, { own: { ...SUBNET, address: "172.20.0.15" } }];
+    const container = { address: "10.210.0.15", networks: ["blog", "home"], ports };
+    site.services.push({ address: "172.20.0.15", backends: [container.address] });
+    await site.add("blog", container, { endpoints, ipv6Ports: ports });
+    await site.apply();
+
+    const overIpv6 = `require("net").connect(8085, "::1").end("?").pipe(process.stdout)`;
+    expect(await node(n1, overIpv6)).toBe("blog 10.210.0.1\n");
+    expect(await ask(n1, "127.0.0.1:8085")).toBe("blog 10.210.0.1");
+    expect(await ask(n1, "172.20.0.15:80")).toBe("blog 172.20.0.1");
+    expect(await ask(n1, "10.210.0.15:81")).toBe("blog 172.20.0.1");
+  });
+
   it("answer a client behind a router through the macvlan that it asked", async () => {
     // The client is the router of both networks, and also stands for a host behind it.
     const far = "198.51.100.7";
@@ -223,6 +238,10 @@ describe.skipIf(!canRun)("containers with further addresses", () => {
       "the ports to close",
       async () => !(await shell(n1, "ss -lntu")).includes(":900"),
     );
+  });
+
+  it("have a range whose route has the only scope that Docker's new networks avoid", async () => {
+    expect(await shell(n1, "ip route show scope link")).toContain("10.210.0.0/16");
   });
 
   it("leave no route or address of a subnet that is gone", async () => {

@@ -129,7 +129,12 @@ export class HostNetwork {
     const place = { address, namespace: this.#namespaceName(address), range: state.range };
     await this.#connector.connect({ ...options, ...place, mtu, publishesPorts: ports.length > 0 });
     if (needsInterfaces(endpoints)) {
-      await addEndpoints(this.#run, { ...place, endpoints, serviceRange: serviceRangeOf(state) });
+      await addEndpoints(this.#run, {
+        ...place,
+        endpoints,
+        ports: [...ports, ...ipv6Ports],
+        serviceRange: serviceRangeOf(state),
+      });
     }
     if (ipv6Ports.length > 0) await this.relayPorts(address, ipv6Ports);
     return this.namespacePath(address);

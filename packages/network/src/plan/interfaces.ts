@@ -1,7 +1,7 @@
 import { gatewayAddress, parseAddress, parseCidr } from "../addresses.js";
 import { NetworkError } from "../errors.js";
 import { macAddress, PREFIX, ROUTE_PROTOCOL } from "../names.js";
-import type { Subnet } from "../state.js";
+import { checkPorts, type PublishedPorts, type Subnet } from "../state.js";
 
 /** The way of a macvlan or ipvlan interface to the host's own network. */
 export interface Uplink {
@@ -32,6 +32,8 @@ export interface InterfaceFacts {
   readonly range: string;
   readonly serviceRange: string;
   readonly endpoints: readonly Endpoint[];
+  /** Its published ports, of both address families. */
+  readonly ports: readonly PublishedPorts[];
 }
 
 /** The commands that turn a container's one interface into those of its endpoints. */
@@ -176,11 +178,12 @@ function uplinkLines({ own, uplink, mac }: Endpoint, name: string, namespace: st
 }
 
 function translation(
-  { address, range, serviceRange, endpoints }: InterfaceFacts,
+  facts: InterfaceFacts,
   link: string,
   main: string,
   subnets: readonly NonNullable<Endpoint["own"]>[],
 ): string[] {
+  const { address, range, serviceRange, endpoints } = facts;
   const all = endpoints.flatMap(({ own }) => own?.address ?? []);
   if (all.length === 0) return [];
   const fromHost = `ip saddr ${range} ip saddr != ${serviceRange} ip saddr & 0.0.0.255 == 0.0.0.1`;
@@ -197,16 +200,32 @@ function translation(
       `ip daddr ${address} dnat to ${main}`,
     ]),
     // As in Docker, the machines connect from the subnet's gateway, which access rules allow.
-    ...chain(
-      "own_gateways",
-      "input priority 95",
-      subnets.map((own) => `${fromHost} ip daddr ${own.address} snat to ${own.gateway}`),
-    ),
+    ...chain("own_gateways", "input priority 95", [
+      ...untranslatedPorts(facts, main),
+      ...subnets.map((own) => `${fromHost} ip daddr ${own.address} snat to ${own.gateway}`),
+    ]),
     ...chain("cluster_address", "postrouting priority 95", [
       `oifname "${link}" ip saddr { ${all.join(", ")} } snat to ${address}`,
     ]),
     "}",
   ];
+}
+
+/**
+ * In Docker, published ports arrive through the network with the default route. Their relayed clients
+ * must not appear in another network's subnet, which the container may trust as that of its proxy.
+ */
+function untranslatedPorts({ address, endpoints, ports }: InterfaceFacts, main: string): string[] {
+  const publishing = outwardEndpoint(endpoints.filter(({ uplink }) => uplink === undefined));
+  if (publishing === undefined || publishing.own?.address === main) return [];
+
+  ports.forEach(checkPorts);
+  const gateway = gatewayAddress(`${address}/24`);
+  const rules = ports.map(({ protocol, container, count }) => {
+    const numbers = count === 1 ? container : `${container}-${container + count - 1}`;
+    return `ip saddr ${gateway} ${protocol} dport ${numbers} accept`;
+  });
+  return [...new Set(rules)];
 }
 
 function withPrefix(address: string, network: string): string {
