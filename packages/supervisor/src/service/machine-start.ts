@@ -2,7 +2,6 @@ import type { ServiceResult } from "../types.js";
 import { type CommandQueue, continueWith } from "./command-queue.js";
 import { isKillState, StoppingMachine } from "./machine-stop.js";
 import type { ExecSection } from "./protocol.js";
-import { restartDelay } from "./restart.js";
 import type { ServiceSettings } from "./service-settings.js";
 import type { StartLimit } from "./start-limit.js";
 
@@ -38,6 +37,7 @@ export abstract class StartingMachine extends StoppingMachine {
     this.watchdogMs = this.service.watchdogMs;
     if (this.forgetRestarts) {
       this.restarts = 0;
+      this.backoffFrom = undefined;
       this.forgetRestarts = false;
     }
     if (this.service.prepares) this.enterPreparing();
@@ -283,7 +283,7 @@ export abstract class StartingMachine extends StoppingMachine {
   /** Returns the current state's timeout in milliseconds, or 0 for none. */
   protected timeLimit(): number {
     const { sub, service } = this;
-    if (sub === "auto-restart") return restartDelay(service, this.restarts + 1);
+    if (sub === "auto-restart") return this.restartDelayMs;
     if (sub === "running") return service.runtimeMaxMs + (service.runtimeRandomizedExtraMs ?? 0);
     if (this.idle || sub === "exited" || sub === "preparing") return 0;
     return isKillState(sub) ? this.killTimeout(sub) : this.commandTimeout(sub);

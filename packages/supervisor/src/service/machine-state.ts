@@ -14,6 +14,7 @@ import {
   type ServiceSnapshot,
   type TimerName,
 } from "./protocol.js";
+import { restartDelay } from "./restart.js";
 import type { ServiceSettings } from "./service-settings.js";
 import type { SavedStartLimit, StartLimit } from "./start-limit.js";
 
@@ -51,6 +52,7 @@ const KEPT = [
   "hookFailure",
   "notifyState",
   "restarts",
+  "backoffFrom",
   "forgetRestarts",
   "restartDue",
   "stopAsked",
@@ -95,6 +97,8 @@ export abstract class MachineState {
   /** The state last reported with sd_notify. It may not apply until a command finishes. */
   protected notifyState: NotifyState | undefined;
   protected restarts = 0;
+  /** The value of `restarts` at the end of the last long run. Only later restarts lengthen the pause. */
+  protected backoffFrom: number | undefined;
   protected forgetRestarts = false;
   /** RestartSec= has elapsed, so the next stop is the first phase of the restart. */
   protected restartDue = false;
@@ -151,6 +155,16 @@ export abstract class MachineState {
     const hasRun = this.executed || (exit.type === "exited" && exit.code < FIRST_SETUP_CODE);
     // The last automatic restart begins with a stop, and then hits the start limit.
     return hasRun && (!this.stopAsked || this.startLimitHit);
+  }
+
+  get #hasRunLong(): boolean {
+    const { restartResetMs = Number.POSITIVE_INFINITY } = this.service;
+    return this.now.steady - this.upSince >= restartResetMs;
+  }
+
+  /** The pause before the next automatic restart, in milliseconds. */
+  protected get restartDelayMs(): number {
+    return restartDelay(this.service, this.restarts - (this.backoffFrom ?? 0) + 1);
   }
 
   snapshot(): ServiceSnapshot {
@@ -296,6 +310,7 @@ export abstract class MachineState {
 
   protected setState(sub: ServiceSubState): void {
     if (isUp(sub) && !isUp(this.sub)) this.upSince = this.now.steady;
+    if (isUp(this.sub) && this.#hasRunLong) this.backoffFrom = this.restarts;
     if (isAtRest(this.sub) && !isAtRest(sub)) this.startedAt = this.now.wall;
     this.sub = sub;
     this.stateChangedAt = this.now.wall;

@@ -1,6 +1,6 @@
 import type { ServiceResult, ServiceSubState } from "../types.js";
 import { MachineState } from "./machine-state.js";
-import { restartDelay, shouldRestart } from "./restart.js";
+import { shouldRestart } from "./restart.js";
 import type { TimeoutMode } from "./service-settings.js";
 
 /** States in which the service's processes have been sent a signal and their end is awaited. */
@@ -193,7 +193,7 @@ export abstract class StoppingMachine extends MachineState {
       return;
     }
     this.willRestart = false;
-    this.timer("state", restartDelay(this.service, this.restarts + 1));
+    this.timer("state", this.restartDelayMs);
     this.setState("auto-restart");
   }
 

@@ -163,6 +163,21 @@ describe("time", () => {
     expect(bench.exit(101, 1).timer).toBe(8_000);
   });
 
+  it.each([
+    ["starts again for a Compose service", "[X-Compose]\nProject=shop", [1, 8, 1, 8]],
+    ["keeps its length for another unit", "", [1, 8, 8, 8]],
+  ])("of RestartSec= %s that has run for 10 s", (_title, section, seconds) => {
+    const delays = "RestartSec=1\nRestartSteps=1\nRestartMaxDelaySec=8";
+    const bench = new Bench(`Restart=always\n${delays}\nExecStart=/m\n${section}`);
+    const pauses = [0, 9_999, 10_000, 0].map((runMs, index) => {
+      bench.send({ type: "start" }).now += runMs;
+      const { timer } = bench.exit(100 + index, 1);
+      bench.send({ type: "timer", timer: "state" }).send({ type: "stop" });
+      return timer / 1_000;
+    });
+    expect(pauses).toEqual(seconds);
+  });
+
   it("is extended by EXTEND_TIMEOUT_USEC=, never shortened", () => {
     const bench = new Bench("Type=notify\nTimeoutStartSec=10\nExecStart=/m").send({
       type: "start",

@@ -101,6 +101,7 @@ export class ServiceMachine extends StartingMachine {
     this.limit.reset();
     this.startLimitHit = false;
     this.restarts = 0;
+    this.backoffFrom = undefined;
     this.forgetRestarts = false;
     this.result = "success";
     this.reloadResult = "success";

@@ -30,7 +30,12 @@ export interface ServiceSettings extends ServiceSection {
   /** In how many steps the pause before a restart grows from `restartMs` to `restartMaxDelayMs`. */
   readonly restartSteps?: number;
   readonly restartMaxDelayMs?: number;
+  /** After a run of this length, the pause is `restartMs` again. systemd has no such setting. */
+  readonly restartResetMs?: number;
 }
+
+/** Docker forgets a container's backoff once it has run for this long. */
+const DOCKER_RESET_MS = 10_000;
 
 export function readServiceSettings(
   service: ServiceSection,
@@ -48,6 +53,7 @@ export function readServiceSettings(
     restartKillSignal: last("RestartKillSignal"),
     restartSteps: last("RestartSteps"),
     restartMaxDelayMs: last("RestartMaxDelaySec"),
+    restartResetMs: settings.keys("X-Compose").size > 0 ? DOCKER_RESET_MS : undefined,
   } satisfies { [key in keyof ServiceSettings]?: unknown });
   return {
     ...service,
