@@ -12,7 +12,7 @@ export interface SourceInfo {
   readonly directory: string;
   /** The top-level Compose files, in merge order. `-` stands for standard input. */
   readonly composeFiles: readonly string[];
-  /** The Compose files were not named, but found in the project directory by their default names. */
+  /** The Compose files need not be named, because a search of the project directory finds them. */
   readonly hasDefaultFiles?: boolean;
   /** The files that were read instead of `.env`. */
   readonly envFiles: readonly string[];

@@ -1,5 +1,6 @@
 import { existsSync, statSync } from "node:fs";
 import { delimiter, dirname, join, resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { parseEnvFile } from "../document/env-file.js";
 import type { Lookup } from "../document/interpolate.js";
 import type { Scalar } from "../document/node.js";
@@ -21,7 +22,7 @@ export interface Inputs {
   /** Absolute paths, or `-`. */
   readonly files: readonly string[];
   readonly directory: string;
-  /** A search in `directory` has found the files. */
+  /** A search in `directory` finds these files. */
   readonly hasDefaultFiles: boolean;
   /** The files that were read instead of `.env`. */
   readonly envFiles: readonly string[];
@@ -77,7 +78,8 @@ export async function discover(options: LoadOptions, session: Session): Promise<
   }
   const directory = directoryOf(files);
   if (usesDefault && directory !== start) await add(defaultEnvFiles(directory));
-  const hasDefaultFiles = isSearched && files.every((file) => dirname(file) === directory);
+  const isRedirected = !isSearched && variables.has("COMPOSE_FILE");
+  const hasDefaultFiles = isDeepStrictEqual(files, defaultFilesIn(directory)) && !isRedirected;
   return { files, directory, hasDefaultFiles, envFiles, variables, defaultProfiles };
 }
 
@@ -105,16 +107,22 @@ export async function readVariables(
 /** Searches a directory and its parents for a Compose file and its override file. */
 function search(start: string, session: Session): string[] {
   for (let directory = start; ; directory = dirname(directory)) {
-    const first = (names: readonly string[]): string[] => {
-      const found = names.filter((name) => existsSync(join(directory, name)));
-      if (found.length > 1) session.warn(`found ${found.join(" and ")}; using ${found[0]}`);
-      return found.slice(0, 1).map((name) => join(directory, name));
-    };
-    const main = first(FILE_NAMES);
-    if (main.length > 0) return [...main, ...first(OVERRIDE_NAMES)];
+    const files = defaultFilesIn(directory, session);
+    if (files.length > 0) return files;
     if (directory === dirname(directory)) break;
   }
   throw new ComposeError("not-found", `no Compose file in ${start} or its parent directories`, {
     hint: "create compose.yaml, or name a file with -f",
   });
+}
+
+/** Returns a directory's Compose file and its override file. A session is warned if there is a choice. */
+function defaultFilesIn(directory: string, session?: Session): string[] {
+  const first = (names: readonly string[]): string[] => {
+    const found = names.filter((name) => existsSync(join(directory, name)));
+    if (found.length > 1) session?.warn(`found ${found.join(" and ")}; using ${found[0]}`);
+    return found.slice(0, 1).map((name) => join(directory, name));
+  };
+  const main = first(FILE_NAMES);
+  return main.length > 0 ? [...main, ...first(OVERRIDE_NAMES)] : [];
 }

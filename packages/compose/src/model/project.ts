@@ -56,7 +56,7 @@ export interface ProjectInputs {
    * read, by path. Standard input is `-`.
    */
   readonly contents: ReadonlyMap<string, Uint8Array>;
-  /** The Compose files were not named, but found in the project directory by their default names. */
+  /** The Compose files need not be named, because a search of the project directory finds them. */
   readonly hasDefaultFiles: boolean;
   /** The files that were read instead of `.env`. */
   readonly envFiles: readonly string[];

@@ -18,7 +18,7 @@ export async function fetchSourceInfo(api: Client, name: string): Promise<Source
   return project?.source;
 }
 
-/** Tells whether a project was deployed without `-f` and `--env-file`. An unknown source counts as such. */
+/** Tells whether a project loads as it was deployed without `-f` and `--env-file`. An unknown source counts as such. */
 export function loadsWithoutOptions(source: SourceInfo | undefined): boolean {
   return source === undefined || (source.hasDefaultFiles === true && source.envFiles.length === 0);
 }

@@ -29,6 +29,16 @@ function sourceWith(paths, directory = "/srv/shop") {
   return { directory, files: paths.map((path) => ({ path, mode: 0o600, content: btoa("new") })) };
 }
 
+it.each([
+  ["the file that a search finds", {}, true],
+  ["a file without its override", { "compose.override.yaml": "{}" }, false],
+  ["another file than COMPOSE_FILE", { ".env": "COMPOSE_FILE=prod.yaml" }, false],
+])("records whether -f is needed, if it names %s", async (_title, more, hasDefaultFiles) => {
+  const cwd = folderWith({ "compose.yaml": "services: { web: { image: web } }", ...more });
+  const project = await loadProject({ cwd, environment: {}, files: ["compose.yaml"] });
+  expect(await readSource(project)).toMatchObject({ hasDefaultFiles });
+});
+
 it("writes every file of a project back byte for byte, except the secrets of builds", async () => {
   const cwd = folderWith({
     "compose.yaml": `\ufeffinclude: [db/compose.yaml]\r
