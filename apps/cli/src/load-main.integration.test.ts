@@ -4,6 +4,7 @@ import {
   chownSync,
   existsSync,
   mkdtempSync,
+  readdirSync,
   readFileSync,
   rmSync,
   statSync,
@@ -46,6 +47,15 @@ it("reuses its code cache, unless that is writable by others, outdated or trunca
   expect(isAccepted()).toBe(false);
   writeFileSync(cache, readFileSync(cache).subarray(0, 10_000));
   expect(isAccepted()).toBe(false);
+});
+
+it("keeps a cache for each frequent verb of flotilla docker", () => {
+  for (const words of [["ps"], ["compose", "up"]]) {
+    execFileSync(process.execPath, [COMMAND, "docker", ...words, "--help"], {
+      env: { HOME: home },
+    });
+  }
+  expect(readdirSync(join(cache, ".."))).toEqual(["docker-ps", "docker-up"]);
 });
 
 it.runIf(canChangeUser)("writes nothing into the home of another user", () => {

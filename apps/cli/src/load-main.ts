@@ -9,7 +9,7 @@ const { dirname, isAbsolute, join }: typeof import("node:path") = require("node:
 const { Script }: typeof import("node:vm") = require("node:vm");
 
 /** Each of these has its own cache, because a cache holds the functions that one run has called. */
-const FREQUENT_COMMANDS = ["docker", "ps", "exec", "run", "up", "down", "logs", "build"];
+const FREQUENT_COMMANDS = ["ps", "exec", "run", "up", "down", "logs", "build"];
 /** Built-in modules that the bundle imports at its start, and that few commands use. */
 const DEFERRED = /^(?:node:)?(?:child_process|crypto|https|os|tls|zlib)$/;
 
@@ -61,7 +61,8 @@ function cacheFileOf(
     return undefined;
   }
   const command = argv.find((word) => FREQUENT_COMMANDS.includes(word)) ?? "other";
-  return join(XDG_CACHE_HOME || join(HOME, ".cache"), "flotilla", "code", command);
+  const name = argv[0] === "docker" ? `docker-${command}` : command;
+  return join(XDG_CACHE_HOME || join(HOME, ".cache"), "flotilla", "code", name);
 }
 
 /** The file is executed, so it counts only if no other user can have written it. */

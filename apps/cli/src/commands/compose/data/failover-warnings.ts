@@ -1,5 +1,6 @@
 import type { Client } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
+import { concurrently } from "../../../units/concurrently.js";
 import { anonymousWarning, mayLeaveData } from "./anonymous.js";
 import type { DataGroup } from "./groups.js";
 import { hasStandby, standbyLosses } from "./standby-loss.js";
@@ -19,11 +20,11 @@ export async function failoverWarnings(
 
   const imageVolumes = new Map<string, string[]>();
   const references = new Set(movable.map(({ member }) => member.image.reference));
-  for (const reference of [...references].filter(hasImage)) {
+  await concurrently([...references].filter(hasImage), async (reference) => {
     // The image's machine may be down, which must not stop an update.
     const image = await api.images.inspect(reference).catch(() => undefined);
     imageVolumes.set(reference, Object.keys(image?.config["Volumes"] ?? {}));
-  }
+  });
 
   return movable.flatMap(({ member, group }) => {
     const paths = imageVolumes.get(member.image.reference) ?? [];
