@@ -12,6 +12,8 @@ import { dockerUnavailable } from "@flotilla/test-support";
 import { REPOSITORY } from "../../cluster/executables.js";
 import { isWanted, ROUNDS } from "../table.js";
 import { DEPLOYMENT } from "./deployment.js";
+import { HOME, HOME_FILES } from "./home.js";
+import { prepareHomeFiles } from "./home-projects.js";
 import { installLaptopTools } from "./laptop.js";
 import { writeLargeContext } from "./projects.js";
 import { prepareImages } from "./registry.js";
@@ -101,9 +103,10 @@ async function main(directory: string): Promise<void> {
   const scenarios = [
     ...DEPLOYMENT.filter(({ name }) => isWanted(name) || isWanted("deployment")),
     ...RUNNING.filter(({ name }) => isWanted(name) || isWanted("running")),
+    ...(isWanted(HOME.name) ? [HOME] : []),
   ];
   if (scenarios.length === 0) {
-    const names = [...DEPLOYMENT, ...RUNNING].map(({ name }) => name).join(", ");
+    const names = [...DEPLOYMENT, ...RUNNING, HOME].map(({ name }) => name).join(", ");
     throw new Error(
       `ONLY= matches no scenario\nhint: give deployment, running, or some of ${names}`,
     );
@@ -123,6 +126,7 @@ async function main(directory: string): Promise<void> {
   const entrants = Object.values(results).filter(({ side }) => SIDE.test(side.name));
   prepareImages();
   if (has("laptop")) installLaptopTools();
+  if (has(HOME.name)) await prepareHomeFiles(join(directory, HOME_FILES));
   copyFileSync(process.execPath, node);
   if (has("build")) writeLargeContext(join(directory, "large"));
   const rounds = Array.from({ length: ROUNDS }, (_, i) => turnsOf(i + 1, entrants, directory));

@@ -42,6 +42,16 @@ export const ROWS = {
   inspectLatency: "Docker's API: inspection of one of them",
   statsCpu: "Docker's API: CPU for 200 stats streams, in 10 s",
   samplesMissing: "Missing samples of those streams, all rounds",
+  homeFirstUp: "Home server: first `up -d` of a project with a health check",
+  homeFirstStart: "Home server: first `up -d --no-wait`",
+  homeChangedUp: "Home server: `up -d` of one changed container",
+  homeChangedStart: "Home server: `up -d --no-wait` of one changed container",
+  homeUnchangedUp: "Home server: unchanged `up -d`",
+  homeTraefik: "Home server: 5,000 requests through Traefik",
+  homeIngress: "Home server: 5,000 requests through ingress (Docker: Traefik)",
+  homeConnections: "Home server: 2,000 connections over IPv6",
+  homeDownload: "Home server: a download of 300 MB over IPv6",
+  homeBoot: "Home server: boot after a power cut, until all sites answer",
 } as const;
 
 /** The key of a row. */
@@ -51,7 +61,12 @@ export type Row = keyof typeof ROWS;
  * The rows in which a health check on new data waits as long as Docker's does. Releases before 0.4.0
  * did not wait. The rows with `start_interval` have the same work without that wait.
  */
-export const WAITING_ROWS: readonly Row[] = ["firstUp", "everySecondDatabase", "defaultDatabase"];
+export const WAITING_ROWS: readonly Row[] = [
+  "firstUp",
+  "everySecondDatabase",
+  "defaultDatabase",
+  "homeFirstUp",
+];
 
 /** Whether a row counts events. Counts are added over the rounds, and have no ratio. */
 export function isCount(row: Row): boolean {

@@ -31,6 +31,7 @@ export const GROUPS = {
   rebooted: 1,
   resting: 1,
   watched: 1,
+  home: 1,
 } as const;
 
 /** Steps that depend on each other. Scenarios of one group share their machines. */
