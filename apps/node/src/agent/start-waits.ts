@@ -3,6 +3,7 @@ import type { Logger } from "pino";
 import { longestTtlSeconds } from "../state/cluster-size.js";
 import { awaitedElsewhere, isElsewhere } from "../state/dependencies.js";
 import { fileOn } from "../state/file-on.js";
+import { recordedRunOf } from "../state/run.js";
 import { isHopeless, unmetConditions } from "../state/start-conditions.js";
 import { stoppedDependency } from "../state/stopped-dependency.js";
 import type { ConnectionTemplates } from "./connection-templates.js";
@@ -115,6 +116,9 @@ export class StartWaits {
   #awaitsConditions(model: UnitModel, launch: string): boolean {
     const { view, runs, log } = this.#options;
     const { name } = model.name;
+    const recorded = recordedRunOf(view, name);
+    if (recorded?.launch === launch && recorded.skipsWaits) return false;
+
     const unmet = view.isSaved
       ? awaitedOffline(model, view, this.awaitable)
       : unmetConditions(model, view, this.#trustedRevision());

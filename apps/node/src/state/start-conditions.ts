@@ -95,10 +95,14 @@ function isHealthy({ active, health = "healthy" }: StateRecord): boolean {
 }
 
 /** As in Docker, a unit that started and then exited still counts. */
-function hasStarted({ active, sub, mainPid, ended, notStarted }: StateRecord): boolean {
-  if (active === "active" || sub === "auto-restart" || (sub === "start" && mainPid > 0))
-    return true;
-  return ended !== undefined && notStarted === undefined;
+function hasStarted({ active, sub, mainPid, ended, notStarted, container }: StateRecord): boolean {
+  if (active === "active" || (sub === "start" && mainPid > 0)) return true;
+
+  // A container that cannot be prepared, as for lack of a port, is restarted too.
+  const hasNeverRun =
+    container && container.startedAt === undefined && container.exitCode === undefined;
+  if (hasNeverRun) return false;
+  return sub === "auto-restart" || (ended !== undefined && notStarted === undefined);
 }
 
 function isFailing({ active, health, ended }: StateRecord): boolean {

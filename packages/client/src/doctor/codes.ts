@@ -25,6 +25,7 @@ export const FINDING_CODES = {
     "unit-restarting": "A unit keeps restarting.",
     "unit-stopped": "A launched unit has stopped with a unit that it depends on.",
     "unit-unhealthy": "A unit fails its health check.",
+    "service-update-failed": "An update has failed after `up --no-wait` had returned.",
     "unit-needs-quorum": "A unit does not start while its machine has no quorum.",
     "out-of-memory": "The kernel killed a process of a unit within the last 5 min.",
     "docker-call-refused":

@@ -101,7 +101,7 @@ function lastRunOf(
   const run = reported ?? known;
   if (run === undefined || model === undefined) return run;
   // A job that has completed has its own record.
-  const isCompleted = isBatch(model) && !run.exit?.failed;
+  const isCompleted = isBatch(model) && run.exit?.failed === false;
   // A version that was rolled back has the same launch if it is deployed again.
   return isCompleted || run.launch !== launch ? { launch: run.launch } : run;
 }

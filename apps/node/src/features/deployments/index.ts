@@ -28,14 +28,16 @@ import { Deployer } from "./accept/deployer.js";
 import { whyNotRestorable } from "./accept/restorable.js";
 import { reservationsOf } from "./accept/staged-images.js";
 import { describeDeployment } from "./api/progress.js";
-import { openCheckpoints } from "./checkpoints/index.js";
+import { checkpointFindings, openCheckpoints } from "./checkpoints/index.js";
 import { type ProjectData, projectData } from "./checkpoints/project-data.js";
 import { CopyController } from "./controller/copy-controller.js";
 import { DeclarationController } from "./controller/declarations.js";
 import { DeploymentController } from "./controller/deployment-controller.js";
 import { clusterEffects } from "./controller/effects.js";
+import { IdlePodController } from "./controller/idle-pods.js";
 import { copyGrants } from "./copies/plan-copy.js";
 import { COPIES_CAPABILITY, copyResolver } from "./copies/rules.js";
+import { deploymentFindings } from "./findings.js";
 import { templateOf } from "./plan/names.js";
 import { ProjectReader } from "./plan/project-reader.js";
 import { SELECTION_CAPABILITY } from "./plan/selection.js";
@@ -159,6 +161,8 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
     });
     engine.addController("copies", copies);
     engine.addController("route holds", holdController({ store, keys, view, deployments }));
+    const idlePods = new IdlePodController({ store, keys, view, models, log, deployments });
+    engine.addController("idle pods", idlePods);
 
     const effects = clusterEffects(context, { ownership, revisions, coordinator });
     const controller = new DeploymentController({
@@ -198,7 +202,9 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
   // The resolvers of all features are known only at the start.
   let allResolvers: readonly UnitResolver[] = [];
   return {
-    checks: checkpoints.checks,
+    checks: {
+      cluster: () => [...checkpointFindings(view), ...deploymentFindings({ view, deployments })],
+    },
     contributions: [
       ...checkpoints.contributions,
       WORKING_SERVICES.contribute((project) =>

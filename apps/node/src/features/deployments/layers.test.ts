@@ -6,6 +6,7 @@ import { expect, it } from "vitest";
 const LAYERS = [
   "index",
   "routes",
+  "findings",
   "controller",
   "sweep",
   "api",

@@ -27,6 +27,8 @@ const TaskSchema = fields({
   stopsServices: v.exactOptional(v.boolean()),
   /** A container with the new file has been healthy, or may have been while no leader watched. */
   wasHealthy: v.exactOptional(v.boolean()),
+  /** It has failed because a container could not be set up, or its program could not be executed. */
+  notExecuted: v.exactOptional(v.boolean()),
   state: v.picklist(["waiting", "applying", "done", "failed", "reverted", "skipped"]),
   /** The index of the step that is next or in progress. */
   step: v.number(),

@@ -30,6 +30,8 @@ export const RunSchema = fields({
   launch: v.string(),
   /** Present once its command has ended permanently. A signal counts as 128 plus its number. */
   exit: v.exactOptional(fields({ code: v.number(), failed: v.boolean() })),
+  /** It is about to start without its WaitFor= conditions. The machine's report then replaces this record. */
+  skipsWaits: v.exactOptional(v.boolean()),
 });
 export type Run = v.InferOutput<typeof RunSchema>;
 

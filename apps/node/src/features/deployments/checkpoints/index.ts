@@ -10,7 +10,7 @@ export { findCheckpoint } from "./plan/choose.js";
 export { type Fill, withFill } from "./plan/plan-fill.js";
 
 /** The share of checkpoints in the feature. */
-export type Checkpoints = Required<Pick<Feature, "checks" | "contributions" | "start">>;
+export type Checkpoints = Required<Pick<Feature, "contributions" | "start">>;
 
 /** Adds checkpoints to the projects' revisions and to the API. */
 export function openCheckpoints(context: FeatureContext): Checkpoints {
@@ -28,7 +28,6 @@ export function openCheckpoints(context: FeatureContext): Checkpoints {
   });
   return {
     contributions: [descriptions, removalCheck],
-    checks: { cluster: () => checkpointFindings(view) },
     start({ router }) {
       checkpointRoutes(router, context);
     },
@@ -49,7 +48,7 @@ export function describeCheckpoints(
 }
 
 /** Finds rollbacks that wait for a machine which is down. */
-function checkpointFindings(view: ClusterView): KnownFinding[] {
+export function checkpointFindings(view: ClusterView): KnownFinding[] {
   return [...view.records.checkpoint.values()].flatMap(({ value: { project, staged } }) =>
     (staged?.committed ? machinesOf({ parts: [], staged }) : [])
       .filter((machine) => !view.machines.has(machine))

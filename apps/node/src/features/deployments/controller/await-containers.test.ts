@@ -4,10 +4,18 @@ import { awaitContainers } from "./await-containers.js";
 import { StepMemory } from "./step-run.js";
 
 /** Awaits a container that keeps restarting. Its machine gives these exit codes, and then none. */
-async function outcome(until: string, answers: (number | undefined)[]) {
+async function outcome(until: string, answers: (number | undefined)[], between = "restarting") {
   const name = "shop-typo@1.service";
   const state = { restarts: 0, mainPid: 0 };
-  const containers = [{ status: "restarting", machine: "m1", state }];
+  const containers = [
+    {
+      get status() {
+        return state.restarts === 1 ? between : "restarting";
+      },
+      machine: "m1",
+      state,
+    },
+  ];
   const unit = { name, service: "typo", shown: "typo-1", containers };
   const run = {
     project: "shop",
@@ -38,4 +46,8 @@ it.each([
   ["started", [], CANNOT_RUN],
 ])("waits until %s for a container with the exit codes %j", async (until, answers, expected) => {
   expect(await outcome(until, answers)).toBe(expected);
+});
+
+it("does not take the stop between two failed preparations for a start", async () => {
+  expect(await outcome("started", [], "exited")).toBe(CANNOT_RUN);
 });

@@ -7,7 +7,7 @@ import type { AwaitStep, Step } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
 import { keepsCrashing } from "../plan/readiness.js";
 import { blockedStart } from "./dependencies.js";
-import { judgeContainer } from "./judge-container.js";
+import { CANNOT_RUN, isUnprepared, judgeContainer } from "./judge-container.js";
 import { recordInputs } from "./record-inputs.js";
 import type { Outcome, StepRun } from "./step-run.js";
 
@@ -33,12 +33,16 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
       const message = `cannot start ${task.service}: ${name} was destroyed`;
       return { type: "fail", failure: { code: "superseded", message } };
     }
-    const failure = until === "created" ? undefined : blockedStart(unit, run);
+    const failure =
+      until === "created" ? undefined : (blockedStart(unit, run) ?? podFailure(unit, run));
     if (failure !== undefined) return { type: "fail", failure };
 
     for (const container of unit.containers) {
       const verdict = judgeContainer(until, unit, container, step, run);
-      if (verdict.type === "failed") return failed(unit, container, verdict.reason, step, run);
+      if (verdict.type === "failed") {
+        const outcome = failed(unit, container, verdict.reason, step, run);
+        return { ...outcome, notExecuted: verdict === CANNOT_RUN };
+      }
       if (verdict.type !== "ready") waiting ??= unit;
       if (keepsCrashing(container)) ifSuperseded ??= superseded(unit);
       if (verdict.type === "waiting" && verdict.leftMs)
@@ -72,6 +76,22 @@ function awaitStop({ until, units }: AwaitStep, run: StepRun): Outcome {
   const { service } = reader.unit(project, remaining) ?? task;
   const hint = `flotilla compose -p ${project} kill ${service} stops it at once`;
   return inTime(run, `${remaining} to stop`, { hint });
+}
+
+/** Returns the failure of a container whose pod cannot be set up, as for lack of a port. */
+function podFailure({ pod, service }: ProjectUnit, run: StepRun): DeploymentFailure | undefined {
+  const unit = pod === undefined ? undefined : run.reader.unit(run.project, pod);
+  const isBroken = unit?.containers.some(
+    (sandbox) =>
+      isOneOf(sandbox.status, ["failed", "restarting"]) && isUnprepared(unit, sandbox, run),
+  );
+  if (unit === undefined || !isBroken) return undefined;
+  return {
+    code: "service-failed",
+    message: `cannot start ${service}: the network of ${unit.service} cannot be set up`,
+    hint: "fix it and run the command again",
+    unit: unit.name,
+  };
 }
 
 function superseded({ name, shown, service }: ProjectUnit): DeploymentFailure {
@@ -112,9 +132,12 @@ function failed(
   { machine, status }: Container,
   why: string,
   step: AwaitStep,
-  { project }: Pick<StepRun, "project">,
+  { project, reader }: Pick<StepRun, "project" | "reader">,
 ): Extract<Outcome, { type: "fail" }> {
-  const { name, service, shown, unplaced = "no machine fits" } = unit;
+  const { name, service, shown, pod } = unit;
+  // A container in a pod only follows it, so the pod has the reason.
+  const reasonOfPod = pod === undefined ? undefined : reader.unit(project, pod)?.unplaced;
+  const unplaced = reasonOfPod ?? unit.unplaced ?? "no machine fits";
   // A unit with a volume stays assigned to its machine while that is down.
   const isUnplaced =
     status === "unplaced" ||

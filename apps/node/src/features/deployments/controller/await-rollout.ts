@@ -26,7 +26,7 @@ export function awaitRollout(
 
   const runsNewFile = (name: string): boolean =>
     [...(view.states.get(name)?.values() ?? [])].some(
-      ({ value }) => value.hash === rollout.hash && value.mainPid > 0,
+      ({ value }) => value.hash === rollout.hash && value.mainPid > 0 && !value.settingUp,
     );
   const replicas = [...rollout.units, rollout.surge?.unit ?? unit];
   if (isBrief && rollout.phase === "running" && replicas.some(runsNewFile)) return { type: "next" };

@@ -9,6 +9,7 @@ import { confirmRevision } from "../rollback/late-success.js";
 import { workingGroups } from "../rollback/working-groups.js";
 import { failureSince } from "./await-containers.js";
 import { concludeDeclaration } from "./declarations.js";
+import { findFailedStarts, withdrawOp, withPortHints } from "./failed-starts.js";
 import type { DeploymentControllerOptions } from "./options.js";
 import { ProgressWriter } from "./progress-writer.js";
 import { withReverts } from "./reverts.js";
@@ -32,6 +33,8 @@ export async function finishDeployment(
 
   let tasks = withReverts(project, program, endedTasks);
   if (deploysFiles) tasks = withLateFailures(project, program, tasks, reader);
+  const failedStarts = findFailedStarts(stored, tasks, options);
+  tasks = withPortHints(tasks, failedStarts);
   const failure = tasks.find((task) => task.failure)?.failure;
   const outcome = failure && (failure.code === "cancelled" ? "cancelled" : "failed");
   const phase = outcome ?? "done";
@@ -68,10 +71,11 @@ export async function finishDeployment(
 
   // The images that a cancelled deployment has built must not reach the next one.
   const writer = new ProgressWriter(options, leadership);
+  const writes = failedStarts.map((unit) => [withdrawOp(unit, stored, options)]);
   const written =
     phase === "cancelled"
-      ? await writer.write(stored, change)
-      : await writer.writeWithImages(stored, change);
+      ? await writer.write(stored, change, { writes })
+      : await writer.writeWithImages(stored, change, { writes });
   if (written) log.info({ project, id, action, phase, code: failure?.code }, "deployment ended");
 }
 

@@ -20,7 +20,8 @@ const READY: Verdict = { type: "ready" };
 
 const WAITING: Verdict = { type: "waiting" };
 
-const CANNOT_RUN: Verdict = { type: "failed", reason: "cannot run its command" };
+/** The verdict on a container that has failed before its program ran. */
+export const CANNOT_RUN: Verdict = { type: "failed", reason: "cannot run its command" };
 
 /** Decides whether a container has reached a state, has failed, or must be awaited. */
 export function judgeContainer(
@@ -44,13 +45,16 @@ const JUDGES: Readonly<Record<"created" | "started" | "ready", Judge>> = {
 
   /** Accepts a container whose program was executed. As in Docker, it may fail at once. */
   started(unit, container, step, run) {
-    const { status, state } = container;
+    const { state } = container;
+    const status = isBetweenRestarts(container) ? "restarting" : container.status;
     if (status === "completed" || status === "exited") return READY;
     if (isOneOf(status, ["starting", "running", "healthy", "unhealthy"])) {
       return (state?.mainPid && !state.settingUp) || state?.active === "active" ? READY : WAITING;
     }
     if (status !== "failed" && status !== "restarting")
       return readinessOf(unit, container, step, run);
+
+    if (isUnprepared(unit, container, run)) return CANNOT_RUN;
 
     // The exit code tells a program that has failed from one that was never executed.
     const answer = exitCodeOf(unit, container, run);
@@ -75,6 +79,11 @@ const JUDGES: Readonly<Record<"created" | "started" | "ready", Judge>> = {
   },
 };
 
+/** An automatic restart begins with a stop, so even a container that never ran looks exited for a moment. */
+function isBetweenRestarts({ status, state }: Container): boolean {
+  return status === "exited" && state !== undefined && state.restarts > 0 && !state.run?.exit;
+}
+
 /**
  * Returns a verdict if the container's `post_start` is running or has failed. As in Docker, the
  * command then fails, and the container keeps running.
@@ -89,7 +98,11 @@ function hookVerdict(container: Container, { until, excused }: AwaitStep): Verdi
 }
 
 /** Tells whether a container's machine lacks something for it, such as a port, and no other can take it. */
-function isUnprepared(unit: ProjectUnit, { state }: Container, run: StepRun): boolean {
+export function isUnprepared(
+  unit: ProjectUnit,
+  { state }: Container,
+  run: Pick<StepRun, "view" | "models" | "planner">,
+): boolean {
   if (state?.unprepared !== true) return false;
   const model = modelOf(unit.pod ?? unit.name, run.view, run.models);
   return model === undefined || unit.global || !hasOtherMachine(model, run);

@@ -23,7 +23,13 @@ export type Outcome =
       /** The following step has nothing to wait for. */
       readonly skips?: boolean;
     }
-  | { readonly type: "fail"; readonly failure: DeploymentFailure; readonly isReverted?: boolean };
+  | {
+      readonly type: "fail";
+      readonly failure: DeploymentFailure;
+      readonly isReverted?: boolean;
+      /** A container has failed before its program ran. */
+      readonly notExecuted?: boolean;
+    };
 
 /** The effects of steps that take time. Each may be repeated. */
 export interface Effects {

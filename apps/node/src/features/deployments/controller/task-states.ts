@@ -48,6 +48,7 @@ export function afterOutcome(record: TaskRecord, { steps }: Task, outcome: Outco
       ...record,
       state: outcome.isReverted ? "reverted" : "failed",
       failure: outcome.failure,
+      ...(outcome.notExecuted && { notExecuted: true }),
     };
   }
   const step = record.step + (outcome.skips ? 2 : 1);

@@ -19,6 +19,8 @@ export interface Circumstances {
   readonly isRegrouped: boolean;
   /** Services in its pod that may stay down. */
   readonly inactive: readonly string[];
+  /** The deployment does not wait for the end of its update. */
+  readonly isUnawaited?: boolean;
 }
 
 /** The existing units that a service continues to have. */
@@ -65,7 +67,7 @@ function compareUnits(
   wanted: Wanted,
   units: readonly ProjectUnit[],
   state: ProjectState,
-  { restart, isRegrouped, inactive }: Circumstances,
+  { restart, isRegrouped, inactive, isUnawaited }: Circumstances,
 ): ServicePlan {
   const { service, instances } = wanted;
   const template = units.find(({ name }) => name === wanted.unit);
@@ -86,7 +88,8 @@ function compareUnits(
     return { ...plan, action: "create" };
   }
 
-  const changed = reasonsForNewFile(wanted, deployed, state);
+  const isUnderWay = isUnawaited && isRollingOut(wanted, state);
+  const changed = isUnderWay ? [] : reasonsForNewFile(wanted, deployed, state);
   const mustRestart = restart && replicas.length > start.length;
   const keepingContainers = {
     ...plan,
@@ -103,6 +106,13 @@ function compareUnits(
   const recreateReason = whyNotInPlace(template, wanted, state.inPlace);
   if (recreateReason !== undefined) return { ...recreating, recreateReason };
   return { ...keepingContainers, inPlace: true };
+}
+
+/** Tells whether an update in progress gives the service its wanted file. */
+function isRollingOut(wanted: Wanted, state: ProjectState): boolean {
+  const incoming = state.incomingFile(wanted.unit);
+  if (incoming === undefined || wanted.recreate === "always") return false;
+  return changedKeys(wanted, incoming, state).length === 0;
 }
 
 /** Tells whether an existing replica must be started, or a container in it if it is a pod. */

@@ -1,6 +1,5 @@
 import type { LifecycleRequest } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
-import { templateOf } from "./names.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { conditionsOf, type ProjectState, serviceNamed } from "./project-state.js";
 import { followersOf, isSelected, refuseUnknown } from "./selection.js";
@@ -14,8 +13,8 @@ export interface Service {
   readonly isNamed: boolean;
   /** The services that it waits for. */
   readonly needs: Service[];
-  /** The service without which it cannot start, if that is stopped and the request starts no dependency. */
-  readonly missingDependency: string | undefined;
+  /** As in Docker, it does not wait for dependencies, because the command does not start them. */
+  readonly skipsWaits: boolean;
 }
 
 /** Returns the selected services. `start` adds their dependencies, and `restart` those that follow them. */
@@ -57,7 +56,7 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
       timer: own.find(({ role }) => role === "timer"),
       isNamed: request.units !== undefined || request.services?.includes(name) === true,
       needs: [],
-      missingDependency: request.units && stoppedDependency(own, units, state),
+      skipsWaits: request.units !== undefined || isRestartedAlone(own, request, state),
     };
   });
 
@@ -68,21 +67,18 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
   return services;
 }
 
-/** Returns a required dependency of a service that is neither launched nor among `started`. */
-function stoppedDependency(
-  [first]: readonly ProjectUnit[],
-  started: readonly ProjectUnit[],
+/** Tells whether a `restart` leaves out a dependency of the service that has these units. */
+function isRestartedAlone(
+  units: readonly ProjectUnit[],
+  request: LifecycleRequest,
   state: ProjectState,
-): string | undefined {
-  const isUp = (template: string): boolean =>
-    state.units.some(
-      (unit) =>
-        templateOf(unit.name) === template &&
-        (unit.desired === "launched" || started.includes(unit)),
-    );
-  const unmet = conditionsOf(first?.model).find(({ unit, optional }) => !optional && !isUp(unit));
-  if (unmet === undefined) return undefined;
-  return serviceNamed(unmet.unit, state) ?? unmet.unit;
+): boolean {
+  if (request.action !== "restart") return false;
+  const container = units.find(({ role }) => role === "container");
+  return conditionsOf(container?.model).some(({ unit }) => {
+    const dependency = serviceNamed(unit, state);
+    return dependency === undefined || !isSelected(request, dependency);
+  });
 }
 
 /** Returns the selected one-off containers. Only `stop` selects them without their names. */

@@ -5,6 +5,7 @@ import type { Step } from "./program.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
 import {
+  conditionsOf,
   hasStatus,
   isAtRest,
   isCompleted,
@@ -91,11 +92,11 @@ export function restartSteps(
 
 /**
  * Returns the steps that start containers and their pods, but none of the pods' other containers.
- * They wait for the start unless a dependency is missing.
+ * They wait for the start.
  */
 export function launchSteps(
   builder: ProgramBuilder,
-  { missingDependency }: Pick<Service, "missingDependency">,
+  { skipsWaits }: Pick<Service, "skipsWaits">,
   stopped: readonly ProjectUnit[],
   state: ProjectState,
 ): Step[] {
@@ -110,6 +111,11 @@ export function launchSteps(
   const podMembers = state.units.filter(({ pod }) => pods.some(({ name }) => name === pod));
   const keeps = namesOf(podMembers.filter((unit) => !stopped.includes(unit)));
   const put: Step = { type: "put", units: namesOf(launched), desired: "launched", again, keeps };
-  if (missingDependency !== undefined) return [put];
-  return [put, { type: "await", until: "started", units: namesOf(stopped), mayVanish: true }];
+  // A container that waits already needs a new run, because only that can be marked.
+  const hasWaits = launched.some(({ model }) => conditionsOf(model).length > 0);
+  const atOnce = skipsWaits && hasWaits && { again: true, hasRun: true, skipsWaits };
+  return [
+    { ...put, ...atOnce },
+    { type: "await", until: "started", units: namesOf(stopped), mayVanish: true },
+  ];
 }

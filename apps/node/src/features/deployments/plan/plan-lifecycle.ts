@@ -44,8 +44,7 @@ export function planLifecycle(request: LifecycleRequest, state: ProjectState): P
   }
 
   const reached = [...services.flatMap(({ containers }) => containers), ...oneOffs];
-  const warnings =
-    action === "stop" ? omittedWarnings(request, state) : waitWarnings(builder, services);
+  const warnings = action === "stop" ? omittedWarnings(request, state) : [];
   return builder.build({ warnings, ...reachOf(request, reached) });
 }
 
@@ -84,17 +83,6 @@ function actionOf(
   return onlySetsTimer ? "schedule" : action;
 }
 
-/** Warns of the services that are launched, but cannot start until a stopped dependency does. */
-function waitWarnings({ tasks }: ProgramBuilder, services: readonly Service[]): string[] {
-  return services
-    .filter(({ missingDependency, containers }) => missingDependency && !containers.some(isRunning))
-    .filter(({ name }) => tasks.some((task) => task.service === name))
-    .map(
-      ({ name, missingDependency }) =>
-        `warning: ${name} starts only once ${missingDependency} runs`,
-    );
-}
-
 /**
  * Adds the task of a one-off container. It stays active once it has exited, so even a start stops
  * it first.
@@ -108,9 +96,7 @@ function addOneOff(
   if (action === "start" && isRunning(unit) && !hasStatus(unit, "stopping")) return;
   const steps = [
     ...stopSteps(builder, { containers: [unit], timer: undefined }),
-    ...(action === "stop"
-      ? []
-      : launchSteps(builder, { missingDependency: undefined }, [unit], state)),
+    ...(action === "stop" ? [] : launchSteps(builder, { skipsWaits: false }, [unit], state)),
   ];
   if (steps.length === 0) return;
   builder.add({ service: unit.shown, action, deadlineMs: builder.stopMs, after: [], steps });

@@ -12,6 +12,7 @@ import type { Container, ProjectUnit } from "./project-reader.js";
 import { inDependencyOrder, type ProjectState } from "./project-state.js";
 import { isBlockedByNoRecreate, Regrouping } from "./regrouping.js";
 import {
+  mustBecomeReady,
   publicAction,
   type ServiceChange,
   serviceChange,
@@ -143,6 +144,7 @@ function compareServices(
       restart: restartsAfter.some((dependency) => restarted.includes(dependency)),
       isRegrouped: destroyed.some(({ service }) => members.includes(service)),
       inactive: options.inactive,
+      isUnawaited: !wanted.members.some((member) => mustBecomeReady(member, services, options)),
     });
 
     if (isOneOf(plan.action, ["update", "replace", "restart"])) restarted.push(...members);
@@ -157,18 +159,25 @@ function withoutUnits(state: ProjectState, units: readonly ProjectUnit[]): Proje
 
 /** Tells whether a service has nothing to change and nothing to wait for. */
 function isSettled(change: ServiceChange, { units }: ProjectState): boolean {
-  const { wanted, plan, onlyCreates, inactive } = change;
+  const { wanted, plan, onlyCreates, inactive, unawaited } = change;
   if (publicAction(plan) !== "none") return false;
   if (onlyCreates || wanted.timer !== undefined) return true;
 
   const activeMembers = wanted.members.filter(({ service }) => !inactive.includes(service));
   for (const member of activeMembers) {
+    const isDone = (container: Container): boolean =>
+      isStable(container, member) || (unawaited.includes(member.service) && isStarted(container));
     for (const instance of member.instances) {
       const unit = units.find(({ name }) => name === instance);
-      if (!unit?.containers.every((container) => isStable(container, member))) return false;
+      if (!unit?.containers.every(isDone)) return false;
     }
   }
   return true;
+}
+
+/** Tells whether a container's program runs, whatever its health. */
+function isStarted({ status, state }: Container): boolean {
+  return isOneOf(status, ["starting", "running", "unhealthy"]) && state?.active === "active";
 }
 
 /** Tells whether a container is ready, and can be expected to stay so. */

@@ -27,6 +27,8 @@ export type WriteStep =
       readonly completedFor?: string;
       /** Records the run as begun. As after a reboot, it then waits for no service that is stopped. */
       readonly hasRun?: boolean;
+      /** With `hasRun`, its first start waits for no service at all. */
+      readonly skipsWaits?: boolean;
       /** Containers of the pod whose run is recorded as begun. */
       readonly begun?: readonly string[];
       /** Containers of the pod that are recorded as having exited successfully, so that they stay stopped. */

@@ -80,20 +80,21 @@ function completedOps(
 function desiredOp(
   unit: string,
   content: string,
-  { desired: state, again, hasRun, updateStop }: PutStep,
+  { desired: state, again, hasRun, skipsWaits, updateStop }: PutStep,
   { keys, view, id }: PutContext,
 ): RequestOp {
   const wanted = view.desired.get(unit)?.value;
   const isNewRun =
     state === "launched" &&
     (again || wanted?.state !== "launched" || startsAgain(runOf(view, unit)));
+  const lastRun = { launch: `${unitHash(content)}/${id}`, ...(skipsWaits && { skipsWaits }) };
   // The run is named after the step, so repeating the step does not run a job twice.
   const record = {
     ...wanted,
     state,
     ...newRequest(unit, id),
     ...(isNewRun && { run: id }),
-    ...(isNewRun && hasRun && { lastRun: { launch: `${unitHash(content)}/${id}` } }),
+    ...(isNewRun && hasRun && { lastRun }),
     ...(updateStop && { updateStop: { ...updateStop, run: wanted?.run ?? "" } }),
   };
   return putOp(keys.desired(unit), encodeRecord("desired", record));

@@ -69,11 +69,12 @@ it.each([
   expect(world.events.filter((one) => one.includes("web@1"))).toEqual([]);
 });
 
-it("leaves a single container waiting for a dependency that is stopped", async () => {
+it("starts a single container without a dependency that is stopped", async () => {
   const world = await startShop();
   await world.deploy({ action: "stop" });
   const { warnings } = await world.deploy({ action: "start", units: ["shop-api@1.service"] });
-  expect(warnings).toEqual(["warning: api starts only once db runs"]);
+  expect(warnings).toEqual([]);
+  expect(world.view.desired.get("shop-api@1.service").value.lastRun.skipsWaits).toBe(true);
   expect(world.view.desired.get("shop-db@1.service").value.state).toBe("loaded");
 });
 

@@ -81,7 +81,11 @@ export function reachesData(
 }
 
 /** Tells whether the request, or another service, waits for more than a member's start. */
-function mustBecomeReady(member: Member, services: readonly Wanted[], options: UpOptions): boolean {
+export function mustBecomeReady(
+  member: Member,
+  services: readonly Wanted[],
+  options: UpOptions,
+): boolean {
   if (options.until !== "started" || options.awaited?.includes(member.service)) return true;
 
   const conditions = services.flatMap(({ model }) => conditionsOf(model));

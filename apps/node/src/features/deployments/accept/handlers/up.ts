@@ -11,6 +11,7 @@ import { type PlanRequest, planDeployment } from "../../plan/index.js";
 import type { Program } from "../../plan/program.js";
 import { afterStopping, type UnattendedUp } from "../../plan/request.js";
 import { newVolumeHomes } from "../../plan/volume-homes.js";
+import { unawaitedFailures } from "../../queue/unawaited-failures.js";
 import { markRevisionSuccessful } from "../../rollback/late-success.js";
 import type { Parts } from "../parts.js";
 import { readState } from "../read-state.js";
@@ -135,7 +136,9 @@ function withClientFacts(
   parts: Parts,
 ): Program {
   const isAwaited = (given.until ?? "ready") === "ready";
-  const mustSubmit = isRestated || parts.deployments.needsSubmission(project, isAwaited);
+  const closesFinding = unawaitedFailures(parts.deployments.list(project), parts.view).size > 0;
+  const mustSubmit =
+    isRestated || closesFinding || parts.deployments.needsSubmission(project, isAwaited);
   const homes = newVolumeHomes(program, parts);
   const plan = {
     ...program.plan,
