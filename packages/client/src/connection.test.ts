@@ -135,3 +135,17 @@ it("takes a token as a file has it, and Infinity as no time limit", async () => 
   }
   expect(() => new Connection({ endpoints, timeoutMs: 0 })).toThrow("give Infinity");
 });
+
+it("closes the connection of a large request itself, so that its last write cannot fail", async () => {
+  const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
+    request.resume().on("end", () => response.end(request.headers.connection));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const ended = once(server, "connection").then(([socket]) => once(socket, "close"));
+
+  const connection = new Connection({ endpoints: [`http://127.0.0.1:${server.address().port}`] });
+  const response = await connection.open({ ...PUT, body: { value: "x".repeat(300_000) } });
+  expect(await readText(response)).toBe("keep-alive");
+  await ended;
+});

@@ -82,6 +82,8 @@ const TIMER_MS_MAX = 2 ** 31 - 1;
 const BULK_READ_BYTES = 512 * 1024;
 /** How long an idle connection is kept, in milliseconds. Nodes close it after 5 s. */
 const IDLE_MS = 2_000;
+/** A body up to this length fits in a Unix socket's buffer. */
+const ONE_WRITE_CHARS = 65_536;
 /** The time limit of a health check. After it, the next endpoint is tried. */
 const HEALTH_MS = 2_000;
 /** How long a read may go unanswered before the node's health is checked. */
@@ -290,6 +292,11 @@ export class Connection {
       ...(request.isBulk && { onread: reusedBuffer() }),
       headers: {
         ...content,
+        // Node follows a body that took several writes with an empty write. If the node has answered and
+        // closed by then, that fails with EPIPE, and the answer is lost. So this side closes instead.
+        ...(payload.length > ONE_WRITE_CHARS &&
+          !following &&
+          !upload && { connection: "keep-alive" }),
         ...(typeof token !== "string" ? {} : { authorization: `Bearer ${token.trim()}` }),
         ...this.#options.headers,
         ...request.headers,
