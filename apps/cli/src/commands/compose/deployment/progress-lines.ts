@@ -5,12 +5,15 @@ import type {
   ServiceProgress,
 } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
+import { isLarge, type ReplicaEvent, ReplicaSummary } from "./replica-summary.js";
 
 /** One line of progress. */
 export interface ProgressLine {
   readonly text: string;
   /** The unit whose last lines explain it. */
   readonly journalOf?: string;
+  /** Present if the lines of a large service can be summed up. */
+  readonly event?: ReplicaEvent;
   /** The container that it reports as stopped. */
   readonly stopped?: { readonly name: string; readonly unit: string };
 }
@@ -53,6 +56,7 @@ export class ProgressLines {
   readonly #showsStatus: boolean;
   readonly #returnedTexts = new Set<string>();
   readonly #seen = new Map<string, SeenContainer>();
+  readonly #summary = new ReplicaSummary();
   #previousContainers: readonly ContainerProgress[] = [];
 
   constructor(options: ProgressOptions) {
@@ -65,6 +69,7 @@ export class ProgressLines {
     // Mark the initial state as seen, except for its warnings: the user knows it from the plan.
     const containers = deployment.containers.map((container) => ({ ...container, warnings: [] }));
     this.#containerLines({ ...deployment, containers });
+    this.#summary.countReplicas(containers);
   }
 
   /** Returns the lines for what has changed since the previous state. */
@@ -74,7 +79,7 @@ export class ProgressLines {
     if (info.data === "applying" || info.data === "failed") return this.#dataLines(info);
     return [
       ...this.#dataLines(info),
-      ...this.#containerLines(info),
+      ...this.#summary.condense(this.#containerLines(info), info),
       ...info.services.flatMap((service) => this.#serviceLines(service)),
     ];
   }
@@ -92,9 +97,15 @@ export class ProgressLines {
   #containerLines({ containers, services }: DeploymentInfo): ProgressLine[] {
     const restarts = containers
       .filter((container) => container.restarted)
-      .flatMap(({ name, machineName }) => this.#once(`${name}: restarted on ${machineName}`));
-    const warnings = containers.flatMap(({ name, warnings = [] }) =>
-      warnings.flatMap((warning) => this.#once(`${name}: warning: ${warning}`)),
+      .flatMap((container) => {
+        const text = `${container.name}: restarted on ${container.machineName}`;
+        return this.#once(text, { event: { container, what: "restarted" } });
+      });
+    const warnings = containers.flatMap((container) =>
+      (container.warnings ?? []).flatMap((warning) => {
+        const event = { container, what: `with the warning: ${warning}` };
+        return this.#once(`${container.name}: warning: ${warning}`, { event });
+      }),
     );
     if (!this.#showsStatus) return [...restarts, ...warnings];
 
@@ -109,7 +120,9 @@ export class ProgressLines {
     const removals = this.#previousContainers
       .filter((container) => !units.has(container.unit))
       .filter((container) => serviceOf(container)?.action !== "remove")
-      .flatMap((container) => this.#once(`${container.name}: removed`));
+      .flatMap((container) =>
+        this.#once(`${container.name}: removed`, { event: { container, what: "removed" } }),
+      );
     this.#previousContainers = containers;
 
     return [...statuses, ...restarts, ...warnings, ...removals];
@@ -132,23 +145,27 @@ export class ProgressLines {
     const where = machineName ? ` on ${machineName}` : "";
     const why = detail ? `: ${detail}` : "";
     const notes = this.#waitingNotes(container, service, restarts - initialRestarts);
-    return [{ text: `${name}: ${status}${where}${why}` }, ...notes];
+    const event = { container, what: status };
+    return [{ text: `${name}: ${status}${where}${why}`, event }, ...notes];
   }
 
   /** Says how long the deployment waits for a container that seems to have failed. */
   #waitingNotes(
-    { name, unit, status }: ContainerProgress,
+    container: ContainerProgress,
     service: ServiceProgress | undefined,
     restarts: number,
   ): ProgressLine[] {
+    const { name, unit, status } = container;
     const seconds = Math.round((service?.deadlineMs ?? 0) / 1_000);
     const limit = `the time limit is ${seconds} s`;
     if (status === "restarting" && restarts >= RESTARTS_MAX) {
-      return this.#once(`${name}: keeps exiting; ${limit}`, { journalOf: unit });
+      const event = { container, what: "keep exiting" };
+      return this.#once(`${name}: keeps exiting; ${limit}`, { journalOf: unit, event });
     }
     if (status === "unhealthy" && service?.patient) {
       const reason = "it may be migrating data in a volume";
-      return this.#once(`${name}: still waiting, because ${reason}; ${limit}`);
+      const event = { container, what: "may be migrating data" };
+      return this.#once(`${name}: still waiting, because ${reason}; ${limit}`, { event });
     }
     return [];
   }
@@ -171,12 +188,16 @@ export class ProgressLines {
   /** Reports the planned actions of a service's containers as done. Restarts have their lines already. */
   #resultLines(service: string): ProgressLine[] {
     const planned = this.#options.plan?.containers ?? [];
-    return planned
-      .filter((container) => container.service === service && container.action !== "restart")
-      .flatMap((container) => {
-        const text = `${container.name}: ${RESULTS[container.action]}`;
-        return this.#once(text, container.action === "stop" ? { stopped: container } : {});
-      });
+    const own = planned.filter(
+      (container) => container.service === service && container.action !== "restart",
+    );
+    if (isLarge(own.length) && own.every(({ action }) => RESULTS[action] === "created")) {
+      return this.#once(`${service}: ${own.length} created`);
+    }
+    return own.flatMap((container) => {
+      const text = `${container.name}: ${RESULTS[container.action]}`;
+      return this.#once(text, container.action === "stop" ? { stopped: container } : {});
+    });
   }
 
   /** Returns a line the first time that it gets this text, and nothing afterwards. */
