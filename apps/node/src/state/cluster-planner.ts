@@ -16,6 +16,12 @@ import { hasHome, modelOf, waitsFor, withLeaders } from "./ties.js";
 import type { UnitModels } from "./unit-models.js";
 import type { UnseenChanges, ViewChanges } from "./view-changes.js";
 
+/** The part of the engine's `FailoverBrake` that planning uses. */
+interface Brake {
+  tieOf(unit: string): Tie | undefined;
+  slowMachines(): readonly string[];
+}
+
 /**
  * Keeps a node's scheduler in sync with its view, by applying only the changes since the last use.
  * The engine plans with it, and every node uses it to explain placements, whether or not it leads.
@@ -23,7 +29,7 @@ import type { UnseenChanges, ViewChanges } from "./view-changes.js";
  */
 export class ClusterPlanner {
   readonly grace: RestartGrace | undefined;
-  readonly #brake: { tieOf(unit: string): Tie | undefined } | undefined;
+  readonly #brake: Brake | undefined;
   readonly #view: ClusterView;
   readonly #models: UnitModels;
   readonly #unseen: ViewChanges;
@@ -44,7 +50,7 @@ export class ClusterPlanner {
     models: UnitModels,
     strategy: Strategy = "least-units",
     grace?: RestartGrace,
-    brake?: { tieOf(unit: string): Tie | undefined },
+    brake?: Brake,
   ) {
     this.#brake = brake;
     this.grace = grace;
@@ -58,6 +64,14 @@ export class ClusterPlanner {
   /** Returns the global units that must run on a machine, without building the whole scheduler. */
   globalUnits(machine: string): readonly string[] {
     return this.#globals.on(machine);
+  }
+
+  /**
+   * On the leader, returns the machines that have lost their lease but may only be overloaded. While
+   * there is one, a unit without a machine has not failed yet.
+   */
+  slowMachines(): readonly string[] {
+    return this.#brake?.slowMachines() ?? [];
   }
 
   /** Returns the scheduler, updated to the current view. */

@@ -43,6 +43,7 @@ function cluster(probes: Record<string, ProbeResult> = {}) {
   state.now = 60_000;
   return {
     state,
+    planner,
     /** Lets time pass while the store answers the leader's heartbeats. */
     run(seconds: number) {
       for (let i = 0; i < seconds; i++) {
@@ -75,6 +76,15 @@ it("moves only fenced units and those of crashed daemons at once if many are los
   expect(await moved()).toEqual(["a.service", "c.service", "fenced.service"]);
   state.now += 5_000;
   expect(await moved()).toHaveLength(4);
+});
+
+it("counts a machine as slow only while its failover is delayed", async () => {
+  const { state, planner, lose, moved } = cluster({ a: "answers", c: "refused" });
+  lose("a", "c");
+  await moved();
+  expect(planner.slowMachines()).toEqual(["a"]);
+  state.now += 121_000;
+  expect(planner.slowMachines()).toEqual([]);
 });
 
 it("ends a delay when the machines that were late have recovered", async () => {

@@ -66,14 +66,17 @@ export class FailoverBrake {
     this.#clock.beat(this.#options.ttlMs());
   }
 
+  /** Returns the machines without a lease that may only be overloaded, and are expected back. */
+  slowMachines(): string[] {
+    return [...this.#losses.keys()].filter((machine) => this.#isAwaited(machine));
+  }
+
   /** Returns the tie of a unit that waits for its silent machine. */
   tieOf(unit: string): Tie | undefined {
-    const { view, models, now } = this.#options;
+    const { view, models } = this.#options;
     const machine = view.schedule.get(unit)?.value.machine ?? "";
     const loss = this.#losses.get(machine);
-    if (loss === undefined || view.machines.has(machine)) return undefined;
-    const until = loss.isAssessed ? this.#delays.get(machine)?.until : loss.at + DELAY_MS_MAX;
-    if (until === undefined || now() >= until) return undefined;
+    if (loss === undefined || !this.#isAwaited(machine)) return undefined;
     const own = modelOf(unit, view, models);
     const pod = own?.container?.pod?.unit;
     const model = pod === undefined ? own : modelOf(pod, view, models);
@@ -118,6 +121,14 @@ export class FailoverBrake {
       const causedBy = [{ codes: ["machine-down", "store-member-down"] as const, where }];
       return [{ severity: "warning", code: "failover-delayed", where, what, hint, causedBy }];
     });
+  }
+
+  #isAwaited(machine: string): boolean {
+    const { view, now } = this.#options;
+    const loss = this.#losses.get(machine);
+    if (loss === undefined || view.machines.has(machine)) return false;
+    const until = loss.isAssessed ? this.#delays.get(machine)?.until : loss.at + DELAY_MS_MAX;
+    return until !== undefined && now() < until;
   }
 
   async #investigate(open: readonly Loss[]): Promise<void> {

@@ -152,7 +152,11 @@ export class Observer {
       const detail = culprit ? `: ${culprit.name} ${PROBLEMS[culprit.problem]}` : "";
       return bad(problem, PROBLEMS[problem] + detail, culprit?.name);
     }
-    if (state === "nowhere" && now - entry.sinceMs > PLACEMENT_MS && !mustRecover(rollout, unit)) {
+    const isUnplaced =
+      state === "nowhere" &&
+      now - entry.sinceMs > PLACEMENT_MS &&
+      this.#options.planner.slowMachines().length === 0;
+    if (isUnplaced && !mustRecover(rollout, unit)) {
       return bad("unplaced", "has no machine");
     }
     const leftMs = strategy.healthyMs - (now - entry.sinceMs);

@@ -25,6 +25,25 @@ it("leaves a service running while its dependency has no machine", async () => {
   expect(world.view.rollouts.size).toBe(0);
 });
 
+it("waits for containers and dependencies without a machine while one is only slow", async () => {
+  const world = await startWorld();
+  const db = service("db", { lines: "[X-Fleet]\nMachineMetadata=disk=big" });
+  await world.up([db, web(1)]);
+  await world.remove("schedule", DB);
+  await world.remove("state", `${DB}/m1`);
+  const cache = service("cache", { lines: "[X-Fleet]\nMachineMetadata=disk=big" });
+  const { id } = await world.submit({ action: "up", services: [db, web(2), cache] });
+  const failures = () => world.info(id).services.flatMap(({ failure }) => failure?.message ?? []);
+
+  world.planner.slowMachines = () => ["m2"];
+  await lead(world, 40);
+  expect(failures()).toEqual([]);
+
+  world.planner.slowMachines = () => [];
+  await lead(world, 15);
+  expect(failures().join()).toMatch(/has no machine/);
+});
+
 it("fails at once for a dependency that is stopped, which a rollback starts", async () => {
   const world = await startWorld();
   await world.up([service("db"), web(1)]);

@@ -49,7 +49,8 @@ export function dependencyFailure(
       );
     }
     const hasNoMachine = launched.every(({ containers }) => containers[0]?.status === "unplaced");
-    if (hasNoMachine && launched[0] && nowMs - memory.sinceMs > UNPLACED_MS) {
+    const isOverdue = nowMs - memory.sinceMs > UNPLACED_MS;
+    if (hasNoMachine && launched[0] && isOverdue && run.planner.slowMachines().length === 0) {
       return fail("has no machine", `flotilla explain ${launched[0].name} shows why`);
     }
   }

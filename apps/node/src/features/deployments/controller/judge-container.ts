@@ -31,6 +31,8 @@ export function judgeContainer(
   step: AwaitStep,
   run: StepRun,
 ): Verdict {
+  const hasNoMachine = container.status === "unplaced" || unit.unplaced !== undefined;
+  if (hasNoMachine && run.planner.slowMachines().length > 0) return WAITING;
   return hookVerdict(container, step) ?? JUDGES[goal](unit, container, step, run);
 }
 
