@@ -30,6 +30,8 @@ export interface PeerRequest {
   readonly timeoutMs?: number;
   /** The response may be huge. */
   readonly isBulk?: boolean;
+  /** A read that others will follow within seconds. They share a connection, and so a TLS handshake. */
+  readonly keepAlive?: boolean;
   /** Also tries a member that holds no lease. Its daemon may still be running. */
   readonly evenIfDown?: boolean;
   readonly signal?: AbortSignal;
@@ -38,6 +40,10 @@ export interface PeerRequest {
 /** Sends requests to other nodes, authenticated as this node. */
 export class Peers {
   readonly #options: PeersOptions;
+  /** The connection of the last request with `keepAlive`. It closes its idle sockets by itself. */
+  #kept:
+    | { readonly peer: string; readonly tls: ApiTls | undefined; readonly connection: Connection }
+    | undefined;
 
   constructor(options: PeersOptions) {
     this.#options = options;
@@ -60,7 +66,7 @@ export class Peers {
    */
   async open(
     machine: string,
-    { route, timeoutMs = TIMEOUT_MS, evenIfDown, ...request }: PeerRequest,
+    { route, timeoutMs = TIMEOUT_MS, evenIfDown, keepAlive, ...request }: PeerRequest,
   ): Promise<IncomingMessage> {
     const { view, authenticator } = this.#options;
     // A worker follows only some of the live machines.
@@ -78,10 +84,13 @@ export class Peers {
     const signature = isEnrolled ? undefined : authenticator.peerKey?.sign(method, path);
     // Machines write their own records, so the address alone does not prove who answers.
     const expected = isEnrolled ? { checkServerIdentity: expectMachine(machine) } : {};
-    const connection = new Connection({
+    const settings = {
       endpoints: [record.api],
       ...(tls === undefined ? {} : { tls: { ...tls, ...expected } }),
-    });
+    };
+    const connection = keepAlive
+      ? this.#keptConnection(`${machine} ${record.api} ${isEnrolled}`, settings)
+      : new Connection(settings);
     try {
       return await connection.open({
         ...request,
@@ -111,5 +120,14 @@ export class Peers {
         hint: (code === "unreachable" ? undefined : hint) ?? "flotilla doctor checks all machines",
       });
     }
+  }
+
+  /** Reuses a connection only for the same peer, and while this machine's certificate is the same. */
+  #keptConnection(peer: string, settings: ConnectionOptions): Connection {
+    const tls = this.#options.tls();
+    if (this.#kept?.peer !== peer || this.#kept.tls !== tls) {
+      this.#kept = { peer, tls, connection: new Connection({ ...settings, keepAlive: true }) };
+    }
+    return this.#kept.connection;
   }
 }

@@ -31,6 +31,8 @@ export interface FeedServerOptions extends FeedSource {
 const TURN_MS = 15;
 /** The pause after a round of batches, as a multiple of its duration. It makes batches larger under load. */
 const PAUSE_FACTOR = 2;
+/** A batch costs its worker more than the manager, so the pause also grows with the number of receivers. */
+const PAUSE_MS_PER_WORKER = 20;
 const PAUSE_MS_MAX = 250;
 /** The time that the watch gets to reach a worker's revision before the store is asked, in milliseconds. */
 const SILENT_MS = 20;
@@ -197,8 +199,9 @@ export class FeedServer {
     await Promise.resolve();
     try {
       do {
-        const busyMs = await this.#round(records);
-        const pauseMs = Math.min(busyMs * PAUSE_FACTOR, PAUSE_MS_MAX);
+        const { busyMs, workers } = await this.#round(records);
+        const fanOutMs = (workers - 1) * PAUSE_MS_PER_WORKER;
+        const pauseMs = Math.min(Math.max(busyMs * PAUSE_FACTOR, fanOutMs), PAUSE_MS_MAX);
         if (pauseMs >= 1) await delay(pauseMs, undefined, { ref: false });
       } while (records.indexNext() || touched.size > 0);
     } catch (error) {
@@ -208,14 +211,16 @@ export class FeedServer {
     }
   }
 
-  /** Sends a batch to each worker that has news. Returns the time that it took, without pauses. */
-  async #round(records: FeedRecords): Promise<number> {
+  /** Sends a batch to each worker that has news. Returns their number, and the time that it took without pauses. */
+  async #round(records: FeedRecords): Promise<{ busyMs: number; workers: number }> {
     let [began, busyMs] = [performance.now(), 0];
+    let workers = 0;
     let due: Session[] | undefined;
     while (due === undefined || due.length > 0) {
       // A batch must show one revision, so the index has to match the view whenever one is sent.
       if (!records.indexNext()) {
         due ??= [...records.index.touched] as Session[];
+        workers ||= due.length;
         const session = due.pop();
         if (session !== undefined) this.#send(session, records);
       }
@@ -224,7 +229,7 @@ export class FeedServer {
       await delay(1);
       began = performance.now();
     }
-    return busyMs + performance.now() - began;
+    return { busyMs: busyMs + performance.now() - began, workers };
   }
 
   #send(session: Session, records: FeedRecords): void {

@@ -44,6 +44,8 @@ const ERROR_LIMIT = 1_000;
 /** This machine's copies of images, and the records that announce them. */
 export class LocalImages {
   readonly #options: LocalImagesOptions;
+  /** The announcements in progress, by digest. */
+  readonly #announcing = new Map<string, Promise<void>>();
 
   constructor(options: LocalImagesOptions) {
     this.#options = options;
@@ -89,9 +91,14 @@ export class LocalImages {
     await this.announce(digest);
   }
 
-  /** Records that this machine has the image. */
+  /** Records that this machine has the image. Containers that start together share one write. */
   async announce(digest: string): Promise<void> {
-    if (!this.#isAnnounced(digest)) await this.#put(digest, {});
+    if (this.#isAnnounced(digest)) return;
+    const announcing =
+      this.#announcing.get(digest) ??
+      this.#put(digest, {}).finally(() => this.#announcing.delete(digest));
+    this.#announcing.set(digest, announcing);
+    await announcing;
   }
 
   /** Records that this machine could not fetch the image. */

@@ -45,7 +45,7 @@ export function imagePeerRoutes(router: Router, options: PeerOptions): void {
       const { parameters, query, response, signal } = call;
       const path = `blobs/${digestOf(call)}?offset=${numberOption(query, "offset") ?? 0}`;
       const route = `GET /flotilla/v1/local/images/${path}` as const;
-      const request = { route, signal, timeoutMs: RESPONSE_MS };
+      const request = { route, signal, timeoutMs: RESPONSE_MS, keepAlive: true };
       await pipeline(await peers.open(parameters["machine"] ?? "", request), response);
     })
     .on(
