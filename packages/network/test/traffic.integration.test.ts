@@ -2,6 +2,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, readlinkSync } from "node:fs";
 import { text } from "node:stream/consumers";
+import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { removeForwarding } from "../src/host/other-firewalls.js";
@@ -345,6 +346,32 @@ print $heard`;
     await waitFor("the event", () => watch.takeChange());
     await site.apply({ repair: true }, [n1]);
     expect(await ask(web, `${SERVICE}:80`)).toBe("db 10.210.0.2");
+  });
+
+  it("have a watch that tells the host's own firewall updates from those of other programs", async () => {
+    const network = new HostNetwork({
+      id: "test",
+      run: (command, input) => n1.run(command, input),
+    });
+    const state = site.stateOf(n1);
+    await network.apply(state);
+    using watch = new HostWatch(n1.enter);
+    const hasChanged = () => watch.takeChange(network.transactions);
+    hasChanged();
+    await waitFor("the watch to listen", hasChanged);
+
+    const service = { address: "10.210.240.9", backends: ["10.210.0.2"] };
+    async function update() {
+      await network.apply({ ...state, services: [...state.services, service] });
+      await network.apply(state);
+      await sleep(300);
+    }
+    // A report that comes late counts as a change, so this may take several attempts.
+    await waitFor("an update that is no change", () => update().then(() => !hasChanged()));
+
+    await n1.run(["nft", "add table inet other; delete table inet other"]);
+    await update();
+    await waitFor("the other program's change", hasChanged);
   });
 
   it("start and stop together with a few programs, and one that fails holds up no other", async () => {

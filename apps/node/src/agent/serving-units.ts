@@ -1,7 +1,7 @@
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
 import { acceptedConnections, drainConnections, hasClients } from "./drain-connections.js";
 
-/** Records whether a container may get new connections. Resolves when the cluster knows. */
+/** Records whether a container may get new connections. A withdrawal resolves when the cluster knows. */
 export type ServingSink = (unit: string, isServing: boolean) => Promise<void>;
 
 /** The dependencies of {@link ServingUnits}. */

@@ -10,6 +10,11 @@ const PERMANENT: ReadonlySet<KvErrorCode> = new Set<KvErrorCode>([
   "corrupt",
 ]);
 
+/** Tells whether the store has refused a write, as opposed to being slow or unreachable. */
+export function isRefusal(error: unknown): error is KvError {
+  return KvError.is(error) && PERMANENT.has(error.code);
+}
+
 /** Keys that are tracked at once. */
 const KEYS_MAX = 100;
 /** A writer that is silent for this long, and for twice its last backoff, has given up. */
@@ -46,7 +51,7 @@ export class RefusedWrites {
       if (this.#refusals.size > 0) this.#refusals.delete(keyOf());
       return result;
     } catch (error) {
-      if (KvError.is(error) && PERMANENT.has(error.code)) this.#refused(keyOf(), error);
+      if (isRefusal(error)) this.#refused(keyOf(), error);
       throw error;
     }
   }

@@ -4,6 +4,8 @@ import type { Run } from "./commands.js";
 
 /** The host's nftables table. Each call changes it in one transaction. Calls must not overlap. */
 export class Firewall {
+  /** Counts the transactions that have succeeded. */
+  transactions = 0;
   readonly #run: Run;
   /** The table that was last written. Undefined at first and after a failure. */
   #written: Table | undefined;
@@ -23,7 +25,7 @@ export class Firewall {
     this.#written = undefined;
     try {
       // Without `add table`, this fails if another program has deleted the table.
-      await this.#run(["nft", "-f", "-"], `${commands.join("\n")}\n`);
+      await this.#write(`${commands.join("\n")}\n`);
       this.#written = table;
     } catch {
       await this.repair(table);
@@ -44,10 +46,15 @@ export class Firewall {
     );
     const { commands } = planUpdate(known, table);
     if (commands.length > 0 || listing.includes("flags dormant")) {
-      await this.#run(["nft", "-f", "-"], withTable(commands));
+      await this.#write(withTable(commands));
       this.#listings = parseListing(await this.#list());
     }
     this.#written = table;
+  }
+
+  async #write(commands: string): Promise<void> {
+    await this.#run(["nft", "-f", "-"], commands);
+    this.transactions++;
   }
 
   #list(): Promise<string> {

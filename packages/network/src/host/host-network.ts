@@ -104,6 +104,11 @@ export class HostNetwork {
     return this.#linked?.mtu;
   }
 
+  /** The number of transactions with which this instance has changed its firewall; see `HostWatch`. */
+  get transactions(): number {
+    return this.#firewall.transactions;
+  }
+
   /** Deletes the tracked connections that the change from one state to the next has made stale. */
   async flushStaleFlows(before: HostState, after: HostState): Promise<void> {
     await deleteFlows(this.#run, planStaleFlows(before, after));

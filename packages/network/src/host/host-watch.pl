@@ -1,10 +1,12 @@
-# Prints a line once it listens, and then after netlink events, at most ten a second. It exits when its input
-# ends. It is Perl because Node has no netlink sockets, and `nft monitor` would decode every rule.
+# Reports netlink events, at most ten times a second: `t` for each transaction of nftables, and `c` for other
+# changes, for lost events and once it listens. It exits when its input ends.
+# It is Perl because Node has no netlink sockets, and `nft monitor` would decode every rule.
 
 use strict;
 use warnings;
 my ($NETLINK, $RAW, $ROUTE, $NETFILTER, $DONT_WAIT) = (16, 3, 0, 12, 0x40);
 my ($LINKS, $IPV4_ROUTES, $IPV4_SETTINGS, $NFTABLES) = (1, 1 << 6, 1 << 23, 1 << 6);
+my ($NEW_GENERATION, $TRY_AGAIN) = (10 << 8 | 15, 11);
 sub subscribe {
   my ($protocol, $groups, $socket) = @_;
   socket($socket, $NETLINK, $RAW, $protocol) && bind($socket, pack 'S x6 L', $NETLINK, $groups)
@@ -16,9 +18,19 @@ my @sockets = (subscribe($ROUTE, $LINKS | $IPV4_ROUTES | $IPV4_SETTINGS), subscr
 my $all = '';
 vec($all, fileno $_, 1) = 1 for \*STDIN, @sockets;
 $0 = 'flotilla-netwatch';
-while (syswrite STDOUT, "\n") {
+my ($routes, $tables) = @sockets;
+my $report = 'c';
+while (defined syswrite STDOUT, $report) {
   select undef, undef, undef, 0.1;
   select(my $ready = $all, undef, undef, undef);
   exit if vec($ready, 0, 1);
-  for my $socket (@sockets) { 1 while defined recv($socket, my $event, 1, $DONT_WAIT) }
+
+  $report = vec($ready, fileno $routes, 1) ? 'c' : '';
+  1 while defined recv($routes, my $event, 1, $DONT_WAIT);
+
+  # Each transaction ends with a datagram that announces its generation.
+  while (defined recv($tables, my $header, 6, $DONT_WAIT)) {
+    $report .= 't' if unpack('x4 S', $header) == $NEW_GENERATION;
+  }
+  $report .= 'c' if $! != $TRY_AGAIN;
 }

@@ -10,6 +10,9 @@ export class HostWatch implements Disposable {
   readonly #prefix: readonly string[];
   #watcher: ChildProcess | undefined;
   #hasEvent = false;
+  /** The transactions of nftables since the last call, and the caller's count of its own at that call. */
+  #transactions = 0;
+  #ownTransactions = 0;
   #changedAtMs = 0;
 
   /** `prefix`, such as an `nsenter` command, goes before the command that watches. */
@@ -20,8 +23,14 @@ export class HostWatch implements Disposable {
   /**
    * Returns whether links, routes or firewalls may have changed since the last call, by any program.
    * The first call starts the watch. While that does not work, the result is always true.
+   *
+   * Pass `HostNetwork.transactions` to leave out that network's own updates of its firewall.
    */
-  takeChange(): boolean {
+  takeChange(ownTransactions = 0): boolean {
+    if (this.#transactions !== ownTransactions - this.#ownTransactions) this.#hasEvent = true;
+    this.#transactions = 0;
+    this.#ownTransactions = ownTransactions;
+
     const isOverdue = performance.now() - this.#changedAtMs > ASSUMED_MS;
     const hasChanged = this.#hasEvent || isOverdue || !this.#watcher || usesLegacyIptables();
     this.#watcher ??= this.#start();
@@ -41,8 +50,11 @@ export class HostWatch implements Disposable {
       if (this.#watcher === watcher) this.#watcher = undefined;
     };
     watcher.on("error", forget).on("close", forget);
-    watcher.stdout?.on("data", () => {
-      this.#hasEvent = true;
+    watcher.stdout?.setEncoding("latin1").on("data", (events: string) => {
+      for (const event of events) {
+        if (event === "t") this.#transactions++;
+        else this.#hasEvent = true;
+      }
     });
     return watcher;
   }

@@ -9,12 +9,7 @@ import { NodeError } from "../../errors.js";
 import { fileOn } from "../../state/file-on.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import type { MachineNetwork } from "../network/index.js";
-import {
-  type Network,
-  networkFeature,
-  networkRevision,
-  reachableResolvers,
-} from "../network/index.js";
+import { type Network, networkFeature, reachableResolvers } from "../network/index.js";
 import { DroppedQueries } from "./dropped-queries.js";
 import { NameService } from "./name-service.js";
 import { networkCheckRoutes } from "./network-check.js";
@@ -45,7 +40,7 @@ export const namesFeature: FeatureDefinition<Names, Needs> = {
 async function openContainerNames(context: FeatureContext, needs: Needs): Promise<Names> {
   const network = needs.network.machine;
   if (network === undefined) return { flush: async () => undefined };
-  const { config, directory, view, store } = context;
+  const { config, directory, store } = context;
   const log = context.log.child({ part: "names" });
   const domain = config.domain.toLowerCase();
   const pids = new Map<string, number>();
@@ -76,12 +71,7 @@ async function openContainerNames(context: FeatureContext, needs: Needs): Promis
     changed();
   });
   network.onChange(changed);
-  let revision = "";
-  view.onChange(() => {
-    const before = revision;
-    revision = networkRevision(view);
-    if (revision !== before) changed();
-  });
+  network.onBatch(changed);
 
   const hook: PreparationHook = {
     name: "names",

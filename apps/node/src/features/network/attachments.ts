@@ -26,6 +26,11 @@ export function liveAttachments(view: NetworkView): Attachment[] {
   return found;
 }
 
+/** Returns the machine in an attachment's key. */
+export function machineOfAttachment(key: string): string {
+  return key.slice(key.lastIndexOf("/") + 1);
+}
+
 /** Tells whether another healthy container has one of the aliases of a container on this machine. */
 export function hasOtherReplica(view: NetworkView, own: Attachment | undefined): boolean {
   if (own === undefined) return false;
@@ -34,6 +39,7 @@ export function hasOtherReplica(view: NetworkView, own: Attachment | undefined):
   const shared = new Set(aliasesOf(own));
   for (const [key, { value }] of view.records.attachment) {
     if (!value.healthy || key === `${own.unit}/${own.machine}`) continue;
+    if (!view.machines.has(machineOfAttachment(key))) continue;
     if (aliasesOf(value).some((alias) => shared.has(alias))) return true;
   }
   return false;

@@ -28,7 +28,6 @@ export {
   hasOtherReplica,
   liveAttachments,
   type NetworkView,
-  networkRevision,
 } from "./attachments.js";
 export { releaseHost } from "./availability.js";
 export type { MachineNetwork } from "./machine-network.js";
@@ -63,7 +62,7 @@ export const networkFeature: FeatureDefinition<Network, Needs> = {
 };
 
 async function openNetwork(context: FeatureContext, { projects }: Needs): Promise<Network> {
-  const { config, directory, store, keys, view, models, machineId } = context;
+  const { config, directory, store, keys, view, models, planner, machineId } = context;
   const log = context.log.child({ part: "network" });
   let lock: Disposable | undefined;
   let unavailable: unknown;
@@ -96,7 +95,7 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
       networkRoutes(parts.router, context, projects.ownership, network?.unreachable ?? new Set());
       subnetRoutes(parts.router, context);
       if (parts.engine) {
-        const controller = new NetworkController({ store, keys, view, models, log });
+        const controller = new NetworkController({ store, keys, view, models, planner, log });
         parts.engine.addController("network", controller);
       }
       network?.onChange(() => advertise(context, parts, network));

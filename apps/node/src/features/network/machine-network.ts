@@ -14,7 +14,7 @@ import { parentCapabilities } from "./subnets/parents.js";
 /** The parts of the daemon that {@link MachineNetwork} uses. */
 export type MachineNetworkOptions = Omit<
   NetworkSyncOptions,
-  "attachments" | "onChange" | "onGateway"
+  "attachments" | "onChange" | "onBatch" | "onGateway"
 >;
 
 /** The longest time until a change by another program is repaired. Changes within it share one repair. */
@@ -32,6 +32,7 @@ export class MachineNetwork {
   readonly #sync: NetworkSync;
   readonly #watch = new HostWatch();
   readonly #listeners = new Set<() => void>();
+  readonly #batchListeners: (() => void)[] = [];
   readonly #gatewayListeners: ((gateway: string) => Promise<void>)[] = [];
   /** The names that this process attached or adopted. */
   readonly #claimed = new Set<string>();
@@ -57,6 +58,9 @@ export class MachineNetwork {
       log,
       attachments,
       onChange: () => this.#notify(),
+      onBatch: () => {
+        for (const listener of this.#batchListeners) listener();
+      },
       onGateway: async (gateway) => {
         for (const listener of this.#gatewayListeners) await listener(gateway);
       },
@@ -93,6 +97,11 @@ export class MachineNetwork {
   onChange(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
+  }
+
+  /** Calls back for each batch of changes to the cluster's network records; see `ChangeBatches`. */
+  onBatch(listener: () => void): void {
+    this.#batchListeners.push(listener);
   }
 
   /** Calls back when the host has a new gateway address, before a container uses it. Register before the daemon is up. */
@@ -170,13 +179,13 @@ export class MachineNetwork {
     });
   }
 
-  /** Sets whether a unit gets new connections. Resolves when the cluster knows, or after 2 s. */
+  /** Sets whether a unit gets new connections. A withdrawal resolves when the cluster knows, or after 2 s. */
   async setServing(unit: string, healthy: boolean): Promise<void> {
     await this.#sync.started.catch(() => undefined);
     const record = this.#attachments.all.get(unit);
     if (record === undefined) return;
     if (record.healthy !== healthy) this.#set(unit, { ...record, healthy });
-    await briefly(this.#sync.flush());
+    if (!healthy) await briefly(this.#sync.flush());
   }
 
   /** Tells whether another container serves one of a unit's service addresses. */
@@ -194,14 +203,16 @@ export class MachineNetwork {
     await closed;
   }
 
-  /** Runs no program unless the host has changed, or the last attempt has failed. */
+  /** Runs no program unless links, routes or another program's rules have changed, or the last attempt has failed. */
   async #check(): Promise<void> {
-    if (this.#watch.takeChange() || this.failure !== undefined) this.#needsRepair = true;
+    const { host } = await this.#sync.started;
+    const hasChanged = this.#watch.takeChange(host.transactions);
+    if (hasChanged || this.failure !== undefined) this.#needsRepair = true;
     await this.#releaseEnded();
     await this.#restartRelays();
-    // The names of an external store may have new addresses.
-    if (!this.#needsRepair && this.#options.config.store === "embedded") return;
-    await this.#observe({ repair: this.#needsRepair });
+    await this.#sync.resolveStore();
+    if (!this.#needsRepair) return;
+    await this.#observe({ repair: true });
     this.#needsRepair = false;
   }
 
@@ -228,7 +239,8 @@ export class MachineNetwork {
   #set(unit: string, record: Records["attachment"] | undefined): void {
     this.#attachments.set(unit, record);
     this.#notify();
-    this.#sync.wake();
+    if (record?.healthy) this.#sync.announce();
+    else this.#sync.wake();
   }
 
   #notify(): void {

@@ -1,4 +1,5 @@
 import { existsSync, mkdirSync } from "node:fs";
+import { isDeepStrictEqual } from "node:util";
 import { messageOf, sleep } from "@flotilla/internal";
 import {
   gatewayAddress,
@@ -10,16 +11,21 @@ import {
 import type { Logger } from "pino";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
+import { RetryDelay } from "../../retry-delay.js";
 import type { Records } from "../../state/records.js";
 import type { AttachRequest } from "./attach-request.js";
-import { networkRevision } from "./attachments.js";
+import { ChangeBatches } from "./change-batches.js";
 import { explained } from "./explained.js";
 import { hostStateOf } from "./host-state.js";
 import { HostSync } from "./host-sync.js";
 import type { LocalAttachments } from "./local-attachments.js";
 import { loadWireguard, peerRecord, storeEndpoints, type Wireguard } from "./own-peer.js";
-import { publishRecords, type RecordTarget, storedAttachments } from "./publish-records.js";
-import { SingleFlight } from "./single-flight.js";
+import {
+  type OwnRecords,
+  RecordPublisher,
+  type RecordTarget,
+  storedAttachments,
+} from "./record-publisher.js";
 import { TunnelHealth } from "./tunnel-health.js";
 
 /** The collaborators of {@link NetworkSync}. */
@@ -30,6 +36,8 @@ export interface NetworkSyncOptions extends RecordTarget {
   readonly attachments: LocalAttachments;
   /** Called when `failure` or the unreachable machines may have changed. */
   readonly onChange: () => void;
+  /** Called for each batch of changes to the cluster's network records. */
+  readonly onBatch: () => void;
   /** Awaited when the host has a new gateway address, before a container uses it. */
   readonly onGateway: (gateway: string) => Promise<void>;
   readonly log: Logger;
@@ -41,8 +49,8 @@ export interface Started {
   readonly kernel: HostSync;
 }
 
-/** The pause before a failed write or pass is repeated. */
-const RETRY_MS = 500;
+/** The pause before a failed pass is repeated. */
+const RETRY_MS = { first: 500, max: 15_000 };
 /** How long a container waits for the leader to lease this machine a subnet. */
 const SUBNET_WAIT_MS = 120_000;
 
@@ -55,22 +63,36 @@ export class NetworkSync {
   boundPorts: readonly number[] = [];
   readonly #options: NetworkSyncOptions;
   readonly #abort = new AbortController();
-  readonly #publishing = new SingleFlight(() => this.#publish());
+  readonly #publisher: RecordPublisher;
+  readonly #batches: ChangeBatches;
+  readonly #retryDelay = new RetryDelay(RETRY_MS);
   #host: HostNetwork | undefined;
   #kernel: HostSync | undefined;
   #wireguard: Wireguard | undefined;
   #peer: Records["networkPeer"] | undefined;
   #storeEndpoints: HostState["protectedEndpoints"] = [];
   #gateway: string | undefined;
-  #revision = "";
   #retry: NodeJS.Timeout | undefined;
   #startFailure: unknown;
   #wasFailing = false;
   #needsSubnet = false;
 
   constructor(options: NetworkSyncOptions) {
-    const { view, machineId, log } = options;
+    const { store, keys, view, machineId, log } = options;
     this.#options = options;
+    this.#publisher = new RecordPublisher({
+      store,
+      keys,
+      view,
+      machineId,
+      log,
+      records: () => this.#ownRecords(),
+      signal: this.#abort.signal,
+    });
+    this.#batches = new ChangeBatches(view, () => {
+      this.wake();
+      options.onBatch();
+    });
     this.tunnel = new TunnelHealth({
       view,
       machineId,
@@ -113,32 +135,37 @@ export class NetworkSync {
   /** Begins a pass and a write, and repeats them if they fail. */
   wake(): void {
     if (this.#abort.signal.aborted || this.#kernel === undefined) return;
-    const steps = [this.#kernel.sync(), this.#publishing.run()];
-    void Promise.allSettled(steps).then(([applied, published]) => {
-      const isFailing = this.failure !== undefined;
-      if (isFailing || this.#wasFailing) this.#options.onChange();
-      this.#wasFailing = isFailing;
-      // A host that was never set up has a lasting fault, and waits for the next check.
-      const isTransient = applied?.status === "rejected" && this.applied !== undefined;
-      if (!(isTransient || published?.status === "rejected") || this.#abort.signal.aborted) return;
-      clearTimeout(this.#retry);
-      this.#retry = setTimeout(() => this.wake(), RETRY_MS);
-    });
+    this.#publisher.wake();
+    const afterPass = (): void => this.#afterPass();
+    this.#kernel.sync().then(afterPass, afterPass);
+  }
+
+  /** Publishes the attachments now, and leaves the kernel to the next batch. */
+  announce(): void {
+    if (this.#abort.signal.aborted) return;
+    this.#publisher.wake();
+    this.#batches.request();
   }
 
   /** Resolves when the kernel and the store have the present attachments. */
   async flush(): Promise<void> {
-    await Promise.all([this.#publishing.run(), this.#kernel?.sync()]);
+    await Promise.all([this.#publisher.flush(), this.#kernel?.sync()]);
   }
 
   /** Looks at the host again, and applies the state that follows. */
   async observe({ repair }: { readonly repair: boolean }): Promise<void> {
     const { config } = this.#options;
     this.#peer = peerRecord(config, await observeHost(), this.#wireguard, this.boundPorts);
-    this.#storeEndpoints = await storeEndpoints(config).catch(() => this.#storeEndpoints);
     if (this.#abort.signal.aborted) return;
     this.#kernel?.sync({ repair }).catch(() => undefined);
     this.wake();
+  }
+
+  /** Looks up the names of an external store again, which may have new addresses. */
+  async resolveStore(): Promise<void> {
+    const before = this.#storeEndpoints;
+    this.#storeEndpoints = await storeEndpoints(this.#options.config).catch(() => before);
+    if (!isDeepStrictEqual(before, this.#storeEndpoints)) this.wake();
   }
 
   /** Waits until the host is set up for this machine's subnet, and returns that. */
@@ -171,10 +198,11 @@ export class NetworkSync {
   /** Leaves the kernel's state in place for running containers and for the next daemon. */
   async close(): Promise<void> {
     this.#abort.abort();
+    this.#batches[Symbol.dispose]();
     this.tunnel[Symbol.dispose]();
     await this.started.catch(() => undefined);
     clearTimeout(this.#retry);
-    await Promise.all([this.#kernel?.idle(), this.#publishing.idle()]);
+    await Promise.all([this.#kernel?.idle(), this.#publisher.close()]);
     this.#save();
   }
 
@@ -204,14 +232,26 @@ export class NetworkSync {
     }
     this.#host = host;
     this.#kernel = kernel;
-    view.onChange(() => {
-      const revision = networkRevision(view);
-      if (revision !== this.#revision) this.wake();
-      this.#revision = revision;
-    });
-    this.wake();
+    view.onChange(() => this.#batches.viewChanged());
+    this.#batches.viewChanged();
     this.#options.onChange();
     return { host, kernel };
+  }
+
+  /** Reports a failure or its end, and schedules the retry. */
+  #afterPass(): void {
+    const isFailing = this.failure !== undefined;
+    if (isFailing || this.#wasFailing) this.#options.onChange();
+    this.#wasFailing = isFailing;
+
+    // A host that was never set up has a lasting fault, and waits for the next check.
+    const isTransient = this.#kernel?.failure !== undefined && this.applied !== undefined;
+    if (!isTransient) this.#retryDelay.reset();
+    if (!isTransient || this.#abort.signal.aborted) return;
+    this.#retry ??= setTimeout(() => {
+      this.#retry = undefined;
+      this.wake();
+    }, this.#retryDelay.next());
   }
 
   #desired(): HostState | undefined {
@@ -235,21 +275,14 @@ export class NetworkSync {
     this.#gateway = gateway;
   }
 
-  async #publish(): Promise<void> {
-    const { signal } = this.#abort;
+  #ownRecords(): OwnRecords {
     const peer = { ...this.peer, ...(this.#needsSubnet && { needsSubnet: true }) };
     const ofUnits = new Map(
       [...this.#options.attachments.all].filter(
         ([, each]) => !each.localOnly && (!each.outsideOnly || each.networks.length > 0),
       ),
     );
-    try {
-      await publishRecords(this.#options, peer, ofUnits, signal);
-    } catch (error) {
-      if (signal.aborted) return;
-      this.#options.log.warn({ reason: messageOf(error) }, "cannot publish network records");
-      throw error;
-    }
+    return { peer, attachments: ofUnits };
   }
 
   /** Each pass begins with this, so the file is never behind the kernel's rules. */

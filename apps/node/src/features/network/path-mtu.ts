@@ -8,7 +8,7 @@ const ATTEMPTS = 3;
 /** A search ends this close to the limit, in bytes. */
 const PRECISION = 8;
 const TICK_MS = 2_000;
-/** The time between the measurements of a path. One that is in order takes one packet. */
+/** The least time between the measurements of a path. One that is in order takes one packet. */
 const INTERVAL_MS = 30_000;
 
 /**
@@ -88,11 +88,13 @@ export class PathMtuMonitor implements Disposable {
   }
 
   async #measure(subnet: string, max: number): Promise<void> {
-    const { probe, onChange } = this.#options;
+    const { targets, probe, onChange } = this.#options;
     const known = this.limits.get(subnet);
     const ask = async (bytes: number): Promise<boolean> => !this.#isClosed && probe(subnet, bytes);
     const mtu = await measurePath(ask, max, known).catch(() => undefined);
-    this.#dueAt.set(subnet, performance.now() + INTERVAL_MS);
+    // In a large cluster, this comes to one path for each tick.
+    const intervalMs = Math.max(INTERVAL_MS, targets().length * TICK_MS);
+    this.#dueAt.set(subnet, performance.now() + intervalMs);
     const limit = mtu === max ? undefined : mtu;
     if (mtu === undefined || limit === known) return;
     if (limit === undefined) this.limits.delete(subnet);

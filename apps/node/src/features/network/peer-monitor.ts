@@ -7,19 +7,25 @@ export interface PeerMonitorOptions {
 }
 
 const INTERVAL_MS = 500;
+/** The machines whose turn it is in each interval. */
+const TURNS = 4;
 /** Consecutive unanswered probes after which a machine counts as unreachable. */
 const MISSES_MAX = 3;
 
 /**
- * Notices within 2 s that a machine has died or is partitioned. The store alone takes up to 6 s if the
- * machine was its leader, and never notices a partition that spares the store.
+ * Notices that a machine has died or is partitioned. The store notices a death only when the lease
+ * expires, and never notices a partition that spares the store.
+ *
+ * The machines take turns, as in SWIM, so the rate of probes does not grow with the cluster. One that
+ * misses a probe is probed again at once. Detection takes 1.5 s, plus the wait for the machine's turn.
  */
 export class PeerMonitor implements Disposable {
   readonly unreachable: Set<string> = new Set();
   readonly #options: PeerMonitorOptions;
-  readonly #misses = new Map<string, number>();
+  /** The machines in the order of their turns. */
+  readonly #queue = new Set<string>();
+  readonly #checking = new Set<string>();
   #timer: NodeJS.Timeout | undefined;
-  #probing = 0;
   #isClosed = false;
 
   constructor(options: PeerMonitorOptions) {
@@ -27,36 +33,63 @@ export class PeerMonitor implements Disposable {
     this.refresh();
   }
 
-  /** Call this when there may be new targets. The timer stops while there are none. */
+  /** Call this when the targets may have changed. The timer stops while there are none. */
   refresh(): void {
-    if (!this.#isClosed) this.#timer ??= setInterval(() => this.#probeAll(), INTERVAL_MS).unref();
+    if (this.#isClosed) return;
+    const targets = this.#options.targets();
+    for (const machine of targets.keys()) this.#queue.add(machine);
+    for (const machine of this.#queue) {
+      if (targets.has(machine)) continue;
+      this.#queue.delete(machine);
+      this.#report(machine, true);
+    }
+
+    if (this.#queue.size > 0) {
+      this.#timer ??= setInterval(() => this.#takeTurns(), INTERVAL_MS).unref();
+    } else {
+      clearInterval(this.#timer);
+      this.#timer = undefined;
+    }
   }
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
+    this.#queue.clear();
     clearInterval(this.#timer);
   }
 
-  #probeAll(): void {
-    const targets = this.#options.targets();
-    for (const machine of this.#misses.keys()) if (!targets.has(machine)) this.#count(machine, 0);
-    if (targets.size === 0 && this.#probing === 0) {
-      clearInterval(this.#timer);
-      this.#timer = undefined;
-    }
-    for (const [machine, subnet] of targets) {
-      this.#probing++;
-      void this.#options.probe(subnet, INTERVAL_MS).then((isUp) => {
-        this.#probing--;
-        this.#count(machine, isUp ? 0 : (this.#misses.get(machine) ?? 0) + 1);
-      });
+  #takeTurns(): void {
+    for (const machine of [...this.#queue].slice(0, TURNS)) {
+      this.#queue.delete(machine);
+      this.#queue.add(machine);
+      if (!this.#checking.has(machine)) void this.#check(machine);
     }
   }
 
-  #count(machine: string, misses: number): void {
-    if (misses === 0) this.#misses.delete(machine);
-    else this.#misses.set(machine, misses);
-    const isReachable = misses < MISSES_MAX;
+  async #check(machine: string): Promise<void> {
+    this.#checking.add(machine);
+    const isReachable = await this.#answers(machine);
+    this.#checking.delete(machine);
+    if (this.#queue.has(machine)) this.#report(machine, isReachable);
+  }
+
+  async #answers(machine: string): Promise<boolean> {
+    const { targets, probe } = this.#options;
+    for (let misses = 1; ; misses++) {
+      const subnet = targets().get(machine);
+      if (subnet === undefined || this.#isClosed) return false;
+
+      const beganMs = performance.now();
+      if (await probe(subnet, INTERVAL_MS)) return true;
+      if (misses === MISSES_MAX || this.unreachable.has(machine)) return false;
+
+      // A probe fails at once while its route is missing.
+      const leftMs = Math.max(0, beganMs + INTERVAL_MS - performance.now());
+      await new Promise((resolve) => setTimeout(resolve, leftMs).unref());
+    }
+  }
+
+  #report(machine: string, isReachable: boolean): void {
     if (isReachable !== this.unreachable.has(machine)) return;
     if (isReachable) this.unreachable.delete(machine);
     else this.unreachable.add(machine);

@@ -5,7 +5,7 @@ import type { AttachRequest } from "./attach-request.js";
 import { byFamily, choosePorts, type PortUsers } from "./host-ports.js";
 import { isInternal } from "./host-state.js";
 import type { LocalAttachments } from "./local-attachments.js";
-import { type RecordTarget, storedAttachments } from "./publish-records.js";
+import { type RecordTarget, storedAttachments } from "./record-publisher.js";
 import { hiddenRoute, ROUTE_HINT } from "./subnets/clashes.js";
 import { recordedLabels, recordedNetworks } from "./subnets/endpoints.js";
 

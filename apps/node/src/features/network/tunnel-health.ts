@@ -3,7 +3,7 @@ import type { Logger } from "pino";
 import { liveAttachments } from "./attachments.js";
 import { PathMtuMonitor } from "./path-mtu.js";
 import { PeerMonitor } from "./peer-monitor.js";
-import type { RecordTarget } from "./publish-records.js";
+import type { RecordTarget } from "./record-publisher.js";
 
 /** The collaborators of {@link TunnelHealth}. */
 export interface TunnelHealthOptions extends Pick<RecordTarget, "view" | "machineId"> {

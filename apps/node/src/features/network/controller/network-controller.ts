@@ -4,6 +4,7 @@ import { attachmentOf } from "@flotilla/units";
 import type { Logger } from "pino";
 import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
+import type { ClusterPlanner } from "../../../state/cluster-planner.js";
 import type { ClusterView, Versioned } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
@@ -12,7 +13,12 @@ import { runOf, staysFinished } from "../../../state/run.js";
 import type { UnitModels } from "../../../state/unit-models.js";
 import type { ViewChanges } from "../../../state/view-changes.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
-import { liveAttachments, networkRevision, SETTINGS_NAME } from "../attachments.js";
+import {
+  liveAttachments,
+  machineOfAttachment,
+  networkRevision,
+  SETTINGS_NAME,
+} from "../attachments.js";
 import { networkSettings, settingsRecord } from "../settings.js";
 import { addressDemand, type PooledUnit } from "../subnets/demand.js";
 import { poolsOf } from "../subnets/known-pools.js";
@@ -26,6 +32,7 @@ export interface NetworkControllerOptions {
   readonly keys: RegistryKeys;
   readonly view: ClusterView;
   readonly models: UnitModels;
+  readonly planner: Pick<ClusterPlanner, "slowMachines">;
   readonly log: Logger;
 }
 
@@ -39,7 +46,7 @@ export class NetworkController implements Controller {
   /** The services of each unit that joins a network. */
   readonly #servicesOf = new Map<string, readonly string[]>();
   readonly #pooled = new Map<string, PooledUnit>();
-  /** The network revision at which nothing was left to do. */
+  /** The network revision and the slow machines with which nothing was left to do. */
   #settled: string | undefined;
 
   constructor(options: NetworkControllerOptions) {
@@ -48,19 +55,20 @@ export class NetworkController implements Controller {
   }
 
   async run(leadership: number): Promise<undefined> {
-    const { store, view } = this.#options;
+    const { store, view, planner } = this.#options;
     if (view.records.networkPeer.size === 0 || view.engine?.createRevision !== leadership) return;
     // Leasing around a record that this version cannot read could assign its value twice.
     if ([...view.unreadable].some((key) => /^(network|network-addresses|subnets)\//.test(key)))
       return;
     this.#readUnits();
-    const revision = networkRevision(view);
+    const slowMachines = planner.slowMachines();
+    const revision = [networkRevision(view), ...slowMachines].join();
     if (revision === this.#settled) return;
     const writesMax = Math.min(WRITES_MAX, txnOpsMax(store) - 1);
     const writes = [
       ...this.#leaseWrites(),
       ...this.#addressWrites(),
-      ...this.#cleanUpWrites(),
+      ...this.#cleanUpWrites(slowMachines),
     ].slice(0, writesMax);
     this.#settled = writes.length === 0 ? revision : undefined;
     if (writes.length === 0) return;
@@ -141,13 +149,14 @@ export class NetworkController implements Controller {
     return [...joined.map(({ pool }) => pool), ...created].map(({ subnet }) => subnet);
   }
 
-  /** A machine that comes back publishes the attachments that it still has. */
-  #cleanUpWrites(): RequestOp[] {
+  /** A slow machine keeps its attachments, or it would have to publish them again on its return. */
+  #cleanUpWrites(slowMachines: readonly string[]): RequestOp[] {
     const { keys, view } = this.#options;
     const peers = [...view.records.networkPeer.keys()].filter((id) => this.#isRemoved(id));
-    const attachments = [...view.records.attachment.keys()].filter(
-      (key) => !view.machines.has(key.slice(key.lastIndexOf("/") + 1)),
-    );
+    const attachments = [...view.records.attachment.keys()].filter((key) => {
+      const machine = machineOfAttachment(key);
+      return !view.machines.has(machine) && !slowMachines.includes(machine);
+    });
     return [
       ...peers.map((id) => deleteOp(keys.of("networkPeer", id))),
       ...attachments.map((key) => deleteOp(keys.of("attachment", key))),
