@@ -152,6 +152,8 @@ export interface NetworkClusterOptions {
   readonly workers?: number;
   /** Flags of `init` and `join`. The TTL is 30 s unless they set it; a reboot waits for it. */
   readonly flags?: readonly string[] | ((name: string) => readonly string[]);
+  /** Leaves the TTL to the daemon, instead of setting it to 30 s. */
+  readonly keepsDefaultTtl?: boolean;
   /** A directory with the `flotillad` to run. This checkout's by default. */
   readonly bin?: string;
   /** Gives each machine a disk of this size, which can fill up and loses unsynced writes. */
@@ -168,6 +170,8 @@ export class NetworkCluster implements AsyncDisposable {
   readonly network: TestNetwork;
   /** A host without flotillad. */
   client!: TestHost;
+  /** See {@link NetworkClusterOptions}. */
+  keepsDefaultTtl = false;
 
   readonly #diskBytes: number | undefined;
 
@@ -200,7 +204,8 @@ export class NetworkCluster implements AsyncDisposable {
     flags: readonly string[] = [],
     bin?: string,
   ): Promise<NetworkMachine> {
-    const ttl = flags.some((flag) => flag.startsWith("--machine-ttl")) ? [] : ["--machine-ttl=30"];
+    const hasTtl = flags.some((flag) => flag.startsWith("--machine-ttl"));
+    const ttl = hasTtl || this.keepsDefaultTtl ? [] : ["--machine-ttl=30"];
     // Otherwise container DNS would forward to the resolver in this host's /etc/resolv.conf.
     const hasResolver = flags.some((flag) => flag.startsWith("--dns-forward"));
     const resolver = hasResolver ? [] : ["--dns-forward=127.0.0.1:5300"];
@@ -269,6 +274,7 @@ export async function startNetworkCluster(
 ): Promise<NetworkCluster> {
   const { machines: count = 3, workers = 0, flags = [], bin, prepare } = options;
   const cluster = new NetworkCluster(await TestNetwork.create(), options.diskBytes);
+  cluster.keepsDefaultTtl = options.keepsDefaultTtl ?? false;
   try {
     for (let i = 1; i <= count; i++) {
       const name = `n${i}`;
