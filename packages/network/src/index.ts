@@ -15,6 +15,7 @@ export { commandRunner, type Run } from "./host/commands.js";
 export { ineffectiveDockerRules } from "./host/docker-user.js";
 export { HostNetwork, type HostNetworkOptions } from "./host/host-network.js";
 export { HostWatch } from "./host/host-watch.js";
+export { Launcher } from "./host/launcher.js";
 export { observeHost } from "./host/observe.js";
 export { tablesBlockingInput } from "./host/other-firewalls.js";
 export { probePacketSize, probePeer } from "./host/probe.js";

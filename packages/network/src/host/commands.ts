@@ -4,7 +4,16 @@ import { NetworkError } from "../errors.js";
 /** Runs a program on the host with this standard input, and returns its output. */
 export type Run = (command: readonly string[], input?: string) => Promise<string>;
 
-const TIMEOUT_MS = 30_000;
+/** How a program has ended. */
+export interface Outcome {
+  readonly status: number | "timeout";
+  readonly stdout: string;
+  readonly stderr: string;
+  readonly cause?: Error;
+}
+
+/** The time limit of each command. */
+export const TIMEOUT_MS = 30_000;
 const OUTPUT_BYTES_MAX = 64 * 2 ** 20;
 
 const PACKAGES: Readonly<Record<string, string>> = {
@@ -33,28 +42,50 @@ function nftCommand(command: readonly string[], rules: string): string[] {
 
 /** Returns a {@link Run} that puts `prefix`, such as an `nsenter` command, before each command. */
 export function commandRunner(prefix: readonly string[] = []): Run {
-  return (command, input = "") =>
-    new Promise((resolve, reject) => {
-      const isRules = command[0] === "nft" && input !== "";
-      const [file = "", ...args] = [...prefix, ...(isRules ? nftCommand(command, input) : command)];
-      const limits = { timeout: TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX };
-      const child = execFile(file, args, limits, (error, stdout, stderr) => {
-        if (error === null) return resolve(stdout);
-        const [program = ""] = command;
-        const missing =
-          error.code === "ENOENT" ? file : /(\S+): (?:command )?not found/.exec(stderr)?.[1];
-        if (missing !== undefined) {
-          const hint = `install the package ${PACKAGES[missing] ?? missing}`;
-          return reject(new NetworkError("missing-program", `${missing} is not on PATH`, { hint }));
-        }
-        const output = stderr.trim().split("\n").slice(0, 2).join(": ").slice(0, 400);
-        const reason = error.killed ? `no result within ${TIMEOUT_MS / 1000} s` : output;
-        const message = `${program} failed: ${reason || `status ${error.code}`}`;
-        reject(new NetworkError("command-failed", message, { cause: error }));
-      });
-      // A program that exits early reports its own error.
-      child.stdin?.on("error", () => undefined).end(input);
+  return runnerOf((command, input) => spawnDirectly([...prefix, ...command], input));
+}
+
+/** Returns a {@link Run} that starts its programs with `execute`. */
+export function runnerOf(
+  execute: (command: readonly string[], input: string) => Promise<Outcome>,
+): Run {
+  return async (command, input = "") => {
+    const [program = ""] = command;
+    const isRules = program === "nft" && input !== "";
+    const outcome = await execute(isRules ? nftCommand(command, input) : command, input);
+    if (outcome.status !== 0) throw errorOf(program, outcome);
+    return outcome.stdout;
+  };
+}
+
+function spawnDirectly([file = "", ...args]: readonly string[], input: string): Promise<Outcome> {
+  return new Promise((resolve) => {
+    const limits = { timeout: TIMEOUT_MS, maxBuffer: OUTPUT_BYTES_MAX };
+    const child = execFile(file, args, limits, (cause, stdout, errors) => {
+      if (cause === null) return resolve({ status: 0, stdout, stderr: errors });
+      const { code, killed } = cause;
+      if (typeof code === "string") {
+        const stderr = code === "ENOENT" ? `${file}: not found` : cause.message;
+        return resolve({ status: 1, stdout, stderr, cause });
+      }
+      resolve({ status: killed ? "timeout" : (code ?? 1), stdout, stderr: errors, cause });
     });
+    // A program that exits early reports its own error.
+    child.stdin?.on("error", () => undefined).end(input);
+  });
+}
+
+function errorOf(program: string, { status, stderr, cause }: Outcome): NetworkError {
+  const missing = /(\S+): (?:command )?not found/.exec(stderr)?.[1];
+  if (missing !== undefined) {
+    const hint = `install the package ${PACKAGES[missing] ?? missing}`;
+    return new NetworkError("missing-program", `${missing} is not on PATH`, { hint });
+  }
+
+  const output = stderr.trim().split("\n").slice(0, 2).join(": ").slice(0, 400);
+  const reason = status === "timeout" ? `no result within ${TIMEOUT_MS / 1000} s` : output;
+  const message = `${program} failed: ${reason || `status ${status}`}`;
+  return new NetworkError("command-failed", message, { cause });
 }
 
 /** Runs shell lines in one process, up to the first failure. They may contain only validated values. */

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
 import type { HostNetwork, HostState } from "@flotilla/network";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../background-task.js";
 import { SingleFlight } from "./single-flight.js";
 
 /** The collaborators of {@link HostSync}. */
@@ -84,11 +85,13 @@ export class HostSync {
     const [before, after] = [this.#flushed, this.applied!];
     if (JSON.stringify(before) === JSON.stringify(after)) return;
     this.#flushed = after;
+    const task = backgroundTask(log, "delete stale connections");
     try {
       if (before !== undefined) await host.flushStaleFlows(before, after);
       writeFileSync(this.#file, JSON.stringify(after));
+      task.succeeded();
     } catch (error) {
-      log.warn({ reason: messageOf(error) }, "cannot delete stale connections");
+      task.failed(error);
     }
   }
 }

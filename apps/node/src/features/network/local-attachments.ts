@@ -67,11 +67,11 @@ export class LocalAttachments {
   /** Writes the file if anything has changed. Containers that start together share one write. */
   save(): void {
     if (this.#isSaved) return;
-    this.#isSaved = true;
     const saved = { attachments: [...this.#all], lastAddress: this.lastAddress };
     try {
       writeFileSync(`${this.#file}.new`, JSON.stringify(saved));
       renameSync(`${this.#file}.new`, this.#file);
+      this.#isSaved = true;
     } catch (error) {
       // An outdated file would make the next daemon disconnect the containers that it lacks.
       rmSync(this.#file, { force: true });

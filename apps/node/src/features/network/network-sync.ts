@@ -5,10 +5,12 @@ import {
   gatewayAddress,
   HostNetwork,
   type HostState,
+  Launcher,
   observeHost,
   vethName,
 } from "@flotilla/network";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../background-task.js";
 import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { RetryDelay } from "../../retry-delay.js";
@@ -63,6 +65,7 @@ export class NetworkSync {
   boundPorts: readonly number[] = [];
   readonly #options: NetworkSyncOptions;
   readonly #abort = new AbortController();
+  readonly #launcher = new Launcher();
   readonly #publisher: RecordPublisher;
   readonly #batches: ChangeBatches;
   readonly #retryDelay = new RetryDelay(RETRY_MS);
@@ -155,7 +158,12 @@ export class NetworkSync {
   /** Looks at the host again, and applies the state that follows. */
   async observe({ repair }: { readonly repair: boolean }): Promise<void> {
     const { config } = this.#options;
-    this.#peer = peerRecord(config, await observeHost(), this.#wireguard, this.boundPorts);
+    this.#peer = peerRecord(
+      config,
+      await observeHost(this.#launcher.run),
+      this.#wireguard,
+      this.boundPorts,
+    );
     if (this.#abort.signal.aborted) return;
     this.#kernel?.sync({ repair }).catch(() => undefined);
     this.wake();
@@ -203,16 +211,18 @@ export class NetworkSync {
     await this.started.catch(() => undefined);
     clearTimeout(this.#retry);
     await Promise.all([this.#kernel?.idle(), this.#publisher.close()]);
+    this.#launcher[Symbol.dispose]();
     this.#save();
   }
 
   async #start(): Promise<Started> {
     const { view, machineId, config, stateDirectory: directory, attachments, log } = this.#options;
+    const { run } = this.#launcher;
     mkdirSync(directory, { recursive: true, mode: 0o700 });
-    const [observed, wireguard] = await Promise.all([observeHost(), loadWireguard(directory)]);
+    const [observed, wireguard] = await Promise.all([observeHost(run), loadWireguard(directory)]);
     await view.filled(this.#abort.signal);
     const id = machineId.slice(0, 12);
-    const host = new HostNetwork({ id, wireguardPrivateKey: wireguard?.privateKey });
+    const host = new HostNetwork({ id, run, wireguardPrivateKey: wireguard?.privateKey });
     const links = new Set(observed.links.map(({ name }) => name));
     attachments.load(
       storedAttachments(this.#options),
@@ -287,11 +297,13 @@ export class NetworkSync {
 
   /** Each pass begins with this, so the file is never behind the kernel's rules. */
   #save(): void {
+    const task = backgroundTask(this.#options.log, "save the attachments");
     try {
       this.#options.attachments.save();
+      task.succeeded();
     } catch (error) {
       // A full disk must not stop containers. The next daemon falls back on the store's records.
-      this.#options.log.warn({ reason: messageOf(error) }, "cannot save the attachments");
+      task.failed(error);
     }
   }
 }

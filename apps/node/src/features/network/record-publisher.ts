@@ -1,7 +1,8 @@
 import { isDeepStrictEqual } from "node:util";
-import { messageOf, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import type { KeyValue, RequestOp } from "@flotilla/kv";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../background-task.js";
 import { limited } from "../../limited.js";
 import { RetryDelay } from "../../retry-delay.js";
 import type { ClusterView } from "../../state/cluster-view.js";
@@ -81,14 +82,16 @@ export class RecordPublisher {
 
   async #pass(): Promise<void> {
     const { signal, log } = this.#options;
+    const task = backgroundTask(log, "publish network records");
     clearTimeout(this.#retry);
     await this.#pause;
     try {
       await this.#publish();
       this.#retryDelay.reset();
+      task.succeeded();
     } catch (error) {
       if (signal.aborted) return;
-      log.warn({ reason: messageOf(error) }, "cannot publish network records");
+      task.failed(error);
       const pauseMs = this.#retryDelay.next();
       this.#retry = setTimeout(() => this.wake(), pauseMs);
       // A refusal concerns one record, and must not delay the changes of others.
