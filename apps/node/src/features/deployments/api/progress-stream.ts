@@ -10,6 +10,9 @@ import { describeDeployment } from "./progress.js";
 
 /** The least time between two lines. */
 const PAUSE_MS = 20;
+/** Each line describes all containers, so many of them lengthen the pause, up to a limit. */
+const PAUSE_MS_PER_CONTAINER = 3;
+const SIZE_PAUSE_MS_MAX = 500;
 
 /** The time without a change after which an empty line is sent. */
 const KEEPALIVE_MS = 5_000;
@@ -46,7 +49,8 @@ export async function streamProgress(
     }
 
     // Use at most a fifth of the daemon's time, and then wait for the next change.
-    await sleep(Math.max(PAUSE_MS, 4 * (performance.now() - beganMs)));
+    const sizeMs = Math.min(info.containers.length * PAUSE_MS_PER_CONTAINER, SIZE_PAUSE_MS_MAX);
+    await sleep(Math.max(PAUSE_MS, sizeMs, 4 * (performance.now() - beganMs)));
     const changed = waitUntil(
       view,
       limited(signal, KEEPALIVE_MS),
