@@ -114,7 +114,7 @@ function configObject(
   const ports = exposedPorts(details).map((port) => [port, {}]);
   return {
     User: section.user ? [section.user, section.group ?? []].flat().join(":") : (config.User ?? ""),
-    ...(ports.length > 0 && { ExposedPorts: Object.fromEntries(ports) }),
+    ExposedPorts: Object.fromEntries(ports),
     Tty: settingOf(details, "Tty") === "true",
     OpenStdin: settingOf(details, "StdinOpen") === "true",
     Env: [...variables.values()],

@@ -66,7 +66,7 @@ async function containerObject(api: Client, name: string): Promise<object | unde
   const [one] = await withDetails(api, found ? [found] : []);
   if (one === undefined) return undefined;
   const known = inspectContainer(one);
-  const { Env, Labels: labels, ExposedPorts, ...Config } = known.Config;
+  const { Env, Labels: labels, ...Config } = known.Config;
   // The cluster never reveals the variables that it stores as secrets, and a script would miss them.
   const secrets = [...one.section.secrets, ...(one.model.flotilla.secrets ?? [])];
   const hasSecrets = secrets.some(
@@ -77,7 +77,6 @@ async function containerObject(api: Client, name: string): Promise<object | unde
     Config: {
       ...Config,
       ...(!hasSecrets && { Env }),
-      ExposedPorts: sortedMap(ExposedPorts),
       Labels: new Labels(sortedMap(labels)),
     },
   };
