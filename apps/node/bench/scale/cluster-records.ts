@@ -9,7 +9,8 @@ const keys = registryKeys("/flotilla/");
 
 /** Two puts per unit fit etcd's default --max-txn-ops. */
 const UNITS_PER_TXN = 50;
-const POLL_MS = 1_000;
+/** The polls count towards the idle load of the store. */
+const POLL_MS = 5_000;
 /** The instances of one service. */
 const INSTANCES = 100;
 

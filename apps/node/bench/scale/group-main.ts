@@ -1,37 +1,26 @@
 // One process of simulated machines, controlled through its IPC channel.
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { pino } from "pino";
-import { loadConfig } from "../../src/config/load-config.js";
-import { clientOptions } from "./certificate.js";
+import { type Enrolled, enrollAll } from "./enroll.js";
 import { type SimulatedMachine, startMachine } from "./machine.js";
-import {
-  BYSTANDER,
-  type GroupOptions,
-  type GroupRequest,
-  type GroupStatus,
-  requestSecondsFor,
-} from "./protocol.js";
+import { BYSTANDER, type GroupOptions, type GroupRequest, type GroupStatus } from "./protocol.js";
 
 /** Machines that boot at the same time. */
-const CONCURRENCY = 8;
+const CONCURRENCY = 4;
 
 const machines = new Map<number, SimulatedMachine>();
 const delay = monitorEventLoopDelay({ resolution: 100 });
 let silenceMs = 0;
+let joined: { readonly options: GroupOptions; readonly waiting: Enrolled[] } | undefined;
 
-async function start(options: GroupOptions): Promise<void> {
-  const flags = {
-    ...clientOptions(options.path, options.address),
-    "machine-ttl": String(options.ttlSeconds),
-    "store-request-timeout": String(requestSecondsFor(options.ttlSeconds)),
-  };
-  const config = loadConfig({ flags, environment: {} });
-  const context = { ...options, config, log: pino({ level: "warn" }) };
-  const waiting = [...options.indexes];
+async function start(): Promise<void> {
+  if (joined === undefined) throw new Error("the machines have not joined");
+  const { options, waiting } = joined;
+  const log = pino({ level: "warn" });
   const boot = async (): Promise<void> => {
-    for (let index = waiting.pop(); index !== undefined; index = waiting.pop()) {
-      const machine = await startMachine(index, context);
-      machines.set(index, machine);
+    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) {
+      const machine = await startMachine(next, options, log);
+      machines.set(next.index, machine);
       let answeredAt = performance.now();
       machine.presence.onBeat(() => {
         silenceMs = Math.max(silenceMs, performance.now() - answeredAt);
@@ -50,20 +39,24 @@ async function kill(index: number): Promise<void> {
 }
 
 function status(): GroupStatus {
-  let [active, foreignUnits] = [0, 0];
+  let [active, foreignUnits, ttlSeconds, followingStore] = [0, 0, 0, 0];
   for (const { id, view, presence } of machines.values()) {
     const own = view.scheduledOn(id);
     for (const name of own) if (view.states.get(name)?.get(id)?.value.active === "active") active++;
     foreignUnits = Math.max(foreignUnits, view.units.size - own.size);
     silenceMs = Math.max(silenceMs, presence.silentMs);
+    ttlSeconds = Math.max(ttlSeconds, presence.ttlSeconds);
+    if (!view.isPartial) followingStore++;
   }
   const bystanderBytes = machines.get(BYSTANDER)?.feed.received ?? 0;
   const stallMs = delay.max / 1e6;
-  return { active, foreignUnits, bystanderBytes, silenceMs, stallMs };
+  return { active, foreignUnits, bystanderBytes, silenceMs, stallMs, ttlSeconds, followingStore };
 }
 
 process.on("message", async (request: GroupRequest) => {
-  if (request.type === "start") await start(request.options);
+  if (request.type === "join")
+    joined = { options: request.options, waiting: await enrollAll(request.options) };
+  if (request.type === "start") await start();
   if (request.type === "kill") await Promise.all(request.indexes.map(kill));
   process.send?.(status());
 });

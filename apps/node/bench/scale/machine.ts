@@ -1,37 +1,29 @@
-import { createHash } from "node:crypto";
-import { Connection } from "@flotilla/client";
+import { mkdtemp } from "node:fs/promises";
+import { join } from "node:path";
 import { messageOf } from "@flotilla/internal";
-import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
 import { publishMachineName } from "../../src/agent/machine-name.js";
 import { MachinePresence } from "../../src/agent/machine-presence.js";
 import type { MachineUnits } from "../../src/agent/machine-units.js";
 import { startMachineUnits } from "../../src/agent/start-machine-units.js";
-import { PeerKey } from "../../src/api/auth/peer-key.js";
-import { FeedClient, type FeedManager } from "../../src/api/feed/feed-client.js";
+import type { FeedClient } from "../../src/api/feed/feed-client.js";
+import { workerFeed } from "../../src/api/feed/worker-feed.js";
 import { closeAll } from "../../src/closers.js";
 import type { DataDirectory } from "../../src/config/data-directory.js";
-import type { Config } from "../../src/config/options.js";
+import { loadConfig } from "../../src/config/load-config.js";
 import { CONSTRAINTS, FEATURE_KINDS } from "../../src/daemon/features.js";
 import { ClusterPlanner } from "../../src/state/cluster-planner.js";
+import { clusterSize } from "../../src/state/cluster-size.js";
 import { ClusterView } from "../../src/state/cluster-view.js";
 import { registryKeys } from "../../src/state/keys.js";
-import { textOf } from "../../src/state/records.js";
 import { UnitModels } from "../../src/state/unit-models.js";
+import { daemonStore } from "../../src/store/daemon-store.js";
 import { openExternalStore } from "../../src/store/external-store.js";
+import type { Enrolled } from "./enroll.js";
 import { startIdleHost } from "./idle-host.js";
-import { BYSTANDER } from "./protocol.js";
+import { BYSTANDER, type GroupOptions, machineIdOf } from "./protocol.js";
 
 const keys = registryKeys("/flotilla/", FEATURE_KINDS);
-
-/** The settings that all machines of a process have. */
-export interface MachineContext {
-  readonly config: Config;
-  readonly path: string;
-  readonly isWorker: boolean;
-  readonly managerApi: string;
-  readonly log: Logger;
-}
 
 /** The agent side of a daemon. */
 export interface SimulatedMachine {
@@ -44,67 +36,70 @@ export interface SimulatedMachine {
   kill(): Promise<void>;
 }
 
-/** IDs are as long and as scattered as real ones. */
-export function machineIdOf(index: number): string {
-  return createHash("sha256").update(String(index)).digest("hex").slice(0, 32);
-}
-
-/** Gets a machine's records from the manager. Without TLS, the peer key stands in for its certificate. */
-function feedOf(store: KeyValue, machineId: string, context: MachineContext): FeedClient {
-  const { config, managerApi, log } = context;
-  return new FeedClient({
-    keys,
-    machineId,
-    log,
-    ttlMs: () => config["machine-ttl"] * 1_000,
-    probeStore: (signal) => store.get(keys.cluster, { signal }),
-    async managers(signal) {
-      const key = new PeerKey(textOf((await store.get(keys.peerKey, { signal }))!.value));
-      const open: FeedManager["open"] = (request) => {
-        const headers = {
-          ...request.headers,
-          authorization: key.sign(request.method, request.path),
-        };
-        return new Connection({ endpoints: [managerApi] }).open({ ...request, headers });
-      };
-      return [{ id: "manager", open }];
-    },
-  });
-}
-
 /** Registers a machine, and starts its view and its agent. */
 export async function startMachine(
-  index: number,
-  context: MachineContext,
+  { index, name, ip, credentials, storeFlags }: Enrolled,
+  { path, etcdAddress, ttlSeconds }: GroupOptions,
+  log: Logger,
 ): Promise<SimulatedMachine> {
-  const { config, path, log } = context;
   const { signal } = new AbortController();
   const machineId = machineIdOf(index);
-  const name = `simulated-${index}`;
-  const connection = openExternalStore({ ...context, directory: { path } });
-  const store = connection.keyValue;
-  const feed = feedOf(store, machineId, context);
-  const view = new ClusterView({
+  const isForeign = etcdAddress !== undefined;
+  const ttlFlag = ttlSeconds !== undefined && { "machine-ttl": String(ttlSeconds) };
+  const flags = { ...storeFlags, ...ttlFlag, name, "public-ip": ip };
+  const config = loadConfig({ flags, environment: {}, hasManagersStore: !isForeign });
+
+  let presentTtlMs = config["machine-ttl"] * 1_000;
+  const ttlMs = (): number => presentTtlMs;
+  const own = { path: await mkdtemp(join(path, "machine-")) };
+  const connection = openExternalStore({
+    config,
+    log,
+    ttlMs,
+    isWorker: true,
+    isForeign,
+    directory: own,
+  });
+  const adapted = daemonStore(connection, { config, prefix: keys.prefix, log });
+  const { keyValue: store, leases } = adapted;
+  await adapted.prepare(signal);
+
+  const listedView = (): ClusterView | undefined => (view.listed ? view : undefined);
+  const feed = workerFeed({
+    store,
+    keys,
+    machineId,
+    ttlMs,
+    log,
+    view: listedView,
+    tls: () => credentials,
+  });
+  const view: ClusterView = new ClusterView({
     store,
     keys,
     feed,
     constraints: CONSTRAINTS,
-    resume: context.isWorker,
+    resume: !isForeign,
     onError: (error) => log.warn({ reason: messageOf(error) }, "cluster watch failed; retrying"),
   });
   const models = new UnitModels();
   const replica = { view, models, planner: new ClusterPlanner(view, models) };
   view.start();
-  const ttlSeconds = config["machine-ttl"];
+
   const presence = new MachinePresence({
     store,
     keys,
-    ttlSeconds,
+    ttlSeconds: config["machine-ttl"],
+    adaptive: {
+      maxSeconds: config["machine-ttl-max"],
+      leases,
+      clusterSize: () => clusterSize(view),
+    },
     log,
     record: {
       id: machineId,
       name,
-      ip: "127.0.0.1",
+      ip,
       metadata: index === BYSTANDER ? {} : { simulated: "yes" },
       // A simulated machine serves no API.
       api: "",
@@ -116,14 +111,16 @@ export async function startMachine(
       capabilities: ["wait-for"],
     },
   });
+  presence.onBeat(() => {
+    presentTtlMs = presence.ttlSeconds * 1_000;
+  });
   await presence.start(signal);
   await view.reaches(1, signal);
-  const directory = { machineId, commands: path } as DataDirectory;
+  const directory = { ...own, machineId, commands: path } as DataDirectory;
   const parts = { ...replica, config, directory, store, keys, presence, log };
   const units = await startMachineUnits({ ...parts, startHost: startIdleHost });
   const named = await publishMachineName({
     ...parts,
-    config: { ...config, name },
     machineId,
     port: 1,
   });

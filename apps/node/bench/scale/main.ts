@@ -1,21 +1,17 @@
-// Measures a large cluster: one real manager, and simulated machines that run the real agent.
+// Measures a large cluster: three real managers, and simulated machines that run the real agent.
 
 import { spawnSync } from "node:child_process";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { anySignal, messageOf } from "@flotilla/internal";
+import { anySignal, isOneOf, messageOf } from "@flotilla/internal";
 import { run } from "./run.js";
 
-/** The default --machine-ttl with each store, in seconds. */
-const TTL_SECONDS = { embedded: 3, etcd: 10 };
-/** Simulated machines share the host's CPUs, so many of them cannot keep the default heartbeat rate. */
-const LARGE = { machines: 100, ttlSeconds: 30 };
+const STORES = ["embedded", "etcd"] as const;
 
-const LEFT_OUT = `Each machine has its own connection, lease, feed from the manager, and view.
-Left out: the supervisor and unit processes, container networks, the machines' own APIs, the feed's TLS, member records and
-per-machine authorization, store replication (one member) and network latency. Units are written to the
-store directly. "manager" is one real flotillad with all controllers and, if embedded, the store.`;
+const LEFT_OUT = `Each simulated worker joins, and has its own certificate, TLS connections, lease, feed and view.
+Left out: the supervisor and unit processes, container networks, the workers' own APIs and network latency.
+Units are written to the store directly. "managers" is the sum of three real daemons; etcd has one member.`;
 
 function count(name: string, fallback: number, least = 1): number {
   const text = process.env[name];
@@ -28,10 +24,10 @@ function whole(name: string, text: string, least: number): number {
   return refuse(`${name} must be a whole number of at least ${least}, not "${text}"`);
 }
 
-function choices<T extends string>(name: string, fallback: string, known: Record<T, unknown>): T[] {
-  const chosen = (process.env[name] ?? fallback).split(",");
-  if (chosen.every((one) => Object.hasOwn(known, one))) return chosen as T[];
-  return refuse(`${name} must be ${Object.keys(known).join(" or ")}, not "${chosen}"`);
+function choices<T extends string>(name: string, known: readonly T[]): T[] {
+  const chosen = (process.env[name] ?? known.join()).split(",");
+  if (chosen.every((one) => isOneOf(one, known))) return chosen as T[];
+  return refuse(`${name} must be ${known.join(" or ")}, not "${chosen}"`);
 }
 
 function refuse(message: string): never {
@@ -39,21 +35,23 @@ function refuse(message: string): never {
   process.exit(2);
 }
 
+const machines = count("MACHINES", 1_000, 3);
 const size = {
-  machines: count("MACHINES", 1_000, 3),
-  units: count("UNITS", 50_000),
+  machines,
+  lost: Math.min(count("LOST", Math.ceil(machines / 100)), machines - 2),
+  units: count("UNITS", 5 * machines),
   processes: count("PROCESSES", 2),
-  idleSeconds: count("IDLE_SECONDS", 5),
+  idleSeconds: count("IDLE_SECONDS", 24),
 };
 const limitSeconds = count("LIMIT_SECONDS", 900);
-const stores = choices("STORES", "embedded,etcd", TTL_SECONDS);
-const ttls = process.env["TTL"]?.split(",").map((text) => whole("TTL", text, 2));
+const stores = choices("STORES", STORES);
+const ttlSeconds = process.env["TTL"] === undefined ? undefined : count("TTL", 0, 2);
 const etcd = process.env["ETCD"] ?? "etcd";
 
 /** Returns whether the run passed. */
-async function measure(store: keyof typeof TTL_SECONDS, ttlSeconds: number): Promise<boolean> {
+async function measure(store: (typeof STORES)[number]): Promise<boolean> {
   const name = store === "etcd" ? `etcd ${etcdVersion()}` : store;
-  console.log(`\n${name}: ${size.machines} machines, ${size.units} units, TTL ${ttlSeconds} s`);
+  console.log(`\n${name}: ${size.machines} machines, ${size.units} units`);
   const path = await mkdtemp(join(tmpdir(), "flotilla-scale-"));
   const limit = new AbortController();
   const late = new Error(`the run took more than LIMIT_SECONDS=${limitSeconds}`);
@@ -86,13 +84,5 @@ for (const name of ["SIGINT", "SIGTERM"]) {
 }
 console.log(LEFT_OUT);
 for (const store of stores) {
-  const usual = size.machines > LARGE.machines ? LARGE.ttlSeconds : TTL_SECONDS[store];
-  const tried = ttls?.toSorted((a, b) => a - b) ?? [usual];
-  let held: number | undefined;
-  for (const ttl of tried) {
-    if (held === undefined && !interrupted.signal.aborted && (await measure(store, ttl)))
-      held = ttl;
-  }
-  if (held === undefined) process.exitCode = 1;
-  else console.log(`  Smallest TTL that held, of ${tried.join(", ")}: ${held} s`);
+  if (interrupted.signal.aborted || !(await measure(store))) process.exitCode = 1;
 }

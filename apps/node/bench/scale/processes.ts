@@ -4,12 +4,12 @@ import { closeSync, openSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { freePorts } from "@flotilla/test-support";
-import { clientOptions, serverFlags } from "./certificate.js";
-import { type GroupRequest, type GroupStatus, requestSecondsFor } from "./protocol.js";
+import { serverFlags } from "./certificate.js";
+import type { GroupRequest, GroupStatus } from "./protocol.js";
 
 /** The unit of the CPU times in /proc, which is fixed on Linux. */
 const TICKS_PER_SECOND = 100;
-const STOP_MS = 10_000;
+const STOP_MS = 5_000;
 
 /** The resources that processes have used so far. */
 export interface Usage {
@@ -48,32 +48,9 @@ export class Processes {
     ]);
   }
 
-  /** Starts a real flotillad that leads the controllers. Its store, or the etcd, is at `port`. */
-  async manager(
-    [port, api]: readonly number[],
-    isEmbedded: boolean,
-    ttlSeconds: number,
-  ): Promise<ChildProcess> {
-    const [peer] = await freePorts(1);
-    const address = `127.0.0.1:${port}`;
-    const store = isEmbedded
-      ? [
-          `--listen-client=${address}`,
-          `--listen-peer=127.0.0.1:${peer}`,
-          ...serverFlags(this.#directory),
-        ]
-      : Object.entries(clientOptions(this.#directory, address)).map(
-          ([name, value]) => `--${name}=${value}`,
-        );
-    return this.#node("manager", "../../../bin/flotillad.js", [
-      `--data-dir=${join(this.#directory, "manager")}`,
-      `--listen-api=127.0.0.1:${api}`,
-      `--machine-ttl=${ttlSeconds}`,
-      `--store-request-timeout=${requestSecondsFor(ttlSeconds)}`,
-      "--public-ip=127.0.0.1",
-      "--network=false",
-      ...store,
-    ]);
+  /** Starts a real flotillad. */
+  daemon(name: string, args: readonly string[]): ChildProcess {
+    return this.#node(name, "../../../bin/flotillad.js", args);
   }
 
   /** Starts a process for simulated machines. */
@@ -113,7 +90,7 @@ export class Processes {
     const child = spawn(command, args, {
       stdio: ["ignore", log, log, ipc ?? "ignore"],
       // FLOTILLA_ and ETCD_ variables would change the configuration.
-      env: { PATH: process.env["PATH"] },
+      env: { PATH: process.env["PATH"], XDG_CONFIG_HOME: join(this.#directory, `${name}-config`) },
     });
     closeSync(log);
     child.on("error", (error) => this.#fail(new Error(`cannot run ${name}: ${error.message}`)));

@@ -1,24 +1,31 @@
+import { createHash } from "node:crypto";
+
 /** The index of the machine that gets no units. */
 export const BYSTANDER = 1;
 
-/** Returns the --store-request-timeout that the manual recommends for a --machine-ttl. */
-export const requestSecondsFor = (ttlSeconds: number): number => (ttlSeconds < 10 ? 5 : 15);
+/** IDs are as long and as scattered as real ones. */
+export function machineIdOf(index: number): string {
+  return createHash("sha256").update(String(index)).digest("hex").slice(0, 32);
+}
 
 /** The settings of one process of simulated machines. */
 export interface GroupOptions {
   readonly indexes: readonly number[];
-  /** The URL of the manager's API. */
-  readonly managerApi: string;
-  /** The store's HOST:PORT. */
-  readonly address: string;
-  readonly isWorker: boolean;
-  readonly ttlSeconds: number;
+  /** A join token for workers. */
+  readonly token: string;
+  /** The port in the machines' addresses. Nothing listens there. */
+  readonly unusedPort: number;
+  /** HOST:PORT, unless the store is embedded. */
+  readonly etcdAddress: string | undefined;
+  /** `--machine-ttl`, if it is set. */
+  readonly ttlSeconds: number | undefined;
   readonly path: string;
 }
 
 /** Every request is answered with a {@link GroupStatus}. */
 export type GroupRequest =
-  | { readonly type: "start"; readonly options: GroupOptions }
+  | { readonly type: "join"; readonly options: GroupOptions }
+  | { readonly type: "start" }
   | { readonly type: "kill"; readonly indexes: readonly number[] }
   | { readonly type: "status" };
 
@@ -32,6 +39,10 @@ export interface GroupStatus {
   readonly bystanderBytes: number;
   /** The longest time that a machine has gone without an answered heartbeat, in milliseconds. */
   readonly silenceMs: number;
+  /** The longest present TTL. */
+  readonly ttlSeconds: number;
+  /** The machines that follow the whole store instead of a feed. */
+  readonly followingStore: number;
   /** The longest delay of the process's event loop, in milliseconds. */
   readonly stallMs: number;
 }

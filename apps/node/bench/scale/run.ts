@@ -3,11 +3,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { KeyValue } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
 import { freePorts, waitFor } from "@flotilla/test-support";
-import { certificateIn, createCertificate } from "./certificate.js";
+import { createCertificate } from "./certificate.js";
 import { hasLeader, submitUnits, verifyUnits, watchDeaths } from "./cluster-records.js";
-import { machineIdOf } from "./machine.js";
+import { startManagers } from "./managers.js";
 import { ask, Processes, usageOf } from "./processes.js";
-import type { GroupOptions, GroupStatus } from "./protocol.js";
+import { type GroupOptions, type GroupStatus, machineIdOf } from "./protocol.js";
 
 /** The size and shape of one run. */
 export interface RunOptions extends Pick<GroupOptions, "ttlSeconds" | "path"> {
@@ -15,6 +15,8 @@ export interface RunOptions extends Pick<GroupOptions, "ttlSeconds" | "path"> {
   readonly etcd: string | undefined;
   readonly machines: number;
   readonly units: number;
+  /** The number of machines that fail in the end. */
+  readonly lost: number;
   readonly processes: number;
   readonly idleSeconds: number;
   /** Ends the run as failed. */
@@ -23,33 +25,42 @@ export interface RunOptions extends Pick<GroupOptions, "ttlSeconds" | "path"> {
 }
 
 const POLL_MS = 500;
-/** Every tenth machine is lost. */
-const LOST_EVERY = 10;
 
 /** Runs all phases against one store. Rejects if a live machine is declared dead. */
 export async function run(options: RunOptions): Promise<void> {
-  const ports = await freePorts(2);
-  const [port = 0] = ports;
   const processes = new Processes(options.path);
-  createCertificate(options.path);
-  const { cert, key } = certificateIn(options.path);
-  const tls = { caFile: cert, certFile: cert, keyFile: key, serverName: "localhost" };
-  const store = connect({ endpoints: [`https://127.0.0.1:${port}`], tls, timeoutMs: 60_000 });
   const ending = new AbortController();
   try {
-    const etcd = options.etcd === undefined ? [] : [await processes.etcd(options.etcd, port)];
-    const manager = [await processes.manager(ports, etcd.length === 0, options.ttlSeconds)];
-    const groups = Array.from({ length: options.processes }, (_, i) => processes.group(i));
-    const trial = new Trial(options, store, { manager, etcd, machines: groups }, ending.signal);
-    await Promise.race([trial.run(ports), processes.failed, rejection(options.signal)]);
+    const phases = setUpAndRun(options, processes, ending.signal);
+    await Promise.race([phases, processes.failed, rejection(options.signal)]);
   } finally {
     ending.abort();
-    await store.close();
     await processes.stop();
   }
 }
 
-type Roles = Readonly<Record<"manager" | "etcd" | "machines", readonly ChildProcess[]>>;
+async function setUpAndRun(
+  options: RunOptions,
+  processes: Processes,
+  signal: AbortSignal,
+): Promise<void> {
+  const { path, ttlSeconds } = options;
+  const [etcdPort = 0, unusedPort = 0] = await freePorts(2);
+  createCertificate(path);
+  const etcd = options.etcd === undefined ? [] : [await processes.etcd(options.etcd, etcdPort)];
+  const etcdAddress = etcd.length === 0 ? undefined : `127.0.0.1:${etcdPort}`;
+  const managers = await startManagers(processes, { path, etcdAddress, ttlSeconds });
+  signal.throwIfAborted();
+
+  const store = connect({ ...managers.store, timeoutMs: 60_000 });
+  signal.addEventListener("abort", () => void store.close());
+  const machines = Array.from({ length: options.processes }, (_, i) => processes.group(i));
+  const trial = new Trial(options, store, { managers: managers.children, etcd, machines }, signal);
+  await trial.run({ path, etcdAddress, ttlSeconds, unusedPort, token: managers.token });
+}
+
+type CommonOptions = Omit<GroupOptions, "indexes">;
+type Roles = Readonly<Record<"managers" | "etcd" | "machines", readonly ChildProcess[]>>;
 
 class Trial {
   readonly #options: RunOptions;
@@ -68,18 +79,22 @@ class Trial {
     this.#indexes = Array.from({ length: options.machines }, (_, index) => index);
   }
 
-  async run(ports: readonly number[]): Promise<void> {
+  async run(common: CommonOptions): Promise<void> {
     await waitFor("the manager to lead", () => this.#signal.aborted || hasLeader(this.#store));
     const deaths = watchDeaths(this.#store, this.#signal, (id) => {
       if (!this.#lost.has(id)) throw new Error(`the live machine ${id} was declared dead`);
       this.#dead.add(id);
     });
-    await Promise.race([this.#phases(ports), deaths.then(() => rejection(this.#signal))]);
+    await Promise.race([this.#phases(common), deaths.then(() => rejection(this.#signal))]);
   }
 
-  async #phases(ports: readonly number[]): Promise<void> {
-    const { units, idleSeconds, ttlSeconds, report } = this.#options;
-    await this.#timed("Register the machines", () => this.#boot(ports));
+  async #phases(common: CommonOptions): Promise<void> {
+    const { units, lost, report } = this.#options;
+    const empty = usageOf(this.#roles.managers);
+    await this.#timed("Join the machines", () => this.#join(common));
+    await this.#timed("Register the machines", async () => {
+      await Promise.all(this.#roles.machines.map((group) => ask(group, { type: "start" })));
+    });
     const registered = await this.#bystanderBytes();
     await this.#timed("Submit, place and start the units", async () => {
       await submitUnits(this.#store, units);
@@ -87,14 +102,8 @@ class Trial {
     });
     await this.#verify();
     const started = await this.#bystanderBytes();
-    const idle = await this.#measure(() => this.#sleep(idleSeconds * 1_000));
-    const load = idle.cpu.map(
-      ([role, cpu]) => `${role} ${Math.round((100 * cpu) / idle.seconds)}%`,
-    );
-    report("Idle load, of one core", load.join(", "));
-    const memory = this.#usage().map(([role, used]) => `${role} ${megabytes(used.memoryBytes)}`);
-    report("Resident memory", memory.join(", "));
-    await this.#timed("Lose 10% of the machines: leases expire", () => this.#lose());
+    await this.#idle(empty.memoryBytes);
+    await this.#timed(`Lose ${lost} machines: leases expire`, () => this.#lose());
     await this.#timed("  then their units run elsewhere", () => this.#converge());
     await this.#verify();
     const perUnit = (started - registered) / units;
@@ -109,30 +118,45 @@ class Trial {
     ) as [number, number];
     report("Longest stall of a simulator process", `${stall.toFixed(1)} s`);
     report("Longest time without a heartbeat", `${silence.toFixed(1)} s`);
+    const ttlSeconds = Math.max(...statuses.map((status) => status.ttlSeconds));
+    report("TTL", `${ttlSeconds} s`);
     // Its lease may have expired since the machines were last listed.
     if (silence >= ttlSeconds) throw new Error("a live machine was silent for a whole TTL");
     report("Live machines declared dead", "0");
+  }
+
+  async #idle(emptyBytes: number): Promise<void> {
+    const { machines, idleSeconds, report } = this.#options;
+    const { cpu, seconds } = await this.#measure(() => this.#sleep(idleSeconds * 1_000));
+    const load = cpu.map(([role, used]) => `${role} ${Math.round((100 * used) / seconds)}%`);
+    report("Idle load, of one core", load.join(", "));
+
+    const memory = this.#usage().map(([role, used]) => `${role} ${megabytes(used.memoryBytes)}`);
+    report("Resident memory", memory.join(", "));
+
+    const cpuMs = (1_000 * (new Map(cpu).get("managers") ?? 0)) / seconds / machines;
+    const kilobytes = (usageOf(this.#roles.managers).memoryBytes - emptyBytes) / 1_000 / machines;
+    report(
+      "All managers, for each machine",
+      `${cpuMs.toFixed(2)} CPU ms a second, ${kilobytes.toFixed(0)} kB`,
+    );
   }
 
   async #bystanderBytes(): Promise<number> {
     return Math.max(...(await this.#statuses()).map((status) => status.bystanderBytes));
   }
 
-  async #boot([port, api]: readonly number[]): Promise<void> {
-    const { ttlSeconds, path, etcd } = this.#options;
-    const addresses = { address: `127.0.0.1:${port}`, managerApi: `http://127.0.0.1:${api}` };
-    const common = { ttlSeconds, path, isWorker: etcd === undefined, ...addresses };
+  async #join(common: CommonOptions): Promise<void> {
     const { machines: groups } = this.#roles;
     const size = Math.ceil(this.#indexes.length / groups.length);
-    const started = groups.map((group, i) => {
+    for (const [i, group] of groups.entries()) {
       const indexes = this.#indexes.slice(i * size, (i + 1) * size);
-      return ask(group, { type: "start", options: { ...common, indexes } });
-    });
-    await Promise.all(started);
+      await ask(group, { type: "join", options: { ...common, indexes } });
+    }
   }
 
   async #lose(): Promise<void> {
-    const indexes = this.#indexes.filter((index) => index % LOST_EVERY === 0);
+    const indexes = this.#indexes.slice(-this.#options.lost);
     for (const index of indexes) this.#lost.add(machineIdOf(index));
     await Promise.all(this.#roles.machines.map((group) => ask(group, { type: "kill", indexes })));
     while (this.#dead.size < this.#lost.size) await this.#sleep(POLL_MS);
@@ -155,8 +179,13 @@ class Trial {
     while (!isMet(await this.#statuses())) await this.#sleep(POLL_MS);
   }
 
-  #statuses(): Promise<GroupStatus[]> {
-    return Promise.all(this.#roles.machines.map((group) => ask(group, { type: "status" })));
+  async #statuses(): Promise<GroupStatus[]> {
+    const all = await Promise.all(
+      this.#roles.machines.map((group) => ask(group, { type: "status" })),
+    );
+    if (all.some(({ followingStore }) => followingStore > 0))
+      throw new Error("a worker follows the whole store");
+    return all;
   }
 
   async #timed(measurement: string, work: () => Promise<void>): Promise<void> {

@@ -1,6 +1,7 @@
 import { messageOf, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { Logger } from "pino";
+import { backgroundTask } from "../background-task.js";
 import { NodeError } from "../errors.js";
 import { limited, withLimit } from "../limited.js";
 import { RetryDelay } from "../retry-delay.js";
@@ -304,38 +305,39 @@ export class MachinePresence {
   #startResize(lease: ResizableLease, signal: AbortSignal): void {
     const { log } = this.#options;
     const ttlSeconds = this.#ttl.wantedSeconds(this.#record.ttlSeconds);
-    if (this.#resizing !== undefined || lease.isSettledAt(ttlSeconds)) return;
+    const task = backgroundTask(log, "change the machine's TTL");
+    if (this.#resizing !== undefined) return;
+    if (lease.isSettledAt(ttlSeconds)) {
+      task.succeeded();
+      return;
+    }
 
     const onSwitch = (): void => {
       if (lease !== this.#lease) return;
       this.#record = { ...this.#record, ttlSeconds };
       this.#startPublish(signal);
     };
-    const resize = (attempt: AbortSignal): Promise<void> =>
-      lease.resize(ttlSeconds, attempt, onSwitch);
+    const resize = async (attempt: AbortSignal): Promise<void> => {
+      await lease.resize(ttlSeconds, attempt, onSwitch);
+      if (lease.isSettledAt(ttlSeconds)) log.info({ ttlSeconds }, "the machine's TTL has changed");
+      this.#contact(this.#lastContactMs);
+    };
 
-    this.#resizing = withLimit(signal, this.#writeMs, resize)
-      .then(() => {
-        if (lease.isSettledAt(ttlSeconds))
-          log.info({ ttlSeconds }, "the machine's TTL has changed");
-        this.#contact(this.#lastContactMs);
-      })
-      .catch((error: unknown) =>
-        log.debug({ reason: messageOf(error) }, "cannot change the machine's TTL; retrying"),
-      )
-      .finally(() => {
-        this.#resizing = undefined;
-      });
+    this.#resizing = task.watch(withLimit(signal, this.#writeMs, resize)).finally(() => {
+      this.#resizing = undefined;
+    });
   }
 
   #startPublish(signal: AbortSignal): void {
     const { log } = this.#options;
-    if (this.#record === this.#published) return;
+    const task = backgroundTask(log, "update the machine record");
+    if (this.#record === this.#published) {
+      task.succeeded();
+      return;
+    }
 
-    this.#publishing ??= this.#publish(limited(signal, this.ttlSeconds * 1_000))
-      .catch((error: unknown) =>
-        log.debug({ reason: messageOf(error) }, "cannot update the machine record; retrying"),
-      )
+    this.#publishing ??= task
+      .watch(this.#publish(limited(signal, this.ttlSeconds * 1_000)))
       .finally(() => {
         this.#publishing = undefined;
       });

@@ -71,6 +71,16 @@ it("finds a deletion that its watch has not delivered, even if another key was c
   expect([...view.scheduledOn("m1")]).toEqual(["b.service", "c.service"]);
 });
 
+it("does not list all keys because its watch is late", async () => {
+  const { store, view, listed } = await startView({ lagging: true });
+  const { revision } = await store.delete(keys.schedule("a.service"));
+  const waiting = new AbortController();
+  view.reaches(revision, waiting.signal, 1).catch(() => undefined);
+  await waitFor("two requests", () => listed.length >= 2);
+  waiting.abort();
+  expect(Math.max(...listed)).toBe(0);
+});
+
 it("does not list again for changes that its watch has delivered", async () => {
   const { store, view, place, listed } = await startView();
   await store.delete(keys.schedule("a.service"));
