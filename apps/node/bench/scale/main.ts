@@ -43,7 +43,7 @@ const size = {
   processes: count("PROCESSES", 2),
   idleSeconds: count("IDLE_SECONDS", 24),
 };
-const limitSeconds = count("LIMIT_SECONDS", 900);
+const limitSeconds = count("LIMIT_SECONDS", 1_800);
 const stores = choices("STORES", STORES);
 const ttlSeconds = process.env["TTL"] === undefined ? undefined : count("TTL", 0, 2);
 const etcd = process.env["ETCD"] ?? "etcd";

@@ -31,11 +31,13 @@ export async function startManagers(
     more: Record<string, string> = {},
   ): Promise<void> {
     const name = `manager-${children.length}`;
-    const [api, peer, client] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
+    // Managers need different store addresses, and with etcd their ports cannot be set.
+    const ip = `127.0.0.${children.length + 1}`;
+    const [api, peer, client] = (await freePorts(3)).map((port) => `${ip}:${port}`);
     const options = {
       name,
       "data-dir": join(path, name),
-      "public-ip": "127.0.0.1",
+      "public-ip": ip,
       "listen-api": api,
       ...(etcdAddress === undefined && { "listen-peer": peer, "listen-client": client }),
       network: false,

@@ -78,11 +78,10 @@ export function checkAddresses(
   addresses: MachineAddresses,
   isSource: (host: string) => boolean,
 ): void {
+  const unproven = hostsOf(addresses).filter((host) => !isSource(host));
   for (const [otherId, other] of members) {
     if (otherId === id || other.removed) continue;
-    const shared = hostsOf(addresses).find(
-      (host) => hostsOf(other).includes(host) && !isSource(host),
-    );
+    const shared = unproven.find((host) => hostsOf(other).includes(host));
     const taken = other.api === addresses.api ? other.api : shared;
     if (taken === undefined) continue;
     throw conflict(
