@@ -20,6 +20,7 @@ const FILE = `name: shop
 services:
   db:
     image: localhost/postgres
+    command: postgres
     restart: always
     volumes: [data:/var/lib/postgresql/data]
 volumes:

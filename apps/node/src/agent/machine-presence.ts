@@ -68,7 +68,7 @@ export class MachinePresence {
   readonly #ttl: LeaseTtl;
   #lease: ResizableLease | undefined;
   #resizing: Promise<void> | undefined;
-  /** The TTL of the record that another process has left under this machine's ID. */
+  /** The TTL of a record that another process has left under this machine's ID, as far as this one's may grow. */
   #foundTtlSeconds = 0;
   /** The revision of this process's last registration. */
   #registeredAt = 0;
@@ -378,7 +378,7 @@ export class MachinePresence {
     const known = await store.get(keys.machine(machine), { signal: attempt });
     const other = known === null ? undefined : decodeRecord("machine", known.value);
     if (known !== null && other !== undefined) {
-      this.#foundTtlSeconds = other.ttlSeconds ?? 0;
+      this.#foundTtlSeconds = Math.min(other.ttlSeconds ?? 0, adaptive?.maxSeconds ?? 0);
       refuseDuplicate(other, this.#record, {
         isFirst,
         isRestored: known.modRevision < this.#registeredAt,
