@@ -21,5 +21,6 @@ export default defineConfig(
     "bench-keys": "src/bench/keys-bench.ts",
     "bench-watch-reader": "src/bench/watch-reader.ts",
     failover: "src/failover/main.ts",
+    comparison: "src/comparison/main.ts",
   }),
 );

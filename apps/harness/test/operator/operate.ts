@@ -1,7 +1,7 @@
+import { Dice } from "../../src/process/dice.js";
 import { canBackUp } from "../backups/support.js";
 import { hasDisks } from "../network/disk.js";
 import { canRunStandby } from "../standby/support.js";
-import { Dice } from "./dice.js";
 import { checkOthers, observe, settle } from "./invariants.js";
 import { Site } from "./site.js";
 import * as backups from "./steps/backups.js";

@@ -69,6 +69,20 @@ export class Machine implements AsyncDisposable {
     await Promise.race([this.#daemon?.exited, sleep(SHUTDOWN_MS, undefined, { ref: false })]);
   }
 
+  /** Lists the processes, each with its directory in /proc as the caller sees it. */
+  processes(): { pid: string; argv: string[]; path: string }[] {
+    return this.#pids().map((pid) => ({
+      pid,
+      argv: this.#read(pid, "cmdline").split("\0"),
+      path: join(this.#boot.proc, pid),
+    }));
+  }
+
+  /** Returns the path by which the caller reaches a file in the machine's mounts. */
+  pathOf(file: string): string {
+    return join(this.#boot.proc, "..", file);
+  }
+
   /** Counts the containers that run {@link SLEEPER}. */
   sleepers(): number {
     return this.#pids().filter((pid) => this.#isSleeper(pid)).length;
@@ -105,7 +119,8 @@ export class Machine implements AsyncDisposable {
   }
 
   async powerOff(): Promise<void> {
-    await this.host.disconnect();
+    // Ctrl-C also reaches the process that holds the bridge, which is then gone.
+    await this.host.disconnect().catch(() => {});
     await this.#boot.end();
   }
 

@@ -1,6 +1,6 @@
 // Backups and restores.
 import { expect } from "vitest";
-import type { Dice } from "../dice.js";
+import type { Dice } from "../../../src/process/dice.js";
 import { settle } from "../invariants.js";
 import { isRestorable, type Volume } from "../model.js";
 import type { Site } from "../site.js";

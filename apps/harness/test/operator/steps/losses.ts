@@ -2,8 +2,8 @@
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@flotilla/test-support";
+import type { Dice } from "../../../src/process/dice.js";
 import type { NetworkMachine } from "../../network/cluster.js";
-import type { Dice } from "../dice.js";
 import { machinesAreUp, servicesWrite, settle } from "../invariants.js";
 import { isRestorable, type Volume } from "../model.js";
 import { type Site, WAIT } from "../site.js";

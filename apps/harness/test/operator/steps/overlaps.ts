@@ -1,7 +1,7 @@
 // Commands that begin while a deployment runs.
 import { isActiveDeployment } from "@flotilla/client";
 import { waitFor } from "@flotilla/test-support";
-import type { Dice } from "../dice.js";
+import type { Dice } from "../../../src/process/dice.js";
 import { type Site, WAIT } from "../site.js";
 import { deploy, ensureUp } from "./projects.js";
 

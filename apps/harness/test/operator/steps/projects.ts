@@ -1,6 +1,6 @@
 // Compose commands.
 import { waitFor } from "@flotilla/test-support";
-import type { Dice } from "../dice.js";
+import type { Dice } from "../../../src/process/dice.js";
 import { settle } from "../invariants.js";
 import type { Project, Service } from "../model.js";
 import { type Site, WAIT } from "../site.js";

@@ -1,7 +1,7 @@
 // Moves, drains and snapshots.
 import { waitFor } from "@flotilla/test-support";
 import { expect } from "vitest";
-import type { Dice } from "../dice.js";
+import type { Dice } from "../../../src/process/dice.js";
 import { readCopy, settle } from "../invariants.js";
 import type { Copy, Row, Service, Volume } from "../model.js";
 import { type Site, WAIT } from "../site.js";

@@ -1,4 +1,4 @@
-import { seededRandom } from "../../src/process/random.js";
+import { seededRandom } from "./random.js";
 
 /** Seeded choices. */
 export class Dice {

@@ -1,0 +1,47 @@
+// The differences from Docker that are by design. Any other difference fails the comparison.
+import { containerOf, type Projects, type Step, targetsOf } from "./history/history.js";
+import { type Imitation, keepStates, recreateEdited, rollBack } from "./imitations.js";
+import type { Difference } from "./observe/facts.js";
+import type { Recording } from "./record.js";
+
+/** The situation in which a difference was seen. */
+export interface Context {
+  readonly step: Step;
+  readonly projects: Projects;
+  /** The output of all of Flotilla's commands so far. */
+  readonly printed: string;
+}
+
+/** A row of the first table in docs/reference/docker-differences.md. */
+export interface Intended {
+  readonly subject: string;
+  /** Whether an observed difference is this one. */
+  readonly explains?: (difference: Difference, context: Context) => boolean;
+  /**
+   * Returns the commands that make Docker do what Flotilla does by itself. The two must then agree,
+   * so the intended behaviour is checked too, and the history can continue.
+   */
+  readonly imitate?: (step: Step, soFar: Recording) => Imitation;
+}
+
+/** The intended differences. */
+export const INTENDED: readonly Intended[] = [
+  { subject: "A failed update", imitate: rollBack },
+  { subject: "A reboot", imitate: keepStates },
+  { subject: "Edited configuration", imitate: recreateEdited },
+  {
+    subject: "A socket that is mounted with `:ro`",
+    explains({ subject, aspect, flotilla }, { projects }) {
+      const target = targetsOf(projects).find((one) => containerOf(one) === subject);
+      const mode = target && projects[target.project]?.services[target.service]?.socket;
+      return aspect === "exec through its socket" && mode === "ro" && flotilla === "403";
+    },
+  },
+  {
+    subject: "Variables on the socket",
+    explains: ({ aspect, flotilla }, { printed }) =>
+      aspect === "variable of env_file" &&
+      flotilla === "(unset)" &&
+      /warning.*NETWORK_ACCESS/.test(printed),
+  },
+];

@@ -1,0 +1,69 @@
+import { DOCKER, type Side } from "../bench/docker/sides.js";
+import { cached } from "./cache.js";
+import type { History } from "./history/history.js";
+import { cleanupScript, setupScript } from "./history/script.js";
+import { record } from "./record.js";
+import { type Finding, type ReplayOptions, replay } from "./replay.js";
+import { Server } from "./server.js";
+
+/** The steps that applied, and the unintended differences that they showed. */
+export interface Comparison {
+  readonly history: History;
+  readonly findings: readonly Finding[];
+}
+
+/** A server of each side. They start on demand, and run one history after another. */
+export class Pair implements AsyncDisposable {
+  readonly #flotilla: Side;
+  readonly #servers = new Map<Side, Promise<Server>>();
+  #previous: History | undefined;
+  #isDisposed = false;
+
+  constructor(flotilla: Side) {
+    this.#flotilla = flotilla;
+  }
+
+  /** Runs a history under Docker, unless that is cached, and then under Flotilla. */
+  async compare(planned: History, options: ReplayOptions): Promise<Comparison> {
+    const recording = await cached(planned, () =>
+      this.#use(DOCKER, planned, (server) => record(server, planned)),
+    );
+
+    // Flotilla keeps a project's revisions after `down`, and a shrunk history must not depend on them.
+    if (planned.shared.name === this.#previous?.shared.name) await this.#discard(this.#flotilla);
+    this.#previous = planned;
+    const findings = await this.#use(this.#flotilla, planned, (server) =>
+      replay(server, recording, options),
+    );
+    return { history: recording.history, findings };
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isDisposed = true;
+    await Promise.all([this.#discard(DOCKER), this.#discard(this.#flotilla)]);
+  }
+
+  async #use<T>(side: Side, history: History, work: (server: Server) => Promise<T>): Promise<T> {
+    if (this.#isDisposed) throw new Error("the comparison was interrupted");
+    const starting = this.#servers.get(side) ?? Server.start(side);
+    this.#servers.set(side, starting);
+    try {
+      const server = await starting;
+      await server.run(setupScript(history));
+      const result = await work(server);
+      await server.run(cleanupScript(history));
+      return result;
+    } catch (error) {
+      await this.#discard(side);
+      throw error;
+    }
+  }
+
+  async #discard(side: Side): Promise<void> {
+    const starting = this.#servers.get(side);
+    this.#servers.delete(side);
+    // A server that failed to start has removed itself, and its user has the error.
+    const server = await starting?.catch(() => undefined);
+    await server?.[Symbol.asyncDispose]();
+  }
+}

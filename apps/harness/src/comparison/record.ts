@@ -1,0 +1,95 @@
+// Runs a history under Docker. Its observations are the expectations for Flotilla.
+import { isDeepStrictEqual } from "node:util";
+import { waitFor } from "@flotilla/test-support";
+import { containerOf, type History, type Step, targetsOf } from "./history/history.js";
+import { INTENDED } from "./intended.js";
+import type { Facts } from "./observe/facts.js";
+import { Observer } from "./observe/observer.js";
+import type { Outcome, Server } from "./server.js";
+
+/** Docker's result of one step. */
+export interface Recorded extends Outcome {
+  readonly containers: Facts;
+  readonly answers: Facts;
+}
+
+/** A history without the steps that did not apply, and the result of each remaining step. */
+export interface Recording {
+  readonly history: History;
+  readonly results: readonly Recorded[];
+}
+
+/** Whether the daemon and /proc agree, and no container is between two states. */
+function isAtRest(containers: Facts): boolean {
+  return Object.values(containers).every(({ process, starts, ...socket }) => {
+    const state = socket["socket state"];
+    if (process === undefined) return state === "exited" || state === "created";
+    const isLogged = socket["socket log"]?.trim().split("\n").length === starts?.split(" ").length;
+    return process === "running" && state === "running" && isLogged;
+  });
+}
+
+/** Waits until two observations in a row are equal and at rest. */
+function settle(observer: Observer): Promise<Facts> {
+  let previous: Facts | undefined;
+  async function observe(): Promise<Facts> {
+    const current = await observer.containers();
+    const isStable = isDeepStrictEqual(current, previous);
+    previous = current;
+    if (isStable && isAtRest(current)) return current;
+    throw new Error(`last seen: ${JSON.stringify(current)}`);
+  }
+  return waitFor("Docker's containers to settle", observe, { intervalMs: 250 });
+}
+
+/** Whether all services of a project run, and an `up` has applied its last edit. */
+function isDeployed(project: string, { history, results }: Recording): boolean {
+  const steps = history.steps.filter((step) => step.kind !== "reboot" && step.project === project);
+  const edited = steps.findLastIndex((step) => step.kind === "edit" || step.kind === "write");
+  const applied = steps.findLastIndex(
+    (step) => step.kind === "compose" && step.command === "up -d" && !step.service,
+  );
+  const own = targetsOf(history.projects).filter((target) => target.project === project);
+  return (
+    applied > edited &&
+    own.every((target) => results.at(-1)?.containers[containerOf(target)]?.["process"])
+  );
+}
+
+/** Whether a step is possible now. */
+function applies(step: Step, soFar: Recording): boolean {
+  switch (step.kind) {
+    case "exit":
+      return soFar.results.at(-1)?.containers[containerOf(step)]?.["process"] !== undefined;
+    case "failed update":
+      return isDeployed(step.project, soFar);
+    default:
+      return true;
+  }
+}
+
+/** Runs the steps that apply on Docker's server, and observes it after each. */
+export async function record(server: Server, planned: History): Promise<Recording> {
+  const observer = new Observer(server, planned);
+  const steps: Step[] = [];
+  const history = { ...planned, steps };
+  const results: Recorded[] = [];
+
+  for (const step of planned.steps) {
+    if (!applies(step, { history, results })) continue;
+    const imitations = INTENDED.flatMap(
+      ({ imitate }) => imitate?.(step, { history, results }) ?? [],
+    );
+    steps.push(step);
+
+    for (const command of imitations.flatMap(({ before }) => before ?? []))
+      await server.run(command);
+    const outcome = await server.perform(history, steps.length - 1);
+    for (const command of imitations.flatMap(({ after }) => after ?? [])) await server.run(command);
+
+    const containers = await settle(observer);
+    results.push({ ...outcome, containers, answers: await observer.answers() });
+    observer.endStep();
+  }
+  return { history, results };
+}
