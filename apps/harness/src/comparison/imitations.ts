@@ -34,6 +34,25 @@ export function keepStates(step: Step, { results }: Recording): Imitation {
   return { before, after };
 }
 
+/** Whether a container last ended by a SIGKILL from outside, and has not been stopped since. */
+function wasKilled(target: Target, { history, results }: Recording): boolean {
+  const name = containerOf(target);
+  if (results.at(-1)?.containers[name]?.["socket state"] !== "exited") return false;
+
+  const ran = results.findLastIndex(({ containers }) => containers[name]?.["process"]);
+  const [end, ...later] = history.steps.slice(ran + 1);
+  const stopsIt = (step: Step): boolean =>
+    step.kind === "compose" && ["stop", "kill"].includes(step.command) && containerOf({ ...target, ...step }) === name;
+  return end?.kind === "exit" && end.signal === "KILL" && !later.some(stopsIt);
+}
+
+/** Starts the killed containers after a reboot. */
+export function resumeKilled(step: Step, soFar: Recording): Imitation {
+  if (step.kind !== "reboot") return {};
+  const killed = targetsOf(soFar.history.projects).filter((target) => wasKilled(target, soFar));
+  return { after: killed.map((target) => `docker start ${containerOf(target)}`) };
+}
+
 /** Whether a service's mounted configuration was written after its container was created. */
 function hasEditedConfig(target: Target, { history, results }: Recording): boolean {
   if (!history.projects[target.project]?.services[target.service]?.config) return false;

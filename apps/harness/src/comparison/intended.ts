@@ -1,6 +1,6 @@
 // The differences from Docker that are by design. Any other difference fails the comparison.
 import { containerOf, type Projects, type Step, targetsOf } from "./history/history.js";
-import { type Imitation, keepStates, recreateEdited, rollBack } from "./imitations.js";
+import { type Imitation, keepStates, recreateEdited, resumeKilled, rollBack } from "./imitations.js";
 import type { Difference } from "./observe/facts.js";
 import type { Recording } from "./record.js";
 
@@ -28,7 +28,17 @@ export interface Intended {
 export const INTENDED: readonly Intended[] = [
   { subject: "A failed update", imitate: rollBack },
   { subject: "A reboot", imitate: keepStates },
+  { subject: "A SIGKILL from outside", imitate: resumeKilled },
   { subject: "Edited configuration", imitate: recreateEdited },
+  {
+    subject: "Ports with `enable_ipv6`",
+    explains({ subject, aspect, docker = "", flotilla }, { projects, printed }) {
+      const hasIpv6 = (container: string): boolean =>
+        projects[container.split("-")[0]!]?.hasIpv6 === true && /warning.*IPv6/.test(printed);
+      if (aspect === "IPv6 answer") return hasIpv6(docker) && flotilla === "none";
+      return aspect === "socket ports" && hasIpv6(subject) && flotilla === docker.replace(/, :::.*/, "");
+    },
+  },
   {
     subject: "A socket that is mounted with `:ro`",
     explains({ subject, aspect, flotilla }, { projects }) {
