@@ -42,7 +42,9 @@ function wasKilled(target: Target, { history, results }: Recording): boolean {
   const ran = results.findLastIndex(({ containers }) => containers[name]?.["process"]);
   const [end, ...later] = history.steps.slice(ran + 1);
   const stopsIt = (step: Step): boolean =>
-    step.kind === "compose" && ["stop", "kill"].includes(step.command) && containerOf({ ...target, ...step }) === name;
+    step.kind === "compose" &&
+    ["stop", "kill"].includes(step.command) &&
+    containerOf({ ...target, ...step }) === name;
   return end?.kind === "exit" && end.signal === "KILL" && !later.some(stopsIt);
 }
 

@@ -1,6 +1,12 @@
 // The differences from Docker that are by design. Any other difference fails the comparison.
 import { containerOf, type Projects, type Step, targetsOf } from "./history/history.js";
-import { type Imitation, keepStates, recreateEdited, resumeKilled, rollBack } from "./imitations.js";
+import {
+  type Imitation,
+  keepStates,
+  recreateEdited,
+  resumeKilled,
+  rollBack,
+} from "./imitations.js";
 import type { Difference } from "./observe/facts.js";
 import type { Recording } from "./record.js";
 
@@ -34,9 +40,12 @@ export const INTENDED: readonly Intended[] = [
     subject: "Ports with `enable_ipv6`",
     explains({ subject, aspect, docker = "", flotilla }, { projects, printed }) {
       const hasIpv6 = (container: string): boolean =>
-        projects[container.split("-")[0]!]?.hasIpv6 === true && /warning.*IPv6/.test(printed);
+        projects[container.split("-")[0]!]?.hasIpv6 === true &&
+        printed.includes("closed over IPv6");
       if (aspect === "IPv6 answer") return hasIpv6(docker) && flotilla === "none";
-      return aspect === "socket ports" && hasIpv6(subject) && flotilla === docker.replace(/, :::.*/, "");
+      return (
+        aspect === "socket ports" && hasIpv6(subject) && flotilla === docker.replace(/, :::.*/, "")
+      );
     },
   },
   {
@@ -46,6 +55,13 @@ export const INTENDED: readonly Intended[] = [
       const mode = target && projects[target.project]?.services[target.service]?.socket;
       return aspect === "exec through its socket" && mode === "ro" && flotilla === "403";
     },
+  },
+  {
+    subject: "`RestartPolicy` on the socket",
+    explains: ({ aspect, docker, flotilla }) =>
+      aspect === "socket restart policy" &&
+      flotilla === "(absent)" &&
+      (docker === "always" || docker === "unless-stopped"),
   },
   {
     subject: "Variables on the socket",

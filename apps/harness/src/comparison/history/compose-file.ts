@@ -28,7 +28,10 @@ function keysOf(target: Target, { services }: Project): object {
   return {
     image: `${IMAGE}:${service.release ?? 1}`,
     command: `/serve ${containerOf(target)}`,
-    environment: [`VERSION=${service.version ?? 1}`],
+    environment: [
+      `VERSION=${service.version ?? 1}`,
+      ...(access ? ["VIRTUAL_HOST=site.example"] : []),
+    ],
     ...(access && { env_file: `${target.service}.env` }),
     ...(label && { labels: { rule: label } }),
     ...(restart && { restart }),
