@@ -1,5 +1,4 @@
 import { parseArgs } from "node:util";
-import { PATIENCE } from "@flotilla/test-support";
 import { chooseSeed } from "../process/random.js";
 import type { ReplayOptions } from "./replay.js";
 
@@ -12,7 +11,7 @@ Runs generated histories under Docker Compose and under Flotilla. It needs root.
   --jobs N          number of seeds to run concurrently (default: 4)
   --release COMMIT  compare an earlier release, or the built checkout in a directory
   --aspects REGEX   compare only the aspects that match, and what runs
-  --settle SECONDS  time for Flotilla to reach Docker's state (default: 30 times PATIENCE)
+  --settle SECONDS  time that Flotilla may be idle before it has Docker's state (default: 20)
   --no-shrink       print each history as it was generated`;
 
 /** The command's options. */
@@ -38,7 +37,7 @@ export function parseOptions(args: string[]): Options {
       jobs: { type: "string", default: "4" },
       release: { type: "string" },
       aspects: { type: "string", default: "" },
-      settle: { type: "string", default: String(Math.ceil(30 * PATIENCE)) },
+      settle: { type: "string", default: "20" },
       "no-shrink": { type: "boolean", default: false },
     },
   });

@@ -4,12 +4,16 @@ import { projectsAfter } from "./history/history.js";
 import { INTENDED } from "./intended.js";
 import { type Difference, differencesOf } from "./observe/facts.js";
 import { Observer } from "./observe/observer.js";
+import { isBusy } from "./observe/processes.js";
 import type { Recording } from "./record.js";
 import type { Server } from "./server.js";
 
 /** A container that must stay stopped gets this long to start. A later start shows in the next step. */
 const QUIET_MS = 1_000;
-const FIRST_POLL_MS = 250;
+const POLL_MS = 1_500;
+const SAMPLE_MS = 500;
+/** Bounds the wait for a machine that is never idle. */
+const SLOWDOWN_MAX = 20;
 /** After a difference in one of these aspects, the other differences are only its consequences. */
 const DIVERGING = ["process", "container", "starts", "variables"];
 
@@ -23,23 +27,28 @@ export interface Finding extends Difference {
 
 /** Options of a replay. */
 export interface ReplayOptions {
-  /** How long Flotilla may take to reach Docker's state. */
+  /** How long Flotilla may be idle before it reaches Docker's state. */
   readonly settleMs: number;
   /** Selects the aspects to compare. Those that make the sides diverge are always compared. */
   readonly aspects: RegExp;
 }
 
-/** Polls with backoff until there is no difference. Returns those that remain at the time limit. */
-async function lasting(
-  compare: () => Promise<Difference[]>,
-  limitMs: number,
-): Promise<Difference[]> {
-  const deadline = performance.now() + limitMs;
-  for (let delay = FIRST_POLL_MS; performance.now() < deadline; delay *= 1.5) {
+/** Waits until the machine has been idle for this long in all, so that a busy host causes no difference. */
+async function idleFor({ machine }: Server, idleMs: number): Promise<void> {
+  const deadline = performance.now() + idleMs * SLOWDOWN_MAX;
+  for (let left = idleMs; left > 0 && performance.now() < deadline; ) {
+    await sleep(SAMPLE_MS);
+    if (!isBusy(machine)) left -= SAMPLE_MS;
+  }
+}
+
+/** Polls until there is no difference. Returns those that outlast `idleMs` of idle time. */
+async function lasting(server: Server, compare: () => Promise<Difference[]>, idleMs: number): Promise<Difference[]> {
+  for (let waited = 0; waited < idleMs; waited += POLL_MS) {
     // A container can vanish during an observation. The last attempt reports an error that lasts.
     const differences = await compare().catch(() => undefined);
     if (differences?.length === 0) return [];
-    await sleep(Math.max(0, Math.min(delay, deadline - performance.now())));
+    await idleFor(server, POLL_MS);
   }
   return compare();
 }
@@ -78,7 +87,7 @@ export async function replay(
     ).forEach(report);
 
     await sleep(QUIET_MS);
-    const containers = await lasting(
+    const containers = await lasting(server,
       async () => differencesOf(docker.containers, await observer.containers()).filter(isUnlisted),
       settleMs,
     );
@@ -89,7 +98,7 @@ export async function replay(
     }
     containers.forEach(report);
 
-    const answers = await lasting(
+    const answers = await lasting(server,
       async () => differencesOf(docker.answers, await observer.answers()).filter(isUnlisted),
       settleMs,
     );

@@ -30,6 +30,8 @@ function* simplerSetups(history: History): Generator<History> {
 }
 
 function* simplerDetails(history: History): Generator<History> {
+  yield* simplerSetups(history);
+
   const { projects, shared } = history;
   if (shared.subnet) yield { ...history, shared: without(shared, "subnet") };
 

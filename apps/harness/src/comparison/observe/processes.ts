@@ -43,6 +43,11 @@ export function runningOn(machine: Machine): Running[] {
     }));
 }
 
+/** Whether a process of the machine computes, or waits for a processor or a disk. */
+export function isBusy(machine: Machine): boolean {
+  return machine.processes().some(({ path }) => /\) [RD] /.test(read(path, "stat")));
+}
+
 /** Returns the value of a variable in a list of `NAME=VALUE`. */
 export function variableIn(variables: readonly string[], name: string): string {
   return variables.find((one) => one.startsWith(`${name}=`))?.slice(name.length + 1) ?? "(unset)";
