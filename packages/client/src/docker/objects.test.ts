@@ -49,3 +49,14 @@ it("lists a mounted config file, and not the parts of an uploaded directory", ()
   ];
   expect(inspect({ files }).Mounts).toMatchObject([{ Type: "bind", Destination: "/app.conf" }]);
 });
+
+it("shows a local path as a bind mount, although a volume tracks its data", () => {
+  const volumes = [
+    { name: "shop.bind.conf", destination: "/conf" },
+    { name: "shop_data", destination: "/data" },
+  ];
+  expect(inspect({ section: { ...SECTION, volumes } }).Mounts).toMatchObject([
+    { Type: "bind", Destination: "/conf" },
+    { Type: "volume", Destination: "/data" },
+  ]);
+});

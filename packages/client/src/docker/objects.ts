@@ -1,3 +1,4 @@
+import { projectOfBindVolume } from "@flotilla/internal/compose";
 import { type DockerDetails, type DockerMount, literal, programOf } from "./details.js";
 import { type DockerFields, each, timeField } from "./fields.js";
 import { hostConfigObject, settingOf } from "./host-config.js";
@@ -162,10 +163,20 @@ function fileMounts({ files = [] }: DockerDetails): DockerMount[] {
 }
 
 /** Only a path of the machine has a `Source`. Flotilla's own directories may be on any machine. */
-function mountObject({ kind, source, destination, readOnly }: DockerMount): DockerFields {
-  const origin =
-    kind === "bind" || kind === "upload"
-      ? { Type: "bind", Name: "", ...(kind === "bind" && { Source: source }) }
-      : { Type: "volume", ...(source && { Name: source }), Driver: "local" };
-  return { ...origin, Destination: destination, Mode: readOnly ? "ro" : "rw", RW: !readOnly };
+function originOf({ kind, source }: DockerMount): DockerFields {
+  if (kind === "bind") return { Type: "bind", Name: "", Source: source };
+  if (kind === "upload") return { Type: "bind", Name: "" };
+  // A volume tracks the data of a project's local path, but Docker's commands do not list it.
+  if (source && projectOfBindVolume(source)) return { Type: "bind", Name: source };
+  return { Type: "volume", ...(source && { Name: source }), Driver: "local" };
+}
+
+function mountObject(mount: DockerMount): DockerFields {
+  const { destination, readOnly } = mount;
+  return {
+    ...originOf(mount),
+    Destination: destination,
+    Mode: readOnly ? "ro" : "rw",
+    RW: !readOnly,
+  };
 }
