@@ -43,7 +43,11 @@ async function idleFor({ machine }: Server, idleMs: number): Promise<void> {
 }
 
 /** Polls until there is no difference. Returns those that outlast `idleMs` of idle time. */
-async function lasting(server: Server, compare: () => Promise<Difference[]>, idleMs: number): Promise<Difference[]> {
+async function lasting(
+  server: Server,
+  compare: () => Promise<Difference[]>,
+  idleMs: number,
+): Promise<Difference[]> {
   for (let waited = 0; waited < idleMs; waited += POLL_MS) {
     // A container can vanish during an observation. The last attempt reports an error that lasts.
     const differences = await compare().catch(() => undefined);
@@ -87,7 +91,8 @@ export async function replay(
     ).forEach(report);
 
     await sleep(QUIET_MS);
-    const containers = await lasting(server,
+    const containers = await lasting(
+      server,
       async () => differencesOf(docker.containers, await observer.containers()).filter(isUnlisted),
       settleMs,
     );
@@ -98,7 +103,8 @@ export async function replay(
     }
     containers.forEach(report);
 
-    const answers = await lasting(server,
+    const answers = await lasting(
+      server,
       async () => differencesOf(docker.answers, await observer.answers()).filter(isUnlisted),
       settleMs,
     );

@@ -9,7 +9,9 @@ function stepsUntilFault({ projects, steps }) {
     ({ kind, project, service }, at) =>
       kind === "exit" &&
       projects[project].services[service].restart === "always" &&
-      steps.slice(0, at).some((step) => step.project === project && step.command === "up -d" && !step.service),
+      steps
+        .slice(0, at)
+        .some((step) => step.project === project && step.command === "up -d" && !step.service),
   );
   return index === -1 ? undefined : index + 1;
 }
