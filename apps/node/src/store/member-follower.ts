@@ -1,11 +1,12 @@
 import { lookup } from "node:dns/promises";
 import { readFileSync } from "node:fs";
 import { rename, writeFile } from "node:fs/promises";
-import { messageOf, sleep } from "@flotilla/internal";
+import { sleep } from "@flotilla/internal";
 import { KvError, type StoreMemberInfo } from "@flotilla/kv";
 import type { KeyValueClient } from "@flotilla/kv/client";
 import type { Logger } from "pino";
 import * as v from "valibot";
+import { backgroundTask } from "../background-task.js";
 
 /** The shortest time between two requests for the member list, in milliseconds. */
 const INTERVAL_MS_MIN = 2_000;
@@ -76,11 +77,13 @@ export class MemberFollower {
     const { signal } = this.#abort;
     const { isWorker, onLockedOut, log } = this.#options;
     for (let denials = 0; !signal.aborted; await sleep(this.#intervalMs, signal)) {
+      const task = backgroundTask(log, "update the store's endpoints");
       try {
         await this.#update(signal);
         denials = 0;
+        task.succeeded();
       } catch (error) {
-        log.debug({ reason: messageOf(error) }, "cannot update the store's endpoints");
+        if (!signal.aborted) task.failed(error);
         const isDenied = KvError.is(error) && error.code === "permission-denied";
         // One refusal may come from a member that lags.
         if (isWorker && isDenied && ++denials > 1) onLockedOut(error);

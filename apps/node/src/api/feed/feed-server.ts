@@ -1,7 +1,7 @@
 import type { ServerResponse } from "node:http";
 import { setTimeout as delay } from "node:timers/promises";
-import { messageOf } from "@flotilla/internal";
 import type { Logger } from "pino";
+import { backgroundTask } from "../../background-task.js";
 import { NodeError } from "../../errors.js";
 import { limited } from "../../limited.js";
 import { ALL_MACHINES, EVERYONE, machineTopic, peerTopic } from "../../state/topics.js";
@@ -197,6 +197,7 @@ export class FeedServer {
     const { touched } = records.index;
     // The view's other listeners come first.
     await Promise.resolve();
+    const task = backgroundTask(this.#options.log, "send records to workers");
     try {
       do {
         const { busyMs, workers } = await this.#round(records);
@@ -204,8 +205,9 @@ export class FeedServer {
         const pauseMs = Math.min(Math.max(busyMs * PAUSE_FACTOR, fanOutMs), PAUSE_MS_MAX);
         if (pauseMs >= 1) await delay(pauseMs, undefined, { ref: false });
       } while (records.indexNext() || touched.size > 0);
+      task.succeeded();
     } catch (error) {
-      this.#options.log.error({ reason: messageOf(error) }, "cannot send records to workers");
+      task.failed(error);
     } finally {
       this.#isSending = false;
     }

@@ -1,5 +1,6 @@
 import { messageOf } from "@flotilla/internal";
 import type { RequestOp } from "@flotilla/kv";
+import { backgroundTask } from "../../../background-task.js";
 import { withLimit } from "../../../limited.js";
 import { RetryDelay } from "../../../retry-delay.js";
 import { encodeRecord } from "../../../state/records.js";
@@ -121,7 +122,8 @@ export class VolumeLease implements AsyncDisposable {
   async #run(): Promise<void> {
     const { signal } = this.#abort;
     const retry = new RetryDelay({ first: RETRY_MS, max: RETRY_MS_MAX });
-    let problem: string | undefined;
+    const task = backgroundTask(this.#context.log, "renew the volume lease");
+    let hasFailed = false;
     let dueAt = Infinity;
     while (!signal.aborted) {
       this.#isDue = false;
@@ -136,20 +138,20 @@ export class VolumeLease implements AsyncDisposable {
         const left = [...this.#granted.values()].map((one) => one.writesUntil - steadyNow());
         pauseMs = Math.max(RETRY_MS, Math.min(RENEW_MS, ...left.map((ms) => ms / 4)));
         dueAt = this.#progress.size === 0 ? Infinity : steadyNow() + pauseMs;
-        problem = undefined;
+        task.succeeded();
+        hasFailed = false;
         retry.reset();
       } catch (error) {
         if (signal.aborted) return;
-        const reason = messageOf(error);
-        if (reason !== problem) this.#context.log.warn({ reason }, "cannot renew the volume lease");
-        problem = reason;
+        task.failed(error);
+        hasFailed = true;
         pauseMs = retry.next();
         this.#isDue = false;
         if ((error as { code?: unknown }).code === "lease-not-found") this.#dropLease();
       }
       if (this.#isDue || signal.aborted) continue;
       await new Promise<void>((resolve) => {
-        const isIdle = this.#progress.size === 0 && problem === undefined;
+        const isIdle = this.#progress.size === 0 && !hasFailed;
         const timer = isIdle ? undefined : setTimeout(resolve, pauseMs);
         this.#wake = () => {
           clearTimeout(timer);
