@@ -57,13 +57,6 @@ export const INTENDED: readonly Intended[] = [
     },
   },
   {
-    subject: "`RestartPolicy` on the socket",
-    explains: ({ aspect, docker, flotilla }) =>
-      aspect === "socket restart policy" &&
-      flotilla === "(absent)" &&
-      (docker === "always" || docker === "unless-stopped"),
-  },
-  {
     subject: "Variables on the socket",
     explains: ({ aspect, flotilla }, { printed }) =>
       aspect === "variable of env_file" &&
