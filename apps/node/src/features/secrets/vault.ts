@@ -1,5 +1,6 @@
 import { randomBytes, timingSafeEqual } from "node:crypto";
 import { SECRET_BYTES_MAX, type SecretInfo, type SecretKind } from "@flotilla/client";
+import { projectOfStoredFile } from "@flotilla/internal/compose";
 import type { Compare, KeyValue, RequestOp } from "@flotilla/kv";
 import { NodeError } from "../../errors.js";
 import { type Claim, claimFence, claimsOn, describeHolders } from "../../state/claims.js";
@@ -123,10 +124,13 @@ export class Vault {
           type: "put",
           request: { key: Buffer.from(valueKey(keys, id)), value: sealed },
         });
+      } else if (known && attempt === 0 && projectOfStoredFile(name) !== undefined) {
+        // A write restarts the grace period of the sweep. After a conflict, another write has done so.
+        success.push(putOp(key, encodeRecord(kind, known.value)));
       }
       const compare = [unchanged(key, known?.modRevision ?? 0)];
       const result = await store.txn({ compare, success });
-      await (result.succeeded && !changed ? undefined : view.reaches(result.revision));
+      await (result.succeeded && success.length === 0 ? undefined : view.reaches(result.revision));
       if (!result.succeeded) continue;
       const stored = changed || known === undefined ? record : known.value;
       return { info: describe(name, stored, usesOf(view).get(reference)), changed };

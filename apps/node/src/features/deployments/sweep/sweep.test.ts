@@ -65,6 +65,21 @@ describe("the periodic sweep", () => {
     expect(world.stored()).toEqual([file("used")]);
   });
 
+  it("restarts the grace period of a file that is stored again", async () => {
+    const world = await start();
+    await world.up([service("web")]);
+    await world.upload(file("run"));
+    await world.sweepFor(9 * MINUTE);
+
+    const results = await Promise.all(Array.from({ length: 12 }, () => world.upload(file("run"))));
+    for (const result of results)
+      expect(result).toMatchObject({ changed: false, info: { version: 1 } });
+    await world.sweepFor(9 * MINUTE);
+    expect(world.stored()).toEqual([file("run")]);
+    await world.sweepFor(3 * MINUTE);
+    expect(world.stored()).toEqual([]);
+  });
+
   it("deletes the files of a removed project, but none that a user has named", async () => {
     const world = await start();
     await world.upload("compose.gone.key", "config");
