@@ -14,7 +14,7 @@ export type Version = string;
 export type Listing = ReadonlyMap<string, Version>;
 
 /**
- * Lists a tree. `excluded` has absolute paths, and patterns for names. Entries that vanish meanwhile are left
+ * Lists a tree. `excluded` has absolute paths, and patterns with `*` for names. Entries that vanish meanwhile are left
  * out, and so are unreadable ones if the tree `isLive`.
  */
 export async function scan(
@@ -32,6 +32,15 @@ export async function scan(
   const listing = parseListing(output);
   if (!listing.has("")) throw new Error(`${root} was moved or removed`);
   return listing;
+}
+
+/** Tells whether {@link scan} leaves out an absolute path, given in the form that a listing has. */
+export function isExcluded(path: string, excluded: readonly string[]): boolean {
+  return excluded.map(rawPath).some((word) => {
+    if (word.startsWith("/")) return word === path;
+    const pattern = word.replaceAll(/[^\w*]/g, "\\$&").replaceAll("*", ".*");
+    return new RegExp(`^${pattern}$`, "s").test(splitPath(path)[1]);
+  });
 }
 
 /** Returns the version of the regular file at an absolute path, if one is there. It equals none of a scan. */

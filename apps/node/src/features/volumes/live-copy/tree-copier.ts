@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { assemble } from "./assemble.js";
 import { copyBatch, type Piece } from "./copy-batch.js";
 import { type Demand, demandOf, portionOf } from "./demand.js";
+import { findMovedDirectory } from "./moved-directories.js";
 import { run } from "./programs.js";
 import {
   bytesOf,
@@ -22,7 +23,7 @@ const SLACK_MS = 2_000;
 /** Each entry of a batch may need an open directory. */
 const BATCH_ENTRIES = 900;
 /** How often the last pass looks again for a directory, and for a file, that a program of the machine has moved. */
-const RESCANS_MAX = 2;
+const RESCANS_MAX = 4;
 const REPLACEMENTS_MAX = 10;
 
 /**
@@ -91,16 +92,28 @@ export class TreeCopier {
   }
 
   /**
-   * Copies the last changes. The writers must be paused. Programs of the machine cannot be, so an entry
-   * that they delete or rename meanwhile is left out.
+   * Copies the last changes. The writers must be paused. Programs of the machine cannot be, so a file
+   * that they delete or rename meanwhile is left out. A directory is found under its new name, or this throws.
    */
   async copyLast(): Promise<void> {
     for (const version of this.#unsettled) this.#pieces.delete(version);
-    for (let rescans = 0; rescans <= RESCANS_MAX; rescans++) {
+    const pausedAt = Date.now();
+    for (let rescans = 0; ; rescans++) {
       await this.#scan(false);
       await this.#copyMissing(this.#survey.changes, false);
-      // A directory may have many files, so it is worth finding under its new name.
-      if (!this.#missing().some(([, version]) => isDirectory(version))) break;
+
+      const moved = findMovedDirectory({
+        root: this.#source,
+        excluded: this.#excluded,
+        listing: this.#survey.listing,
+        missing: this.#missing().map(([path]) => path),
+        changedSince: pausedAt - SLACK_MS,
+        pausedAt,
+      });
+      if (moved === undefined) break;
+      if (rescans === RESCANS_MAX) {
+        throw new Error(`a process that is not paused keeps moving ${bytesOf(moved)}`);
+      }
     }
     await this.#copyReplacements();
   }
