@@ -14,9 +14,11 @@ import {
 import { below, isWithin } from "../places.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
 import { type Copy, estimatePause } from "./capture/copy.js";
+import type { Journal } from "./capture/journals.js";
 import { copyFiles, erase, linkFiles, resolvePath, syncAll, typeOf } from "./files.js";
 import { InPlace, type Source } from "./in-place.js";
 import { isSameMount, mountsWithin } from "./mounts.js";
+import { moveJournalsAside } from "./replaced-journals.js";
 import { Room } from "./room.js";
 
 /** The facts of a record that decide what happens to the files which a target replaces. */
@@ -270,6 +272,21 @@ export class CheckpointDisk {
     await replacement.stage(source);
   }
 
+  /** Moves the journals of a committed target's databases out of their containers, before it is installed. */
+  async keepJournals(
+    id: string,
+    target: Target,
+    journals: readonly Journal[],
+    signal: AbortSignal,
+    restore?: Restore,
+  ): Promise<void> {
+    const { inPlace } = target;
+    const replacement =
+      inPlace && (await this.#openReplacement(id, inPlace, restore, signal, target));
+    const places = { file: await replacement?.keepFile(), directory: this.#journalsOf(id, target) };
+    await moveJournalsAside(journals, places, signal);
+  }
+
   /**
    * Makes a committed target usable: it reports the new volume copy, or puts the files in place. No unit
    * may use the target meanwhile. It can be repeated. Returns the paths that keep replaced files.
@@ -292,7 +309,9 @@ export class CheckpointDisk {
     }
 
     const replacement = await this.#openReplacement(id, inPlace, restore, signal, target);
-    return replacement.install();
+    const kept = await replacement.install();
+    const journals = this.#journalsOf(id, target);
+    return (await typeOf(journals)) === "missing" ? kept : [...kept, journals];
   }
 
   /** Deletes a target that was not committed, however far it was staged. It can be repeated. */
@@ -374,8 +393,11 @@ export class CheckpointDisk {
   #capturedPathOf(id: string, part: Part): string {
     const { name, method } = part;
     if (method === "snapshot") return this.#local.disk.pool.pathOf(snapshotOf(id, part));
-    const hash = createHash("sha256").update(name).digest("hex").slice(0, 16);
-    return join(this.#directoryOf(id), name.startsWith("/") ? `.path-${hash}` : name);
+    return join(this.#directoryOf(id), name.startsWith("/") ? `.path-${hashOf(name)}` : name);
+  }
+
+  #journalsOf(id: string, { name }: Target): string {
+    return join(this.#dataDirectory, "replaced-journals", id, hashOf(name));
   }
 
   #directoryOf(id: string): string {
@@ -400,6 +422,10 @@ async function copySubpath(
   const type = await typeOf(path);
   if (type === "missing") return;
   await copyFiles(path, type === "file" ? join(directory, FILE_ENTRY) : directory, signal);
+}
+
+function hashOf(name: string): string {
+  return createHash("sha256").update(name).digest("hex").slice(0, 16);
 }
 
 function snapshotOf(id: string, { name }: Part): Snapshot {

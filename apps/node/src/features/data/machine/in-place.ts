@@ -102,6 +102,26 @@ export class InPlace {
     return this.#options.earlier === "keep" ? this.#keptPaths() : [];
   }
 
+  /**
+   * Keeps a single file before `install`, even if the new one equals it. Returns the path of that copy, or
+   * undefined if this replacement keeps no single file.
+   */
+  async keepFile(): Promise<string | undefined> {
+    const { path, earlier } = this.#options;
+    const isOverwritten =
+      (await isRegularFile(path)) && (await isRegularFile(this.#beside(STAGED)));
+    if (earlier !== "keep" || !isOverwritten) return undefined;
+
+    const kept = this.#beside(EARLIER);
+    if ((await typeOf(kept)) === "missing") {
+      await copyFiles(path, kept + DRAFT, this.#signal);
+      await syncAll(dirname(path), this.#signal);
+      await rename(kept + DRAFT, kept);
+      await syncAll(dirname(path), this.#signal);
+    }
+    return kept;
+  }
+
   /** Marks the directory as unfinished, empties it, and records that in the staged directory's name. */
   async #emptyDirectory(staged: string): Promise<void> {
     await writeFile(join(this.#options.path, UNFINISHED), "");
@@ -294,15 +314,7 @@ export class InPlace {
   async #overwrite(staged: string): Promise<void> {
     const { path, earlier } = this.#options;
     const signal = this.#signal;
-    const kept = this.#beside(EARLIER);
-
-    const isUnkept = earlier === "keep" && (await typeOf(kept)) === "missing";
-    if (isUnkept && !(await hasSameContent(staged, path))) {
-      await copyFiles(path, kept + DRAFT, signal);
-      await syncAll(dirname(path), signal);
-      await rename(kept + DRAFT, kept);
-      await syncAll(dirname(path), signal);
-    }
+    if (earlier === "keep" && !(await hasSameContent(staged, path))) await this.keepFile();
 
     await overwriteFile(staged, path, signal);
     await erase(staged, signal);

@@ -10,6 +10,7 @@ import type { CheckpointRecord, Part, Target } from "../records.js";
 import { Serial } from "../serial.js";
 import { replacedBy } from "../targets.js";
 import type { Capture } from "./capture/capture.js";
+import { type Journal, listJournals } from "./capture/journals.js";
 import {
   type CheckpointMachine,
   checkpointCapture,
@@ -225,6 +226,8 @@ export class Sessions {
     const earlier: Record<string, readonly string[]> = {};
     for (const target of targets) {
       if (staged?.committed) {
+        const journals = await this.#staleJournals(id, target);
+        if (journals.length > 0) await disk.keepJournals(id, target, journals, closing, restore);
         earlier[target.name] = await disk.install(id, target, closing, restore);
       } else {
         await disk.drop(id, target, closing, restore);
@@ -233,6 +236,21 @@ export class Sessions {
 
     if (state === "discarded") await disk.delete(id, parts, closing);
     return restore ? { earlier } : {};
+  }
+
+  /** Lists the journals that containers still have of the databases which a target replaces. */
+  async #staleJournals(id: string, target: Target): Promise<Journal[]> {
+    const { view, layerOf, closing } = this.#options;
+    const map = new DataMap(this.#options);
+    const mounts = replacedBy(target).flatMap((data) => map.overlapping(data));
+    const journals = await listJournals(mounts, layerOf);
+    if (journals.length === 0) return [];
+
+    // A repeated request may arrive after the record has let the units start. Their journals are then new.
+    await view.refresh({ signal: closing });
+    const record = view.records.checkpoint.get(id)?.value;
+    const pending = (record && this.#ownShare(record).staged?.targets) ?? [];
+    return pending.length > 0 ? journals : [];
   }
 
   /** Aborts a session's work, and resumes its writers. */

@@ -10,6 +10,15 @@ import type { Overlap } from "../../map.js";
 const JOURNALS = { "-wal": "377f06", "-journal": "d9d505" };
 const MAGIC_BYTES = 3;
 
+/** A journal in a container's layer. No link leads to it. */
+export interface Journal {
+  readonly unit: string;
+  readonly layer: string;
+  /** The path of its database in the container. */
+  readonly database: string;
+  readonly suffix: string;
+}
+
 /**
  * Looks for a database among the mounts of some data whose journal is in its container's own layer.
  * Returns the error that describes it: a copy of the data lacks rows, or has half of a transaction.
@@ -18,18 +27,32 @@ export async function findJournal(
   mounts: readonly Overlap[],
   layerOf: (unit: string) => string,
 ): Promise<NodeError | undefined> {
+  const [first] = await listJournals(mounts, layerOf);
+  if (first === undefined) return undefined;
+
+  const { unit, database, suffix } = first;
+  const message = `the latest changes to ${database} are in ${database}${suffix}, which only the container of ${unit} has`;
+  return new NodeError("failed", message, {
+    hint: "have the application close the database, and then mount its directory instead of the file",
+  });
+}
+
+/** Lists the journals in effect that containers have in their own layers, beside these mounts. */
+export async function listJournals(
+  mounts: readonly Overlap[],
+  layerOf: (unit: string) => string,
+): Promise<Journal[]> {
+  const journals: Journal[] = [];
   for (const { unit, destination, writable, relation } of mounts) {
     if (!writable || relation === "around") continue;
+    const layer = layerOf(unit);
+    const database = posix.resolve("/", destination);
     for (const [suffix, magic] of Object.entries(JOURNALS)) {
-      const journal = `${posix.resolve("/", destination)}${suffix}`;
-      if ((await magicOf(layerOf(unit), journal)) !== magic) continue;
-      const message = `the latest changes to ${destination} are in ${journal}, which only the container of ${unit} has`;
-      return new NodeError("failed", message, {
-        hint: "have the application close the database, and then mount its directory instead of the file",
-      });
+      if ((await magicOf(layer, database + suffix)) !== magic) continue;
+      journals.push({ unit, layer, database, suffix });
     }
   }
-  return undefined;
+  return journals;
 }
 
 /** Returns the first bytes of a regular file in a layer. It follows no link, because a container has made them. */
