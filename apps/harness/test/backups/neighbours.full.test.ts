@@ -131,7 +131,19 @@ describe.runIf(canBackUp && hasPrograms)(
       await cluster.ok("backup", "run");
       expect(await isComplete()).toBe(true);
       await onHost("sqlite3 /mnt/app.db 'DELETE FROM t'");
-      await cluster.ok("backup", "restore", "/mnt/app.db");
+      await sqlite("'INSERT INTO t VALUES (0)' '.shell kill -9 $PPID'");
+      expect((await project.run("flotilla backup run")).code).toBe(1);
+
+      const restored = await cluster.flotilla("backup", "restore", "/mnt/app.db");
+      expect(restored).toMatchObject({
+        code: 0,
+        stderr: expect.stringContaining("is partial; --backup"),
+      });
+      const count = () => sqlite("'SELECT count(*) FROM t'");
+      await waitFor("the container to run", async () => (await count()).code === 0, SLOWLY);
+      expect(
+        await onHost("sqlite3 /mnt/app.db.before-restore-???????????????? 'SELECT n FROM t'"),
+      ).toBe("0\n");
       expect(await onHost("sqlite3 /mnt/app.db 'SELECT count(*) FROM t'")).toBe("100\n");
     });
 

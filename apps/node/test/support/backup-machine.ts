@@ -16,6 +16,11 @@ const TAGS = { cluster: "c", lineage: "l", backup: "b", began: "2030-01-01", ite
 const { signal } = new AbortController();
 const nothing = async () => {};
 
+function stepOf(args: string[]): string {
+  if (args.some((word) => word.startsWith("confirms="))) return "confirm";
+  return args.includes("item=draft") ? "draft" : "upload";
+}
+
 async function pretendUpload(_args, { read }) {
   await read(Readable.from('{"snapshot_id":"1"}\n'), nothing);
   return { status: 0, errors: [] };
@@ -82,7 +87,7 @@ export async function startBackupMachine({
   if (hasRepository) await restic.run(["init"], { signal });
   const run = hasRepository ? restic.run.bind(restic) : pretendUpload;
   restic.run = async (args, options) => {
-    if (args[0] === "backup") await step(args.includes("item=draft") ? "draft" : "upload")();
+    if (args[0] === "backup") await step(stepOf(args))();
     return run(args, options);
   };
 

@@ -45,6 +45,20 @@ it("keeps the last backup that lacks no journal", () => {
   expect(ids(kept(all, { keep: { last: 1 } }))).toEqual(["volume:db@1", "volume:db@4"]);
 });
 
+it("gives partial backups none of the places of complete ones", () => {
+  const all = days(9).map((day) => snapshot("volume:db", day, day > 2 && { partial: "yes" }));
+  const expected = [1, 2, 7, 8].map((day) => `volume:db@${day}`);
+  expect(ids(kept(all, { keep: { daily: 2 } }))).toEqual(expected);
+});
+
+it("keeps a confirmation for as long as one of its snapshots", () => {
+  const all = days(2).flatMap((day) => [
+    snapshot("volume:db", day),
+    snapshot("draft", day, { lineage: "own/confirmations", confirms: `gone volume:db@${day}` }),
+  ]);
+  expect(ids(kept(all, { keep: { last: 1 } }))).toEqual(["volume:db@1", "draft@1"]);
+});
+
 it("keeps the earlier backups of the same day by default", () => {
   const all = [0.1, 0.2, 0.3].flatMap((day) => [
     snapshot("cluster", day),

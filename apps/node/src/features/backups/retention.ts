@@ -1,6 +1,6 @@
 import type { BackupRetention } from "@flotilla/client";
 import { CLUSTER } from "./items.js";
-import type { Snapshot } from "./restic/snapshots.js";
+import { confirmationLineage, confirmedBy, isAmong, type Snapshot } from "./restic/snapshots.js";
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -53,12 +53,29 @@ export function expired(all: readonly Snapshot[], facts: RetentionFacts): Snapsh
     // The data of a deleted volume expires with the last state that had the volume.
     const isOver = states.length > 0 && facts.isDeleted(item) && snapshots[0]!.time < oldest;
     if (isOver) continue;
-    for (const one of byPolicy(snapshots, facts.keep)) kept.add(one);
-    for (const one of newestByMount(snapshots)) kept.add(one);
-    kept.add(snapshots.find(({ partial }) => !partial));
+    // Partial snapshots have the newest files, but must not take the places of complete ones.
+    for (const candidates of [snapshots, snapshots.filter(({ partial }) => !partial)]) {
+      for (const one of byPolicy(candidates, facts.keep)) kept.add(one);
+      for (const one of newestByMount(candidates)) kept.add(one);
+    }
     for (const { time } of states) kept.add(snapshots.find((one) => one.time <= time));
   }
-  return own.filter((one) => !kept.has(one));
+
+  const remaining = own.filter((one) => kept.has(one));
+  return [...own.filter((one) => !kept.has(one)), ...needlessConfirmations(all, remaining, facts)];
+}
+
+/** Returns the confirmations that name none of the remaining snapshots. */
+function needlessConfirmations(
+  all: readonly Snapshot[],
+  remaining: readonly Snapshot[],
+  { lineage }: RetentionFacts,
+): Snapshot[] {
+  return all.filter((confirmation) => {
+    if (confirmation.lineage !== confirmationLineage(lineage)) return false;
+    const ids = confirmedBy(confirmation);
+    return !remaining.some((one) => isAmong(one, ids));
+  });
 }
 
 /**

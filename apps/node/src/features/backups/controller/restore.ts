@@ -25,6 +25,7 @@ import type { BackupContext } from "../context.js";
 import { openRestic } from "../credentials.js";
 import { listItems, pathKey } from "../items.js";
 import { enclosedSource } from "../layers.js";
+import { type Chosen, newestComplete, partialWarnings } from "../partial.js";
 import { findFile } from "../restic/files.js";
 import type { Restic } from "../restic/restic.js";
 import {
@@ -47,11 +48,12 @@ export async function restorable(
   restic: Restic,
   backup: string | undefined,
   signal: AbortSignal,
-): Promise<Snapshot[]> {
+): Promise<Chosen[]> {
   const all = withoutIncomplete(await listSnapshots(restic, signal), incompleteSnapshots(view));
+  if (backup !== undefined) return [...newestByItem(all, findBackup(all, backup)).values()];
+
   const { lineage } = requireSettings(view);
-  const now = { cluster: config["cluster-id"], lineage, time: Number.POSITIVE_INFINITY };
-  return [...newestByItem(all, backup === undefined ? now : findBackup(all, backup)).values()];
+  return [...newestComplete(all, { cluster: config["cluster-id"], lineage }).values()];
 }
 
 /**
@@ -77,9 +79,9 @@ export async function restore(
 async function withEnclosed(
   director: Director,
   restic: Restic,
-  snapshots: readonly Snapshot[],
+  snapshots: readonly Chosen[],
   { volume, project }: PostBackupRestore,
-): Promise<Snapshot[]> {
+): Promise<Chosen[]> {
   const [items, map] = [listItems(director), new DataMap(director)];
   const wanted = volume === undefined ? undefined : resolveName(director, items, volume).name;
   const byItem = new Map(snapshots.map((snapshot) => [snapshot.item, snapshot]));
@@ -98,7 +100,7 @@ async function withEnclosed(
 /** Restores those of the snapshots that a request names. */
 export async function restoreSnapshots(
   director: Director,
-  snapshots: readonly Snapshot[],
+  snapshots: readonly Chosen[],
   request: PostBackupRestore,
   report: Report,
 ): Promise<RestoredData[]> {
@@ -117,7 +119,12 @@ export async function restoreSnapshots(
       owner === undefined ? step.item?.users.includes(user.unit) === true : user.project === owner,
     );
   });
-  const warnings = [...plan.warnings, ...others.map(restartWarning)];
+  const used = new Set(steps.flatMap(({ layers }) => layers.map(({ id }) => id)));
+  const warnings = [
+    ...plan.warnings,
+    ...partialWarnings(snapshots.filter(({ id }) => used.has(id))),
+    ...others.map(restartWarning),
+  ];
   for (const text of new Set(warnings)) {
     await report({ type: "warning", text });
   }

@@ -6,6 +6,7 @@ import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { installedBuilds } from "../../../../../../scripts/tested-programs.mjs";
 import { startBackupMachine } from "../../../../test/support/backup-machine.js";
 import { canCopyLive, RESERVE_BYTES } from "../../volumes/index.js";
+import { isAmong, listSnapshots, withoutIncomplete } from "../restic/snapshots.js";
 import { Skeletons } from "./skeletons.js";
 
 const canSave = canMount && (await canCopyLive(tmpdir()));
@@ -74,7 +75,7 @@ describe.runIf(canSave).each(installedBuilds("restic"))(
 
       hooks.thaw = () => sh("cd data; echo late >a/2; echo late >a/new; rm -r b");
       expect(await backUp()).toBe(0);
-      expect(steps).toEqual(["flush", "freeze", "thaw", "upload"]);
+      expect(steps).toEqual(["flush", "freeze", "thaw", "upload", "confirm"]);
     });
 
     it("keeps its skeleton through a failed upload and a stop of its writer, but not without its snapshot", async () => {
@@ -99,10 +100,22 @@ describe.runIf(canSave).each(installedBuilds("restic"))(
       expect(await backUp()).toBe(9);
     });
 
+    it("never offers such a snapshot for a restore, even if its rejection is not saved", async () => {
+      const { save, sh, hooks, restic } = await start();
+      const good = [(await save()).data.snapshot, (await save()).data.snapshot];
+      sh("touch node/backups/skeletons/*/tree/c/1");
+      hooks.draft = () => Promise.reject(new Error("crashed"));
+      expect((await save()).data.incomplete).toContain("unchanged files");
+
+      const offered = withoutIncomplete(await listSnapshots(restic, signal), []);
+      const ofData = offered.filter(({ item }) => item === "volume:data");
+      expect(ofData.map((one) => isAmong(one, good))).toEqual([true, true]);
+    });
+
     it("uploads nothing during the freeze although the files do not fit on the disk", async () => {
       const { backUp, steps, pathOf } = await start({ diskBytes: RESERVE_BYTES + (9 << 20) });
       expect(await backUp()).toBe(1);
-      expect(steps).toEqual(["draft", "draft", "flush", "freeze", "thaw", "upload"]);
+      expect(steps).toEqual(["draft", "draft", "flush", "freeze", "thaw", "upload", "confirm"]);
 
       const skeletons = new Skeletons(pathOf("node"));
       const isKeptAfter = async (days: number) => {

@@ -67,6 +67,19 @@ describe.runIf(canSave)("a machine's share of a backup", { timeout: 120_000 }, (
     expect([config, keys.error]).toEqual([SAVED, "cannot flush"]);
   });
 
+  it("only warns if a local copy cannot be cleaned up", async () => {
+    const { save, steps } = await start({ volumes: ["config", "media"] });
+    const dispose = LiveCopy.prototype[Symbol.asyncDispose];
+    using spy = vi.spyOn(LiveCopy.prototype, Symbol.asyncDispose);
+    spy.mockImplementationOnce(async function () {
+      await dispose.call(this);
+      throw new Error("busy");
+    });
+    expect(await save()).toEqual({ config: SAVED, media: SAVED });
+    expect(steps.at(-1)).toBe("cannot delete the temporary copy of config: busy");
+    expect(spy).toHaveBeenCalledTimes(2);
+  });
+
   it("keeps nothing from a freeze during which a writer ran", async () => {
     const { hooks, save, mountTmpfs } = await start({ volumes: ["copied", "uploaded"] });
     mountTmpfs("uploaded/disk");

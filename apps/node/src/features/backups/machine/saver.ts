@@ -73,6 +73,7 @@ export class Saver {
     }
 
     for (const group of groupsOf(present)) await this.#saveGroup(group);
+    await this.#uploader.confirm();
     await new Skeletons(this.#machine.directory.path).sweep(Date.now()).catch((error: unknown) =>
       this.#job.report({
         type: "warning",
@@ -156,6 +157,10 @@ export class Saver {
       reason: "its data is being backed up",
       pauseMsMax: PAUSE_MS_MAX,
       onFailure: (item, error) => uploader.fail(item, error),
+      onCleanupFailure({ name }, error) {
+        const text = `cannot delete the temporary copy of ${name}: ${errorText(error)}`;
+        void report({ type: "warning", text });
+      },
       onJournal: ({ key }, error) => void uploader.problems.set(key, errorText(error)),
     });
     await capture.precopy();

@@ -8,7 +8,7 @@ import type { Item } from "../items.js";
 import { excludesTag } from "../layers.js";
 import { isNetworkMount } from "../location.js";
 import type { Restic } from "../restic/restic.js";
-import { isAmong, listSnapshots, type Tags } from "../restic/snapshots.js";
+import { confirmationLineage, isAmong, listSnapshots, type Tags } from "../restic/snapshots.js";
 import {
   escapePattern,
   type Saved,
@@ -37,6 +37,8 @@ export class Uploader {
   readonly #restic: Restic;
   readonly #task: SaveTask;
   readonly #job: Job;
+  /** The keys of the items whose snapshots need {@link Uploader.confirm}. */
+  readonly #provisional = new Set<string>();
 
   constructor(machine: SaverParts, restic: Restic, task: SaveTask, job: Job) {
     this.#machine = machine;
@@ -63,7 +65,7 @@ export class Uploader {
     if (outcome === undefined) this.outcomes.set(key, { key, error: errorText(error) });
     else if ("snapshot" in outcome && outcome.incomplete === undefined) {
       this.outcomes.set(key, { ...outcome, incomplete: errorText(error) });
-      await this.#uploadRejection(item, outcome.snapshot);
+      await this.#uploadRejection(outcome.snapshot);
     }
   }
 
@@ -87,6 +89,11 @@ export class Uploader {
     const hostPath = hostPathOf(item);
     if (hostPath) {
       tags = { ...tags, mounts: await mountsTag(livePath), parents: await parentsTag(hostPath) };
+    }
+    // restic tells whether it has read a placeholder only after it has saved the snapshot.
+    if (overrides.placeholders) {
+      tags = { ...tags, provisional: "yes" };
+      this.#provisional.add(item.key);
     }
     const saved = await this.#upload(item, livePath, tags, overrides);
 
@@ -118,6 +125,23 @@ export class Uploader {
     const upload = saveStream(this.#restic, DUMP_FILE, write, options);
     const saved = await upload.finally(() => ended.abort());
     await this.#record(item, "dump", saved);
+  }
+
+  /** Makes the task's good provisional snapshots restorable, with one run of restic. If that fails, so do their items. */
+  async confirm(): Promise<void> {
+    const good = [...this.outcomes.values()]
+      .flatMap((one) => ("snapshot" in one && one.incomplete === undefined ? one : []))
+      .filter(({ key }) => this.#provisional.has(key));
+    if (good.length === 0) return;
+
+    const confirms = good.map(({ snapshot }) => snapshot).join(" ");
+    const lineage = confirmationLineage(this.#task.tags.lineage);
+    try {
+      await this.#uploadNote("confirmed", { confirms, lineage });
+    } catch (error) {
+      this.#job.signal.throwIfAborted();
+      for (const { key } of good) this.outcomes.set(key, { key, error: errorText(error) });
+    }
   }
 
   /** Lists what is in `path` but no part of the item: other items, the daemon's files and the repository. */
@@ -183,7 +207,7 @@ export class Uploader {
       ...(isRemote && { isRemote }),
     });
 
-    if (saved.incomplete !== undefined) return this.#uploadRejection(item, saved.snapshot);
+    if (saved.incomplete !== undefined) return this.#uploadRejection(saved.snapshot);
     void this.#job.report({ type: "status", text: `saved ${name} (${method})` });
   }
 
@@ -191,11 +215,16 @@ export class Uploader {
    * Notes in the repository itself that a snapshot lacks files. The cluster's state may be saved already,
    * and an append-only repository cannot delete the snapshot.
    */
-  async #uploadRejection(item: Item, snapshot: string): Promise<void> {
-    const tags = { ...this.#task.tags, item: "draft", rejects: snapshot };
+  #uploadRejection(snapshot: string): Promise<void> {
+    return this.#uploadNote("rejected", { rejects: snapshot });
+  }
+
+  /** Uploads a draft of which only the tags matter. */
+  async #uploadNote(name: string, note: Partial<Tags>): Promise<void> {
+    const tags = { ...this.#task.tags, item: "draft", ...note };
     const write = async (input: Writable): Promise<void> => {
-      input.write(snapshot);
+      input.write(name);
     };
-    await saveStream(this.#restic, "rejected", write, { ...this.#job, label: item.name, tags });
+    await saveStream(this.#restic, name, write, { ...this.#job, label: name, tags });
   }
 }

@@ -6,6 +6,7 @@ import { type Manifest, STORE_FILE, unsealState } from "../cluster-state.js";
 import { IMAGE_FILE } from "../controller/save-cluster.js";
 import { workDirectory } from "../credentials.js";
 import { CLUSTER } from "../items.js";
+import { newestComplete, partialWarnings } from "../partial.js";
 import { redact } from "../restic/errors.js";
 import { Restic } from "../restic/restic.js";
 import {
@@ -47,17 +48,19 @@ export async function recover(options: RecoveryOptions): Promise<Recovery> {
     await restoreFiles(restic, state.id, directory, signal);
     const manifest = await unsealState(directory, repository.password);
 
-    const time = options.backup === undefined ? Number.POSITIVE_INFINITY : state.time;
     const good = withoutIncomplete(all, manifest.incomplete);
     const notes: string[] = [];
     const images = await restoreImages(restic, manifest, all, options, notes);
-    const newest = newestByItem(good, { ...state, time });
+    const newest =
+      options.backup === undefined ? newestComplete(good, state) : newestByItem(good, state);
 
     // Nothing waits for these if they have no backup. An override has its upload, and a retired link no user.
     const unsaved = manifest.items.filter((item) => !newest.has(item.key));
     const staleLinks = skipData ? [] : unsaved.filter((item) => item.isRetiredLink);
     const ignored = [...staleLinks, ...unsaved.filter((item) => item.isOverride)];
     const items = manifest.items.filter((item) => !ignored.includes(item));
+    const used = skipData ? [] : items.flatMap(({ key }) => newest.get(key) ?? []);
+    notes.push(...partialWarnings(used).map((warning) => `${warning}.`));
 
     const store = join(directory, "restored.db");
     await editSnapshot(join(directory, STORE_FILE), store, dataDirectory, async (savedStore) => {

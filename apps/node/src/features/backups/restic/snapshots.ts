@@ -27,6 +27,10 @@ export interface Tags {
   readonly format?: string;
   /** On a `draft` without data: the ID, or its beginning, of a snapshot that lacks files. */
   readonly rejects?: string;
+  /** Present if restic could have read placeholders in place of files. It counts only once it is confirmed. */
+  readonly provisional?: string;
+  /** On a `draft` without data: the IDs, or their beginnings, of good provisional snapshots, separated by spaces. */
+  readonly confirms?: string;
   /** For a path of a machine: the mount points that had its files, URL-encoded and separated by spaces. */
   readonly mounts?: string;
   /** For such a path: `UID:GID:MODE` of each directory above it, outermost first and separated by spaces. */
@@ -87,10 +91,23 @@ export function isAmong({ id }: { readonly id: string }, ids: readonly string[])
   return ids.some((one) => id.startsWith(one));
 }
 
-/** Leaves out the snapshots that lack files: the `known` ones, and those that the repository marks. */
+/** Returns the lineage of a lineage's confirmations. Release 0.5.0 would delete any draft in its own. */
+export function confirmationLineage(lineage: string): string {
+  return `${lineage}/confirmations`;
+}
+
+/** Returns the IDs, or their beginnings, that a snapshot confirms. */
+export function confirmedBy({ confirms = "" }: Tags): string[] {
+  return confirms.split(" ").filter((id) => id !== "");
+}
+
+/** Leaves out the snapshots that may lack files: the `known` ones, the rejected and the unconfirmed. */
 export function withoutIncomplete(all: readonly Snapshot[], known: readonly string[]): Snapshot[] {
   const rejected = [...known, ...all.flatMap(({ rejects }) => rejects || [])];
-  return all.filter((one) => !isAmong(one, rejected));
+  const confirmed = all.flatMap(confirmedBy);
+  return all.filter(
+    (one) => !isAmong(one, rejected) && (!one.provisional || isAmong(one, confirmed)),
+  );
 }
 
 /** Groups snapshots into backups, oldest first. */

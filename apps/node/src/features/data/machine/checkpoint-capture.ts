@@ -51,6 +51,9 @@ export function checkpointCapture(
     reason: restore ? REPLACING : PAUSED,
     alsoStops: replaced.length > 0 ? usesReplaced : undefined,
     onFailure: (_part, error) => Promise.reject(error),
+    onCleanupFailure(_part, error) {
+      throw error;
+    },
     onJournal(_part, error) {
       // A version that has crashed leaves its journal, and must not prevent its own rollback.
       if (!isRollback) throw error;

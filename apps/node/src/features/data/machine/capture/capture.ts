@@ -31,6 +31,8 @@ export interface CapturePlan<Data extends CapturedData> {
   readonly pauseMsMax?: number;
   /** Receives the data that has failed. The capture continues without it. */
   onFailure(data: Data, error: unknown): Promise<void>;
+  /** Receives the data whose copy could not be disposed of. If it returns, the capture is unaffected. */
+  onCleanupFailure(data: Data, error: unknown): void;
   /** Receives the data whose copy will lack the journal of a database. */
   onJournal(data: Data, error: NodeError): void;
 }
@@ -58,7 +60,7 @@ export class Capture<Data extends CapturedData = CapturedData> implements AsyncD
   /** The sources that have not failed. */
   #members: readonly Member<Data>[];
   /** The copies that have yet to be disposed of. */
-  readonly #open = new Set<Copy>();
+  readonly #open = new Map<Copy, Data>();
   /** The writers that were to be frozen, but would lose data that way. */
   readonly #stoppedInstead = new Set<string>();
   #hasPausedUnits = false;
@@ -178,9 +180,13 @@ export class Capture<Data extends CapturedData = CapturedData> implements AsyncD
     try {
       await this.resume();
     } finally {
-      for (const copy of this.#open) {
+      for (const [copy, data] of this.#open) {
         this.#open.delete(copy);
-        await copy[Symbol.asyncDispose]();
+        try {
+          await copy[Symbol.asyncDispose]();
+        } catch (error) {
+          this.#plan.onCleanupFailure(data, error);
+        }
       }
     }
   }
@@ -242,7 +248,7 @@ export class Capture<Data extends CapturedData = CapturedData> implements AsyncD
 
   async #copyOf(member: Member<Data>): Promise<Copy> {
     member.copy ??= await member.open(anySignal([this.#plan.signal, member.abort.signal]));
-    this.#open.add(member.copy);
+    this.#open.set(member.copy, member.data);
     return member.copy;
   }
 

@@ -1,0 +1,18 @@
+import { expect, it } from "vitest";
+import { newestComplete, partialWarnings } from "./partial.js";
+
+const OWN = { cluster: "c", lineage: "own" };
+const PARTIAL = { partial: "yes" };
+
+it.for([
+  ["the newest backup if it is complete", [PARTIAL, {}], "b1", []],
+  ["the newest complete backup", [{}, {}, PARTIAL, PARTIAL], "b1", ["--backup b3"]],
+  ["a partial backup if there is no other", [PARTIAL, PARTIAL], "b1", ["which is partial"]],
+  ["nothing of a trial", [PARTIAL, { lineage: "trial" }], "b0", ["which is partial"]],
+])("restores %s", ([, series, backup, warnings]) => {
+  const item = { ...OWN, item: "volume:db", volume: "db" };
+  const all = series.map((tags, time) => ({ ...item, time, backup: `b${time}`, ...tags }));
+  const chosen = [...newestComplete(all, OWN).values()];
+  expect(chosen).toMatchObject([{ backup }]);
+  expect(partialWarnings(chosen)).toEqual(warnings.map((text) => expect.stringContaining(text)));
+});
