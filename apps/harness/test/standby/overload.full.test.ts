@@ -13,6 +13,8 @@ import { canRunStandby, SLOWLY, settled } from "./support.js";
 
 const LOAD = 50;
 const LOAD_SECONDS = 60;
+/** One sample may include a garbage collection or a transfer. This is a tenth of a core for all daemons. */
+const CPU_ALLOWANCE_MS = 1_000;
 const VOLUME = "shop_data";
 /** The defaults, which the test cluster would replace with a long lease. */
 const FLAGS = ["--machine-ttl=3", "--machine-ttl-max=48", "--ingress=false"];
@@ -94,7 +96,7 @@ it.runIf(canRunStandby && hasServers)(
     console.log(`CPU ms in 10 s: ${idleMs} before, ${afterMs} after; expired leases: ${expired}`);
     expect(await startTime(), logs).toBe(started);
     expect((await settled(cluster, VOLUME)).standby.epoch).toBe(standby.epoch);
-    expect(afterMs).toBeLessThan(2 * idleMs);
+    expect(afterMs).toBeLessThan(2 * idleMs + CPU_ALLOWANCE_MS);
   },
   900_000,
 );

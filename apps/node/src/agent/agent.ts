@@ -236,7 +236,7 @@ export class Agent implements AsyncDisposable {
     if (this.#currentFor !== lease) {
       await view.refresh({ signal: AbortSignal.timeout(presence.ttlSeconds * 1_000) });
       this.#currentFor = lease;
-      this.#waits.registeredAt = performance.now();
+      this.#waits.noteRegistration();
     }
     if (!this.#mayAct(lease)) return;
     const targets = unitTargets(this.#options, this.#workers);

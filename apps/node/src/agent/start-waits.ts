@@ -31,8 +31,8 @@ const RETURN_MS = 60_000;
 export class StartWaits {
   /** The units whose WaitFor= conditions count without a quorum. */
   awaitable: readonly string[] = [];
-  /** When the view was refreshed after the machine's registration, from `performance.now()`. */
-  registeredAt = 0;
+  /** The machine's last registration. The record's own revision also rises when the TTL changes. */
+  #registration = { atMs: 0, revision: 0 };
   readonly #options: StartWaitsOptions;
   readonly #workers: ReadonlyMap<string, UnitWorker>;
   readonly #templates: ConnectionTemplates;
@@ -49,6 +49,13 @@ export class StartWaits {
     this.#options = options;
     this.#workers = workers;
     this.#templates = templates;
+  }
+
+  /** Call this once the view shows the machine's new registration. */
+  noteRegistration(): void {
+    const { view, machineId } = this.#options;
+    const revision = view.machines.get(machineId)?.modRevision ?? 0;
+    this.#registration = { atMs: performance.now(), revision };
   }
 
   /** Forgets the waits of units that this machine no longer has. */
@@ -121,7 +128,7 @@ export class StartWaits {
 
     const unmet = view.isSaved
       ? awaitedOffline(model, view, this.awaitable)
-      : unmetConditions(model, view, this.#trustedRevision());
+      : unmetConditions(model, view, (writer) => this.#trustedRevision(writer));
     if (unmet.length === 0 || !runs?.hasRun(name, launch)) return unmet.length > 0;
     const now = performance.now();
     const since = this.#returningSince.get(name) ?? now;
@@ -138,12 +145,19 @@ export class StartWaits {
 
   /**
    * After a power loss the store still has the states from before it, until their leases expire. So
-   * for one TTL, only states that are newer than this machine's registration satisfy WaitFor=.
+   * for one TTL of their writer, only states that are newer than this machine's registration satisfy WaitFor=.
    */
-  #trustedRevision(): number {
-    const { view, machineId } = this.#options;
-    const ttlSeconds = longestTtlSeconds(view, this.#options.ttlSeconds);
-    const isRecent = performance.now() - this.registeredAt < (ttlSeconds + 1) * 1_000;
-    return isRecent ? (view.machines.get(machineId)?.modRevision ?? 0) : 0;
+  #trustedRevision(writer: string): number {
+    const { atMs, revision } = this.#registration;
+    const isRecent = performance.now() - atMs < (this.#ttlSecondsOf(writer) + 1) * 1_000;
+    return isRecent ? revision : 0;
+  }
+
+  #ttlSecondsOf(machine: string): number {
+    const { view, ttlSeconds } = this.#options;
+    const record = view.machines.get(machine)?.value;
+    // A worker follows only the records of its peers.
+    if (record === undefined) return longestTtlSeconds(view, ttlSeconds);
+    return record.ttlSeconds ?? ttlSeconds;
   }
 }

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { RestartGrace } from "./restart-grace.js";
 
 /** A daemon's first listing is at revision 100. The unit `db` was placed on `late` at revision 20. */
-function restart(listed: Record<string, number>) {
+function restart(listed: Record<string, number>, bootIds: Record<string, string> = {}) {
   let now = 0;
   let notify = (): void => undefined;
   const view = {
@@ -20,7 +20,10 @@ function restart(listed: Record<string, number>) {
   const at = (ms: number, machines: Record<string, number>, answers?: string): boolean => {
     now = ms;
     view.machines = new Map(
-      Object.entries(machines).map(([id, modRevision]) => [id, { modRevision }]),
+      Object.entries(machines).map(([id, modRevision]) => [
+        id,
+        { modRevision, value: { bootId: bootIds[id] } },
+      ]),
     );
     notify();
     if (answers) grace.noteAlive(answers);
@@ -53,4 +56,12 @@ it("does not hold it for a machine that fails after it was seen alive", () => {
   const stayed = restart({ self: 99, late: 10 });
   stayed(40_000, { self: 99, late: 10 });
   expect(stayed(43_000, { self: 99 })).toBe(false);
+});
+
+it("keeps a witness that rewrites its record, but not one that restarts", () => {
+  const bootIds = { steady: "first" };
+  const isHeldAt = restart({ self: 99, late: 10, steady: 5 }, bootIds);
+  expect(isHeldAt(3_000, { self: 99, steady: 101 })).toBe(false);
+  bootIds.steady = "second";
+  expect(isHeldAt(4_000, { self: 99, steady: 102 })).toBe(true);
 });

@@ -1,5 +1,6 @@
 import type { Tie } from "@flotilla/scheduler";
-import type { ClusterView } from "./cluster-view.js";
+import type { ClusterView, Versioned } from "./cluster-view.js";
+import type { MachineRecord } from "./records.js";
 
 /** The settings of a {@link RestartGrace}, in milliseconds. */
 export interface RestartGraceOptions {
@@ -27,8 +28,8 @@ export class RestartGrace {
   readonly #view: ClusterView;
   readonly #options: RestartGraceOptions;
   #start: { readonly at: number; readonly revision: number } | undefined;
-  /** The revision of each machine's record in the first listing. */
-  readonly #listed = new Map<string, number>();
+  /** Each machine's record in the first listing. */
+  readonly #listed = new Map<string, Versioned<MachineRecord>>();
   readonly #seenAlive = new Set<string>();
 
   constructor(view: ClusterView, options: RestartGraceOptions) {
@@ -50,9 +51,8 @@ export class RestartGrace {
     if (records.member.get(machine)?.value.removed) return undefined;
     if (this.#ageMs() >= this.#options.graceMs) return undefined;
     if (placed.modRevision > this.#start.revision) return undefined;
-    const lastSeen = Math.max(placed.modRevision, this.#listed.get(machine) ?? 0);
-    const isWitness = (id: string): boolean =>
-      (machines.get(id)?.modRevision ?? lastSeen) < lastSeen;
+    const lastSeen = Math.max(placed.modRevision, this.#listed.get(machine)?.modRevision ?? 0);
+    const isWitness = (id: string): boolean => this.#runningSince(id) < lastSeen;
     if ([...this.#seenAlive].some(isWitness)) return undefined;
     const graceMs = Math.min(this.#options.graceMs, isStateless?.(unit) ? STATELESS_MS : Infinity);
     if (this.#ageMs() >= graceMs) return undefined;
@@ -66,12 +66,21 @@ export class RestartGrace {
     this.#seenAlive.add(machine);
   }
 
+  /** Returns a revision since which a machine's daemon has run. It rewrites its record when its TTL changes. */
+  #runningSince(machine: string): number {
+    const current = this.#view.machines.get(machine);
+    if (current === undefined) return Infinity;
+
+    const listed = this.#listed.get(machine) ?? current;
+    return listed.value.bootId === current.value.bootId ? listed.modRevision : current.modRevision;
+  }
+
   #observe(): void {
     const { listed, revision, machines } = this.#view;
     if (!listed) return;
     if (this.#start === undefined) {
       this.#start = { at: this.#options.now(), revision };
-      for (const [id, { modRevision }] of machines) this.#listed.set(id, modRevision);
+      for (const [id, record] of machines) this.#listed.set(id, record);
     }
     for (const [id, { value, modRevision }] of machines) {
       const ttlMs = Math.max(this.#options.ttlMs, (value.ttlSeconds ?? 0) * 1_000);

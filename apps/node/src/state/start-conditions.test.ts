@@ -20,7 +20,7 @@ function isMet(condition: string, states: readonly (object | undefined)[], since
     else if (value) view.states.set(name, new Map([["m", { value, modRevision: 10 }]]));
   }
   const content = `[Service]\nExecStart=/bin/true\n[X-Flotilla]\nWaitFor=db@.container ${condition}\n`;
-  return unmetConditions(parseUnit("web.service", content).model, view, since).length === 0;
+  return unmetConditions(parseUnit("web.service", content).model, view, () => since).length === 0;
 }
 
 it.each([

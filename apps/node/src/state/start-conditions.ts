@@ -6,13 +6,13 @@ import type { StateRecord } from "./records.js";
 import { hasEarlierResult, isClosed, isCompletedJob, runOf } from "./run.js";
 
 /**
- * Returns the WaitFor= conditions of a unit that are not met. States of other machines that were
- * written before `sinceRevision` are disregarded.
+ * Returns the WaitFor= conditions of a unit that are not met. A machine's states are disregarded if
+ * they were written before its `sinceRevision`.
  */
 export function unmetConditions(
   { flotilla }: UnitModel,
   view: ClusterView,
-  sinceRevision = 0,
+  sinceRevision: (machine: string) => number = () => 0,
 ): readonly StartCondition[] {
   return (flotilla.waitFor ?? []).filter((condition) => !isMet(condition, view, sinceRevision));
 }
@@ -52,14 +52,14 @@ export function describeConditions(conditions: readonly StartCondition[]): strin
 function isMet(
   { unit, state, optional }: StartCondition,
   view: ClusterView,
-  sinceRevision: number,
+  sinceRevision: (machine: string) => number,
 ): boolean {
   const names = namesOf(unit, view);
   const launched = names.filter((name) => launchOf(view, name) !== undefined);
   const statesOf = (name: string): StateRecord[] =>
-    [...(view.states.get(name)?.values() ?? [])]
-      .filter(({ modRevision }) => modRevision >= sinceRevision)
-      .map(({ value }) => value);
+    [...(view.states.get(name) ?? [])]
+      .filter(([machine, { modRevision }]) => modRevision >= sinceRevision(machine))
+      .map(([, { value }]) => value);
   const isLost = (name: string): boolean =>
     isClosed(runOf(view, name)) || statesOf(name).some(isFailing);
   if (optional && launched.every(isLost)) return true;

@@ -76,7 +76,7 @@ export class ResizableLease {
    */
   async resize(ttlSeconds: number, signal: AbortSignal, onSwitch?: () => void): Promise<void> {
     await this.#emptyPrevious(signal);
-    if (this.#next?.ttlSeconds !== ttlSeconds) this.#next = undefined;
+    if (this.#next?.ttlSeconds !== ttlSeconds) this.#dropNext();
     if (this.#current.ttlSeconds === ttlSeconds) return;
 
     this.#next ??= await this.#backend.grant(ttlSeconds, signal);
@@ -123,8 +123,14 @@ export class ResizableLease {
       grant.expiresAt = sent + grant.ttlSeconds * 1_000;
     } catch (error) {
       if (grant === this.#current || grant === this.#previous) throw error;
-      if (grant === this.#next) this.#next = undefined;
+      if (grant === this.#next) this.#dropNext();
     }
+  }
+
+  /** That lease never had a key. The validity must rise with the TTL, of which callers reserve a share. */
+  #dropNext(): void {
+    this.#next = undefined;
+    this.#extendValidity();
   }
 
   #extendValidity(): void {

@@ -1,3 +1,4 @@
+import { PassThrough } from "node:stream";
 import { pino } from "pino";
 import * as v from "valibot";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -71,4 +72,47 @@ it("follows an idle store if a firewall hides the managers' API", async () => {
   expect(seen.followsStore).toBe(false);
   await vi.advanceTimersByTimeAsync(25_000);
   expect(seen.followsStore).toBe(true);
+});
+
+/** Opens a feed at a TTL of 48 s, which then falls to 3 s, and lets a minute pass. */
+async function followWhileTtlFalls({ changesPace }) {
+  vi.useFakeTimers();
+  onTestFinished(() => vi.useRealTimers());
+  const response = new PassThrough();
+  let ttlMs = 48_000;
+  let pings: NodeJS.Timeout;
+  const setPace = ({ pingMs }) => {
+    clearInterval(pings);
+    pings = setInterval(() => response.write("\n"), pingMs);
+  };
+  const open = async ({ body, following }) => {
+    setPace(body);
+    if (changesPace) following.on("data", setPace);
+    ttlMs = 3_000;
+    return response;
+  };
+  const client = new FeedClient({
+    keys: registryKeys("/flotilla/"),
+    machineId: "worker",
+    ttlMs: () => ttlMs,
+    managers: async () => [{ id: "manager", open }],
+  });
+
+  const onEnd = vi.fn();
+  client.follow(() => 0, vi.fn(), new AbortController().signal).catch(onEnd);
+  await vi.advanceTimersByTimeAsync(60_000);
+  return { onEnd, silence: () => clearInterval(pings) };
+}
+
+it("leaves a silent manager within the present TTL, and not that of the opening", async () => {
+  const { onEnd, silence } = await followWhileTtlFalls({ changesPace: true });
+  expect(onEnd).not.toHaveBeenCalled();
+  silence();
+  await vi.advanceTimersByTimeAsync(3_000);
+  expect(onEnd).toHaveBeenCalledWith(new Error("the manager is silent"));
+});
+
+it("ends a feed whose manager keeps a pace that has become too slow", async () => {
+  const { onEnd } = await followWhileTtlFalls({ changesPace: false });
+  expect(onEnd).toHaveBeenCalledWith(new Error("the manager is silent"));
 });

@@ -11,7 +11,7 @@ import { FailoverBrake } from "./failover-brake.js";
 const keys = registryKeys("/flotilla");
 
 /** Machines a to d, each with a unit of its name. Machine b also has a fenced unit. */
-function cluster(probes: Record<string, ProbeResult> = {}) {
+function cluster(probes: Record<string, ProbeResult> = {}, ttls: Record<string, number> = {}) {
   const view = new ClusterView({ store: undefined, keys });
   view.showSaved([]);
   view.listed = true;
@@ -36,7 +36,7 @@ function cluster(probes: Record<string, ProbeResult> = {}) {
   };
   for (const id of "abcd") {
     const record = { id, name: id, ip: "", metadata: {}, api: "", version: "", directoryId: "" };
-    put(keys.machine(id), { ...record, bootId: "1", schedulable: true });
+    put(keys.machine(id), { ...record, bootId: "1", schedulable: true, ttlSeconds: ttls[id] });
     place(`${id}.service`, id);
   }
   place("fenced.service", "b", "[X-Flotilla]\nWhenCutOff=stop\n");
@@ -133,4 +133,22 @@ it("ends a delay when the machine stops answering", async () => {
   probes["a"] = "silent";
   state.now += 1_000;
   await expect.poll(moved).toEqual(["a.service"]);
+});
+
+it("counts losses as concurrent by the longer of their TTLs", async () => {
+  const { run, lose, moved } = cluster({}, { c: 24 });
+  lose("a");
+  expect(await moved()).toEqual(["a.service"]);
+  run(21);
+  lose("c");
+  expect(await moved()).toEqual(["a.service"]);
+});
+
+it("waits for a machine whose longer lease expires well after a stall of the leader", async () => {
+  const { state, run, lose, moved } = cluster({}, { a: 24 });
+  run(1);
+  state.now += 60_000;
+  run(25);
+  lose("a");
+  expect(await moved()).toEqual([]);
 });

@@ -117,7 +117,7 @@ export class FailoverBrake {
       const holdsUnits = [...view.scheduledOn(id)].some((unit) => this.tieOf(unit));
       if (where === undefined || !holdsUnits) return [];
       const what = `${REASONS[cause]}, so its units move only in ${seconds} s`;
-      const hint = "if the machines are overloaded, reduce the load or raise --machine-ttl";
+      const hint = "if the machines are overloaded, reduce the load or raise --machine-ttl-max";
       const causedBy = [{ codes: ["machine-down", "store-member-down"] as const, where }];
       return [{ severity: "warning", code: "failover-delayed", where, what, hint, causedBy }];
     });
@@ -159,8 +159,14 @@ export class FailoverBrake {
   /** A failover that has begun is not held again, so only the machines in `open` can have a delay. */
   #decide(open: ReadonlySet<string>): void {
     const { view, now, ttlMs, log } = this.#options;
-    const losses = [...this.#losses].map(([machine, { at, probe }]) => {
-      return { machine, at, probe, hasReturned: view.machines.has(machine) };
+    const losses = [...this.#losses].map(([machine, { record, at, probe }]) => {
+      return {
+        machine,
+        at,
+        ttlMs: this.#ttlMsOf(record),
+        probe,
+        hasReturned: view.machines.has(machine),
+      };
     });
     const live = view.machines.size;
     const { stalledAt } = this.#clock;
@@ -181,16 +187,21 @@ export class FailoverBrake {
     this.#delays = delays;
   }
 
+  /** Releases up to 0.5.0 do not record their TTL. */
+  #ttlMsOf({ ttlSeconds }: MachineRecord): number {
+    return ttlSeconds === undefined ? this.#options.ttlMs() : ttlSeconds * 1_000;
+  }
+
   #observe(): void {
-    const { view, now, ttlMs } = this.#options;
+    const { view, now } = this.#options;
     const version = view.versionOf("machine");
     if (!view.listed || version === this.#version) return;
     this.#version = version;
     this.#start ??= { at: now(), revision: view.revision };
-    const isStarting = now() - this.#start.at < ttlMs() + STARTUP_MS;
     for (const [id, { value: record, modRevision }] of this.#machines) {
       // A shutdown and a handover are announced, and the restart grace covers a restart of the cluster.
       const isExpected = !record.schedulable || record.handedOver;
+      const isStarting = now() - this.#start.at < this.#ttlMsOf(record) + STARTUP_MS;
       const isLeftOver = isStarting && modRevision <= this.#start.revision;
       if (view.machines.has(id)) continue;
       if (isExpected || isLeftOver) this.#losses.delete(id);

@@ -5,6 +5,8 @@ export interface LeaseLoss {
   readonly machine: string;
   /** Milliseconds, on the same clock as `now`. */
   readonly at: number;
+  /** The TTL of the expired lease, if it is known. */
+  readonly ttlMs?: number;
   readonly probe: ProbeResult;
   /** The same daemon has registered again, so this was a false alarm. */
   readonly hasReturned: boolean;
@@ -13,6 +15,7 @@ export interface LeaseLoss {
 /** The input of {@link failoverDelays}. */
 export interface FailoverInput {
   readonly now: number;
+  /** The leader's TTL. A loss with a longer one is judged by that. */
   readonly ttlMs: number;
   /** At most one per machine. */
   readonly losses: readonly LeaseLoss[];
@@ -45,17 +48,24 @@ const MANY_SHARE = 0.05;
  * just stalled too. Otherwise a silent machine gets no delay, and one that refuses connections never does.
  */
 export function failoverDelays(situation: FailoverInput): Map<string, FailoverDelay> {
-  const { now, ttlMs, losses, live, late, stalledAt = -Infinity } = situation;
+  const { now, losses, live, late, stalledAt = -Infinity } = situation;
   const total = live + losses.filter(({ hasReturned }) => !hasReturned).length;
   const many = Math.max(2, total * MANY_SHARE);
   const doubtful = losses
     .filter(({ probe }) => probe !== "refused")
     .sort((a, b) => a.at - b.at || (a.machine < b.machine ? -1 : 1));
+  const ttlOf = ({ ttlMs = 0 }: LeaseLoss): number => Math.max(ttlMs, situation.ttlMs);
+  const areTogether = (a: LeaseLoss, b: LeaseLoss): boolean =>
+    Math.abs(a.at - b.at) <= 2 * Math.max(ttlOf(a), ttlOf(b));
+
   const delays = new Map<string, FailoverDelay>();
   let queued = 0;
-  for (const { machine, at, probe, hasReturned } of doubtful) {
+  for (const loss of doubtful) {
+    const { machine, at, probe, hasReturned } = loss;
     if (hasReturned) continue;
-    const together = doubtful.filter((other) => Math.abs(other.at - at) <= 2 * ttlMs).length;
+
+    const ttlMs = ttlOf(loss);
+    const together = doubtful.filter((other) => areTogether(loss, other)).length;
     // A store that resumes renews all leases, so those that outlast its stall expire a TTL later.
     const isWithLeader = Math.abs(at - stalledAt) <= 3 * ttlMs;
     const isMany = isWithLeader || together + (now - at <= 2 * ttlMs ? late : 0) >= many;
