@@ -35,8 +35,14 @@ it("divides a unit's time among its containers, across reboots and rollbacks", a
   await boot(10, "old");
   await boot(20, "new");
   const rebooted = await boot(30, "new");
-  expect(rebooted.lifetimeOf("web", "old", 35)).toEqual({ sinceMs: 10, untilMs: 20 });
+  // An earlier release may have created the first one.
+  expect(rebooted.lifetimeOf("web", "old", 35)).toEqual({ sinceMs: 0, untilMs: 20 });
   expect(rebooted.lifetimeOf("web", "new", 35)).toEqual({ sinceMs: 20, untilMs: Infinity });
   expect(rebooted.lifetimeOf("web", "next", 35).sinceMs).toBe(35);
   expect((await boot(40, "old")).lifetimeOf("web", "old", 45).sinceMs).toBe(40);
+
+  const removed = await boot(50, "old");
+  removed.noteRemoval("web");
+  await removed.synced();
+  expect((await boot(60, "old")).lifetimeOf("web", "old", 65).sinceMs).toBe(60);
 });

@@ -6,6 +6,8 @@ interface Creation {
   readonly hash: string;
   /** Milliseconds since the epoch. */
   readonly at: number;
+  /** The unit had no record. An earlier release may have created the container long before `at`. */
+  readonly mayBeOlder?: boolean | undefined;
 }
 
 /** The time in which a container existed, in milliseconds since the epoch. The end is excluded. */
@@ -14,7 +16,9 @@ export interface Lifetime {
   readonly untilMs: number;
 }
 
-const Creations = v.array(v.object({ hash: v.string(), at: v.number() }));
+const Creations = v.array(
+  v.object({ hash: v.string(), at: v.number(), mayBeOlder: v.optional(v.boolean()) }),
+);
 
 /**
  * Records when each container was created here, newest first. A unit's containers share one journal, which
@@ -31,17 +35,29 @@ export class CreationLog extends UnitLedger<readonly Creation[]> {
   note(unit: string, hash: string, at: number): number {
     const [current] = this.get(unit) ?? [];
     if (current?.hash === hash) return current.at;
-    this.set(unit, current ? [{ hash, at }, current] : [{ hash, at }]);
+
+    const created = { hash, at, ...(this.get(unit) === undefined && { mayBeOlder: true }) };
+    this.set(unit, current ? [created, current] : [created]);
     return at;
+  }
+
+  /** Notes that a unit was removed. Its empty record shows that the next container of this name is new. */
+  noteRemoval(unit: string): void {
+    if (this.get(unit) !== undefined) this.set(unit, []);
   }
 
   /** Returns the lifetime of a unit's container with this file, or undefined if the unit is unknown. */
   lifetimeOf(unit: string, hash: string, now: number): Lifetime | undefined {
     const [current, previous] = this.get(unit) ?? [];
     if (current === undefined) return undefined;
-    if (current.hash === hash) return { sinceMs: current.at, untilMs: Infinity };
-    if (previous?.hash === hash) return { sinceMs: previous.at, untilMs: current.at };
+    if (current.hash === hash) return { sinceMs: startOf(current), untilMs: Infinity };
+    if (previous?.hash === hash) return { sinceMs: startOf(previous), untilMs: current.at };
     // It is yet to be created here.
     return { sinceMs: now, untilMs: Infinity };
   }
+}
+
+/** A container whose creation is unknown has all earlier lines of the journal. */
+function startOf({ at, mayBeOlder }: Creation): number {
+  return mayBeOlder ? 0 : at;
 }

@@ -355,7 +355,7 @@ export class MachineUnits {
       onUnloaded: (name) => {
         failures.forget(name);
         this.#times.forget(name);
-        if (!view.units.has(name)) this.#supervision.creations.set(name, undefined);
+        if (!view.units.has(name)) this.#supervision.creations.noteRemoval(name);
       },
       onClaimed: () => {
         heldStarts.lookAgain();
