@@ -52,22 +52,18 @@ const ONLY_DOCKER = new RegExp(
 /** Flotilla leaves out the fields that it does not know. If it has one of these, the type must match. */
 const MAY_BE_ABSENT = [
   // Containers
-  "ResolvConfPath HostnamePath HostsPath AppArmorProfile ExecIDs GraphDriver FailingStreak Log",
-  "AttachStdin AttachStdout AttachStderr StdinOnce Config.Volumes Source Propagation",
-  "VolumesFrom ConsoleSize CgroupnsMode IpcMode UsernsMode Runtime ShmSize MemorySwap SecurityOpt",
-  "Devices DeviceCgroupRules DeviceRequests Ulimits MaskedPaths ReadonlyPaths Links",
+  "ResolvConfPath HostnamePath HostsPath AppArmorProfile ExecIDs GraphDriver.Data FailingStreak Log",
+  "AttachStdout AttachStderr Source",
+  "Runtime ShmSize MemorySwap MaskedPaths ReadonlyPaths",
   // Their networks
-  "MacAddress IPAMConfig DriverOpts GwPriority Bridge SandboxID SandboxKey HairpinMode",
-  "NetworkSettings.EndpointID LinkLocalIPv6Address LinkLocalIPv6PrefixLen",
-  "SecondaryIPAddresses SecondaryIPv6Addresses",
+  "MacAddress SandboxID SandboxKey",
   // Statistics
-  "usage_in_kernelmode usage_in_usermode throttling_data blkio_stats",
+  "usage_in_kernelmode usage_in_usermode",
   // Networks, volumes and images
   "Created CreatedAt Comment DockerVersion Author Metadata",
   // The engine
-  "BuildTime MemoryLimit SwapLimit CpuCfsPeriod CpuCfsQuota CPUShares CPUSet PidsLimit",
-  "IPv4Forwarding BridgeNfIptables BridgeNfIp6tables NFd NGoroutines NEventsListener OSVersion",
-  "HttpProxy HttpsProxy NoProxy Isolation InitBinary SecurityOptions CDISpecDirs GenericResources",
+  "BuildTime SwapLimit CPUSet BridgeNfIptables BridgeNfIp6tables NFd NEventsListener OSVersion",
+  "HttpProxy HttpsProxy NoProxy InitBinary SecurityOptions CDISpecDirs",
   "ContainerdCommit RuncCommit InitCommit Runtimes DefaultRuntime",
 ].flatMap((names) => names.split(" ").map((name) => new RegExp(`\\.${name}\\b`)));
 

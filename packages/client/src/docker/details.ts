@@ -22,7 +22,11 @@ export interface ContainerDefinition {
   readonly readOnly: boolean;
   readonly health: { readonly command?: readonly string[] };
   readonly network: string;
-  readonly networks: readonly { readonly name: string; readonly internal?: boolean }[];
+  readonly networks: readonly {
+    readonly name: string;
+    readonly internal?: boolean;
+    readonly ip?: string;
+  }[];
   readonly publishedPorts: readonly {
     readonly container: { readonly first: number; readonly last: number };
     readonly protocol: string;

@@ -11,6 +11,19 @@ const UNSET: DockerFields = {
   ...each(false, "PublishAllPorts OomKillDisable"),
 };
 
+/** Docker's defaults, each under the key of a unit file that overrides it. */
+const DEFAULTS: Readonly<Record<string, DockerFields>> = {
+  AddDevice: { Devices: null },
+  Device: { DeviceRequests: null },
+  DeviceRule: { DeviceCgroupRules: null },
+  Ulimit: { Ulimits: null },
+  NetworkLink: { Links: null },
+  Cgroup: { CgroupnsMode: "private" },
+  Pod: { IpcMode: "private" },
+  UserNS: { UsernsMode: "" },
+  Tty: { ConsoleSize: [0, 0] },
+};
+
 /** Returns the last value of a key that the Compose converter writes on one line. */
 export function settingOf({ content }: DockerDetails, key: string): string | undefined {
   const start = content.lastIndexOf(`\n${key}=`);
@@ -25,6 +38,7 @@ export function hostConfigObject(details: DockerDetails): DockerFields {
   const named = mounts.filter(({ kind }) => kind === "bind" || kind === "volume");
   return {
     ...UNSET,
+    ...defaultsOf(details),
     ...limitsOf(details),
     ...restartPolicyOf(details),
     NetworkMode: networks[0],
@@ -46,6 +60,20 @@ export function hostConfigObject(details: DockerDetails): DockerFields {
     // As with this driver, only the API can read the logs.
     LogConfig: { Type: "local", Config: {} },
   };
+}
+
+/** Returns the settings that are reported only while they have their defaults. */
+function defaultsOf(details: DockerDetails): DockerFields {
+  const isUnset = (key: string): boolean => settingOf(details, key) === undefined;
+  const fields: Record<string, unknown> = {};
+  for (const [key, defaults] of Object.entries(DEFAULTS)) {
+    if (isUnset(key)) Object.assign(fields, defaults);
+  }
+
+  if (isUnset("SeccompProfile") && settingOf(details, "NoNewPrivileges") === "false") {
+    fields["SecurityOpt"] = null;
+  }
+  return fields;
 }
 
 function limitsOf(details: DockerDetails): DockerFields {

@@ -84,6 +84,7 @@ export function inspectImage(image: ImageDetail): DockerFields {
     Architecture,
     ...(Variant && { Variant }),
     Parent: "",
+    GraphDriver: { Name: "overlay2" },
     Config: {
       ...CONFIG_DEFAULTS,
       ...image.config,

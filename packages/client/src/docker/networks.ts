@@ -2,6 +2,7 @@ import { createHash } from "node:crypto";
 import type { NamedNetwork, NetworkSubnet } from "../index.js";
 import type { DockerDetails } from "./details.js";
 import { type DockerFields, resourceLabels } from "./fields.js";
+import { settingOf } from "./host-config.js";
 
 /**
  * A network exists while a container names it. Scripts also look for one that they have only created, so a
@@ -157,7 +158,9 @@ export function inspectNetwork(network: DockerNetwork): DockerFields {
   const { id, name, driver, labels, addresses, members } = network;
   const { subnet: Subnet, ipRange: IPRange, gateway: Gateway, parent, mode } = addresses ?? {};
   const pool = { Subnet, ...(IPRange && { IPRange }), ...(Gateway && { Gateway }) };
-  const joined = members.flatMap((member) => (member.attachment ?? member.section).networks);
+  const joined = members.flatMap<{ name: string; internal?: boolean }>(
+    (member) => (member.attachment ?? member.section).networks,
+  );
   return {
     Name: name,
     Id: id,
@@ -224,8 +227,23 @@ export function endpointsOf(
       ...place,
       ...(aliases && { Aliases: aliases, DNSNames: aliases }),
     };
-    const detached = { EndpointID: "", IPAddress: "", Gateway: "", IPPrefixLen: 0 };
-    return [name, { NetworkID: networkId(name), ...NO_IPV6, ...(attached ?? detached) }];
+    const detached = { EndpointID: "", IPAddress: "", Gateway: "", IPPrefixLen: 0, MacAddress: "" };
+    const defaults = endpointDefaults(details, name);
+    return [name, { NetworkID: networkId(name), ...defaults, ...(attached ?? detached) }];
   });
   return Object.fromEntries(entries);
+}
+
+/** Returns the settings of an endpoint that are known to have their defaults. */
+function endpointDefaults(details: DockerDetails, network: string): DockerFields {
+  const { ip } = details.section.networks.find(({ name }) => name === network) ?? {};
+  return {
+    ...NO_IPV6,
+    DriverOpts: null,
+    ...(ip === undefined && { IPAMConfig: null }),
+    // A unit does not record priorities, which apply only among several networks.
+    ...(details.networks.length === 1 && { GwPriority: 0 }),
+    ...(settingOf(details, "NetworkLink") === undefined && { Links: null }),
+    ...(PREDEFINED.has(network) && { Aliases: null, DNSNames: null }),
+  };
 }

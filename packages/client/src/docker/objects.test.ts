@@ -34,6 +34,17 @@ it("shows the settings that the container has, and none that are unknown", () =>
   expect(inspect({ content: "\nRestart=always" }).HostConfig).not.toHaveProperty("RestartPolicy");
 });
 
+it.each([
+  ["Devices", null, "AddDevice=/dev/fuse"],
+  ["Ulimits", null, "Ulimit=nofile=100"],
+  ["SecurityOpt", null, "SeccompProfile=unconfined"],
+  ["CgroupnsMode", "private", "Cgroup=host"],
+])("shows the default of %s unless the unit overrides it", (field, value, line) => {
+  const content = "\nNoNewPrivileges=false\n";
+  expect(inspect({ content }).HostConfig).toHaveProperty(field, value);
+  expect(inspect({ content: content + line }).HostConfig).not.toHaveProperty(field);
+});
+
 it("lists a port that is open over IPv6 too", () => {
   const port = { host: 8080, container: 80, count: 1, protocol: "tcp" };
   const attachment = { networks: [], ports: [port], ipv6Ports: [{ ...port, ip: "::" }] };

@@ -8,6 +8,14 @@ import { exposedPorts, portsOf } from "./ports.js";
 /** Go's zero time, which stands for an event that has not happened. */
 const NEVER = "0001-01-01T00:00:00Z";
 
+/** Docker has deprecated these fields, and leaves them empty too. */
+const UNUSED_NETWORK_SETTINGS: DockerFields = {
+  ...each("", "Bridge LinkLocalIPv6Address"),
+  ...each(null, "SecondaryIPAddresses SecondaryIPv6Addresses"),
+  HairpinMode: false,
+  LinkLocalIPv6PrefixLen: 0,
+};
+
 /** The fields of `docker inspect` that Flotilla knows. The others are absent. */
 export interface ContainerInspection extends DockerFields {
   readonly State: DockerFields & { readonly Health: { readonly Status: string } | undefined };
@@ -44,6 +52,9 @@ export function inspectContainer(
   const bridge = Networks["bridge"];
   const addresses = {
     ...NO_IPV6,
+    ...UNUSED_NETWORK_SETTINGS,
+    ...(!bridge?.IPAddress && { MacAddress: "" }),
+    EndpointID: bridge?.["EndpointID"] ?? "",
     IPAddress: bridge?.IPAddress ?? "",
     Gateway: bridge?.["Gateway"] ?? "",
     IPPrefixLen: bridge?.["IPPrefixLen"] ?? 0,
@@ -57,6 +68,7 @@ export function inspectContainer(
     Image: digest,
     Platform: "linux",
     Driver: "overlay2",
+    GraphDriver: { Name: "overlay2" },
     // No file has its log in Docker's format, and it has no SELinux labels.
     ...each("", "LogPath MountLabel ProcessLabel"),
     State: stateObject(details),
@@ -73,6 +85,8 @@ function stateObject(details: DockerDetails): ContainerInspection["State"] {
   const { dockerState: Status, state, status, health, exitCode, startedAt, finishedAt } = details;
   const Restarting = Status === "restarting";
   const OOMKilled = wasOomKilled(details);
+  const mayHaveFailedToStart =
+    status === "failed" && (Status === "created" || exitCode === undefined);
   return {
     Status,
     Running: Status === "running" || Restarting,
@@ -82,7 +96,8 @@ function stateObject(details: DockerDetails): ContainerInspection["State"] {
     Dead: false,
     Pid: state?.mainPid ?? 0,
     ExitCode: exitCode ?? Number(status === "failed"),
-    ...(Status === "running" && { Error: "", FinishedAt: NEVER }),
+    ...(!mayHaveFailedToStart && { Error: "" }),
+    ...(Status === "running" && { FinishedAt: NEVER }),
     ...(Status === "created" && { StartedAt: NEVER, FinishedAt: NEVER }),
     ...timeField("StartedAt", startedAt),
     ...timeField("FinishedAt", state?.container?.finishedAt ?? finishedAt),
@@ -113,11 +128,16 @@ function configObject(
 
   const { entrypoint: Entrypoint, command: Cmd } = programOf(details);
   const ports = exposedPorts(details).map((port) => [port, {}]);
+  const OpenStdin = settingOf(details, "StdinOpen") === "true";
+  const hasVolumes = "Volumes" in config && Boolean(config.Volumes);
+  const hasAnonymous = details.mounts.some(({ kind }) => kind === "anonymous");
   return {
     User: section.user ? [section.user, section.group ?? []].flat().join(":") : (config.User ?? ""),
     ExposedPorts: Object.fromEntries(ports),
     Tty: settingOf(details, "Tty") === "true",
-    OpenStdin: settingOf(details, "StdinOpen") === "true",
+    OpenStdin,
+    ...(!OpenStdin && each(false, "AttachStdin StdinOnce")),
+    ...(!hasVolumes && !hasAnonymous && { Volumes: null }),
     Env: [...variables.values()],
     Cmd,
     Image: imageName,
@@ -168,7 +188,7 @@ function originOf({ kind, source }: DockerMount): DockerFields {
   if (kind === "upload") return { Type: "bind", Name: "" };
   // A volume tracks the data of a project's local path, but Docker's commands do not list it.
   if (source && projectOfBindVolume(source)) return { Type: "bind", Name: source };
-  return { Type: "volume", ...(source && { Name: source }), Driver: "local" };
+  return { Type: "volume", ...(source && { Name: source }), Driver: "local", Propagation: "" };
 }
 
 function mountObject(mount: DockerMount): DockerFields {

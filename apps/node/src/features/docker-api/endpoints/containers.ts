@@ -141,8 +141,8 @@ function inspectionOf(call: DockerCall, entry: Entry, variables?: Record<string,
 }
 
 /** Docker Compose replaces each service of `volumes_from` by the ID of its first container. */
-function volumesFrom(call: DockerCall, { declared, project }: DockerDetails): string[] | undefined {
-  if (!declared?.volumesFrom?.length) return undefined;
+function volumesFrom(call: DockerCall, { declared, project }: DockerDetails): string[] | null {
+  if (!declared?.volumesFrom?.length) return null;
   const replicas = visible(call)
     .map(({ details }) => details)
     .filter((other) => other.project === project && !other.isOneOff);

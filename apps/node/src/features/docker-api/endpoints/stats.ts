@@ -16,7 +16,25 @@ import { send } from "./frames.js";
 const NEVER = "0001-01-01T00:00:00Z";
 
 /** No device is measured. Clients iterate over these lists without looking for them first. */
-const BLOCK_IO = { io_service_bytes_recursive: [], io_serviced_recursive: [] };
+const BLOCK_IO = {
+  io_service_bytes_recursive: [],
+  io_serviced_recursive: [],
+  io_queue_recursive: [],
+  io_service_time_recursive: [],
+  io_wait_time_recursive: [],
+  io_merged_recursive: [],
+  io_time_recursive: [],
+  sectors_recursive: [],
+};
+
+/** The kernel counts these only under a CPU limit. */
+const NO_THROTTLING = { periods: 0, throttled_periods: 0, throttled_time: 0 };
+
+interface Limits {
+  /** 0 if there is none. */
+  readonly memoryBytes: number;
+  readonly hasCpuLimit: boolean;
+}
 
 /** `GET /containers/ID/stats`. */
 export const stats: Endpoint = async (call) => {
@@ -26,7 +44,8 @@ export const stats: Endpoint = async (call) => {
     throw new DockerError(400, "cannot have stream=true and one-shot=true");
   const entry = findContainer(call);
   const { id, unit } = entry.details;
-  const limit = Number(inspectContainer(entry.details).HostConfig["Memory"]);
+  const { Memory, NanoCpus } = inspectContainer(entry.details).HostConfig;
+  const limits = { memoryBytes: Number(Memory), hasCpuLimit: NanoCpus !== 0 };
   function sample(when: "now" | "next"): Promise<Usage | undefined> {
     // The container may have moved. One that has no machine is sampled here, which only takes the time.
     const { machine = backend.machineId } = catalog.peek(id) ?? {};
@@ -35,7 +54,7 @@ export const stats: Endpoint = async (call) => {
   if (!isStream) {
     const first = await sample("now");
     const usages = isOneShot || !first ? [first] : [await sample("next"), first];
-    return reply(response, statsObject(entry, limit, ...usages));
+    return reply(response, statsObject(entry, limits, ...usages));
   }
   response.writeHead(200, { "Content-Type": "application/json" });
   let previous: Usage | undefined;
@@ -43,13 +62,17 @@ export const stats: Endpoint = async (call) => {
     // A stream outlasts a restart of the other machine's daemon.
     const usage = await sample(when).catch(() => null);
     if (usage === null) continue;
-    await send(response, `${JSON.stringify(statsObject(entry, limit, usage, previous))}\n`, signal);
+    await send(
+      response,
+      `${JSON.stringify(statsObject(entry, limits, usage, previous))}\n`,
+      signal,
+    );
     previous = usage;
   }
   response.end();
 };
 
-function statsObject({ details }: Entry, limit: number, usage?: Usage, previous?: Usage): object {
+function statsObject({ details }: Entry, limits: Limits, usage?: Usage, previous?: Usage): object {
   const timeOf = (one: Usage | undefined): string => (one ? new Date(one.at).toISOString() : NEVER);
   const networks = Object.entries(usage?.interfaces ?? {}).map(([name, columns]) => {
     const [rx_bytes, rx_packets, rx_errors, rx_dropped] = columns;
@@ -61,7 +84,8 @@ function statsObject({ details }: Entry, limit: number, usage?: Usage, previous?
     usage: usage.memoryBytes,
     // Clients subtract one of these from the usage, which has lost the idle cache already.
     stats: { cache: 0, inactive_file: 0, total_inactive_file: 0 },
-    limit: limit && !usage.ignoresMemoryLimit ? limit : usage.machineBytes,
+    limit:
+      limits.memoryBytes && !usage.ignoresMemoryLimit ? limits.memoryBytes : usage.machineBytes,
   };
   return {
     name: `/${details.name}`,
@@ -72,17 +96,18 @@ function statsObject({ details }: Entry, limit: number, usage?: Usage, previous?
     blkio_stats: BLOCK_IO,
     num_procs: 0,
     storage_stats: {},
-    cpu_stats: cpuObject(usage),
-    precpu_stats: cpuObject(previous),
+    cpu_stats: cpuObject(usage, limits),
+    precpu_stats: cpuObject(previous, limits),
     memory_stats: memory ?? {},
     ...(networks.length > 0 && { networks: Object.fromEntries(networks) }),
   };
 }
 
-function cpuObject(usage: Usage | undefined): object {
+function cpuObject(usage: Usage | undefined, { hasCpuLimit }: Limits): object {
   return {
     cpu_usage: { total_usage: usage?.cpuNs ?? 0 },
     ...(usage && { system_cpu_usage: usage.systemNs, online_cpus: usage.cpus }),
+    ...(!hasCpuLimit && { throttling_data: NO_THROTTLING }),
   };
 }
 

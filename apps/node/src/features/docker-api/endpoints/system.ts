@@ -1,5 +1,7 @@
 import { existsSync } from "node:fs";
+import { readFile } from "node:fs/promises";
 import { availableParallelism, machine, release, totalmem } from "node:os";
+import { cgroupControllers } from "../../../cgroup-controllers.js";
 import { VERSION } from "../../../version.js";
 import { API_VERSION, type DockerCall, type Endpoint, reply, visible } from "./call.js";
 
@@ -14,6 +16,9 @@ const COMMON_INFO = {
   ExperimentalBuild: false,
   OomKillDisable: false,
   LiveRestoreEnabled: true,
+  Isolation: "",
+  GenericResources: null,
+  NGoroutines: 0,
   Labels: [],
   Warnings: null,
   Driver: "overlay2",
@@ -68,12 +73,14 @@ export const version: Endpoint = ({ response, backend: { view, machineId } }) =>
 };
 
 /** `GET /info`. The counts are of the client's containers, and all else is of its machine. */
-export const info: Endpoint = (call) => {
+export const info: Endpoint = async (call) => {
   const { machineId, config } = call.backend;
   const all = visible(call).map(({ details }) => details);
   const running = all.filter(({ dockerState }) => dockerState === "running").length;
   reply(call.response, {
     ...COMMON_INFO,
+    ...(await kernelInfo(machineId)),
+    ...unsetProxies(),
     ID: machineId,
     Name: config.name,
     ServerVersion: ENGINE_VERSION,
@@ -92,3 +99,27 @@ export const info: Endpoint = (call) => {
     DockerRootDir: config["data-dir"],
   });
 };
+
+async function kernelInfo(machineId: string): Promise<object> {
+  const controllers = await cgroupControllers(machineId);
+  const limitsCpu = controllers.includes("cpu");
+  const forwarding = await readFile("/proc/sys/net/ipv4/ip_forward", "utf8").catch(() => undefined);
+  return {
+    MemoryLimit: controllers.includes("memory"),
+    PidsLimit: controllers.includes("pids"),
+    CpuCfsPeriod: limitsCpu,
+    CpuCfsQuota: limitsCpu,
+    CPUShares: limitsCpu,
+    ...(forwarding !== undefined && { IPv4Forwarding: forwarding.trim() === "1" }),
+  };
+}
+
+/** A proxy that is set stays absent, because its URL may have a password. */
+function unsetProxies(): object {
+  const isUnset = (name: string): boolean => !process.env[name] && !process.env[name.toLowerCase()];
+  return {
+    ...(isUnset("HTTP_PROXY") && { HttpProxy: "" }),
+    ...(isUnset("HTTPS_PROXY") && { HttpsProxy: "" }),
+    ...(isUnset("NO_PROXY") && { NoProxy: "" }),
+  };
+}
