@@ -1,36 +1,44 @@
 // Test machines have no ZFS, so this models its fallocate(2): it allocates nothing, and wants a tenth
 // more free space than the length that is named.
-import { expect, it, vi } from "vitest";
+import fs from "node:fs/promises";
+import { syncBuiltinESMExports } from "node:module";
+import * as files from "@flotilla/internal/node";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import * as programs from "../run-program.js";
 import { PoolFile } from "./pool-file.js";
 
 const GIB = 2 ** 30;
-const disk = vi.hoisted(() => ({ free: 0, poolSize: 0, poolFree: 0, allocations: 0 }));
+const disk = { free: 0, poolSize: 0, poolFree: 0, allocations: 0 };
 
-vi.mock("@flotilla/internal/node", async (original) => ({
-  ...(await original()),
-  syncPath: async () => {},
-}));
-vi.mock("node:fs/promises", async (original) => ({
-  ...(await original()),
-  stat: async () => ({ size: disk.poolSize, blocks: (disk.poolSize - disk.poolFree) / 512 }),
-  statfs: async (path) =>
-    path === "/pool.img"
-      ? { type: 0x2fc12fc1, bsize: 1, bavail: disk.free }
-      : { type: 0x9123683e, bsize: 1, bavail: disk.poolFree },
-}));
-vi.mock("../run-program.js", () => ({
-  async runProgram(argv) {
-    if (argv[0] !== "fallocate") return "";
-    const option = (name) => (argv.includes(name) ? Number(argv[argv.indexOf(name) + 1]) : 0);
-    disk.allocations++;
-    if (option("--length") * 1.1 > disk.free) throw new Error("No space left on device");
+const stat = async () => ({ size: disk.poolSize, blocks: (disk.poolSize - disk.poolFree) / 512 });
+const statfs = async (path) =>
+  path === "/pool.img"
+    ? { type: 0x2fc12fc1, bsize: 1, bavail: disk.free }
+    : { type: 0x9123683e, bsize: 1, bavail: disk.poolFree };
 
-    const growth = option("--offset") + option("--length") - disk.poolSize;
-    disk.poolSize += growth;
-    disk.poolFree += growth;
-    return "";
-  },
-}));
+async function runProgram(argv) {
+  if (argv[0] !== "fallocate") return "";
+  const option = (name) => (argv.includes(name) ? Number(argv[argv.indexOf(name) + 1]) : 0);
+  disk.allocations++;
+  if (option("--length") * 1.1 > disk.free) throw new Error("No space left on device");
+
+  const growth = option("--offset") + option("--length") - disk.poolSize;
+  disk.poolSize += growth;
+  disk.poolFree += growth;
+  return "";
+}
+
+beforeEach(() => {
+  vi.spyOn(files, "syncPath").mockResolvedValue();
+  vi.spyOn(programs, "runProgram").mockImplementation(runProgram);
+  vi.spyOn(fs, "stat").mockImplementation(stat);
+  vi.spyOn(fs, "statfs").mockImplementation(statfs);
+  syncBuiltinESMExports();
+});
+afterEach(() => {
+  vi.restoreAllMocks();
+  syncBuiltinESMExports();
+});
 
 function poolOnZfs(space) {
   Object.assign(disk, space, { allocations: 0 });
