@@ -1,4 +1,4 @@
-import { request } from "node:http";
+import { Agent, request } from "node:http";
 import { buffer } from "node:stream/consumers";
 
 /** An HTTP request. The default is GET without a body. */
@@ -14,14 +14,16 @@ export async function fetchOverSocket(
   path: string,
   { method = "GET", headers = {}, body }: SocketRequest,
 ): Promise<Response> {
+  // The daemon may close a shared connection as idle just when the request is sent.
+  const agent = new Agent({ keepAlive: true });
   const { status, fields, content } = await new Promise<Answer>((resolve, reject) => {
-    const asked = request({ socketPath, path, method, headers }, (answer) => {
+    const asked = request({ socketPath, path, method, headers, agent }, (answer) => {
       const { statusCode: status = 0, headersDistinct: fields } = answer;
       buffer(answer).then((content) => resolve({ status, fields, content }), reject);
     });
     asked.once("error", reject);
     asked.end(body);
-  });
+  }).finally(() => agent.destroy());
   const pairs = Object.entries(fields).flatMap(([name, values = []]) =>
     values.map((value): [string, string] => [name, value]),
   );
