@@ -142,7 +142,7 @@ describe.runIf(canRunNetworkCluster)("Docker's socket, on a manager and a worker
       .poll(endpoint)
       .toMatchObject({ IPAddress: "172.20.0.53", IPPrefixLen: 23, Gateway: "172.20.0.1" });
     const { IPAM, Containers } = await reader.get("/networks/fixed_default");
-    expect(IPAM.Config).toEqual([{ Subnet: "172.20.0.0/23" }]);
+    expect(IPAM.Config).toEqual([{ Subnet: "172.20.0.0/23", Gateway: "172.20.0.1" }]);
     expect(Object.values(Containers)).toMatchObject([{ IPv4Address: "172.20.0.53/23" }]);
     const format = "{{.NetworkSettings.Networks.fixed_default.IPAddress}}";
     expect(await cluster.ok("docker", "inspect", "-f", format, "fixed-dns-1")).toBe(
