@@ -1,7 +1,7 @@
 import type { LifecycleRequest } from "@flotilla/client";
 import { NodeError } from "../../../errors.js";
 import type { ProjectUnit } from "./project-reader.js";
-import { conditionsOf, type ProjectState, serviceNamed } from "./project-state.js";
+import { conditionsOf, isCompleted, type ProjectState, serviceNamed } from "./project-state.js";
 import { followersOf, isSelected, refuseUnknown } from "./selection.js";
 
 /** A deployed service, as a `start`, `stop` or `restart` sees it. */
@@ -50,13 +50,14 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
   );
   const services = [...new Set(units.map(({ service }) => service))].map((name): Service => {
     const own = units.filter(({ service }) => service === name);
+    const isAlone = request.units !== undefined || isRestartedAlone(own, request, state);
     return {
       name,
       containers: own.filter(({ role }) => role === "container"),
       timer: own.find(({ role }) => role === "timer"),
       isNamed: request.units !== undefined || request.services?.includes(name) === true,
       needs: [],
-      skipsWaits: request.units !== undefined || isRestartedAlone(own, request, state),
+      skipsWaits: isAlone && !awaitsUnfinishedJob(own, state),
     };
   });
 
@@ -88,5 +89,16 @@ export function oneOffsOf(request: LifecycleRequest, { units }: ProjectState): P
       role === "one-off" &&
       isSelected(request, service) &&
       (request.units?.includes(name) ?? request.action === "stop"),
+  );
+}
+
+/** A service must not run on data whose migration has failed, or is still in progress. */
+function awaitsUnfinishedJob(own: readonly ProjectUnit[], state: ProjectState): boolean {
+  const jobs = own
+    .flatMap(({ model }) => conditionsOf(model))
+    .filter((condition) => condition.state === "completed" && !condition.optional)
+    .map(({ unit }) => serviceNamed(unit, state));
+  return state.units.some(
+    (unit) => unit.role === "container" && jobs.includes(unit.service) && !isCompleted(unit),
   );
 }
