@@ -18,11 +18,11 @@ export interface BackgroundTask {
 }
 
 /**
- * Returns a logger whose tasks report to `failures`. Its children inherit that, so every part of the
+ * Makes the tasks of a logger report to `failures`. Its children inherit that, so every part of the
  * daemon that can log an error can also report it.
  */
 export function reportingTo(failures: TaskFailures, log: Logger): Logger {
-  return Object.assign(log.child({}), { [FAILURES]: failures });
+  return Object.assign(log, { [FAILURES]: failures });
 }
 
 /**
