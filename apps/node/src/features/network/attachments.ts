@@ -1,3 +1,4 @@
+import { parseUnitFile, readComposeSection } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
 
@@ -31,18 +32,44 @@ export function machineOfAttachment(key: string): string {
   return key.slice(key.lastIndexOf("/") + 1);
 }
 
-/** Tells whether another healthy container has one of the aliases of a container on this machine. */
-export function hasOtherReplica(view: NetworkView, own: Attachment | undefined): boolean {
+/**
+ * Tells whether another healthy container has one of the aliases of a container on this machine. The name
+ * of a service counts only within its project: many projects have an `app` on the network of their proxy.
+ */
+export function hasOtherReplica(
+  view: NetworkView & Pick<ClusterView, "units">,
+  own: Attachment | undefined,
+): boolean {
   if (own === undefined) return false;
-  const aliasesOf = ({ networks }: Records["attachment"]): string[] =>
-    networks.flatMap(({ name, aliases }) => aliases.map((alias) => `${name}/${alias}`));
-  const shared = new Set(aliasesOf(own));
   for (const [key, { value }] of view.records.attachment) {
     if (!value.healthy || key === `${own.unit}/${own.machine}`) continue;
     if (!view.machines.has(machineOfAttachment(key))) continue;
-    if (aliasesOf(value).some((alias) => shared.has(alias))) return true;
+    const [unit = ""] = key.split("/");
+    const shared = sharedAliases(own, value);
+    if (shared.some((alias) => !areNamesakes(view, alias, [own.unit, unit]))) return true;
   }
   return false;
+}
+
+/** Returns the aliases that two containers both have on one network. */
+function sharedAliases(one: Records["attachment"], other: Records["attachment"]): string[] {
+  return one.networks.flatMap(({ name, aliases }) => {
+    const network = other.networks.find((candidate) => candidate.name === name);
+    return aliases.filter((alias) => network?.aliases.includes(alias));
+  });
+}
+
+/** Tells whether two units are known to be the services of this name in different projects. */
+function areNamesakes(
+  view: Pick<ClusterView, "units">,
+  service: string,
+  units: readonly [string, string],
+): boolean {
+  const [one, other] = units.map((unit) => {
+    const file = view.units.get(unit)?.value;
+    return file && readComposeSection(parseUnitFile(file.content));
+  });
+  return one?.service === service && other?.service === service && one.project !== other.project;
 }
 
 /** Returns a value that changes whenever a network record changes or a machine comes or goes. */
