@@ -42,13 +42,16 @@ export class PlaceReports implements AsyncDisposable {
 
   /**
    * Has machines look at their paths again; by default, all. It never rejects: the last report of a machine
-   * that does not answer stays valid.
+   * that does not answer stays valid. With `onlyPaths`, the facts about databases may stay as they are.
    */
-  async refresh(machines: Iterable<string> = this.#context.view.machines.keys()): Promise<void> {
+  async refresh(
+    machines: Iterable<string> = this.#context.view.machines.keys(),
+    { onlyPaths = false }: { readonly onlyPaths?: boolean } = {},
+  ): Promise<void> {
     const { log } = this.#context;
     const asked = [...machines].map((machine) =>
       withLimit(new AbortController().signal, REFRESH_MS, (signal) =>
-        this.#ask(machine, signal),
+        this.#ask(machine, onlyPaths, signal),
       ).catch((error: unknown) => {
         log.debug({ machine, reason: messageOf(error) }, "cannot refresh the places of data");
       }),
@@ -60,11 +63,12 @@ export class PlaceReports implements AsyncDisposable {
     await this.#loop?.[Symbol.asyncDispose]();
   }
 
-  async #ask(machine: string, signal: AbortSignal): Promise<void> {
+  async #ask(machine: string, onlyPaths: boolean, signal: AbortSignal): Promise<void> {
     const { view, peers, machineId } = this.#context;
     if (machine === machineId) {
       const aborted = new Promise((resolve) => signal.addEventListener("abort", resolve));
-      await Promise.race([this.#reporter?.report(), aborted]);
+      const reported = onlyPaths ? this.#reporter?.reportPaths() : this.#reporter?.report();
+      await Promise.race([reported, aborted]);
     } else if (view.machines.has(machine)) {
       const answer = await json(await peers.open(machine, { route: ROUTE, body: {}, signal }));
       await view.reaches(v.parse(v.object({ revision: v.number() }), answer).revision, signal);

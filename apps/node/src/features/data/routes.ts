@@ -26,7 +26,7 @@ export function dataRoutes(router: Router, known: Known, places: PlaceReports): 
       await known.view.refresh();
       const machine = targetMachine(known, body.machine);
       // The folder may have been renamed a moment ago.
-      await places.refresh([machine]);
+      await places.refresh([machine], { onlyPaths: true });
       for (const path of paths) refuseSecondOwner(known, project, machine, path);
       response.writeHead(204).end();
     },

@@ -36,8 +36,10 @@ const NOTHING: Required<Report> = { links: {}, moved: [], databaseFiles: [], red
 export class PlaceReporter {
   readonly #context: ReporterContext;
   readonly #supervisor: Pick<LocalSupervisor, "list" | "content">;
-  /** A report that has not begun. Callers share it, so at most two are in progress. */
+  /** A report that has not begun. Callers share it, so the queue is bounded. */
   #waiting: Promise<void> | undefined;
+  /** The same for a check of the paths. */
+  #waitingForPaths: Promise<void> | undefined;
   readonly #reports = new Serial();
 
   constructor(context: ReporterContext, supervisor: Pick<LocalSupervisor, "list" | "content">) {
@@ -52,6 +54,22 @@ export class PlaceReporter {
       return this.#report();
     });
     return this.#waiting;
+  }
+
+  /** Like `report`, but examines the containers' processes only if a path has changed its place. */
+  reportPaths(): Promise<void> {
+    this.#waitingForPaths ??= this.#reports.run(async () => {
+      this.#waitingForPaths = undefined;
+      if (await this.#havePathsChanged()) await this.#report();
+    });
+    return this.#waitingForPaths;
+  }
+
+  async #havePathsChanged(): Promise<boolean> {
+    const { view, machineId } = this.#context;
+    const observed = await this.#observe(this.#containers());
+    const { links, moved } = view.records.dataPlaces.get(machineId)?.value ?? NOTHING;
+    return !isDeepStrictEqual(observed, { links, moved });
   }
 
   /** Examines the containers, and updates this machine's record if the result differs. */
