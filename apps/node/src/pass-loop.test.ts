@@ -53,11 +53,11 @@ it("a paced loop pauses in a burst of costly passes, and loses no wake", async (
   const pass = async () => {
     await Promise.resolve();
     const start = performance.now();
-    while (performance.now() < start + 20);
+    while (performance.now() < start + 150);
     if (passes.push({ start, end: performance.now() }) < 6) paced.wake();
   };
   await using paced = new PassLoop({ task: "work", pass, intervalMs: 1_000_000, log, paced: true });
   paced.wake();
   await expect.poll(() => passes.length, { timeout: 10_000 }).toBe(6);
-  expect(passes[5].start - passes[4].end).toBeGreaterThan(60);
+  expect(passes[5].start - passes[4].end).toBeGreaterThan(150);
 });

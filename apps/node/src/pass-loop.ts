@@ -21,8 +21,11 @@ export interface PassLoopOptions {
 const PAUSE_FACTOR = 4;
 const PAUSE_MS_MIN = 4;
 const PAUSE_MS_MAX = 200;
-/** A loop that was idle skips this much of its pauses, so that a single change is not delayed. */
-const CREDIT_MS = 250;
+/**
+ * A loop that was idle skips this much of its pauses. That covers the passes of a small deployment, each
+ * of which waits for the one before. Only idle time restores the credit.
+ */
+const CREDIT_MS = 2_000;
 /** A timer may fire this early by `performance.now()`. */
 const EARLY_MS = 2;
 
