@@ -36,7 +36,7 @@ function isBridge({ driver }: Network): boolean {
 /** Returns the restrictions in a network's own definition. */
 export function restrictionsOf(network: Network): NetworkRestrictions {
   const options = (isBridge(network) && network.driver_opts) || {};
-  const hostIp = options[HOST_BINDING] ?? "";
+  const hostIp = options[HOST_BINDING] ?? "0.0.0.0";
   return {
     ...(network.internal && { internal: true }),
     // Published ports do not arrive through a macvlan or ipvlan network.
@@ -44,7 +44,7 @@ export function restrictionsOf(network: Network): NetworkRestrictions {
     ...(FALSE.test(options[ICC] ?? "") && { isolated: true }),
     ...(FALSE.test(options[MASQUERADE] ?? "") && { noOutbound: true }),
     // Unlike in a port, 0.0.0.0 here is Docker's default, which includes IPv6.
-    ...(isIP(hostIp) !== 0 && hostIp !== "0.0.0.0" && { hostIp }),
+    ...(hostIp !== "0.0.0.0" && isIP(hostIp) !== 0 && { hostIp }),
   };
 }
 

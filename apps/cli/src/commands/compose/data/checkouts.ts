@@ -24,7 +24,9 @@ export function inOrderOfUse(
 ): VolumeInfo[] {
   const sources = new Set(mounts.map(({ source }) => source));
   const rank = ({ path }: VolumeInfo): number => (path === undefined || sources.has(path) ? 1 : 0);
-  return volumes.toSorted((a, b) => rank(a) - rank(b) || a.id.localeCompare(b.id));
+  // The first call of localeCompare loads the collation tables, which is a twentieth of an unchanged `up`.
+  const byId = (a: VolumeInfo, b: VolumeInfo): number => Number(a.id > b.id) - Number(a.id < b.id);
+  return volumes.toSorted((a, b) => rank(a) - rank(b) || byId(a, b));
 }
 
 /** Throws if the switch to this checkout would leave behind what a container may have written to another. */
