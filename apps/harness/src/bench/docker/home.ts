@@ -59,14 +59,13 @@ async function startProxy(trial: Trial): Promise<void> {
 }
 
 async function measureUpdates(trial: Trial): Promise<void> {
-  // These were deployed first, so their databases are the first to be healthy.
-  const names = PROJECTS.slice(0, 3);
+  // Two of these five mount the socket, which is about their share of all projects.
+  const names = PROJECTS.slice(2, 7);
+  // Wait for their first health checks.
   for (const name of names) await up(trial, name);
 
-  await recordMedian(trial, "homeUnchangedUp", [...names, ...names, ...names], (name) =>
-    up(trial, name),
-  );
-  await recordMedian(trial, "homeChangedUp", names.slice(0, 1), (name) => deploy(trial, name, 2));
+  await recordMedian(trial, "homeUnchangedUp", [...names, ...names], (name) => up(trial, name));
+  await recordMedian(trial, "homeChangedUp", names.slice(-1), (name) => deploy(trial, name, 2));
   await recordMedian(trial, "homeChangedStart", names, (name) => deploy(trial, name, 3, "no-wait"));
 }
 
