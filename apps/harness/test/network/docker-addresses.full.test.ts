@@ -50,7 +50,7 @@ describe.skipIf(!canRunNetworkCluster)("applications that rely on Docker's netwo
         `${service} to reach ${target}`,
         async () => (await get(service, target)) === "kept\n",
       );
-    return { warnings: stderr, exec, get, reaches };
+    return { project, warnings: stderr, exec, get, reaches };
   }
 
   beforeAll(async () => {
@@ -89,6 +89,33 @@ describe.skipIf(!canRunNetworkCluster)("applications that rely on Docker's netwo
       expect(await statusOf(`[2001:db8::1]:${port}`)).toBe("000");
       expect(warnings).toContain("stay closed over IPv6");
     }
+  });
+
+  it("get a restriction that is added later, and keep it while the network's project is down", async () => {
+    const on = (network, port) => ({
+      services: { web: { ...open, ports: [`${port}:80`] } },
+      networks: { default: { name: "admin", ...network } },
+    });
+    async function expectOnlyLocal(port) {
+      const fromMachine = () => n1.exec(...CURL, `127.0.0.1:${port}/motd`);
+      await waitFor(`port ${port}`, async () => (await fromMachine()).stdout === "200");
+      expect(await statusOf(`${n1.ip}:${port}`)).toBe("000");
+    }
+
+    const { project: owner } = await deploy("owner", on({}, 8093));
+    await answers("200", `${n1.ip}:8093`);
+    owner.write(on({ driver_opts: { [`${BRIDGE}.host_binding_ipv4`]: "127.0.0.1" } }, 8093));
+    await owner.ok("flotilla compose up -d");
+    await expectOnlyLocal(8093);
+
+    await owner.ok("flotilla compose down");
+    const { project: guest, warnings } = await deploy("guest", on({ external: true }, 8094));
+    expect(warnings).toContain("keeps the restrictions");
+    await expectOnlyLocal(8094);
+
+    await cluster.api.projects.remove("owner");
+    await guest.ok("flotilla compose up -d --force-recreate");
+    await expectOnlyLocal(8094);
   });
 
   it("answer other subnets on a macvlan, with and without gw_priority", async () => {

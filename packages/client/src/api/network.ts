@@ -97,6 +97,8 @@ export interface NamedNetwork {
   readonly pool?: NetworkSubnet;
   /** Those that the project which owns the network has given it. Absent if there are none. */
   readonly restrictions?: NetworkRestrictions;
+  /** No unit joins it. It is listed for the restrictions that its project has declared. */
+  readonly down?: boolean;
 }
 
 /** The state of the cluster's container network. */

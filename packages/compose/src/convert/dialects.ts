@@ -35,7 +35,7 @@ export interface Dialect {
 }
 
 /** The dialect of new and changed services. */
-export const CURRENT_DIALECT: Dialect = { format: 3, lacks: [] };
+export const CURRENT_DIALECT: Dialect = { format: 4, lacks: [] };
 
 const SINCE_0_6: readonly Addition[] = [
   "network-labels",
@@ -50,6 +50,7 @@ const SINCE_0_5: readonly Addition[] = [...ADDRESSES, "log-limits", "policy-per-
 /**
  * All dialects, newest first. Existing rows never change. To change the output for an input that a release
  * accepts, raise the current format, keep a row for the former one, and test `format` in the writer.
+ * No other row may have the current format, or an edit that only calls for an addition would not apply.
  */
 export const DIALECTS: readonly Dialect[] = [
   CURRENT_DIALECT,

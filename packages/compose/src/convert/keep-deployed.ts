@@ -43,6 +43,11 @@ const NOTICES: Partial<Record<Addition, KeyNotice>> = {
     key: "networks",
     message: "it gets an address of the subnet once it changes, or after up --force-recreate",
   },
+  "network-labels": {
+    level: "warn",
+    key: "networks",
+    message: `their settings apply to it, and to projects that join them later, ${ONCE}`,
+  },
   "gateway-priority": {
     level: "warn",
     key: "networks",

@@ -25,6 +25,8 @@ const over = async (content: string, text: string, options = {}) =>
     "web",
   ).content;
 
+const inFormat3 = (content: string) => content.replace(/^Format=.*/m, "Format=3");
+
 it("keeps the released unit of a service until it changes or is recreated", async () => {
   const text = web("labels: { a: b }");
   expect(await over(RELEASED, text)).toBe(RELEASED);
@@ -41,7 +43,7 @@ it("adds the container_name to the description, but restarts nothing for that", 
   const text = web("container_name: front");
   const named = await over("", text);
   expect(named).toContain("Description=Compose service web of project shop, named front\n");
-  const earlier = named.replace(", named front", "");
+  const earlier = inFormat3(named).replace(", named front", "");
   expect(await over(earlier, text)).toBe(earlier);
   expect(await over(earlier, text, { recreates: () => true })).toBe(named);
   expect(await over(named, text)).toBe(named);
@@ -52,13 +54,15 @@ it("adds the container_name to the description, but restarts nothing for that", 
 it("restarts no deployed service for the log limits that its release ignored", async () => {
   const text = web("logging: { options: { max-size: 1m } }");
   const limited = await over("", text);
-  const earlier = await over("", web(""));
-  expect(limited).not.toBe(earlier);
+  const plain = await over("", web(""));
+  const earlier = inFormat3(plain);
+  expect(limited).not.toBe(plain);
+  expect(await over(plain, text)).toBe(limited);
   expect(await over(earlier, text)).toBe(earlier);
   expect(await over(RELEASED, text)).toBe(RELEASED);
   expect(await over(earlier, text, { recreates: () => true })).toBe(limited);
   expect(await over(limited, text.replace("1m", "2m"))).toContain("log-max-size=2000000");
-  expect(await over(limited, web(""))).toBe(earlier);
+  expect(await over(limited, web(""))).toBe(plain);
 });
 
 it("keeps or changes the services of a pod together", async () => {

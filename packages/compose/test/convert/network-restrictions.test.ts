@@ -107,10 +107,31 @@ it.each([
   expect(["a", "b", "c"].filter((key) => on(`shop_${key}`).gateway)).toEqual(expected);
 });
 
-it.each([IPV6, bridge("host_binding_ipv4: 127.0.0.1"), bridge("enable_icc: 'false'")])(
+const RESTRICTED = [IPV6, bridge("host_binding_ipv4: 127.0.0.1"), bridge("enable_icc: 'false'")];
+
+it.each(RESTRICTED)("applies %s if it is the only edit", async (network) => {
+  const { content } = await converted(PORT, "", { deployed: new Map() });
+  const deployed = new Map([["shop-web@.service", content]]);
+
+  const fresh = await converted(PORT, network, { deployed: new Map() });
+  expect((await converted(PORT, network, { deployed })).content).toBe(fresh.content);
+});
+
+/** Returns the unit that 0.5.0 wrote, whatever the options of its network. */
+async function releasedUnit(keys) {
+  const { content } = await converted(keys, "", { deployed: new Map() });
+  return content.replace(/^Format=.*/m, "Format=3");
+}
+
+it("warns that a released unit without ports passes no restriction to other projects", async () => {
+  const deployed = new Map([["shop-web@.service", await releasedUnit("")]]);
+  expect((await converted("", IPV6, { deployed })).warnings).toContain("projects that join");
+});
+
+it.each(RESTRICTED)(
   "restarts no service whose release ignored %s, and warns until it is recreated",
   async (network) => {
-    const { content } = await converted(PORT, "", { deployed: new Map() });
+    const content = await releasedUnit(PORT);
     const deployed = new Map([["shop-web@.service", content]]);
 
     const kept = await converted(PORT, network, { deployed });

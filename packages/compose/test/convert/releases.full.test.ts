@@ -105,7 +105,7 @@ describe.runIf(hasRelease).each(RELEASES.slice(1))("a service that %s deployed",
     for (const [services, deployed] of deployments) {
       const web = { ...services.web, user: "7" };
       const changed = textOf(await deploy(TODAY, { ...services, web }, deployed));
-      expect(changed).toMatch(/^User=7$.*^Format=3$/ms);
+      expect(changed).toMatch(/^User=7$.*^Format=4$/ms);
     }
   });
 });

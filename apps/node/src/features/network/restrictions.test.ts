@@ -1,22 +1,42 @@
+import { withPins } from "@flotilla/client";
 import { expect, it } from "vitest";
+import { CONFINED_PIN } from "../../state/confined.js";
 import { parseUnit } from "../../state/unit-models.js";
 import { networkRestrictions } from "./restrictions.js";
 
 const unit = (project, ...lines) => [
   `${project}-web@1.service`,
   {
-    value: [
-      "[Container]",
-      "Image=localhost/web",
-      ...lines,
-      "[X-Compose]",
-      `Project=${project}`,
-      "Service=web",
-    ].join("\n"),
+    value: {
+      content: [
+        "[Container]",
+        "Image=localhost/web",
+        ...lines,
+        "[X-Compose]",
+        `Project=${project}`,
+        "Service=web",
+      ].join("\n"),
+    },
   },
 ];
 
-it("takes a network's restrictions only from the project that owns it", () => {
+/** The project `proxy` owns all networks, and has declared these. For `guest`, `edge` is external. */
+function restrictionsOf(units, restrictedNetworks = []) {
+  const project = new Map([
+    ["proxy", {}],
+    ["guest", { external: ["network/edge"] }],
+  ]);
+  const applied = { services: [{ restrictedNetworks }] };
+  const declaration = new Map([["proxy", { value: { applied } }]]);
+  const source = {
+    view: { units: new Map(units), records: { project, declaration } },
+    models: { get: (name, { content }) => parseUnit(name, content) },
+  };
+  const ownership = { ownerOf: () => "proxy", project: (name) => project.get(name) };
+  return Object.fromEntries(networkRestrictions(source, ownership));
+}
+
+it("takes a network's restrictions from the project that owns it", () => {
   const units = new Map([
     unit(
       "proxy",
@@ -32,10 +52,39 @@ it("takes a network's restrictions only from the project that owns it", () => {
       "Label=flotilla.network.edge=host-ip=192.0.2.1",
     ),
   ]);
-  const source = { view: { units }, models: { get: parseUnit } };
 
-  expect(Object.fromEntries(networkRestrictions(source, { ownerOf: () => "proxy" }))).toEqual({
+  expect(restrictionsOf(units)).toEqual({
     edge: { ipv6: true, hostIp: "127.0.0.1" },
     back: { internal: true },
   });
+});
+
+const onEdge = (project, words) =>
+  unit(project, "Network=edge", `Label=flotilla.network.edge=${words}`);
+const DECLARED = [{ name: "edge", restrictions: { internal: true } }];
+
+it.each([
+  ["its owner is down", [], DECLARED, { internal: true }],
+  ["only a guest is up", [onEdge("guest", "ipv6")], DECLARED, { internal: true }],
+  ["its owner has left it", [onEdge("guest", "ipv6")], [], { ipv6: true }],
+  [
+    "another project defines it",
+    [onEdge("guest", "ipv6"), onEdge("late", "isolated")],
+    [],
+    { isolated: true },
+  ],
+  [
+    "its owner has lifted them",
+    [onEdge("guest", "ipv6"), unit("proxy", "Network=edge")],
+    DECLARED,
+    undefined,
+  ],
+])("knows a network's restrictions if %s", (_, units, declared, expected) => {
+  expect(restrictionsOf(units, declared).edge).toEqual(expected);
+});
+
+it("lets no limited caller restrict the network of another project", () => {
+  const [name, { value }] = onEdge("tenant", "host-ip=192.0.2.1");
+  const content = withPins(`${value.content}\n`, { [CONFINED_PIN]: "yes" });
+  expect(restrictionsOf([[name, { value: { content } }]])).toEqual({});
 });

@@ -1,35 +1,62 @@
 import type { NetworkRestrictions } from "@flotilla/client";
-import { attachmentOf, readNetworkLabel, type UnitModel } from "@flotilla/units";
-import type { Ownership } from "../projects/index.js";
+import { isConfined } from "../../state/confined.js";
+import { isInCopy } from "../../state/copy-pin.js";
+import { isRestricted, type JoinedNetwork, joinedNetworks } from "../../state/unit-networks.js";
+import { declaredRestrictions, type Ownership } from "../projects/index.js";
 import type { PoolSource } from "./subnets/known-pools.js";
 
-/** Returns the labels of a container, or those of all containers of a pod, which share its networks. */
-export function labelsOf(model: UnitModel): Record<string, string> {
-  const members = model.pod?.containers.map((each) => each.model) ?? [model];
-  return Object.fromEntries(
-    members.flatMap(({ container }) => Object.entries(container?.labels ?? {})),
-  );
+/** A network as one unit of a project has it. */
+interface NetworkUse extends JoinedNetwork {
+  readonly project: string;
+  /** The unit is neither a limited caller's nor a copy's. Those speak only for their own networks. */
+  readonly isTrusted: boolean;
 }
 
 /**
- * Returns the restrictions of the networks that have any, by name. Only the units of a network's owner
- * count: those of other projects repeat its restrictions, and would otherwise keep them for ever.
+ * Returns the restrictions of the networks that have any, by name. The first of these sources that knows
+ * a network decides, so that its owner can lift a restriction which other projects still repeat:
+ *
+ * 1. the owner's units;
+ * 2. the owner's declaration, which outlasts `down`;
+ * 3. the units of other projects that define it, because a network that was joined first gets no owner;
+ * 4. the units that have joined it. As in Docker, it keeps its settings while a container uses it.
  */
 export function networkRestrictions(
   { view, models }: PoolSource,
-  ownership: Pick<Ownership, "ownerOf">,
+  ownership: Ownership,
 ): Map<string, NetworkRestrictions> {
-  const found = new Map<string, NetworkRestrictions>();
-  for (const [unit, { value }] of view.units) {
-    const { model, compose } = models.get(unit, value);
-    if (model === undefined || compose === undefined) continue;
+  const uses = networkUses({ view, models });
+  const owned = uses.filter(({ name, project }) => ownership.ownerOf("network", name) === project);
+  const declared = [...view.records.project.keys()].flatMap((project) =>
+    declaredRestrictions(project, { view, models, ownership }),
+  );
+  const trusted = uses.filter(({ isTrusted }) => isTrusted);
+  const defined = trusted.filter(
+    ({ name, project }) => !ownership.project(project)?.external?.includes(`network/${name}`),
+  );
 
-    for (const { name, internal } of attachmentOf(model)?.networks ?? []) {
-      if (ownership.ownerOf("network", name) !== compose.project) continue;
-      const { gateway: _, ...labelled } = readNetworkLabel(labelsOf(model), name);
-      const restrictions = { ...found.get(name), ...labelled, ...(internal && { internal }) };
-      if (Object.keys(restrictions).length > 0) found.set(name, restrictions);
+  const decided = new Map<string, NetworkRestrictions>();
+  for (const source of [owned, declared, defined, trusted]) {
+    const undecided = source.filter(({ name }) => !decided.has(name));
+    for (const { name, restrictions } of undecided) {
+      decided.set(name, { ...decided.get(name), ...restrictions });
     }
   }
-  return found;
+  return new Map(
+    [...decided].filter(([name, restrictions]) => isRestricted({ name, restrictions })),
+  );
+}
+
+function networkUses({ view, models }: PoolSource): NetworkUse[] {
+  return [...view.units].flatMap(([unit, { value }]) => {
+    const { model, compose } = models.get(unit, value);
+    if (model === undefined || compose === undefined) return [];
+
+    const isTrusted = !isConfined(value.content) && !isInCopy(value.content);
+    return joinedNetworks(model).map((network) => ({
+      ...network,
+      project: compose.project,
+      isTrusted,
+    }));
+  });
 }

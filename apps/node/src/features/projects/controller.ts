@@ -2,6 +2,7 @@ import type { ProjectResourceKind } from "@flotilla/client";
 import type { Controller } from "../../engine/engine.js";
 import type { FeatureContext } from "../feature.js";
 import { type AdoptionSource, planAdoption } from "./adoption.js";
+import { declaredRestrictions } from "./declaration/read.js";
 import { coversHost } from "./grants.js";
 import type { ProjectWriter } from "./project-writer.js";
 import type { RevisionLog } from "./revisions/revision-log.js";
@@ -83,6 +84,9 @@ export class ProjectController implements Controller {
     if (record === undefined) return true;
     // The project could not claim an adopted host name again.
     if (kind === "host" && !record.grants.hosts.some((one) => coversHost(one, name))) return false;
+    // A project that is down still restricts its networks. Another one that defines them takes them over.
+    const restricted = kind === "network" ? declaredRestrictions(project, this.#options) : [];
+    if (restricted.some((network) => network.name === name)) return false;
     return !ownership.exists(kind, name);
   }
 }

@@ -6,6 +6,7 @@ import { Registry } from "../../state/registry.js";
 import { retainedReferences } from "../../state/retained.js";
 import { checkDefinitions } from "./conflicts.js";
 import { ProjectController } from "./controller.js";
+import { declarationOf } from "./declaration/read.js";
 import { Ownership } from "./ownership.js";
 import { ProjectWriter } from "./project-writer.js";
 import { RevisionLog } from "./revisions/revision-log.js";
@@ -107,6 +108,21 @@ it("reserves a name for the project that has the longer name, and frees unused o
   expect(writer.owned("shop")).toEqual(["unit/shop-web", "volume/shop_unused"]);
   await minutes(1);
   expect(writer.owned("shop")).toEqual(["unit/shop-web"]);
+});
+
+it("keeps a restricted network for a project that is down, until another defines it", async () => {
+  const world = await setUp();
+  const { writer, ownership, registry, minutes, submit, put } = world;
+  await writer.declare("shop", { defines: { networks: ["back", "front"] } });
+  await submit("shop", "web", "Network=back:internal=true\nNetwork=front", 0);
+  const { createdAt } = ownership.project("shop");
+  await put("declaration", "shop", { ...declarationOf("shop", world), createdAt, revision: 0 });
+  await registry.destroy(WEB);
+  await minutes(11);
+  expect(writer.owned("shop")).toEqual(["network/back"]);
+
+  await writer.declare("blog", { defines: { networks: ["back"] } });
+  expect(ownership.ownerOf("network", "back")).toBe("blog");
 });
 
 it("refuses a name that another project has derived, and shares one that is spelled out", async () => {

@@ -18,9 +18,14 @@ export async function warnOfUnknownNetworks(
   if (external.length === 0) return;
   const [{ networks = [] }, created] = await Promise.all([api.network(), createdNetworks(api)]);
   for (const name of new Set(external)) {
-    if (created.includes(name) || networks.some((one) => one.name === name)) continue;
+    const known = networks.find((network) => network.name === name);
+    if (created.includes(name) || (known && !known.down)) continue;
+
+    const restrictions = known
+      ? "it keeps the restrictions of the project that defines it"
+      : "if it was internal or had IPv6, first deploy a project that defines it";
     warn(
-      `warning: the external network ${name} does not exist, and becomes an overlay network; if it had a subnet or was a macvlan, first run flotilla docker network create with those options; if it was internal or had IPv6, first deploy a project that defines it`,
+      `warning: the external network ${name} does not exist, and becomes an overlay network; if it had a subnet or was a macvlan, first run flotilla docker network create with those options; ${restrictions}`,
     );
   }
 }

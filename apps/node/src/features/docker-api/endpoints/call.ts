@@ -23,7 +23,7 @@ export interface Backend
       FeatureContext,
       "config" | "directory" | "member" | "view" | "models" | "peers" | "machineId"
     > {
-  readonly ownership: Pick<Ownership, "ownerOf">;
+  readonly ownership: Ownership;
   readonly sampler: UsageSampler;
 }
 

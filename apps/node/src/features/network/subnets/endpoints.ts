@@ -8,9 +8,9 @@ import {
 } from "@flotilla/units";
 import { NodeError } from "../../../errors.js";
 import { isTrial } from "../../../state/trial.js";
+import { labelsOf } from "../../../state/unit-networks.js";
 import { liveAttachments, type NetworkView } from "../attachments.js";
 import type { AttachmentRecord } from "../records.js";
-import { labelsOf } from "../restrictions.js";
 import { leaseKey, networksOf, type PooledNetwork } from "./pins.js";
 
 /** How long a container waits for the leader to lease it an address. */

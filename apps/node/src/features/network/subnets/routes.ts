@@ -71,20 +71,23 @@ function newPool(name: string, text: string, source: PoolSource): NetworkPool {
   return pool;
 }
 
-/** Lists the networks that units join or that were created with a subnet. */
-export function namedNetworks(
-  source: PoolSource,
-  ownership: Pick<Ownership, "ownerOf">,
-): NamedNetwork[] {
+/** Lists the networks that units join, that were created with a subnet, or whose restrictions are kept. */
+export function namedNetworks(source: PoolSource, ownership: Ownership): NamedNetwork[] {
   const { view, models } = source;
   const pools = poolsOf(view, storedUses(source));
   const restricted = networkRestrictions(source, ownership);
   const joined = [...view.units].flatMap(
     ([unit, { value }]) => attachmentOf(models.get(unit, value).model)?.networks ?? [],
   );
-  return [...new Set([...pools.keys(), ...joined.map(({ name }) => name)])].sort().map((name) => {
+  const existing = new Set([...pools.keys(), ...joined.map(({ name }) => name)]);
+  return [...new Set([...existing, ...restricted.keys()])].sort().map((name) => {
     const pool = pools.get(name);
     const restrictions = restricted.get(name);
-    return { name, ...(pool && { pool }), ...(restrictions && { restrictions }) };
+    return {
+      name,
+      ...(pool && { pool }),
+      ...(restrictions && { restrictions }),
+      ...(!existing.has(name) && { down: true }),
+    };
   });
 }

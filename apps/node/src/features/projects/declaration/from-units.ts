@@ -15,6 +15,7 @@ import {
 } from "@flotilla/internal/compose";
 import type { UnitModel } from "@flotilla/units";
 import { type ParsedUnit, parseUnit } from "../../../state/unit-models.js";
+import { isRestricted, joinedNetworks } from "../../../state/unit-networks.js";
 import type { UnitGroup } from "../revisions/deployed-state.js";
 import {
   type DataEntry,
@@ -111,7 +112,12 @@ function importFile(
   const storedFiles = Object.keys(pins).filter((key) =>
     isGeneratedFile(project, /^(?:secret|config):(.*)/.exec(key)?.[1] ?? ""),
   );
-  const ofFile = { sourceHash, storedFiles };
+  const restrictedNetworks = joinedNetworks(model).filter(isRestricted);
+  const ofFile = {
+    sourceHash,
+    storedFiles,
+    ...(restrictedNetworks.length > 0 && { restrictedNetworks }),
+  };
   if (model.pod === undefined) {
     return [
       importContainer(project, model, containerName, { service: compose.service, ...ofFile }),
@@ -129,7 +135,10 @@ function importContainer(
   project: string,
   model: UnitModel,
   containerName: string | undefined,
-  identity: Pick<ServiceSpec, "service" | "sourceHash" | "storedFiles" | "pod">,
+  identity: Pick<
+    ServiceSpec,
+    "service" | "sourceHash" | "storedFiles" | "restrictedNetworks" | "pod"
+  >,
 ): ImportedService {
   const { ingress = [], waitFor = [] } = model.flotilla;
   const mounts = mountsOf(project, identity.service, model);

@@ -11,6 +11,7 @@ export { changesDeclaration, declarationAfter, policyAfter, type Statement } fro
 export {
   declarationOf,
   declarationsVersion,
+  declaredRestrictions,
   deployedSpec,
   loadDeclaration,
   type Reading,

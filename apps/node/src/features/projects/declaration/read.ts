@@ -5,6 +5,7 @@
 import { parseUnitName } from "@flotilla/units";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { unitHash } from "../../../state/registry.js";
+import type { JoinedNetwork } from "../../../state/unit-networks.js";
 import { inNamespace } from "../resources.js";
 import { deployedGroups, type StateSource, type UnitGroup } from "../revisions/deployed-state.js";
 import type { RevisionLog } from "../revisions/revision-log.js";
@@ -72,6 +73,14 @@ export function storedDeclaration(
 ): DeclarationRecord | undefined {
   const record = view.records.declaration.get(project)?.value;
   return record?.createdAt === ownership.project(project)?.createdAt ? record : undefined;
+}
+
+/** Returns the restricted networks that a project owns, as its services last had them. */
+export function declaredRestrictions(project: string, source: StateSource): JoinedNetwork[] {
+  const services = storedDeclaration(project, source)?.applied.services ?? [];
+  return services
+    .flatMap(({ restrictedNetworks = [] }) => restrictedNetworks)
+    .filter(({ name }) => source.ownership.ownerOf("network", name) === project);
 }
 
 /** Returns a number that changes whenever a declaration may. */

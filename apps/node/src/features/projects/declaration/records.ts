@@ -14,6 +14,7 @@ import type {
 import type { IngressRule, StartCondition } from "@flotilla/units";
 import * as v from "valibot";
 import { fields } from "../../../state/kinds/kind.js";
+import type { JoinedNetwork } from "../../../state/unit-networks.js";
 import { type SourceRecord, SourceRecordSchema } from "../sources/records.js";
 
 /** A manager with this capability keeps declarations, and accepts `declared` in an `up`. */
@@ -56,6 +57,8 @@ export interface ServiceSpec {
   readonly exposed?: readonly string[];
   /** Stated and shown like `exposed`. */
   readonly hostConfig?: DeclaredHostConfig;
+  /** Projects that join these networks get their restrictions, also while this one is down. */
+  readonly restrictedNetworks?: readonly JoinedNetwork[];
   /** The services that it waits for, except those in its own pod. */
   readonly dependsOn: readonly ServiceDependency[];
   /** Absent if they are unknown. The services of a pod share them. */
@@ -208,6 +211,14 @@ export const PolicySchema: v.GenericSchema<CheckpointPolicy> = fields({
   exclude: optional(names),
 });
 
+const restrictions = fields({
+  internal: optional(v.boolean()),
+  ipv6: optional(v.boolean()),
+  isolated: optional(v.boolean()),
+  noOutbound: optional(v.boolean()),
+  hostIp: optional(v.string()),
+});
+
 const service = fields({
   service: v.string(),
   kind: v.picklist(["service", "job", "scheduled"]),
@@ -218,6 +229,7 @@ const service = fields({
   profiles: optional(names),
   exposed: optional(names),
   hostConfig: optional(hostConfig),
+  restrictedNetworks: optional(v.array(fields({ name: v.string(), restrictions }))),
   dependsOn: v.array(
     fields({
       service: v.string(),
