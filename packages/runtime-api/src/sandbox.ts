@@ -44,6 +44,19 @@ export interface ResourceUsage {
   readonly cpuUsec: number;
   readonly memoryBytes: number;
   readonly tasks: number;
+  /** Absent without cgroups. */
+  readonly cpuCounters?: CpuCounters;
+}
+
+/** The details of a sandbox's CPU time. A part is absent if its cgroups do not count it. */
+export interface CpuCounters {
+  readonly modes?: { readonly userUsec: number; readonly systemUsec: number };
+  /** The periods of its CPU quota, those in which it has reached the quota, and its total wait. */
+  readonly throttling?: {
+    readonly periods: number;
+    readonly throttledPeriods: number;
+    readonly throttledUsec: number;
+  };
 }
 
 /** A descriptor that a process has sent with a notification; the runtime holds it. */

@@ -1,4 +1,5 @@
 import type { Diagnostic } from "@flotilla/units";
+import type { CpuCounters } from "./runtime.js";
 
 export type LoadState = "loaded" | "not-found" | "bad-setting" | "error" | "masked";
 export type ActiveState =
@@ -187,6 +188,7 @@ export interface UnitStatus {
   readonly memoryBytes?: number;
   readonly tasks?: number;
   readonly cpuUsec?: number;
+  readonly cpuCounters?: CpuCounters;
   readonly diagnostics: readonly Diagnostic[];
   /** The digest of the image of a container unit's latest run. */
   readonly imageDigest?: string;

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { script, testProject } from "../compose/test-project.js";
 import { BUSYBOX, canRunNetworkCluster, startNetworkCluster } from "../network/cluster.js";
@@ -16,6 +17,7 @@ describe.runIf(canRunNetworkCluster)("the CLI and Docker's socket", () => {
       web: script(`echo ${release}; exec sleep 1000`, {
         volumes: ["data:/data", "./files:/files"],
         restart: "unless-stopped",
+        healthcheck: { test: "test ! -e /sick", interval: "1s", retries: 2 },
       }),
       job: script(`echo ${release}`),
       companion: script("seq 500; exec sleep 1000", { volumes_from: ["web:ro"] }),
@@ -57,7 +59,42 @@ describe.runIf(canRunNetworkCluster)("the CLI and Docker's socket", () => {
   it("name the container whose volumes another one mounts", async () => {
     const web = await inspect("site-web-1");
     expect((await inspect("site-companion-1")).HostConfig.VolumesFrom).toEqual([web.Id]);
-    expect(web.HostConfig.RestartPolicy.Name).toBe("unless-stopped");
+  });
+
+  it("tell unless-stopped from always only on the socket", async () => {
+    expect((await inspect("site-web-1")).HostConfig.RestartPolicy.Name).toBe("unless-stopped");
+    const [web, hog] = JSON.parse(await docker("inspect site-web-1 site-hog-1"));
+    expect(web.HostConfig).not.toHaveProperty("RestartPolicy");
+    expect(hog.HostConfig.RestartPolicy.Name).toBe("no");
+  });
+
+  it("count the failures of a health check until it passes", async () => {
+    const health = async () => (await inspect("site-web-1")).State.Health;
+    await socket.exec("site-web-1", "touch", "/sick");
+    await expect.poll(async () => (await health()).FailingStreak).toBeGreaterThan(5);
+    expect((await health()).Log.map(({ ExitCode }) => ExitCode)).toEqual([1, 1, 1, 1, 1]);
+
+    await socket.exec("site-web-1", "rm", "/sick");
+    await expect.poll(health).toMatchObject({ Status: "healthy", FailingStreak: 0 });
+  });
+
+  it("list a command until it has exited", async () => {
+    const command = { Cmd: ["true"], AttachStdout: true };
+    const { json } = await socket.call("POST /containers/site-web-1/exec", command);
+    expect((await inspect("site-web-1")).ExecIDs).toEqual([json.Id]);
+    await socket.call(`POST /exec/${json.Id}/start`, {});
+    await expect.poll(async () => (await inspect("site-web-1")).ExecIDs).toBeNull();
+  });
+
+  it("give the machine's path of each mount", async () => {
+    const { Mounts } = await inspect("site-web-1");
+    expect(Mounts).toHaveLength(2);
+    for (const { Source, Destination } of Mounts) {
+      await socket.exec("site-web-1", "sh", "-c", `printf ${Destination} >${Destination}/mark`);
+      expect(readFileSync(`${Source}/mark`, "utf8")).toBe(Destination);
+    }
+    const { Mountpoint } = await socket.get("/volumes/site_data");
+    expect(readFileSync(`${Mountpoint}/mark`, "utf8")).toBe("/data");
   });
 
   it("list and describe the same objects", async () => {

@@ -44,28 +44,28 @@ const SCENARIO = `since=$(date +%s)
 const ONLY_DOCKER = new RegExp(
   [
     "memory_stats\\.(stats\\.|max_usage|failcnt)|percpu_usage|pids_stats\\.limit|blkio_stats\\.\\w+\\[",
-    "Health\\.Log\\[|Config\\.(Healthcheck|StopTimeout|StopSignal)|GraphDriver\\.Data\\.|IPAM\\.Config\\[\\]\\.Gateway",
+    "Health\\.Log\\[\\]\\.Output|Config\\.(Healthcheck|StopTimeout|StopSignal)|GraphDriver\\.Data\\.|IPAM\\.Config\\[\\]\\.Gateway",
     "^\\.(Containerd\\b|DriverStatus\\[|FirewallBackend|DiscoveredDevices|KernelMemoryTCP)|^\\.(Runtimes|RegistryConfig)\\.",
   ].join("|"),
 );
 
-/** Flotilla leaves out the fields that it does not know. If it has one of these, the type must match. */
-const MAY_BE_ABSENT = [
-  // Containers
-  "ResolvConfPath HostnamePath HostsPath AppArmorProfile ExecIDs GraphDriver.Data FailingStreak Log",
-  "AttachStdout AttachStderr Source",
-  "Runtime ShmSize MemorySwap MaskedPaths ReadonlyPaths",
-  // Their networks
-  "MacAddress SandboxID SandboxKey",
-  // Statistics
-  "usage_in_kernelmode usage_in_usermode",
-  // Networks, volumes and images
-  "Created CreatedAt Comment DockerVersion Author Metadata",
-  // The engine
-  "BuildTime SwapLimit CPUSet BridgeNfIptables BridgeNfIp6tables NFd NEventsListener OSVersion",
-  "HttpProxy HttpsProxy NoProxy InitBinary SecurityOptions CDISpecDirs",
-  "ContainerdCommit RuncCommit InitCommit Runtimes DefaultRuntime",
-].flatMap((names) => names.split(" ").map((name) => new RegExp(`\\.${name}\\b`)));
+/** By call: exactly the fields that Flotilla leaves out, because no record has their values. */
+const ABSENT = {
+  "Homepage, Uptime Kuma: list": ["[].NetworkSettings.Networks.site_default.MacAddress"],
+  "Diun: list by status": ["[].NetworkSettings.Networks.site_default.MacAddress"],
+  "Promtail, nginx-proxy, Dozzle: inspect": [
+    ".ResolvConfPath",
+    ".HostnamePath",
+    ".HostsPath",
+    ".NetworkSettings.SandboxID",
+    ".NetworkSettings.SandboxKey",
+    ".NetworkSettings.Networks.site_default.MacAddress",
+  ],
+  "Prometheus, docker-gen: networks": ["[].Created"],
+  "caddy-docker-proxy: network": [".Created", ".Containers[].MacAddress"],
+  "Portainer: volumes": [".Volumes[].CreatedAt"],
+  volume: [".CreatedAt"],
+};
 
 /** The keys of these objects are data. */
 const MAPS = /\.(Labels|Containers|Options)$/;
@@ -88,10 +88,8 @@ function differences(docker: unknown, flotilla: unknown): string[] {
     const found = own.get(path);
     const isEmpty = found === undefined && path.endsWith("[]") && own.has(path.slice(0, -2));
     const isNull = [type, found].includes("null") && found !== undefined;
-    const isUnknown = found === undefined && MAY_BE_ABSENT.some((name) => name.test(path));
-    return found === type || isUnknown || isEmpty || isNull || ONLY_DOCKER.test(path)
-      ? []
-      : `${path}: ${found}, not ${type}`;
+    if (found === type || isEmpty || isNull || ONLY_DOCKER.test(path)) return [];
+    return found === undefined ? path : `${path}: ${found}, not ${type}`;
   });
 }
 
@@ -114,6 +112,10 @@ async function deploy(target: Target, socket: string, mounts: readonly string[])
     expose: ["80/tcp"],
     volumes: ["data:/data"],
     mem_limit: "64m",
+    cpus: 0.5,
+    devices: ["/dev/null:/dev/sink:rwm"],
+    ulimits: { nofile: { soft: 512, hard: 1024 } },
+    security_opt: ["no-new-privileges:true"],
     command: ["sh", "-c", "echo out; echo err >&2; exec httpd -f -h /etc"],
     healthcheck: { test: "true", interval: "5s" },
     labels: { "traefik.enable": "true", "traefik.http.routers.web.rule": "Host(`web.example`)" },
@@ -159,7 +161,22 @@ describe.runIf(hasClients && canRunNetworkCluster && !dockerUnavailable())(
       const [docker, flotilla] = printed.map((text) => JSON.parse(text));
       for (const [name, { json, ...head }] of Object.entries(docker)) {
         expect.soft(flotilla[name], name).toMatchObject(head);
-        expect.soft(differences(json, flotilla[name].json), name).toEqual([]);
+        expect.soft(differences(json, flotilla[name].json), name).toEqual(ABSENT[name] ?? []);
+      }
+    });
+
+    it("shows a container's settings with Docker's values", async () => {
+      const printed = await onBoth("docker exec site-client-1 /usr/bin/docker inspect site-web-1");
+      const [[docker], [flotilla]] = printed.map((text) => JSON.parse(text));
+      const compared = {
+        HostConfig:
+          "Devices Ulimits SecurityOpt ShmSize IpcMode UsernsMode ReadonlyPaths RestartPolicy",
+        Config: "AttachStdin AttachStdout AttachStderr StdinOnce",
+      };
+      for (const [part, fields] of Object.entries(compared)) {
+        for (const field of fields.split(" ")) {
+          expect.soft(flotilla[part][field], field).toEqual(docker[part][field]);
+        }
       }
     });
 

@@ -22,6 +22,7 @@ import { endpointOf } from "./endpoint.js";
 import { gaveUp } from "./gave-up.js";
 import type { FirstStarts } from "./health/first-starts.js";
 import { HealthMonitor, type HealthState } from "./health/health-monitor.js";
+import type { ProbeLog } from "./health/probe-log.js";
 import { healthSettings } from "./health/settings.js";
 import type { HeldStarts } from "./held-starts.js";
 import type { HostUnits } from "./host-units.js";
@@ -199,6 +200,11 @@ export class MachineUnits {
   /** Returns the time in which a unit's container had this file here, if that is known. */
   lifetimeOf(name: string, hash: string): Lifetime | undefined {
     return this.#supervision.creations.lifetimeOf(name, hash, Date.now());
+  }
+
+  /** Returns the latest health checks of a unit. */
+  probesOf(name: string): ProbeLog {
+    return this.#health.probes(name);
   }
 
   /** Keeps the units' health as it is until the result is disposed of, because they cannot answer. */

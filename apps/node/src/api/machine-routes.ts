@@ -126,6 +126,7 @@ async function localStatus(call: CallOf<PeerRoute>, options: MachineRoutesOption
   }
   const { stateChangedAt, diagnostics: _, healthCheck: _check, address, ...shown } = status;
   const {
+    cpuCounters: _cpuCounters,
     isSettingUp: _isSettingUp,
     hookFailure: _hookFailure,
     hasFinished: _hasFinished,

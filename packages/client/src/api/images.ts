@@ -32,6 +32,12 @@ export interface ImageDetail extends ImageInfo {
   readonly layers: readonly { readonly digest: string; readonly size: number }[];
   /** The OCI `config` object: Entrypoint, Cmd, Env, Labels and so on. */
   readonly config: Readonly<Record<string, unknown>>;
+  /** The notes of its builder, each empty if the image has none. Older nodes leave it out. */
+  readonly origin?: {
+    readonly author: string;
+    readonly comment: string;
+    readonly dockerVersion: string;
+  };
 }
 
 /** One build step of an image. */

@@ -26,8 +26,12 @@ export interface ContainerDefinition {
     readonly name: string;
     readonly internal?: boolean;
     readonly ip?: string;
+    readonly mac?: string;
+    readonly aliases?: readonly string[];
   }[];
   readonly publishedPorts: readonly {
+    readonly ip?: string;
+    readonly host?: { readonly first: number; readonly last: number };
     readonly container: { readonly first: number; readonly last: number };
     readonly protocol: string;
   }[];
@@ -37,6 +41,8 @@ export interface ContainerDefinition {
   readonly hosts?: readonly { readonly names: readonly string[]; readonly ip: string }[];
   readonly dns?: Readonly<Record<"servers" | "search" | "options", readonly string[]>>;
   readonly shmBytes?: number;
+  readonly devices?: ContainerDefinition["binds"];
+  readonly cdiDevices?: readonly string[];
   readonly binds: readonly {
     readonly source: string;
     readonly destination: string;
@@ -58,6 +64,7 @@ export interface ImageConfig {
   readonly User?: string | null;
   readonly WorkingDir?: string | null;
   readonly ExposedPorts?: Readonly<Record<string, object>> | null;
+  readonly Volumes?: Readonly<Record<string, object>> | null;
   readonly Healthcheck?: { readonly Test?: readonly string[] };
   readonly Labels?: Readonly<Record<string, string>> | null;
 }
@@ -72,7 +79,7 @@ export interface ContainerFacts<Section extends ContainerDefinition = ContainerD
   readonly attachment:
     | Pick<NetworkAttachment, "address" | "networks" | "ports" | "ipv6Ports">
     | undefined;
-  /** Must include its anonymous volumes. */
+  /** Must include its anonymous volumes. The `path` of a copy is the source of its mounts. */
   readonly volumes: readonly VolumeInfo[];
   /** The code of its last exit, if it has no process now. */
   readonly exitCode: number | undefined;
@@ -95,6 +102,8 @@ export interface DockerMount {
   readonly destination: string;
   readonly readOnly: boolean;
   readonly subpath?: string | undefined;
+  /** The place of a volume on the container's machine, if the caller knows it. */
+  readonly path?: string | undefined;
 }
 
 /** A container with its definition and its context. */
@@ -197,12 +206,12 @@ function mountsOf(
   { volumes, binds }: ContainerDefinition,
   known: readonly VolumeInfo[],
 ): DockerMount[] {
-  const anonymous = known
-    .filter((one) => one.anonymous && one.state === "ready")
-    .filter(({ units, machine }) => units.includes(unit.name) && machine === state?.machine);
+  const copies = known.filter((copy) => copy.state === "ready" && copy.machine === state?.machine);
+  const anonymous = copies.filter((copy) => copy.anonymous && copy.units.includes(unit.name));
   const declared = volumes.map(({ name, destination, readOnly, subpath }): DockerMount => {
     const source = name ?? anonymous.find((one) => one.destination === destination)?.name;
-    return { kind: name ? "volume" : "anonymous", source, destination, readOnly, subpath };
+    const { path } = copies.find((copy) => copy.name === source) ?? {};
+    return { kind: name ? "volume" : "anonymous", source, destination, readOnly, subpath, path };
   });
   const paths = binds.map(
     (one): DockerMount => ({
@@ -211,8 +220,8 @@ function mountsOf(
     }),
   );
   const taken = new Set([...declared, ...paths].map(({ destination }) => destination));
-  const ofImage = anonymous.flatMap(({ name: source, destination = "" }): DockerMount | [] =>
-    taken.has(destination) ? [] : { kind: "anonymous", source, destination, readOnly: false },
+  const ofImage = anonymous.flatMap(({ name: source, destination = "", path }): DockerMount | [] =>
+    taken.has(destination) ? [] : { kind: "anonymous", source, destination, readOnly: false, path },
   );
   return [...declared, ...paths, ...ofImage];
 }

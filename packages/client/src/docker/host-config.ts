@@ -1,5 +1,6 @@
+import { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "@flotilla/internal";
 import type { DockerDetails } from "./details.js";
-import { type DockerFields, each } from "./fields.js";
+import { type DockerFields, each, orNull } from "./fields.js";
 
 /** No container has these settings: Flotilla refuses or ignores the keys that would set them. */
 const UNSET: DockerFields = {
@@ -9,41 +10,41 @@ const UNSET: DockerFields = {
   ...each(null, "BlkioWeightDevice BlkioDeviceReadBps BlkioDeviceWriteBps"),
   ...each(null, "BlkioDeviceReadIOps BlkioDeviceWriteIOps MemorySwappiness"),
   ...each(false, "PublishAllPorts OomKillDisable"),
+  ConsoleSize: [0, 0],
 };
 
-/** Docker's defaults, each under the key of a unit file that overrides it. */
-const DEFAULTS: Readonly<Record<string, DockerFields>> = {
-  AddDevice: { Devices: null },
-  Device: { DeviceRequests: null },
-  DeviceRule: { DeviceCgroupRules: null },
-  Ulimit: { Ulimits: null },
-  NetworkLink: { Links: null },
-  Cgroup: { CgroupnsMode: "private" },
-  Pod: { IpcMode: "private" },
-  UserNS: { UsernsMode: "" },
-  Tty: { ConsoleSize: [0, 0] },
-};
+const DEFAULT_SHM_BYTES = 64 * 1024 * 1024;
 
-/** Returns the last value of a key that the Compose converter writes on one line. */
-export function settingOf({ content }: DockerDetails, key: string): string | undefined {
-  const start = content.lastIndexOf(`\n${key}=`);
-  return start === -1 ? undefined : content.slice(start + key.length + 2).split("\n", 1)[0];
+/** Returns all values of a key that the Compose converter writes on one line. */
+export function settingsOf({ content }: DockerDetails, key: string): string[] {
+  const [, ...rests] = content.split(`\n${key}=`);
+  return rests.flatMap((rest) => rest.split("\n", 1));
+}
+
+/** Returns the last of {@link settingsOf}. */
+export function settingOf(details: DockerDetails, key: string): string | undefined {
+  return settingsOf(details, key).at(-1);
 }
 
 /** Returns a container's `HostConfig`. */
 export function hostConfigObject(details: DockerDetails): DockerFields {
   const { section, networks, isTemporary, mounts } = details;
-  const { dns, hosts = [], shmBytes } = section;
+  const { dns, hosts = [] } = section;
   const Privileged = settingOf(details, "Privileged") === "true";
   const named = mounts.filter(({ kind }) => kind === "bind" || kind === "volume");
   return {
     ...UNSET,
-    ...defaultsOf(details),
+    ...namespacesOf(details),
+    ...devicesOf(details),
     ...limitsOf(details),
     ...restartPolicyOf(details),
     NetworkMode: networks[0],
-    PidMode: settingOf(details, "Pid") ?? "",
+    // As in Docker, links belong to the endpoints, except on the default network.
+    Links: networks.includes("bridge") ? orNull(settingsOf(details, "NetworkLink")) : null,
     Privileged,
+    SecurityOpt: orNull(securityOptionsOf(details)),
+    MaskedPaths: Privileged ? [] : MASKED_KERNEL_PATHS,
+    ReadonlyPaths: Privileged ? [] : READONLY_KERNEL_PATHS,
     ReadonlyRootfs: section.readOnly,
     AutoRemove: isTemporary,
     Binds: named.map(
@@ -56,24 +57,55 @@ export function hostConfigObject(details: DockerDetails): DockerFields {
     DnsOptions: orNull(dns?.options),
     DnsSearch: orNull(dns?.search),
     ExtraHosts: hosts.flatMap(({ names, ip }) => names.map((name) => `${name}:${ip}`)),
-    ...(shmBytes !== undefined && { ShmSize: shmBytes }),
     // As with this driver, only the API can read the logs.
     LogConfig: { Type: "local", Config: {} },
   };
 }
 
-/** Returns the settings that are reported only while they have their defaults. */
-function defaultsOf(details: DockerDetails): DockerFields {
-  const isUnset = (key: string): boolean => settingOf(details, key) === undefined;
-  const fields: Record<string, unknown> = {};
-  for (const [key, defaults] of Object.entries(DEFAULTS)) {
-    if (isUnset(key)) Object.assign(fields, defaults);
-  }
+function namespacesOf(details: DockerDetails): DockerFields {
+  const isInPod = details.unit.pod !== undefined;
+  return {
+    PidMode: settingOf(details, "Pid") ?? "",
+    CgroupnsMode: settingOf(details, "Cgroup") ?? "private",
+    UsernsMode: settingOf(details, "UserNS") === "host" ? "host" : "",
+    IpcMode: isInPod ? "shareable" : "private",
+    // Only the pod's file has the size of its /dev/shm.
+    ...(!isInPod && { ShmSize: details.section.shmBytes ?? DEFAULT_SHM_BYTES }),
+  };
+}
 
-  if (isUnset("SeccompProfile") && settingOf(details, "NoNewPrivileges") === "false") {
-    fields["SecurityOpt"] = null;
-  }
-  return fields;
+function devicesOf(details: DockerDetails): DockerFields {
+  const { devices = [], cdiDevices = [] } = details.section;
+  const nodes = devices.map(({ source, destination, readOnly }) => ({
+    PathOnHost: source,
+    PathInContainer: destination,
+    CgroupPermissions: readOnly ? "r" : "rwm",
+  }));
+  const request = {
+    Driver: "cdi",
+    Count: 0,
+    DeviceIDs: cdiDevices,
+    Capabilities: null,
+    Options: null,
+  };
+  return {
+    Devices: orNull(nodes),
+    DeviceRequests: cdiDevices.length > 0 ? [request] : null,
+    DeviceCgroupRules: orNull(settingsOf(details, "DeviceRule")),
+  };
+}
+
+function securityOptionsOf(details: DockerDetails): string[] {
+  const options: string[] = [];
+  if (settingOf(details, "NoNewPrivileges") !== "false") options.push("no-new-privileges:true");
+  if (settingOf(details, "SeccompProfile") === "unconfined") options.push("seccomp:unconfined");
+  return options;
+}
+
+/** Converts `NAME=SOFT[:HARD]`. */
+function ulimitObject(text: string): DockerFields {
+  const [Name, soft, hard = soft] = text.split(/[=:]/);
+  return { Name, Hard: Number(hard), Soft: Number(soft) };
 }
 
 function limitsOf(details: DockerDetails): DockerFields {
@@ -83,7 +115,8 @@ function limitsOf(details: DockerDetails): DockerFields {
   return {
     Memory,
     MemoryReservation: numberOf("MemoryLow"),
-    ...((limitsSwap || Memory === 0) && { MemorySwap: Memory + numberOf("MemorySwapMax") }),
+    // -1 stands for a memory limit with unlimited swap.
+    MemorySwap: limitsSwap || Memory === 0 ? Memory + numberOf("MemorySwapMax") : -1,
     // `NanoCpus` also stands for a quota and its period.
     NanoCpus: Math.round(Number.parseFloat(settingOf(details, "CPUQuota") ?? "0") * 1e7),
     CpuQuota: 0,
@@ -92,6 +125,7 @@ function limitsOf(details: DockerDetails): DockerFields {
     CpuShares: Math.round((numberOf("CPUWeight") * 1024) / 100),
     CpusetCpus: settingOf(details, "AllowedCPUs") ?? "",
     PidsLimit: numberOf("TasksMax") || null,
+    Ulimits: orNull(settingsOf(details, "Ulimit").map(ulimitObject)),
     OomScoreAdj: numberOf("OOMScoreAdjust"),
   };
 }
@@ -110,9 +144,4 @@ function restartPolicyOf(details: DockerDetails): DockerFields {
 function capabilityName(given: string): string {
   const name = given.toUpperCase();
   return name === "ALL" || name.startsWith("CAP_") ? name : `CAP_${name}`;
-}
-
-/** Go sends a list that was never set as null. */
-function orNull(list: readonly string[] = []): readonly string[] | null {
-  return list.length > 0 ? list : null;
 }

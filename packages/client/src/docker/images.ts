@@ -1,6 +1,6 @@
 import type { ImageDetail, ImageInfo } from "../index.js";
 import { familiarImage, type ImageConfig } from "./details.js";
-import { type DockerFields, each, timeField } from "./fields.js";
+import { type DockerFields, each, NEVER, timeField } from "./fields.js";
 
 /** An image's configuration leaves out the fields that have these values. */
 const CONFIG_DEFAULTS: DockerFields = {
@@ -76,15 +76,24 @@ export function summarizeImage({ digest, tags, size }: ImageInfo): DockerFields 
  * ```
  */
 export function inspectImage(image: ImageDetail): DockerFields {
+  const { origin } = image;
   const [Os, Architecture, Variant] = image.platform.split("/");
   return {
     ...summarizeImage(image),
+    Created: NEVER,
     ...timeField("Created", image.createdAt),
     Os,
     Architecture,
     ...(Variant && { Variant }),
     Parent: "",
-    GraphDriver: { Name: "overlay2" },
+    ...(origin && {
+      Author: origin.author,
+      Comment: origin.comment,
+      DockerVersion: origin.dockerVersion,
+    }),
+    // Docker also has no time for an image that was only pulled.
+    Metadata: { LastTagTime: NEVER },
+    GraphDriver: { Data: {}, Name: "overlay2" },
     Config: {
       ...CONFIG_DEFAULTS,
       ...image.config,

@@ -1,8 +1,8 @@
 import { createHash } from "node:crypto";
 import type { NamedNetwork, NetworkSubnet } from "../index.js";
 import type { DockerDetails } from "./details.js";
-import { type DockerFields, resourceLabels } from "./fields.js";
-import { settingOf } from "./host-config.js";
+import { type DockerFields, orNull, resourceLabels } from "./fields.js";
+import { settingsOf } from "./host-config.js";
 
 /**
  * A network exists while a container names it. Scripts also look for one that they have only created, so a
@@ -187,6 +187,7 @@ function attachedTo({ name, members }: DockerNetwork): DockerFields {
     const endpoint = {
       Name: member.name,
       EndpointID: hashOf(`${member.id} ${name}`),
+      ...fixedMac(member, name),
       IPv4Address: place ? `${place.IPAddress}/${place.IPPrefixLen}` : "",
       IPv6Address: "",
     };
@@ -228,22 +229,36 @@ export function endpointsOf(
       ...(aliases && { Aliases: aliases, DNSNames: aliases }),
     };
     const detached = { EndpointID: "", IPAddress: "", Gateway: "", IPPrefixLen: 0, MacAddress: "" };
-    const defaults = endpointDefaults(details, name);
-    return [name, { NetworkID: networkId(name), ...defaults, ...(attached ?? detached) }];
+    const settings = endpointSettings(details, name);
+    return [name, { NetworkID: networkId(name), ...settings, ...(attached ?? detached) }];
   });
   return Object.fromEntries(entries);
 }
 
-/** Returns the settings of an endpoint that are known to have their defaults. */
-function endpointDefaults(details: DockerDetails, network: string): DockerFields {
-  const { ip } = details.section.networks.find(({ name }) => name === network) ?? {};
+/** Returns the settings of an endpoint that the container's file has. */
+function endpointSettings(details: DockerDetails, network: string): DockerFields {
+  const { ip, aliases } = definedBy(details, network) ?? {};
+  const flags = details.section.labels[`flotilla.network.${network}`]?.split(",") ?? [];
   return {
     ...NO_IPV6,
+    ...fixedMac(details, network),
     DriverOpts: null,
-    ...(ip === undefined && { IPAMConfig: null }),
-    // A unit does not record priorities, which apply only among several networks.
-    ...(details.networks.length === 1 && { GwPriority: 0 }),
-    ...(settingOf(details, "NetworkLink") === undefined && { Links: null }),
-    ...(PREDEFINED.has(network) && { Aliases: null, DNSNames: null }),
+    IPAMConfig: ip === undefined ? null : { IPv4Address: ip },
+    // A unit records only which network is preferred over the first by name.
+    GwPriority: flags.includes("gateway") ? 1 : 0,
+    Links: orNull(settingsOf(details, "NetworkLink")),
+    Aliases: orNull(aliases),
+    DNSNames: orNull(aliases),
   };
+}
+
+function definedBy({ section }: DockerDetails, network: string) {
+  const unitName = network === "bridge" ? "default" : network;
+  return section.networks.find(({ name }) => name === unitName);
+}
+
+/** No record has a MAC address that the machine has chosen. */
+function fixedMac(details: DockerDetails, network: string): DockerFields {
+  const { mac } = definedBy(details, network) ?? {};
+  return mac === undefined ? {} : { MacAddress: mac };
 }

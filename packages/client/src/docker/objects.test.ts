@@ -1,15 +1,22 @@
 import { expect, it } from "vitest";
 import { describeContainer, inspectContainer } from "./index.js";
 
+const UNIT = { name: "web.service", description: "" };
 const SECTION = {
-  ...{ image: "app", environment: {}, health: {}, network: "bridge" },
-  ...{ networks: [], publishedPorts: [], binds: [], volumes: [] },
+  image: "app",
+  environment: {},
+  labels: {},
+  health: {},
+  network: "bridge",
+  networks: [],
+  publishedPorts: [],
+  binds: [],
+  volumes: [],
 };
 
 /** Inspects a running container. `history` is what its machine has reported. */
 function inspect(facts, history) {
-  const unit = { name: "web.service", description: "" };
-  const container = { unit, status: "running", state: { mainPid: 7, container: history } };
+  const container = { unit: UNIT, status: "running", state: { mainPid: 7, container: history } };
   const usual = { content: "", section: SECTION, config: {}, volumes: [] };
   return inspectContainer(describeContainer(container, { ...usual, ...facts }));
 }
@@ -35,14 +42,34 @@ it("shows the settings that the container has, and none that are unknown", () =>
 });
 
 it.each([
-  ["Devices", null, "AddDevice=/dev/fuse"],
-  ["Ulimits", null, "Ulimit=nofile=100"],
-  ["SecurityOpt", null, "SeccompProfile=unconfined"],
-  ["CgroupnsMode", "private", "Cgroup=host"],
-])("shows the default of %s unless the unit overrides it", (field, value, line) => {
+  ["DeviceCgroupRules", null, "DeviceRule=c 1:3 r\nDeviceRule=b 8:* m", ["c 1:3 r", "b 8:* m"]],
+  ["Ulimits", null, "Ulimit=nofile=100:200", [{ Name: "nofile", Soft: 100, Hard: 200 }]],
+  ["SecurityOpt", null, "SeccompProfile=unconfined", ["seccomp:unconfined"]],
+  ["CgroupnsMode", "private", "Cgroup=host", "host"],
+  ["UsernsMode", "", "UserNS=host", "host"],
+  ["MemorySwap", 0, "MemoryMax=1024", -1],
+  ["MaskedPaths", expect.arrayContaining(["/proc/kcore"]), "Privileged=true", []],
+])("shows the default of %s, or the unit's value", (field, usual, line, value) => {
   const content = "\nNoNewPrivileges=false\n";
-  expect(inspect({ content }).HostConfig).toHaveProperty(field, value);
-  expect(inspect({ content: content + line }).HostConfig).not.toHaveProperty(field);
+  expect(inspect({ content }).HostConfig[field]).toEqual(usual);
+  expect(inspect({ content: content + line }).HostConfig[field]).toEqual(value);
+});
+
+it("shows the ports that a stopped container asks for", () => {
+  const range = (first, last = first) => ({ first, last });
+  const publishedPorts = [
+    { ip: "127.0.0.1", host: range(8080, 8081), container: range(80, 81), protocol: "tcp" },
+    { host: range(9000, 9009), container: range(90), protocol: "tcp" },
+    { container: range(53), protocol: "udp" },
+  ];
+  const facts = { content: "", section: { ...SECTION, publishedPorts }, config: {}, volumes: [] };
+  const details = describeContainer({ unit: UNIT, status: "stopped" }, facts);
+  expect(inspectContainer(details).HostConfig.PortBindings).toEqual({
+    "80/tcp": [{ HostIp: "127.0.0.1", HostPort: "8080" }],
+    "81/tcp": [{ HostIp: "127.0.0.1", HostPort: "8081" }],
+    "90/tcp": [{ HostIp: "", HostPort: "9000-9009" }],
+    "53/udp": [{ HostIp: "", HostPort: "" }],
+  });
 });
 
 it("lists a port that is open over IPv6 too", () => {

@@ -1,12 +1,9 @@
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import { type DockerDetails, type DockerMount, literal, programOf } from "./details.js";
-import { type DockerFields, each, timeField } from "./fields.js";
-import { hostConfigObject, settingOf } from "./host-config.js";
+import { type DockerFields, each, NEVER, timeField } from "./fields.js";
+import { hostConfigObject, settingOf, settingsOf } from "./host-config.js";
 import { endpointsOf, NO_IPV6 } from "./networks.js";
 import { exposedPorts, portsOf } from "./ports.js";
-
-/** Go's zero time, which stands for an event that has not happened. */
-const NEVER = "0001-01-01T00:00:00Z";
 
 /** Docker has deprecated these fields, and leaves them empty too. */
 const UNUSED_NETWORK_SETTINGS: DockerFields = {
@@ -50,10 +47,12 @@ export function inspectContainer(
   const Ports = portMap(details);
   const Networks = endpointsOf(details);
   const bridge = Networks["bridge"];
+  const MacAddress = bridge ? bridge["MacAddress"] : "";
   const addresses = {
     ...NO_IPV6,
     ...UNUSED_NETWORK_SETTINGS,
-    ...(!bridge?.IPAddress && { MacAddress: "" }),
+    ...(MacAddress !== undefined && { MacAddress }),
+    ...(details.dockerState !== "running" && each("", "SandboxID SandboxKey")),
     EndpointID: bridge?.["EndpointID"] ?? "",
     IPAddress: bridge?.IPAddress ?? "",
     Gateway: bridge?.["Gateway"] ?? "",
@@ -68,14 +67,14 @@ export function inspectContainer(
     Image: digest,
     Platform: "linux",
     Driver: "overlay2",
-    GraphDriver: { Name: "overlay2" },
+    GraphDriver: { Data: {}, Name: "overlay2" },
     // No file has its log in Docker's format, and it has no SELinux labels.
     ...each("", "LogPath MountLabel ProcessLabel"),
     State: stateObject(details),
     RestartCount: state?.restarts ?? 0,
-    Mounts: [...details.mounts, ...fileMounts(details)].map(mountObject),
+    Mounts: [...details.mounts, ...fileMounts(details)].map((mount) => mountObject(mount, details)),
     Config: configObject(details, secretVariables),
-    HostConfig: { ...hostConfigObject(details), ...portBindings(details, Ports) },
+    HostConfig: { ...hostConfigObject(details), PortBindings: portBindings(details, Ports) },
     NetworkSettings: { ...addresses, Ports, Networks },
     Flotilla: { Unit: unit.name, Machine: state?.machine },
   };
@@ -129,15 +128,22 @@ function configObject(
   const { entrypoint: Entrypoint, command: Cmd } = programOf(details);
   const ports = exposedPorts(details).map((port) => [port, {}]);
   const OpenStdin = settingOf(details, "StdinOpen") === "true";
-  const hasVolumes = "Volumes" in config && Boolean(config.Volumes);
-  const hasAnonymous = details.mounts.some(({ kind }) => kind === "anonymous");
+  const anonymous = details.mounts.filter(({ kind }) => kind === "anonymous");
+  const volumes = {
+    ...config.Volumes,
+    ...Object.fromEntries(anonymous.map(({ destination }) => [destination, {}])),
+  };
+  // Compose attaches the output of every service. A `run` without `-d` also attaches its input.
+  const isService = details.project !== undefined && !details.isOneOff;
+  const isAttachedRun = !isService && settingOf(details, "Type") === "oneshot";
   return {
     User: section.user ? [section.user, section.group ?? []].flat().join(":") : (config.User ?? ""),
     ExposedPorts: Object.fromEntries(ports),
     Tty: settingOf(details, "Tty") === "true",
     OpenStdin,
-    ...(!OpenStdin && each(false, "AttachStdin StdinOnce")),
-    ...(!hasVolumes && !hasAnonymous && { Volumes: null }),
+    ...each(isAttachedRun && OpenStdin, "AttachStdin StdinOnce"),
+    ...each(isService || isAttachedRun, "AttachStdout AttachStderr"),
+    Volumes: Object.keys(volumes).length > 0 ? volumes : null,
     Env: [...variables.values()],
     Cmd,
     Image: imageName,
@@ -149,18 +155,34 @@ function configObject(
   };
 }
 
-/** The ports of the machine are known only while the container runs. */
+/** Returns the ports that a container has, or those that it asks for if it does not run. */
 function portBindings(
   { dockerState, section }: DockerDetails,
   ports: ContainerInspection["NetworkSettings"]["Ports"],
 ): DockerFields {
-  if (dockerState !== "running" && section.publishedPorts.length > 0) return {};
+  if (dockerState !== "running") return requestedBindings(section);
   const published = Object.entries(ports).flatMap(([port, bindings]) => {
     // One entry of the file opens a port over both IPv4 and IPv6.
     const requested = bindings?.filter(({ HostIp }, index) => index === 0 || HostIp !== "::");
     return requested ? [[port, requested]] : [];
   });
-  return { PortBindings: Object.fromEntries(published) };
+  return Object.fromEntries(published);
+}
+
+function requestedBindings({ publishedPorts }: DockerDetails["section"]): DockerFields {
+  const bindings: Record<string, DockerFields[]> = {};
+  for (const { ip: HostIp = "", host, container, protocol } of publishedPorts) {
+    // The machine chooses one port of a range for a single port of the container.
+    const isChoice =
+      host !== undefined && host.last > host.first && container.last === container.first;
+    for (let port = container.first; port <= container.last; port++) {
+      const fixed = host ? `${host.first + port - container.first}` : "";
+      const HostPort = isChoice ? `${host.first}-${host.last}` : fixed;
+      const key = `${port}/${protocol}`;
+      bindings[key] = [...(bindings[key] ?? []), { HostIp, HostPort }];
+    }
+  }
+  return bindings;
 }
 
 /** Traefik takes a container's only port from here, so one that is not published is listed as null. */
@@ -182,21 +204,25 @@ function fileMounts({ files = [] }: DockerDetails): DockerMount[] {
   });
 }
 
-/** Only a path of the machine has a `Source`. Flotilla's own directories may be on any machine. */
-function originOf({ kind, source }: DockerMount): DockerFields {
+function originOf({ kind, source, path, subpath }: DockerMount): DockerFields {
   if (kind === "bind") return { Type: "bind", Name: "", Source: source };
   if (kind === "upload") return { Type: "bind", Name: "" };
+
+  const place = path && { Source: subpath ? `${path}/${subpath}` : path };
   // A volume tracks the data of a project's local path, but Docker's commands do not list it.
-  if (source && projectOfBindVolume(source)) return { Type: "bind", Name: source };
-  return { Type: "volume", ...(source && { Name: source }), Driver: "local", Propagation: "" };
+  if (source && projectOfBindVolume(source)) return { Type: "bind", Name: source, ...place };
+  return { Type: "volume", ...(source && { Name: source }), ...place, Driver: "local" };
 }
 
-function mountObject(mount: DockerMount): DockerFields {
+function mountObject(mount: DockerMount, details: DockerDetails): DockerFields {
   const { destination, readOnly } = mount;
+  const origin = originOf(mount);
+  const ofBind = settingsOf(details, "Follow").includes(destination) ? "rslave" : "rprivate";
   return {
-    ...originOf(mount),
+    ...origin,
     Destination: destination,
     Mode: readOnly ? "ro" : "rw",
     RW: !readOnly,
+    Propagation: origin["Type"] === "bind" ? ofBind : "",
   };
 }

@@ -1,7 +1,8 @@
 import { type FSWatcher, watch } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ResourceUsage } from "../runtime.js";
+import type { CpuCounters, ResourceUsage } from "../runtime.js";
+import { parseCpuCounters } from "./cpu-counters.js";
 import { SHARED_LIMIT } from "./shared-limits.js";
 import { childCgroups, killCgroup, removeTree } from "./tree.js";
 import { readCounters, usageOf, withoutIdleCache } from "./usage.js";
@@ -134,6 +135,7 @@ export class SandboxCgroup {
       cpuUsec: cpu ?? usage.cpuUsec,
       memoryBytes: memory ?? usage.memoryBytes,
       tasks: usage.tasks,
+      cpuCounters: this.#cpuCounters(),
     };
   }
 
@@ -177,6 +179,15 @@ export class SandboxCgroup {
       if (kills) this.#oomKillsByCgroup.set(name, kills);
     }
     return [...this.#oomKillsByCgroup.values()].reduce((sum, kills) => sum + kills, 0);
+  }
+
+  /** v2 has all counters in one file. In v1, each controller has its own directory. */
+  #cpuCounters(): CpuCounters {
+    const quota = this.limits.find(({ file }) => file === "cpu.cfs_quota_us");
+    const files = [join(this.track, "cpu.stat")];
+    if (quota) files.push(join(quota.join, "cpu.stat"));
+    if (this.accounting) files.push(join(this.accounting, "cpuacct.stat"));
+    return parseCpuCounters(files.map(readCounters).join("\n"));
   }
 
   /** v1's cpuacct, in nanoseconds. */

@@ -1,12 +1,6 @@
 import { join } from "node:path";
-import {
-  listenerVariables,
-  MASKED_PATHS,
-  MOUNTS,
-  type OciMount,
-  READONLY_PATHS,
-  ROOT,
-} from "../oci/config.js";
+import { READONLY_KERNEL_PATHS } from "@flotilla/internal";
+import { listenerVariables, MASKED_PATHS, MOUNTS, type OciMount, ROOT } from "../oci/config.js";
 import type { OciProgram } from "../oci/detect.js";
 import { SEARCH_PATH } from "../oci/starter.js";
 import { environmentEntries } from "../process/settings.js";
@@ -87,7 +81,7 @@ export function containerConfig(input: ConfigInput): object {
       sysctl: state.isInPod ? {} : runtimeSysctls(container),
       seccomp: filter?.seccomp,
       maskedPaths: container.privileged ? [] : MASKED_PATHS.filter((path) => !isProvided(path)),
-      readonlyPaths: container.privileged ? [] : READONLY_PATHS,
+      readonlyPaths: container.privileged ? [] : READONLY_KERNEL_PATHS,
       ...(mounts.some(({ options }) => options.includes("rslave")) && {
         rootfsPropagation: "rslave",
       }),

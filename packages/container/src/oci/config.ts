@@ -1,3 +1,4 @@
+import { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "@flotilla/internal";
 import { environmentEntries } from "../process/settings.js";
 import type { ProcessSpec } from "../runtime.js";
 import { innerProtection } from "./protection.js";
@@ -55,28 +56,9 @@ export const ROOT: OciMount = {
 };
 
 export const MASKED_PATHS: readonly string[] = [
-  "/proc/acpi",
-  "/proc/asound",
-  "/proc/interrupts",
-  "/proc/kcore",
-  "/proc/keys",
-  "/proc/latency_stats",
-  "/proc/sched_debug",
-  "/proc/scsi",
-  "/proc/timer_list",
-  "/proc/timer_stats",
-  "/sys/devices/virtual/powercap",
-  "/sys/firmware",
+  ...MASKED_KERNEL_PATHS,
   // No cgroup file system: a release_agent (CVE-2022-0492) is out of reach.
   "/sys/fs/cgroup",
-];
-
-export const READONLY_PATHS: readonly string[] = [
-  "/proc/bus",
-  "/proc/fs",
-  "/proc/irq",
-  "/proc/sys",
-  "/proc/sysrq-trigger",
 ];
 
 /** The inputs of {@link bundleConfig}. */
@@ -164,7 +146,7 @@ export function bundleConfig(bundle: BundleSpec): object {
       }),
       ...(isConfined && { seccomp: seccompObject(plainRules(process.protection) ?? []) }),
       maskedPaths: [...MASKED_PATHS, ...protection.masked],
-      readonlyPaths: [...READONLY_PATHS, ...protection.readOnly],
+      readonlyPaths: [...READONLY_KERNEL_PATHS, ...protection.readOnly],
       ...(bundle.cgroupsPath === undefined ? {} : { cgroupsPath: bundle.cgroupsPath }),
     },
     ...(protection.filter !== undefined && {

@@ -5,6 +5,7 @@ import type { Logger } from "pino";
 import { limited } from "../../limited.js";
 import { withOutput } from "./check-output.js";
 import { describeCheck, probe, type RunInSandbox } from "./probe.js";
+import { NO_PROBES, type ProbeLog, withProbe } from "./probe-log.js";
 import { firstStartPauseMs, type MonitoredHealth } from "./settings.js";
 
 /**
@@ -78,6 +79,7 @@ export function startingIntervalMs(ageMs: number, graceMs: number, probeMs: numb
 export class HealthMonitor implements Disposable {
   readonly #options: HealthMonitorOptions;
   readonly #states = new Map<string, HealthState>();
+  readonly #probes = new Map<string, ProbeLog>();
   readonly #watched = new Map<string, AbortController>();
   /** The pause before the first probe of each unit in its first start, in milliseconds. */
   readonly #firstPauses = new Map<string, number>();
@@ -98,6 +100,11 @@ export class HealthMonitor implements Disposable {
   /** undefined for a unit that has no checks. */
   state(unit: string): HealthState | undefined {
     return this.#states.get(unit);
+  }
+
+  /** Returns the liveness probes of a unit's latest run, since this monitor has watched it. */
+  probes(unit: string): ProbeLog {
+    return this.#probes.get(unit) ?? NO_PROBES;
   }
 
   /** Says why a unit takes long to become healthy, if it is in its first start. */
@@ -144,6 +151,7 @@ export class HealthMonitor implements Disposable {
     this.#watched.get(unit)?.abort();
     this.#watched.delete(unit);
     this.#states.delete(unit);
+    this.#probes.delete(unit);
     this.#firstPauses.delete(unit);
     this.#restarts.delete(unit);
     this.#suspensions.delete(unit);
@@ -186,6 +194,7 @@ export class HealthMonitor implements Disposable {
 
   /** A new process has no health yet. Only the monitor's own restarts leave a unit unhealthy. */
   #reset(unit: string): void {
+    this.#probes.delete(unit);
     const isRecovering = this.#restarts.has(unit) && this.#states.get(unit) === "unhealthy";
     if (!isRecovering) this.#states.set(unit, "starting");
   }
@@ -228,8 +237,14 @@ export class HealthMonitor implements Disposable {
     while (!watched.signal.aborted) {
       const probedAt = performance.now();
       const isLast = probedAt >= countsFrom && failures + 1 >= settings.failures;
+      const startedAt = Date.now();
       const reason = await this.#probe(liveness, watched, isLast);
       if (watched.signal.aborted) return;
+
+      const result = { startedAt, endedAt: Date.now(), hasPassed: reason === undefined };
+      const probes = withProbe(this.probes(watched.unit), result, probedAt >= countsFrom);
+      this.#probes.set(watched.unit, probes);
+
       if (reason === undefined) {
         failures = 0;
         countsFrom = 0;

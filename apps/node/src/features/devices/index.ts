@@ -6,6 +6,8 @@ import { type Images, imagesFeature } from "../images/index.js";
 import { CDI_DIRECTORIES, CdiFiles } from "./cdi-files.js";
 import { DeviceHook } from "./hook.js";
 
+export { CDI_DIRECTORIES };
+
 /** A driver may write its file after flotillad has started, and writes it again when it is updated. */
 const SCAN_MS = 5_000;
 

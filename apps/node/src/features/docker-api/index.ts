@@ -7,6 +7,7 @@ import { CONFINED_PIN } from "../../state/confined.js";
 import { COPY_PIN } from "../../state/copy-pin.js";
 import { projectOfFile } from "../../state/project-of-file.js";
 import type { ResolveRequest } from "../../state/unit-resolver.js";
+import { devicesFeature } from "../devices/index.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { networkFeature } from "../network/index.js";
@@ -42,6 +43,7 @@ export const dockerApiFeature: FeatureDefinition<Feature, Needs> = {
   kinds: DOCKER_API_KINDS,
   followers: DOCKER_API_FOLLOWERS,
   needs: {
+    devices: devicesFeature,
     images: imagesFeature,
     network: networkFeature,
     projects: projectsFeature,
@@ -79,6 +81,7 @@ async function openDockerApi(
     const { units, presence } = await started;
     const { DockerApi } = await import("./endpoints/docker-api.js");
     return new DockerApi(context, {
+      directory,
       view,
       models,
       machineId,

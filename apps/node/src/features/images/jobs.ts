@@ -75,7 +75,10 @@ export interface ImageLocation {
 }
 
 /** The metadata of an image for one platform. */
-export type ImageDescription = Pick<ImageDetail, "id" | "platform" | "layers" | "config"> & {
+export type ImageDescription = Pick<
+  ImageDetail,
+  "id" | "platform" | "layers" | "config" | "origin"
+> & {
   readonly history: readonly ImageHistoryEntry[];
 };
 

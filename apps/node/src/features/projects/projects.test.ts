@@ -113,7 +113,7 @@ it("reserves a name for the project that has the longer name, and frees unused o
 it("keeps a restricted network for a project that is down, until another defines it", async () => {
   const world = await setUp();
   const { writer, ownership, registry, minutes, submit, put } = world;
-  await writer.declare("shop", { defines: { networks: ["back", "front"] } });
+  await writer.declare("shop", { defines: { network: ["back", "front"] } });
   await submit("shop", "web", "Network=back:internal=true\nNetwork=front", 0);
   const { createdAt } = ownership.project("shop");
   await put("declaration", "shop", { ...declarationOf("shop", world), createdAt, revision: 0 });
@@ -121,7 +121,7 @@ it("keeps a restricted network for a project that is down, until another defines
   await minutes(11);
   expect(writer.owned("shop")).toEqual(["network/back"]);
 
-  await writer.declare("blog", { defines: { networks: ["back"] } });
+  await writer.declare("blog", { defines: { network: ["back"] } });
   expect(ownership.ownerOf("network", "back")).toBe("blog");
 });
 

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
 import type { Client } from "@flotilla/client";
 import { matchContainers } from "@flotilla/client/docker";
-import type { FeatureContext } from "../../feature.js";
+import type { FeatureContext, RunningParts } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
 import { type DockerClient, shownTo } from "../access/clients.js";
 import { apiFor } from "../access/deputy.js";
@@ -10,6 +10,7 @@ import type { VariableSource } from "../access/variables.js";
 import type { RefusedCall } from "../refusals.js";
 import type { Catalog } from "../view/catalog.js";
 import type { Entry } from "../view/entries.js";
+import type { Runtimes } from "../view/runtimes.js";
 import type { UsageSampler } from "../view/usage.js";
 import type { Execs } from "./execs.js";
 
@@ -24,6 +25,8 @@ export interface Backend
       "config" | "directory" | "member" | "view" | "models" | "peers" | "machineId"
     > {
   readonly ownership: Ownership;
+  readonly units: Pick<RunningParts["units"], "probesOf">;
+  readonly runtimes: Promise<Runtimes>;
   readonly sampler: UsageSampler;
 }
 
@@ -73,11 +76,7 @@ export class Refusal extends DockerError {
 
 /** Sends a JSON body. */
 export function reply(response: ServerResponse, body: unknown, status = 200): void {
-  replyWith(response, `${JSON.stringify(body)}\n`, status);
-}
-
-/** Sends a body that is JSON already. */
-export function replyWith(response: ServerResponse, text: string, status = 200): void {
+  const text = `${JSON.stringify(body)}\n`;
   const length = Buffer.byteLength(text);
   response.writeHead(status, { "Content-Type": "application/json", "Content-Length": length });
   response.end(text);

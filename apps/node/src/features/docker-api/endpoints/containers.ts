@@ -6,8 +6,6 @@ import {
   portsOf,
   statusText,
 } from "@flotilla/client/docker";
-import { readsSettings } from "../access/clients.js";
-import { readSecretVariables } from "../access/variables.js";
 import type { Entry } from "../view/entries.js";
 import {
   type DockerCall,
@@ -16,7 +14,6 @@ import {
   findContainer,
   flag,
   reply,
-  replyWith,
   visible,
 } from "./call.js";
 import { byFlag, byLabel, byPattern, type FilterOf, readFilters, testOf } from "./filters.js";
@@ -26,9 +23,6 @@ const WORDS: Readonly<Record<string, readonly string[]>> = {
   status: ["created", "running", "paused", "restarting", "removing", "exited", "dead"],
   health: ["starting", "healthy", "unhealthy", "none"],
 };
-
-/** Traefik inspects every container after each event, although few have changed. */
-const inspections = new WeakMap<Entry, string>();
 
 /** `GET /containers/json`. */
 export const listContainers: Endpoint = (call) => {
@@ -43,21 +37,6 @@ export const listContainers: Endpoint = (call) => {
     Status: statusText(entry.details, now),
   }));
   reply(call.response, summaries);
-};
-
-/** `GET /containers/ID/json`. */
-export const inspect: Endpoint = async (call) => {
-  const { client, backend, response, signal } = call;
-  const entry = findContainer(call);
-  if (client.seesAllVariables && readsSettings(client, entry)) {
-    const variables = await readSecretVariables(entry, backend, signal);
-    return reply(response, inspectionOf(call, entry, variables));
-  }
-
-  const text = inspections.get(entry) ?? `${JSON.stringify(inspectionOf(call, entry))}\n`;
-  // The IDs of other containers can change while this one does not.
-  if (!entry.details.declared?.volumesFrom?.length) inspections.set(entry, text);
-  replyWith(response, text);
 };
 
 function isUp({ dockerState }: DockerDetails): boolean {
@@ -127,28 +106,4 @@ function summaryOf(entry: Entry): object {
   };
   summaries.set(details, summary);
   return summary;
-}
-
-function inspectionOf(call: DockerCall, entry: Entry, variables?: Record<string, string>): object {
-  const { details, createdAt, hostName } = entry;
-  const known = inspectContainer(details, variables);
-  return {
-    ...known,
-    Created: new Date(createdAt).toISOString(),
-    Config: { ...known.Config, Hostname: hostName },
-    HostConfig: { ...known.HostConfig, VolumesFrom: volumesFrom(call, details) },
-  };
-}
-
-/** Docker Compose replaces each service of `volumes_from` by the ID of its first container. */
-function volumesFrom(call: DockerCall, { declared, project }: DockerDetails): string[] | null {
-  if (!declared?.volumesFrom?.length) return null;
-  const replicas = visible(call)
-    .map(({ details }) => details)
-    .filter((other) => other.project === project && !other.isOneOff);
-
-  return declared.volumesFrom.flatMap((source) => {
-    const [service] = source.split(":");
-    return replicas.findLast((replica) => replica.service === service)?.id ?? [];
-  });
 }

@@ -10,7 +10,7 @@ vi.mock("../view/catalog.js", () => ({
 }));
 
 it("refuses a socket's further requests while too many are in progress, and serves the others", () => {
-  const api = new DockerApi({}, { units: {} });
+  const api = new DockerApi({ config: {} }, { units: {} });
   const refusals = [];
   const response = { setHeader() {}, writeHead: (status) => refusals.push(status), end() {} };
   const request = { method: "POST", url: "/containers/web/restart" };

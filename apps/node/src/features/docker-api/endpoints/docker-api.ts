@@ -8,6 +8,7 @@ import type { DockerClient } from "../access/clients.js";
 import type { Refusals, RefusedCall } from "../refusals.js";
 import { CONNECTIONS_MAX } from "../sockets/files.js";
 import { Catalog, type CatalogOptions } from "../view/catalog.js";
+import { findRuntimes } from "../view/runtimes.js";
 import { UsageSampler } from "../view/usage.js";
 import { API_VERSION, type Backend, DockerError, Refusal, reply } from "./call.js";
 import { Execs } from "./execs.js";
@@ -66,6 +67,8 @@ export class DockerApi {
       machineId,
       ownership,
       secrets,
+      units,
+      runtimes: findRuntimes(config),
       sampler,
     };
   }

@@ -38,6 +38,13 @@ export class Execs {
     return exec;
   }
 
+  /** Returns the IDs of a container's commands that have not exited. */
+  idsIn(container: string): string[] {
+    return [...this.#all.values()]
+      .filter(({ containerId, phase }) => containerId === container && phase !== "exited")
+      .map(({ id }) => id);
+  }
+
   get(id: string): Exec {
     const exec = this.#all.get(id);
     if (exec === undefined) throw new DockerError(404, `No such exec instance: ${id}`);

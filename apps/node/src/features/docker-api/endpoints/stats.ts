@@ -30,6 +30,11 @@ const BLOCK_IO = {
 /** The kernel counts these only under a CPU limit. */
 const NO_THROTTLING = { periods: 0, throttled_periods: 0, throttled_time: 0 };
 
+const NO_CPU_SAMPLE = {
+  cpu_usage: { total_usage: 0, usage_in_kernelmode: 0, usage_in_usermode: 0 },
+  throttling_data: NO_THROTTLING,
+};
+
 interface Limits {
   /** 0 if there is none. */
   readonly memoryBytes: number;
@@ -104,10 +109,23 @@ function statsObject({ details }: Entry, limits: Limits, usage?: Usage, previous
 }
 
 function cpuObject(usage: Usage | undefined, { hasCpuLimit }: Limits): object {
+  if (usage === undefined) return NO_CPU_SAMPLE;
+
+  const { modes, throttling } = usage.cpuCounters ?? {};
+  const byMode = modes && {
+    usage_in_kernelmode: modes.systemUsec * 1_000,
+    usage_in_usermode: modes.userUsec * 1_000,
+  };
+  const throttled = throttling && {
+    periods: throttling.periods,
+    throttled_periods: throttling.throttledPeriods,
+    throttled_time: throttling.throttledUsec * 1_000,
+  };
   return {
-    cpu_usage: { total_usage: usage?.cpuNs ?? 0 },
-    ...(usage && { system_cpu_usage: usage.systemNs, online_cpus: usage.cpus }),
-    ...(!hasCpuLimit && { throttling_data: NO_THROTTLING }),
+    cpu_usage: { total_usage: usage.cpuNs, ...byMode },
+    system_cpu_usage: usage.systemNs,
+    online_cpus: usage.cpus,
+    throttling_data: hasCpuLimit ? throttled : NO_THROTTLING,
   };
 }
 

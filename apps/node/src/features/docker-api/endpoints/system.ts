@@ -1,13 +1,14 @@
 import { existsSync } from "node:fs";
-import { readFile } from "node:fs/promises";
 import { availableParallelism, machine, release, totalmem } from "node:os";
-import { cgroupControllers } from "../../../cgroup-controllers.js";
 import { VERSION } from "../../../version.js";
 import { API_VERSION, type DockerCall, type Endpoint, reply, visible } from "./call.js";
+import { machineInfo } from "./machine-info.js";
 
 /** The release of Docker that has {@link API_VERSION}. Clients choose their workarounds by it. */
 const ENGINE_VERSION = "28.5.0+flotilla";
 const MIN_API_VERSION = "1.12";
+
+const NO_COMMIT = { ID: "N/A", Expected: "N/A" };
 
 /** The fields of `/info` that are the same on every machine. Drivers have the names of Docker's equivalents. */
 const COMMON_INFO = {
@@ -32,8 +33,10 @@ const COMMON_INFO = {
     Log: ["local"],
   },
   IndexServerAddress: "https://index.docker.io/v1/",
-  // Clients in Go dereference it.
-  RegistryConfig: {},
+  // There is no containerd, and Docker has `N/A` for a commit that it cannot tell.
+  ContainerdCommit: NO_COMMIT,
+  RuncCommit: NO_COMMIT,
+  InitCommit: NO_COMMIT,
   Swarm: {
     NodeID: "",
     NodeAddr: "",
@@ -56,6 +59,8 @@ export const version: Endpoint = ({ response, backend: { view, machineId } }) =>
   const Details = {
     ApiVersion: API_VERSION,
     MinAPIVersion: MIN_API_VERSION,
+    // A build records no time. Clients parse this one, which is Go's zero time.
+    BuildTime: "0001-01-01T00:00:00Z",
     GitCommit: "",
     GoVersion: "",
     Os: "linux",
@@ -79,8 +84,8 @@ export const info: Endpoint = async (call) => {
   const running = all.filter(({ dockerState }) => dockerState === "running").length;
   reply(call.response, {
     ...COMMON_INFO,
-    ...(await kernelInfo(machineId)),
-    ...unsetProxies(),
+    ...(await machineInfo(call)),
+    NEventsListener: call.catalog.events.followerCount,
     ID: machineId,
     Name: config.name,
     ServerVersion: ENGINE_VERSION,
@@ -92,6 +97,7 @@ export const info: Endpoint = async (call) => {
     MemTotal: totalmem(),
     SystemTime: new Date().toISOString(),
     OperatingSystem: "Flotilla",
+    OSVersion: VERSION,
     OSType: "linux",
     Architecture: machine(),
     KernelVersion: release(),
@@ -99,27 +105,3 @@ export const info: Endpoint = async (call) => {
     DockerRootDir: config["data-dir"],
   });
 };
-
-async function kernelInfo(machineId: string): Promise<object> {
-  const controllers = await cgroupControllers(machineId);
-  const limitsCpu = controllers.includes("cpu");
-  const forwarding = await readFile("/proc/sys/net/ipv4/ip_forward", "utf8").catch(() => undefined);
-  return {
-    MemoryLimit: controllers.includes("memory"),
-    PidsLimit: controllers.includes("pids"),
-    CpuCfsPeriod: limitsCpu,
-    CpuCfsQuota: limitsCpu,
-    CPUShares: limitsCpu,
-    ...(forwarding !== undefined && { IPv4Forwarding: forwarding.trim() === "1" }),
-  };
-}
-
-/** A proxy that is set stays absent, because its URL may have a password. */
-function unsetProxies(): object {
-  const isUnset = (name: string): boolean => !process.env[name] && !process.env[name.toLowerCase()];
-  return {
-    ...(isUnset("HTTP_PROXY") && { HttpProxy: "" }),
-    ...(isUnset("HTTPS_PROXY") && { HttpsProxy: "" }),
-    ...(isUnset("NO_PROXY") && { NoProxy: "" }),
-  };
-}

@@ -1,9 +1,10 @@
 import type { DockerClient } from "../access/clients.js";
 import { DockerError, type Endpoint, Refusal } from "./call.js";
-import { inspect, listContainers } from "./containers.js";
+import { listContainers } from "./containers.js";
 import { events } from "./events.js";
 import { createExec, inspectExec, resizeExec, startExec } from "./exec.js";
 import { getImage, listImages } from "./images.js";
+import { inspect } from "./inspect.js";
 import { kill, restart, start, stop } from "./lifecycle.js";
 import { logs } from "./logs.js";
 import { getNetwork, listNetworks } from "./networks.js";

@@ -1,5 +1,5 @@
 import { type DockerVolume, dockerVolumes, inspectVolume } from "@flotilla/client/docker";
-import { listVolumes } from "../../volumes/index.js";
+import { volumeCopies } from "../view/volume-copies.js";
 import { type DockerCall, DockerError, type Endpoint, reply, visible } from "./call.js";
 import { byFlag, byLabel, byPattern, readFilters, testOf } from "./filters.js";
 
@@ -26,7 +26,7 @@ function volumesOf(call: DockerCall): DockerVolume[] {
   const { client, backend } = call;
   const ownerOf = (name: string): string | undefined => backend.ownership.ownerOf("volume", name);
   const all = dockerVolumes({
-    copies: listVolumes(backend).filter(({ machine }) => (client.machine ?? machine) === machine),
+    copies: volumeCopies(backend).filter(({ machine }) => (client.machine ?? machine) === machine),
     hasUnit: (unit) => backend.view.units.has(unit),
     ownerOf,
   });
@@ -39,5 +39,5 @@ function volumesOf(call: DockerCall): DockerVolume[] {
 
 /** Docker's schema requires these fields, and generated clients reject a volume without them. */
 function volumeObject(volume: DockerVolume): object {
-  return { ...inspectVolume(volume), Mountpoint: "", Options: null };
+  return { ...inspectVolume(volume), Mountpoint: volume.path ?? "", Options: null };
 }

@@ -7,16 +7,16 @@ import type { StateRecord } from "../../../state/records.js";
 import type { FeatureContext, RunningParts } from "../../feature.js";
 import type { Images } from "../../images/index.js";
 import type { Ownership } from "../../projects/index.js";
-import { listVolumes } from "../../volumes/index.js";
 import { CONTAINER_TOPICS } from "../followers.js";
 import { type Entry, type EntrySource, entriesOf } from "./entries.js";
 import { EventLog } from "./event-log.js";
 import { changesBetween } from "./events.js";
 import { ImageConfigs } from "./image-configs.js";
+import { volumeCopies } from "./volume-copies.js";
 
 /** The parts of the daemon that {@link Catalog} reads. */
 export interface CatalogOptions
-  extends Pick<FeatureContext, "view" | "models" | "machineId">,
+  extends Pick<FeatureContext, "view" | "models" | "directory" | "machineId">,
     Pick<RunningParts, "units" | "presence"> {
   readonly ownership: Ownership;
   readonly images: Pick<Images, "configOf">;
@@ -44,7 +44,7 @@ export class Catalog {
   readonly #unsubscribe: readonly (() => void)[];
   readonly #ready: Promise<void>;
   #entries: ReadonlyMap<string, Entry> = new Map();
-  #volumes: { readonly version: number; readonly anonymous: VolumeInfo[] } | undefined;
+  #volumes: { readonly version: number; readonly copies: VolumeInfo[] } | undefined;
   #pending: NodeJS.Immediate | undefined;
   #isAnnouncing = false;
 
@@ -61,7 +61,7 @@ export class Catalog {
       ownership,
       reader: new UnitReader(view, models, { reason: () => undefined }),
       images: this.#images,
-      volumes: () => this.#anonymousVolumes(),
+      volumes: () => this.#volumeCopies(),
       unpublished: (unit, machine) => this.#unpublished(unit, machine),
     };
     this.#unsubscribe = [view.onChange(changed), units.supervisor.onChange(changed)];
@@ -160,7 +160,7 @@ export class Catalog {
     inputs.push(...(states.get(name)?.values() ?? []));
     for (const { machine = "", details } of entries) {
       inputs.push(
-        view.versionOf("volumeCopy", "owner"),
+        view.versionOf("volume", "volumeCopy", "owner"),
         records.declaration.get(details.project ?? ""),
       );
       const attachment = records.attachment.get(`${details.unit.pod ?? name}/${machine}`);
@@ -169,13 +169,12 @@ export class Catalog {
     return inputs;
   }
 
-  #anonymousVolumes(): VolumeInfo[] {
-    const version = this.#options.view.versionOf("volumeCopy");
+  #volumeCopies(): VolumeInfo[] {
+    const version = this.#options.view.versionOf("volume", "volumeCopy");
     if (this.#volumes?.version !== version) {
-      const anonymous = listVolumes(this.#options).filter((one) => one.anonymous);
-      this.#volumes = { version, anonymous };
+      this.#volumes = { version, copies: volumeCopies(this.#options) };
     }
-    return this.#volumes.anonymous;
+    return this.#volumes.copies;
   }
 
   /** Without a quorum the view keeps the last published states, while containers go on restarting. */

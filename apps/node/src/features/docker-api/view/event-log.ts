@@ -20,6 +20,10 @@ export class EventLog {
     return this.#kept;
   }
 
+  get followerCount(): number {
+    return this.#followers.size;
+  }
+
   add(changes: readonly Change[]): void {
     for (const change of changes) {
       const now = BigInt(Date.now()) * 1_000_000n;

@@ -1,10 +1,11 @@
-import { readFileSync } from "node:fs";
 import { totalmem } from "node:os";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { readText } from "@flotilla/client";
+import type { CpuCounters } from "@flotilla/container";
 import type { Supervisor } from "@flotilla/supervisor";
 import { lacksMemoryController } from "../../../cgroup-controllers.js";
 import type { FeatureContext } from "../../feature.js";
+import { readProc } from "./read-proc.js";
 
 /** Gives the counters of the named containers of one machine. */
 export const USAGE_ROUTE = "POST /flotilla/v1/local/docker-socket/usage";
@@ -14,6 +15,7 @@ export interface Usage {
   /** Milliseconds since the epoch. */
   readonly at: number;
   readonly cpuNs: number;
+  readonly cpuCounters?: CpuCounters | undefined;
   /** The time of all processors since the boot, including their idle time. */
   readonly systemNs: number;
   readonly cpus: number;
@@ -51,9 +53,9 @@ export async function readUsage(
     if (index % BATCH === BATCH - 1) machine = await nextTurn().then(machineCounters);
     const status = await supervisor.status(unit).catch(() => undefined);
     if (!status?.mainPid) continue;
-    const { cpuUsec = 0, memoryBytes = 0, tasks = 0, mainPid, address } = status;
+    const { cpuUsec = 0, cpuCounters, memoryBytes = 0, tasks = 0, mainPid, address } = status;
     const interfaces = address === undefined ? {} : interfacesOf(mainPid);
-    const counters = { cpuNs: cpuUsec * 1_000, memoryBytes, tasks, interfaces };
+    const counters = { cpuNs: cpuUsec * 1_000, cpuCounters, memoryBytes, tasks, interfaces };
     usages.push([unit, { ...machine, ...counters, ignoresMemoryLimit }]);
   }
   return Object.fromEntries(usages);
@@ -74,15 +76,6 @@ function interfacesOf(pid: number): Usage["interfaces"] {
       .filter(([, name]) => name !== "lo")
       .map(([, name, columns = ""]) => [name, columns.split(/ +/).map(Number)]),
   );
-}
-
-/** The kernel generates these files from memory, so a synchronous read is the cheapest. */
-function readProc(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    return "";
-  }
 }
 
 /** Samples containers in batches, so that all streams together cost one call to each machine a second. */

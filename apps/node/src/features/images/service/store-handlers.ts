@@ -1,4 +1,5 @@
-import type { ImageHistoryEntry } from "@flotilla/client";
+import type { ImageDetail, ImageHistoryEntry } from "@flotilla/client";
+import type { ImageConfig } from "@flotilla/image";
 import { formatPlatform, type ImageStore, type ResolvedImage } from "@flotilla/image";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import { parseCertificates } from "@flotilla/image/registry";
@@ -34,6 +35,7 @@ export function storeHandlers(store: ImageStore, transfers: Transfers): Pick<Han
         platform: formatPlatform(image.config),
         layers: image.layers.map(({ digest, size }) => ({ digest, size })),
         config: { ...image.config.config },
+        origin: originOf(image.config),
         history: historyOf(image),
       };
     },
@@ -104,4 +106,16 @@ function historyOf({ config, layers }: ResolvedImage): ImageHistoryEntry[] {
     size: step.empty_layer ? 0 : (sizes.shift() ?? 0),
   }));
   return [...steps, ...sizes.map((size) => ({ createdBy: "", comment: "", size }))].reverse();
+}
+
+/** Docker adds two fields to the OCI configuration, and otherwise shows the last step's comment. */
+function originOf(
+  config: ImageConfig & { comment?: unknown; docker_version?: unknown },
+): NonNullable<ImageDetail["origin"]> {
+  const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
+  return {
+    author: textOf(config.author),
+    comment: textOf(config.comment || config.history?.at(-1)?.comment),
+    dockerVersion: textOf(config.docker_version),
+  };
 }
