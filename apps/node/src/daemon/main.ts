@@ -10,6 +10,7 @@ import { raiseCpuPriority } from "../cpu-priority.js";
 import { NodeError } from "../errors.js";
 import { notifyReady, takeNotifySocket } from "../notify-ready.js";
 import { protectFromOom } from "../oom-score.js";
+import { dropAllocatorVariables } from "./allocator.js";
 import { type Environment, type Invocation, parseArguments } from "./arguments.js";
 import { compactHeapSoon } from "./compact-heap.js";
 import { type ConfigSource, configSource } from "./config-source.js";
@@ -134,6 +135,7 @@ async function run(
 ): Promise<number> {
   const { unknown, onUp } = options;
   const notifySocket = takeNotifySocket();
+  dropAllocatorVariables(process.env);
   protectFromOom();
   // Imported late, so that a bad option, --help and --version need not load the whole daemon.
   const [{ pino }, { createNode }] = await Promise.all([import("pino"), import("./node.js")]);

@@ -107,6 +107,8 @@ export class Server {
     const files = [...(await secrets.list("secret")), ...(await secrets.list("config"))];
     return {
       "memory, MiB": this.#machine.megabytes(),
+      "daemon's memory, MiB": this.#machine.megabytes("bin/flotillad"),
+      "image service's memory, MiB": this.#machine.megabytes("image-service.js"),
       "disk, MiB": await this.#mebibytesIn(this.#data, join(this.#directory, "var")),
       "store, MiB": await this.#mebibytesIn(join(this.#data, "store")),
       "images, MiB": await this.#mebibytesIn(join(this.#data, "images")),
@@ -127,6 +129,8 @@ export class Server {
 
   #startDaemon(...args: string[]): void {
     const variables = [
+      // The service that `init` installs sets this.
+      "MALLOC_MMAP_THRESHOLD_=131072",
       `NODE_OPTIONS=--import=${join(PROGRAMS, "bench-age-preload.js")}`,
       `SKIPPED_TIME_FILE=${join(this.#directory, "skipped")}`,
     ];

@@ -88,10 +88,11 @@ export class Machine implements AsyncDisposable {
     return this.#pids().filter((pid) => this.#isSleeper(pid)).length;
   }
 
-  /** Returns the proportional set size of all processes but the sleepers, in MiB. */
-  megabytes(): number {
+  /** Returns the proportional set size in MiB of all processes but the sleepers, or of those that run `program`. */
+  megabytes(program = ""): number {
     const kilobytes = this.#pids()
       .filter((pid) => !this.#holders.includes(pid) && !this.#isSleeper(pid))
+      .filter((pid) => this.#read(pid, "cmdline").includes(program))
       .map((pid) => Number(/^Pss:\s+(\d+)/m.exec(this.#read(pid, "smaps_rollup"))?.[1] ?? 0));
     return kilobytes.reduce((sum, each) => sum + each, 0) / 1_024;
   }

@@ -7,6 +7,7 @@ import { OPTIONS } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
 import { readIfPresent, writeDurably } from "../../pki/files.js";
+import { ALLOCATOR_VARIABLES } from "../allocator.js";
 import { pathOf as setupPath } from "./saved-setup.js";
 
 const MARKER = "# Written by flotillad init or join. Change it with: systemctl edit";
@@ -21,6 +22,7 @@ export function serviceUnit(command: readonly string[], path: string, setupFile:
     : `# With an emptied data directory, flotillad would start a new cluster of one.
 ConditionPathExists=${setupFile.replaceAll("%", "%%")}
 `;
+  const allocator = Object.entries(ALLOCATOR_VARIABLES).map((pair) => pair.join("="));
   return `${MARKER}
 [Unit]
 Description=Flotilla
@@ -37,6 +39,8 @@ TimeoutStartSec=infinity
 ExecStart=${command.map((word, i) => quote(i === 0 ? word : word.replaceAll("$", "$$$$"))).join(" ")}
 ExecReload=/bin/kill -HUP $MAINPID
 Environment=${quote(`PATH=${path}`)}
+# glibc returns large buffers to the system. Units do not inherit this.
+Environment=${allocator.join(" ")}
 Restart=always
 RestartSec=1
 # The machine was removed from the cluster.

@@ -14,6 +14,8 @@ const IDLE_MS = 300_000;
 /** A process that a build or a pull has grown to this size exits much sooner. A new one takes 0.2 s to start. */
 const GROWN_BYTES = 100 * 1024 * 1024;
 const GROWN_IDLE_MS = 4_000;
+/** On a machine that is never idle, the process would keep growing. After this many jobs, it exits between two. */
+const JOBS_PER_PROCESS = 100;
 const RESPONSE_MS = 120_000;
 /** Characters of the process's standard error that are kept to explain its exit. */
 const STDERR_LIMIT = 2_000;
@@ -23,6 +25,7 @@ interface Running {
   readonly ready: Promise<unknown>;
   /** Resolves to the reason. */
   readonly exited: Promise<string>;
+  jobsStarted: number;
 }
 
 /**
@@ -91,6 +94,7 @@ export class ImageService {
       await this.#previous;
       if (this.#isClosed) throw new JobError("unavailable", "flotillad is shutting down");
       this.#running ??= this.#start();
+      this.#running.jobsStarted++;
       await this.#running.ready;
       return await work();
     } catch (error) {
@@ -103,8 +107,13 @@ export class ImageService {
       const message = `the image service did not finish the job: ${error.message}`;
       throw new JobError("unavailable", message, "see flotillad's log, then try again");
     } finally {
-      if (--this.#jobs === 0) this.#idle = setTimeout(() => this.#onIdle(), GROWN_IDLE_MS).unref();
+      if (--this.#jobs === 0) this.#onLastJobDone();
     }
+  }
+
+  #onLastJobDone(): void {
+    if ((this.#running?.jobsStarted ?? 0) >= JOBS_PER_PROCESS) this.#stop();
+    else this.#idle = setTimeout(() => this.#onIdle(), GROWN_IDLE_MS).unref();
   }
 
   #onIdle(): void {
@@ -133,7 +142,8 @@ export class ImageService {
       }
       throw new JobError("failed", `cannot start the image service: ${reason}`);
     });
-    return { child, exited, ready: Promise.race([once(child.stdout, "data"), failed]) };
+    const ready = Promise.race([once(child.stdout, "data"), failed]);
+    return { child, exited, ready, jobsStarted: 0 };
   }
 
   #stop(): void {
