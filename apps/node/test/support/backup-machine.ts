@@ -1,20 +1,32 @@
-import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, realpathSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { mkdirSync, mkdtempSync, realpathSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { canMount } from "@flotilla/test-support/abilities";
 import { onTestFinished } from "vitest";
 import { workDirectory } from "../../src/features/backups/credentials.js";
 import { listItems } from "../../src/features/backups/items.js";
 import { Saver } from "../../src/features/backups/machine/saver.js";
 import { Restic } from "../../src/features/backups/restic/restic.js";
 import { restoreFiles } from "../../src/features/backups/restic/transfer.js";
+import { canCopyLive } from "../../src/features/volumes/index.js";
 import { modelOf } from "../../src/state/ties.js";
 import { startBackupState } from "./backup-state.js";
 
 const TAGS = { cluster: "c", lineage: "l", backup: "b", began: "2030-01-01", items: "1" };
 const { signal } = new AbortController();
 const nothing = async () => {};
+
+/** It probes a new directory, because any mount of another test disqualifies /tmp itself. */
+function canCopyTemporaryFiles(): Promise<boolean> {
+  const probe = mkdtempSync(join(tmpdir(), "flotilla-probe-"));
+  return canCopyLive(probe).finally(() => rmdirSync(probe));
+}
+
+export const canSave: boolean =
+  canMount && spawnSync("restic", ["version"]).status === 0 && (await canCopyTemporaryFiles());
+if (!canSave) console.warn("skipped: needs root, restic, and ext4, XFS or btrfs in /tmp");
 
 function stepOf(args: string[]): string {
   if (args.some((word) => word.startsWith("confirms="))) return "confirm";

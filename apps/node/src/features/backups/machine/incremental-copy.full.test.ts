@@ -1,15 +1,12 @@
 import { existsSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { waitFor } from "@flotilla/test-support";
-import { canMount } from "@flotilla/test-support/abilities";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { installedBuilds } from "../../../../../../scripts/tested-programs.mjs";
-import { startBackupMachine } from "../../../../test/support/backup-machine.js";
-import { canCopyLive, RESERVE_BYTES } from "../../volumes/index.js";
+import { canSave, startBackupMachine } from "../../../../test/support/backup-machine.js";
+import { RESERVE_BYTES } from "../../volumes/index.js";
 import { isAmong, listSnapshots, withoutIncomplete } from "../restic/snapshots.js";
 import { Skeletons } from "./skeletons.js";
 
-const canSave = canMount && (await canCopyLive(tmpdir()));
 const { signal } = new AbortController();
 
 /** Nine files of 1 MiB, which only their inodes tell apart, and some odd ones. */

@@ -1,13 +1,6 @@
-import { spawnSync } from "node:child_process";
-import { tmpdir } from "node:os";
-import { canMount } from "@flotilla/test-support/abilities";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { startBackupMachine } from "../../../../test/support/backup-machine.js";
-import { canCopyLive, LiveCopy, RESERVE_BYTES } from "../../volumes/index.js";
-
-const canSave =
-  canMount && spawnSync("restic", ["version"]).status === 0 && (await canCopyLive(tmpdir()));
-if (!canSave) console.warn("skipped: needs root, restic, and ext4, XFS or btrfs in /tmp");
+import { canSave, startBackupMachine } from "../../../../test/support/backup-machine.js";
+import { LiveCopy, RESERVE_BYTES } from "../../volumes/index.js";
 
 const SAVED = { key: expect.any(String), snapshot: expect.any(String), bytes: expect.any(Number) };
 /** These tests are about the order of the steps, so they restore nothing. */
