@@ -147,6 +147,25 @@ describe.runIf(canBackUp && hasPrograms)(
       expect(await onHost("sqlite3 /mnt/app.db 'SELECT count(*) FROM t'")).toBe("100\n");
     });
 
+    it("prints where the restore of a volume has moved a container's log", async () => {
+      const model = (...mounts) => ({
+        services: { app: sleeper(...mounts, ...HOST_PROGRAMS) },
+        volumes: { data: {} },
+      });
+      const sqlite = "flotilla compose exec -T app /usr/bin/sqlite3";
+      const project = await up("diary", model("data:/data"));
+      await project.ok(`${sqlite} /data/app.db 'PRAGMA journal_mode=WAL; CREATE TABLE t (n)'`);
+      await cluster.ok("backup", "run");
+
+      const volume = { subpath: "app.db" };
+      await up("diary", model({ type: "volume", source: "data", target: "/app.db", volume }));
+      await project.run(`${sqlite} /app.db 'INSERT INTO t VALUES (0)' '.shell kill -9 $PPID'`);
+      const { stdout, stderr } = await cluster.flotilla("backup", "restore", "diary_data");
+      expect(stdout).toContain("an orphaned copy of diary_data");
+      const [, kept] = /journals of diary_data to (\S+) on n1/.exec(stderr) ?? [];
+      expect(await onHost(`ls ${kept}/*`)).toContain("app.db-wal");
+    });
+
     it("takes a checkpoint although the Redis of another project does not answer", async () => {
       const project = await up("shop", {
         services: { app: sleeper("data:/data") },

@@ -173,7 +173,7 @@ async function openData(
   const disk = new CheckpointDisk(volumes.local, resolve(directory.path));
   const flusher = new Flusher(directory.commands);
   const machine = { view, models, holds, flusher, freeze: volumes.freeze, layerOf: images.layerOf };
-  const sessions = new Sessions({ ...machine, machineId, disk, closing: closing.signal });
+  const sessions = new Sessions({ ...machine, machineId, log, disk, closing: closing.signal });
   const places = new PlaceReports({
     store,
     keys,

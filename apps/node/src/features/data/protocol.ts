@@ -45,6 +45,8 @@ export interface Report {
   readonly jobs?: readonly string[];
   /** The paths that keep the files which a restore has replaced, by the target's name. */
   readonly earlier?: Readonly<Record<string, readonly string[]>>;
+  /** The directory to which a restore has moved the SQLite journals of containers, by the target's name. */
+  readonly journals?: Readonly<Record<string, string>>;
 }
 
 /** Sends a request to a machine. Only `check`, `estimate`, `quiesce`, `precopy`, `renew` and `settle` can be repeated. */

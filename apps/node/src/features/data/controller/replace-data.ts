@@ -7,6 +7,7 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import { nested, transactions } from "../../../state/guarded-writes.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp, unchanged } from "../../../state/registry.js";
+import { nameOfMachine } from "../../../state/roster.js";
 import { holdsNothing, runOf } from "../../../state/run.js";
 import { REQUEST_BYTES } from "../../../store/node-store.js";
 import { txnOpsMax } from "../../../store/txn-limit.js";
@@ -277,16 +278,20 @@ async function drop(options: ReplaceOptions, id: string, record: CheckpointRecor
 /** Has the machines install the committed targets. Returns the paths that keep replaced files. */
 async function install(
   options: ReplaceOptions,
-  { id, targets, signal }: Replacement,
+  { id, targets, signal, report }: Replacement,
   record: CheckpointRecord,
 ): Promise<Map<string, readonly string[]>> {
   const staged = { from: id, targets: [...targets], committed: true };
   const committed: CheckpointRecord = { ...record, state: "discarded", staged };
   const earlier = new Map<string, readonly string[]>();
   const installs = machinesOf(committed).map(async (machine) => {
-    const report = await askMachine(options, machine, "settle", id, committed, signal);
-    for (const [name, paths] of Object.entries(report.earlier ?? {})) {
+    const settled = await askMachine(options, machine, "settle", id, committed, signal);
+    for (const [name, paths] of Object.entries(settled.earlier ?? {})) {
       earlier.set(`${machine}/${name}`, paths);
+    }
+    for (const [name, path] of Object.entries(settled.journals ?? {})) {
+      const place = `${path} on ${nameOfMachine(options.view, machine)}`;
+      report(`moved the earlier SQLite journals of ${name} to ${place}`);
     }
   });
   await Promise.all(installs).catch((error: unknown) => {

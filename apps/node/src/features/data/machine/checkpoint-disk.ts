@@ -287,6 +287,12 @@ export class CheckpointDisk {
     await moveJournalsAside(journals, places, signal);
   }
 
+  /** Returns the directory with those journals of a target that could not stay beside their database, if any. */
+  async findKeptJournals(id: string, target: Target): Promise<string | undefined> {
+    const directory = this.#journalsOf(id, target);
+    return (await typeOf(directory)) === "missing" ? undefined : directory;
+  }
+
   /**
    * Makes a committed target usable: it reports the new volume copy, or puts the files in place. No unit
    * may use the target meanwhile. It can be repeated. Returns the paths that keep replaced files.
@@ -309,9 +315,7 @@ export class CheckpointDisk {
     }
 
     const replacement = await this.#openReplacement(id, inPlace, restore, signal, target);
-    const kept = await replacement.install();
-    const journals = this.#journalsOf(id, target);
-    return (await typeOf(journals)) === "missing" ? kept : [...kept, journals];
+    return replacement.install();
   }
 
   /** Deletes a target that was not committed, however far it was staged. It can be repeated. */

@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { startBackupState } from "../../../../test/support/backup-state.js";
 import { CheckpointDisk } from "./checkpoint-disk.js";
 import { STAGED } from "./marks.js";
@@ -38,15 +38,17 @@ async function commit(content: string, more = {}) {
   };
   await cluster.put("checkpoint", ID, record);
 
+  const log = { warn: vi.fn() };
   const sessions = new Sessions({
     ...cluster,
+    log,
     machineId: "m2",
     holds: { block: () => {} },
     disk: new CheckpointDisk({}, `${root}/node`),
     layerOf: () => `${root}/layer`,
     closing: signal,
   });
-  return { cluster, path, sh, settle: () => sessions.run("settle", ID, record, signal) };
+  return { cluster, log, path, sh, settle: () => sessions.run("settle", ID, record, signal) };
 }
 
 it.for(["new", "old"])(
@@ -63,10 +65,11 @@ it.for(["new", "old"])(
 );
 
 it("moves the log aside in a rollback, but not the next one at a late request", async () => {
-  const { cluster, sh, settle } = await commit("new");
+  const { cluster, log, sh, settle } = await commit("new");
   await settle();
   expect(sh("ls layer")).toBe("");
   expect(sh(`ls node/replaced-journals/${ID}/*/app.service`)).toBe("app.db-shm\napp.db-wal");
+  expect(log.warn.mock.lastCall[0].path).toBe(sh(`realpath node/replaced-journals/${ID}/*`));
 
   await cluster.remove("checkpoint", ID);
   sh(LEAVE_LOG);

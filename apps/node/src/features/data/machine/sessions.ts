@@ -21,7 +21,9 @@ import type { UnitFilter } from "./holds.js";
 import type { Source } from "./in-place.js";
 
 /** The parts of the daemon that {@link Sessions} uses. */
-export interface SessionOptions extends Pick<FeatureContext, "machineId">, CheckpointMachine {
+export interface SessionOptions
+  extends Pick<FeatureContext, "machineId" | "log">,
+    CheckpointMachine {
   /** Aborts when the daemon ends. */
   readonly closing: AbortSignal;
 }
@@ -224,10 +226,11 @@ export class Sessions {
     const depth = ({ inPlace }: Target): number => (restore ? (inPlace?.path?.length ?? 0) : 0);
     const targets = (staged?.targets ?? []).toSorted((a, b) => depth(b) - depth(a));
     const earlier: Record<string, readonly string[]> = {};
+    const journals: Record<string, string> = {};
     for (const target of targets) {
       if (staged?.committed) {
-        const journals = await this.#staleJournals(id, target);
-        if (journals.length > 0) await disk.keepJournals(id, target, journals, closing, restore);
+        const kept = await this.#keepJournals(id, target, restore);
+        if (kept !== undefined) journals[target.name] = kept;
         earlier[target.name] = await disk.install(id, target, closing, restore);
       } else {
         await disk.drop(id, target, closing, restore);
@@ -235,7 +238,23 @@ export class Sessions {
     }
 
     if (state === "discarded") await disk.delete(id, parts, closing);
-    return restore ? { earlier } : {};
+    return restore ? { earlier, journals } : {};
+  }
+
+  /** Moves a target's stale journals aside. Returns their directory, also if an earlier request has moved them. */
+  async #keepJournals(
+    id: string,
+    target: Target,
+    restore: CheckpointRecord["restore"],
+  ): Promise<string | undefined> {
+    const { disk, log, closing } = this.#options;
+    const journals = await this.#staleJournals(id, target);
+    if (journals.length > 0) await disk.keepJournals(id, target, journals, closing, restore);
+
+    const path = await disk.findKeptJournals(id, target);
+    // No command waits for the report of a rollback.
+    if (path) log.warn({ data: target.name, path }, "kept the SQLite journals of replaced data");
+    return path;
   }
 
   /** Lists the journals that containers still have of the databases which a target replaces. */
