@@ -94,6 +94,7 @@ export { isBatchOrOneOff, runningJobs } from "./jobs.js";
 export { Capture, type CaptureSource } from "./machine/capture/capture.js";
 export { type Copy, copyInSteps } from "./machine/capture/copy.js";
 export { whileInUse } from "./machine/capture/mapped-writes.js";
+export { copyWhole } from "./machine/capture/whole-copy.js";
 export { choosePauseNow } from "./machine/capture/writers.js";
 export { copyFiles, erase, moveContents, resolvePath } from "./machine/files.js";
 export type { Hold } from "./machine/holds.js";

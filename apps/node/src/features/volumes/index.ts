@@ -31,6 +31,7 @@ import { snapshotFindings } from "./snapshots/findings.js";
 import { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapshots/pool.js";
 import { storedVolumes } from "./stored-data.js";
 
+export { pack, unpack } from "./archive.js";
 export { allModels, dataIdOf, findVolume, listVolumes, unknownVolume } from "./catalog.js";
 export { moveBlockers } from "./claims.js";
 export { attempt, conflict, waitUntil } from "./context.js";

@@ -1,12 +1,10 @@
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
-import { messageOf } from "@flotilla/internal";
-import { NodeError } from "../../../errors.js";
 import {
   type CaptureSource,
   type Copy,
-  copyFiles,
   copyInSteps,
+  copyWhole,
   erase,
   mountsWithin,
 } from "../../data/index.js";
@@ -151,21 +149,5 @@ export class ItemCopies {
       finish: () => uploader.uploadFiles(item, "freeze", { localCopy: target, signal }),
       [Symbol.asyncDispose]: () => erase(target, new AbortController().signal),
     });
-  }
-}
-
-async function copyWhole(source: string, target: string, signal: AbortSignal): Promise<void> {
-  try {
-    await copyFiles(source, target, signal);
-  } catch (error) {
-    if (!messageOf(error).includes("No such file or directory")) throw error;
-    throw new NodeError(
-      "failed",
-      `a program outside the cluster changed ${source} while it was copied`,
-      {
-        hint: "set x-flotilla: { backup: live } on its mount",
-        cause: error,
-      },
-    );
   }
 }
