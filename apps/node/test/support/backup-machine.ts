@@ -88,7 +88,7 @@ export async function startBackupMachine({
     supervisor: { list: () => [], status: () => undefined },
     data: { ...machine, machine, sessions: { isInstalling: () => false } },
     volumes: {
-      local: { recordOf: () => ({}), expect: filesOf },
+      local: { recordOf: () => ({}), expect: filesOf, disk: { pathOf: filesOf } },
       pool: { holds: () => true, unshippable: () => [], pathOf: filesOf, delete: nothing },
       capture: (copies) => step("snapshot", copies)(),
     },

@@ -93,6 +93,7 @@ export { choiceOf, type Entry, entriesOf, hasChoice, splitName } from "./entries
 export { isBatchOrOneOff, runningJobs } from "./jobs.js";
 export { Capture, type CaptureSource } from "./machine/capture/capture.js";
 export { type Copy, copyInSteps } from "./machine/capture/copy.js";
+export { findHiddenJournal } from "./machine/capture/journals.js";
 export { whileInUse } from "./machine/capture/mapped-writes.js";
 export { copyWhole } from "./machine/capture/whole-copy.js";
 export { choosePauseNow } from "./machine/capture/writers.js";

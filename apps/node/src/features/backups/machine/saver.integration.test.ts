@@ -103,6 +103,23 @@ describe.runIf(canSave)("a machine's share of a backup", { timeout: 120_000 }, (
   });
 
   it.for([
+    ["SQLite format 3", "docker-engine", "", true],
+    ["SQLite format 3", "docker-engine", ",readonly", false],
+    ["SQLite format 3", "containers", "", false],
+    ["Another format", "docker-engine", "", false],
+  ])("judges a single file in %s with %s%s", async ([header, capability, option, isPartial]) => {
+    const { cluster, save, sh } = await start({ volumes: ["data", "other"] });
+    const machine = cluster.view.machines.get("m2").value;
+    const capabilities = [...machine.capabilities, capability];
+    await cluster.put("machine", "m2", { ...machine, capabilities });
+    await cluster.unit("app", `Mount=type=volume,source=data,subpath=db,target=/app.db${option}`);
+    sh(`printf '${header}\\0' | tee data/db >other/db`);
+
+    const problem = isPartial ? expect.stringContaining("/app.db may be in a journal") : undefined;
+    expect(await save("stop")).toEqual({ data: { ...SAVED, problem }, other: SAVED });
+  });
+
+  it.for([
     ["a log", "printf '\\067\\177\\006\\202' >layer/data-wal", true],
     ["a rollback journal", "printf '\\331\\325\\005\\371' >layer/data-journal", true],
     ["an empty log", ": >layer/data-wal", false],

@@ -1,5 +1,5 @@
 import { NodeError } from "../../../errors.js";
-import { Capture } from "../../data/index.js";
+import { Capture, findHiddenJournal } from "../../data/index.js";
 import { errorText, type Job } from "../context.js";
 import { groupsOf } from "../groups.js";
 import type { Item } from "../items.js";
@@ -146,6 +146,14 @@ export class Saver {
     );
   }
 
+  /** Makes an item's backup partial unless it is certain that a Docker Engine has no journal of it. */
+  async #noteHiddenJournal(item: Item): Promise<void> {
+    const { data, volumes } = this.#machine;
+    const finder = { ...data.machine, volumeDisk: volumes.local.disk };
+    const problem = await findHiddenJournal(finder, item).catch((error: unknown) => error);
+    if (problem) this.#uploader.problems.set(item.key, errorText(problem));
+  }
+
   /** Saves sources from one instant, and records an outcome for each. */
   async #capture(sources: readonly ItemSource[]): Promise<void> {
     const machine = this.#machine;
@@ -163,6 +171,7 @@ export class Saver {
       },
       onJournal: ({ key }, error) => void uploader.problems.set(key, errorText(error)),
     });
+    for (const { data } of sources) await this.#noteHiddenJournal(data);
     await capture.precopy();
 
     const stopping = machine.holds

@@ -1,7 +1,11 @@
 import { constants, lstat, open, realpath } from "node:fs/promises";
 import { join, posix } from "node:path";
 import { NodeError } from "../../../../errors.js";
-import type { Overlap } from "../../map.js";
+import { DOCKER_ENGINE } from "../../../../state/docker-engine.js";
+import type { FeatureContext } from "../../../feature.js";
+import type { CapturedData } from "../../capture-choice.js";
+import { DataMap, type Overlap } from "../../map.js";
+import { type MountFinder, mountsSqliteFile } from "../find-database-files.js";
 
 /**
  * The suffixes of SQLite's journals, and the first bytes of one that is in effect. A finished one is deleted,
@@ -9,6 +13,8 @@ import type { Overlap } from "../../map.js";
  */
 const JOURNALS = { "-wal": "377f06", "-journal": "d9d505" };
 const MAGIC_BYTES = 3;
+const HINT =
+  "have the application close the database, and then mount its directory instead of the file";
 
 /** A journal in a container's layer. No link leads to it. */
 export interface Journal {
@@ -32,9 +38,26 @@ export async function findJournal(
 
   const { unit, database, suffix } = first;
   const message = `the latest changes to ${database} are in ${database}${suffix}, which only the container of ${unit} has`;
-  return new NodeError("failed", message, {
-    hint: "have the application close the database, and then mount its directory instead of the file",
-  });
+  return new NodeError("failed", message, { hint: HINT });
+}
+
+/**
+ * Looks for a SQLite file of some data that a container in a Docker Engine mounts alone, and returns the error
+ * that describes it. The engine has the container's layer, so {@link findJournal} cannot rule out a journal.
+ */
+export async function findHiddenJournal(
+  finder: MountFinder & Pick<FeatureContext, "models">,
+  data: CapturedData,
+): Promise<NodeError | undefined> {
+  const { capabilities = [] } = finder.view.machines.get(data.machine)?.value ?? {};
+  if (!capabilities.includes(DOCKER_ENGINE)) return undefined;
+
+  for (const mount of new DataMap(finder).overlapping(data)) {
+    if (!mount.writable || !(await mountsSqliteFile(finder, mount))) continue;
+    const message = `the latest changes to ${mount.destination} may be in a journal of ${mount.unit}, which cannot be read from the Docker Engine`;
+    return new NodeError("failed", message, { hint: HINT });
+  }
+  return undefined;
 }
 
 /** Lists the journals in effect that containers have in their own layers, beside these mounts. */
