@@ -46,3 +46,12 @@ export function backgroundTask(
 
   return { succeeded, failed, watch: (attempt) => attempt.then(succeeded, failed) };
 }
+
+/** Returns the `onTaskOutcome` option that makes a library's background work count as the daemon's. */
+export function libraryTasks(log: Logger): (description: string, error: unknown) => void {
+  return (description, error) => {
+    const task = backgroundTask(log, description);
+    if (error === undefined) task.succeeded();
+    else task.failed(error);
+  };
+}

@@ -88,7 +88,10 @@ test("every member renews leases, even without a CA for the client port's certif
 test("a renewed certificate is shown without a restart, a half-written one is not", async () => {
   await copyFile(file("server.crt"), file("renewed.crt"));
   await copyFile(file("server.key"), file("renewed.key"));
+  const errors = new Map<string, unknown>();
+  const reloadError = () => errors.get(`reload the TLS files of ${file("renewed.crt")}`);
   await using member = await startMember({
+    onTaskOutcome: (task, error) => errors.set(task, error),
     clientTls: { certFile: file("renewed.crt"), keyFile: file("renewed.key") },
     listenClientUrls: ["https://localhost:0"],
   });
@@ -112,8 +115,10 @@ test("a renewed certificate is shown without a restart, a half-written one is no
   await copyFile(file("client.crt"), file("renewed.crt"));
   await delay(1100);
   expect(await shown()).toBe(before);
+  expect(reloadError()).toBeInstanceOf(Error);
   await writePair("renewed");
   await expect.poll(shown, { interval: 500 }).not.toBe(before);
+  expect(reloadError()).toBeUndefined();
 });
 
 test("a self-signed certificate works for clients that skip verification", async () => {

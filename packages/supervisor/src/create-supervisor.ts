@@ -40,7 +40,7 @@ export async function createSupervisor(options: SupervisorOptions): Promise<Loca
     unloadedMax: options.journal?.unloadedMax ?? UNLOADED_JOURNALS_MAX,
     totalBytesMax: options.journal?.totalBytesMax ?? (await defaultBound(directory)),
   };
-  const journal = new Journal(directory, limits, clock, options.onJournalLoss);
+  const journal = new Journal(directory, limits, clock, options);
   const { remains } = options.runtime;
   await removeStalePaths(options.directory, remains?.sandboxes ?? []);
   await removeStaleEntries(options.directory, remains ? entriesOf(remains) : [], {

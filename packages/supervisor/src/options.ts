@@ -70,6 +70,11 @@ export interface SupervisorOptions {
    * lost until they succeed again.
    */
   readonly onJournalLoss?: (unit: string, error: unknown) => void;
+  /**
+   * Called after each attempt to delete old logs, which is retried if it fails. `task` follows "cannot", and
+   * `error` is undefined after a success. It must not throw.
+   */
+  readonly onTaskOutcome?: (task: string, error: unknown) => void;
   /** The time after which `shutdown()` kills units that have not stopped. Default 120 s. */
   readonly shutdownTimeoutMs?: number;
   /**

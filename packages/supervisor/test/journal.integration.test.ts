@@ -276,3 +276,12 @@ describe("journal", () => {
     await journal.closeAll();
   });
 });
+
+it("reports that old journals cannot be deleted", async () => {
+  const file = join(await temporaryDirectory(), "file");
+  await writeFile(file, "");
+  const outcomes: string[] = [];
+  const onTaskOutcome = (task, error) => void outcomes.push(`${task}: ${error?.code}`);
+  await new Journal(file, LIMITS, systemClock, { onTaskOutcome }).closeAll();
+  expect(outcomes).toEqual(["delete the logs of removed units: ENOTDIR"]);
+});

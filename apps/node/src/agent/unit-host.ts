@@ -6,6 +6,7 @@ import {
   type SupervisorOptions,
 } from "@flotilla/supervisor";
 import type { Logger } from "pino";
+import { libraryTasks } from "../background-task.js";
 import type { DataDirectory } from "../config/data-directory.js";
 import type { Config } from "../config/options.js";
 import { ownOomScore, workloadOomScore } from "../oom-score.js";
@@ -96,6 +97,7 @@ export async function startUnitHost(options: {
     machineEnvironment: coreosVariables(config["public-ip"], process.env),
     specifiers: { m: directory.machineId, H: config.name, l: config.name },
     activeUnits: { has: isElsewhere },
+    onTaskOutcome: libraryTasks(log),
     mayStart,
     hooks: [...(options.hooks ?? []), warnings],
   });

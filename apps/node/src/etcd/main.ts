@@ -3,8 +3,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { MemberOptions, StoreMember } from "@flotilla/kv";
 import { API_VERSION, KvError, startMember, startProxy } from "@flotilla/kv";
 import type { Logger } from "pino";
+import { libraryTasks, reportingTo } from "../background-task.js";
 import { notifyReady } from "../notify-ready.js";
 import { BootstrapError } from "../store/bootstrap/errors.js";
+import { TaskFailures } from "../task-failures.js";
 import { clientUrls } from "./bootstrap/client-srv.js";
 import { withDiscovery } from "./bootstrap/discover.js";
 import { memberOptions } from "./config.js";
@@ -167,9 +169,12 @@ async function runMember(flags: Flags, log: Logger): Promise<number> {
   if (known === null) return 0;
   const walDirectory = flags["wal-dir"];
   const options = walDirectory === undefined ? known : await withLogIn(walDirectory, known);
+  // It keeps a repeated error from flooding the log.
+  const failures = new TaskFailures(() => performance.now());
   const member = await startMember({
     ...options,
     onPeerRefused: ({ message }) => log.warn({ error: message }, "peer connection rejected"),
+    onTaskOutcome: libraryTasks(reportingTo(failures, log)),
     onOtherToken: (message) => log.warn(message),
     onForced: ({ done, clusterId, removed, uncommitted }) => {
       const lost = removed.map(({ name, id }) => name || id.toString(16));

@@ -3,6 +3,7 @@ import { KvError, type MemberOptions, type StoreMember, startMember } from "@flo
 import { RaftError } from "@flotilla/raft";
 import type { Logger } from "pino";
 import { advertised, formatAddress, parseAddress } from "../address.js";
+import { libraryTasks } from "../background-task.js";
 import type { Config } from "../config/options.js";
 import { NodeError } from "../errors.js";
 import { firstMembers } from "./first-members.js";
@@ -45,6 +46,7 @@ export async function openEmbeddedStore(
     ...advertiseClientUrls(config, clients),
     ...tls,
     ...events,
+    onTaskOutcome: libraryTasks(log),
     forceNewCluster: config["force-new-cluster"],
     listenPeerUrls: [`${peers}://${config["listen-peer"]}`],
     initialClusterState: config.join.length > 0 ? "existing" : "new",

@@ -46,6 +46,7 @@ export async function startCheckpointWorld() {
       files.set(`${id}/${part.name}`, isStill ? files.get(placeOf(part)) : "torn");
     };
     const disk = {
+      findKeptJournals: async () => undefined,
       measure: async (parts) => Object.fromEntries(parts.map(({ name }) => [name, 100])),
       estimatePause: async () => 0,
       openCopy: async () => undefined,

@@ -11,6 +11,7 @@ import type { Limits } from "../server/backend.js";
 import { DEFAULT_LIMITS } from "../server/backend.js";
 import type { BrowserRules } from "../server/client-port/browser-rules.js";
 import { KEEP_ALIVE, type KeepAlive } from "../server/http2/keep-alive.js";
+import type { TaskListener } from "../task-listener.js";
 import type { ClientTls, PeerTls } from "../tls/types.js";
 import type { HistoryKept } from "./tasks/auto-compaction.js";
 import type { AuthTokens, ClientKeepAlive, ForcedStore, MemberOptions } from "./types.js";
@@ -54,6 +55,7 @@ export interface MemberSettings {
   readonly forceNewCluster: boolean;
   readonly onForced: ((forced: ForcedStore) => void) | null;
   readonly restore: RestoreOptions | null;
+  readonly onTaskOutcome: TaskListener | undefined;
   readonly onPeerRefused: ((error: Error) => void) | null;
   readonly onOtherToken: ((message: string) => void) | null;
   readonly tickMs: number;
@@ -108,6 +110,7 @@ export function resolveOptions(options: MemberOptions): MemberSettings {
     forceNewCluster: options.forceNewCluster ?? false,
     onForced: options.onForced ?? null,
     restore: options.restore ?? null,
+    onTaskOutcome: options.onTaskOutcome,
     onPeerRefused: options.onPeerRefused ?? null,
     onOtherToken: options.onOtherToken ?? null,
     tickMs,

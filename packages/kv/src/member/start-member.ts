@@ -71,6 +71,7 @@ export async function startMember(options: MemberOptions = {}): Promise<StoreMem
     const hosts = listenClient.map(({ host }) => host);
     const identity =
       clientTls === null ? null : await clientIdentity(clientTls, hosts, settings.selfSignedYears);
+    identity?.reportReloadsTo(settings.onTaskOutcome);
     const clientUrls: string[] = [];
     for (const listener of listenClient) {
       const port = await binding.listen(listener, listener.secure ? identity : null);
@@ -165,6 +166,7 @@ async function peerSecurity(
   const { peerTls } = settings;
   if (peerTls === null) return { identity: null, tls: null };
   const identity = await peerIdentity(peerTls, { ...settings, token });
+  identity.reportReloadsTo(settings.onTaskOutcome);
   return { identity, tls: peerDialling(identity, peerTls) };
 }
 
@@ -227,6 +229,7 @@ async function openMember(
   const shared = { store, hub, lessor, log: group, limits, electionMs, tokens, version };
   const backend = new Backend({ clusterId, memberId: id, ...shared });
   backend.learnersServe = settings.learnersServe;
+  backend.onTaskOutcome = settings.onTaskOutcome;
   gate?.attach(backend);
   group.on("members", () => gate?.recheck());
   const leaderClient = new LeaderClient(backend, peerTls);

@@ -65,6 +65,11 @@ export interface MemberOptions {
    * version or certificate.
    */
   readonly onPeerRefused?: (error: Error) => void;
+  /**
+   * Called after each attempt at background work, which is retried if it fails. `task` follows "cannot", as in
+   * "compact the store's history". `error` is undefined after a success. It must not throw.
+   */
+  readonly onTaskOutcome?: (task: string, error: unknown) => void;
   /** For the `https` and `unixs` URLs among `listenClientUrls`. */
   readonly clientTls?: ClientTls;
   /**

@@ -15,6 +15,7 @@ import type { TokenProvider } from "../auth/token-provider.js";
 import type { Lessor } from "../lease/lessor.js";
 import { RequestGate } from "../limits/request-gate.js";
 import type { MvccStore } from "../store/mvcc-store.js";
+import type { TaskListener } from "../task-listener.js";
 import type { WatchHub } from "../watch/watch-hub.js";
 import { LeaderWatch } from "./leader-watch.js";
 import type { ReplicatedLog } from "./replicated-log.js";
@@ -107,6 +108,7 @@ export class Backend {
   learner = false;
   /** Whether a learner serves all requests. */
   learnersServe = false;
+  onTaskOutcome: TaskListener | undefined;
   /** Counts of `/health` results. */
   readonly health: { passed: number; failed: number } = { passed: 0, failed: 0 };
   #header: ResponseHeader;

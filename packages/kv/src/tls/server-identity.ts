@@ -2,6 +2,7 @@ import { statSync } from "node:fs";
 import type { TLSSocket, TlsOptions } from "node:tls";
 import { KvError } from "@flotilla/kv-client";
 import { checkPem, readPem } from "@flotilla/kv-client/internal";
+import type { TaskListener } from "../task-listener.js";
 import { type AllowedNames, refusalOf } from "./allowed-names.js";
 import { selfSigned } from "./certificate.js";
 import { cipherList } from "./cipher-suites.js";
@@ -49,6 +50,7 @@ export class ServerIdentity {
   readonly #x509: X509 | null;
   #options: TlsOptions;
   #revoked: ReadonlySet<string> = new Set();
+  #onReload: TaskListener | undefined;
   #stamp = "";
   #checkedAt = performance.now();
 
@@ -82,6 +84,11 @@ export class ServerIdentity {
     return this.#options;
   }
 
+  /** Has the outcome of each check of the files reported. */
+  reportReloadsTo(listener: TaskListener | undefined): void {
+    this.#onReload = listener;
+  }
+
   /** Returns why the client's certificate is rejected, or null if it is accepted. */
   refuses(socket: TLSSocket): string | null {
     if (this.#explainsRefusals) {
@@ -104,16 +111,23 @@ export class ServerIdentity {
     const now = performance.now();
     if (this.#files === null || now - this.#checkedAt < RELOAD_CHECK_MS) return;
     this.#checkedAt = now;
+    const task = `reload the TLS files of ${this.#files.certFile}`;
     try {
-      const stamp = stampOf(this.#files);
-      if (stamp === this.#stamp) return;
-      const revoked = readRevoked(this.#files, this.#x509);
-      this.#options = this.#withRefusalMode(readOptions(this.#files));
-      this.#revoked = revoked;
-      this.#stamp = stamp;
-    } catch {
-      // A file is briefly missing or partly written. The next check retries.
+      this.#reload(this.#files);
+      this.#onReload?.(task, undefined);
+    } catch (error) {
+      // A file may be briefly missing or partly written. The next check retries.
+      this.#onReload?.(task, error);
     }
+  }
+
+  #reload(files: ClientTlsFiles): void {
+    const stamp = stampOf(files);
+    if (stamp === this.#stamp) return;
+    const revoked = readRevoked(files, this.#x509);
+    this.#options = this.#withRefusalMode(readOptions(files));
+    this.#revoked = revoked;
+    this.#stamp = stamp;
   }
 }
 

@@ -1,6 +1,7 @@
 import { readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { Clock } from "../clock.js";
+import type { SupervisorOptions } from "../options.js";
 import type { JournalEntry, JournalOptions } from "../types.js";
 import { type GivenEntry, type GivenOrigin, INFORMATION } from "./entry.js";
 import { trimJournals } from "./machine-bound.js";
@@ -21,12 +22,14 @@ export interface MachineJournalLimits extends JournalLimits {
   readonly totalBytesMax?: number;
 }
 
+type Listeners = Pick<SupervisorOptions, "onJournalLoss" | "onTaskOutcome">;
+
 /** The journals of a machine's units: a folder each below `directory`. */
 export class Journal {
   readonly #directory: string;
   readonly #limits: MachineJournalLimits;
   readonly #clock: Clock;
-  readonly #onLoss: (unit: string, error: unknown) => void;
+  readonly #listeners: Listeners;
   readonly #writers = new Map<string, JournalWriter>();
   /** Cancels the scheduled pruning. */
   #cancelRemoval: (() => void) | undefined;
@@ -39,9 +42,9 @@ export class Journal {
     directory: string,
     limits: MachineJournalLimits,
     clock: Clock,
-    onLoss: (unit: string, error: unknown) => void = () => {},
+    listeners: Listeners = {},
   ) {
-    this.#onLoss = onLoss;
+    this.#listeners = listeners;
     this.#directory = directory;
     this.#limits = limits;
     this.#clock = clock;
@@ -53,7 +56,7 @@ export class Journal {
   async open(unit: string): Promise<void> {
     if (this.#writers.has(unit)) return;
     const writer = new JournalWriter(unit, this.#folder(unit), this.#limits, this.#clock, {
-      onLoss: (error) => this.#onLoss(unit, error),
+      onLoss: (error) => this.#listeners.onJournalLoss?.(unit, error),
       onWritten: (bytes) => this.#keepBound(bytes),
     });
     this.#writers.set(unit, writer);
@@ -121,13 +124,11 @@ export class Journal {
     if (totalBytesMax === undefined || this.#trimming) return;
     if (this.#unchecked < totalBytesMax * CHECKED_SHARE) return;
     this.#unchecked = 0;
-    this.#trimming = trimJournals(this.#directory, totalBytesMax)
-      // The next check tries again.
-      .catch(() => {})
-      .then(() => {
-        this.#trimming = undefined;
-        this.#keepBound(0);
-      });
+    const trimming = trimJournals(this.#directory, totalBytesMax);
+    this.#trimming = this.#report("keep the logs within their size limit", trimming).then(() => {
+      this.#trimming = undefined;
+      this.#keepBound(0);
+    });
   }
 
   #removeSoon(): void {
@@ -137,12 +138,23 @@ export class Journal {
   #remove(): void {
     this.#cancelRemoval?.();
     this.#cancelRemoval = undefined;
-    this.#removal = this.#removal.then(() => this.#removeOldest());
+    this.#removal = this.#removal.then(() =>
+      this.#report("delete the logs of removed units", this.#removeOldest()),
+    );
+  }
+
+  /** Reports the outcome of background work. Resolves even if that fails. */
+  #report(task: string, attempt: Promise<void>): Promise<void> {
+    const { onTaskOutcome } = this.#listeners;
+    return attempt.then(
+      () => onTaskOutcome?.(task, undefined),
+      (error: unknown) => onTaskOutcome?.(task, error),
+    );
   }
 
   /** Removes the oldest journals of closed units. Failures are retried on the next run. */
   async #removeOldest(): Promise<void> {
-    const names = await readdir(this.#directory).catch(() => []);
+    const names = await readdir(this.#directory);
     const ages: { name: string; age: number }[] = [];
     for (const name of names) {
       if (this.#writers.has(name)) continue;
@@ -150,10 +162,16 @@ export class Journal {
       if (times) ages.push({ name, age: times.mtimeMs });
     }
     ages.sort((a, b) => b.age - a.age);
+
+    // One folder that cannot be deleted must not keep the others.
+    const errors: unknown[] = [];
     for (const { name } of ages.slice(this.#limits.unloadedMax)) {
       if (this.#writers.has(name)) continue;
-      await rm(this.#folder(name), { recursive: true, force: true }).catch(() => {});
+      await rm(this.#folder(name), { recursive: true, force: true }).catch((error: unknown) =>
+        errors.push(error),
+      );
     }
+    if (errors.length > 0) throw errors[0];
   }
 
   /** Unit names have no slash and end in a type suffix, so they are safe as file names. */

@@ -97,7 +97,7 @@ export { findHiddenJournal } from "./machine/capture/journals.js";
 export { whileInUse } from "./machine/capture/mapped-writes.js";
 export { copyWhole } from "./machine/capture/whole-copy.js";
 export { choosePauseNow } from "./machine/capture/writers.js";
-export { copyFiles, erase, moveContents, resolvePath } from "./machine/files.js";
+export { erase, moveContents, resolvePath } from "./machine/files.js";
 export type { Hold } from "./machine/holds.js";
 export { InPlace, type Source } from "./machine/in-place.js";
 export { NOT_DATA, requireWhole } from "./machine/marks.js";

@@ -1,4 +1,4 @@
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 import type { Backend } from "../../server/backend.js";
 import { MvccStore } from "../../store/mvcc-store.js";
 import { AutoCompaction, type HistoryKept } from "./auto-compaction.js";
@@ -91,4 +91,24 @@ test("a large store keeps as much history as it has data", async () => {
   for (let count = 0; count < 200; count++) put(`key${count % 50}`);
   await historyAfter(0);
   expect((await historyAfter(MINUTE)) / store.liveBytes).toBeCloseTo(1, 1);
+});
+
+test("a failed compaction is reported, and so is the success of its retry", async () => {
+  const error = new Error("no quorum");
+  const propose = vi.fn().mockRejectedValueOnce(error).mockResolvedValue({});
+  const onTaskOutcome = vi.fn();
+  const store = { revision: 100, compactRevision: 0 };
+  const backend = { store, log: { isLeader: true, propose }, onTaskOutcome } as unknown as Backend;
+  const compaction = new AutoCompaction(backend, { revisions: 10, ms: null, bytes: null });
+  compaction.stop();
+  compaction.check();
+  compaction.check();
+
+  const task = "compact the store's history";
+  await expect
+    .poll(() => onTaskOutcome.mock.calls)
+    .toEqual([
+      [task, error],
+      [task, undefined],
+    ]);
 });

@@ -1,4 +1,5 @@
 import type { Backend } from "../../server/backend.js";
+import { reportOutcome } from "../../task-listener.js";
 import type { BackgroundTask } from "./background-task.js";
 
 /** Maximum interval between checks. */
@@ -44,10 +45,11 @@ export class AutoCompaction implements BackgroundTask {
     const { store, log } = this.#backend;
     const revision = Math.max(this.#dueByRetention(), this.#dueBySize());
     if (!log.isLeader || revision <= store.compactRevision) return;
-    log
-      .propose({ type: "compact", revision, physical: false }, { onlyAsLeader: true })
-      // The next check retries.
-      .catch(() => {});
+    const proposal = log.propose(
+      { type: "compact", revision, physical: false },
+      { onlyAsLeader: true },
+    );
+    void reportOutcome(this.#backend.onTaskOutcome, "compact the store's history", proposal);
   }
 
   stop(): void {

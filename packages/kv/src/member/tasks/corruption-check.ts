@@ -2,6 +2,7 @@ import type { StoreMemberInfo } from "@flotilla/kv-client";
 import type { TlsOptions } from "@flotilla/raft/node";
 import type { Backend } from "../../server/backend.js";
 import { memberInfo } from "../../server/member-record.js";
+import { reportOutcome } from "../../task-listener.js";
 import { fetchRemoteHash } from "../remote-members.js";
 import type { BackgroundTask } from "./background-task.js";
 
@@ -34,13 +35,8 @@ export class CorruptionCheck implements BackgroundTask {
   async #tick(): Promise<void> {
     if (this.#running || !this.#backend.log.isLeader) return;
     this.#running = true;
-    try {
-      await this.check();
-    } catch {
-      // There was no quorum, or a compaction intervened. The next round retries.
-    } finally {
-      this.#running = false;
-    }
+    await reportOutcome(this.#backend.onTaskOutcome, "compare the members' hashes", this.check());
+    this.#running = false;
   }
 
   /** Resolves to the corrupt members, after their alarms are committed. */

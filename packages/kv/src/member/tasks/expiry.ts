@@ -1,4 +1,5 @@
 import type { Backend } from "../../server/backend.js";
+import { reportOutcome } from "../../task-listener.js";
 import type { BackgroundTask } from "./background-task.js";
 
 /** The longest pause between two checks, in milliseconds. The lease clock treats twice this as a stall. */
@@ -53,13 +54,13 @@ export class Expiry implements BackgroundTask {
   #check(): void {
     const term = this.#term;
     for (const id of this.#backend.lessor.expired()) {
-      this.#backend.log
+      const revocation = this.#backend.log
         .propose({ type: "lease-revoke", id, term }, { onlyAsLeader: true, term })
         .then((result) => {
           if (result.type !== "error") this.#backend.lessor.expirations++;
-        })
-        // The lessor returns the lease again for as long as it exists.
-        .catch(() => {});
+        });
+      // The lessor returns the lease again for as long as it exists.
+      void reportOutcome(this.#backend.onTaskOutcome, "revoke expired leases", revocation);
     }
   }
 }

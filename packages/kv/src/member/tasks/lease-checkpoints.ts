@@ -1,4 +1,5 @@
 import type { Backend } from "../../server/backend.js";
+import { reportOutcome } from "../../task-listener.js";
 import type { BackgroundTask } from "./background-task.js";
 
 /** Maximum leases per command, as in etcd. Commands are proposed one at a time. */
@@ -37,24 +38,26 @@ export class LeaseCheckpoints implements BackgroundTask {
   async #checkpoint(): Promise<void> {
     if (this.#running) return;
     this.#running = true;
-    const term = this.#term;
-    try {
-      const { lessor, log } = this.#backend;
-      const due = lessor.checkpoints(this.#intervalMs);
-      while (term === this.#term) {
-        const leases = [];
-        for (let next = due.next(); next.done !== true; next = due.next()) {
-          leases.push(next.value);
-          if (leases.length === BATCH_MAX) break;
-        }
-        if (leases.length === 0) return;
-        const command = { type: "lease-checkpoint", term, leases } as const;
-        await log.propose(command, { onlyAsLeader: true, term });
+    await reportOutcome(
+      this.#backend.onTaskOutcome,
+      "checkpoint leases",
+      this.#propose(this.#term),
+    );
+    this.#running = false;
+  }
+
+  async #propose(term: number): Promise<void> {
+    const { lessor, log } = this.#backend;
+    const due = lessor.checkpoints(this.#intervalMs);
+    while (term === this.#term) {
+      const leases = [];
+      for (let next = due.next(); next.done !== true; next = due.next()) {
+        leases.push(next.value);
+        if (leases.length === BATCH_MAX) break;
       }
-    } catch {
-      // The proposal failed or leadership was lost. The next round or the next leader retries.
-    } finally {
-      this.#running = false;
+      if (leases.length === 0) return;
+      const command = { type: "lease-checkpoint", term, leases } as const;
+      await log.propose(command, { onlyAsLeader: true, term });
     }
   }
 }

@@ -1,4 +1,5 @@
 import type { Backend } from "../../server/backend.js";
+import { reportOutcome } from "../../task-listener.js";
 import type { BackgroundTask } from "./background-task.js";
 
 /** Interval between checks. */
@@ -31,10 +32,8 @@ export class SpaceCheck implements BackgroundTask {
     this.#checksWithRoom =
       hasRoom && store.alarms.has("no-space", member) ? this.#checksWithRoom + 1 : 0;
     if (this.#checksWithRoom < CHECKS_TO_CLEAR) return;
-    alarms
-      .change({ action: "deactivate", member, alarm: "no-space" })
-      // The next check retries.
-      .catch(() => {});
+    const change = alarms.change({ action: "deactivate", member, alarm: "no-space" });
+    void reportOutcome(this.#backend.onTaskOutcome, "clear the store's NOSPACE alarm", change);
   }
 
   stop(): void {

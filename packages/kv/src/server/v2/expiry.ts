@@ -1,4 +1,5 @@
 import type { Bytes, TxnRequest } from "@flotilla/kv-client";
+import { reportOutcome } from "../../task-listener.js";
 import type { Backend } from "../backend.js";
 import { dueBefore, pathOfExpiry } from "./layout.js";
 import { planRemoval } from "./plan.js";
@@ -34,7 +35,7 @@ export class NodeExpiry {
     if (this.#isBusy) return;
     this.#isBusy = true;
     // The next check retries what failed.
-    await this.#expireDue().catch(() => {});
+    await reportOutcome(this.#backend.onTaskOutcome, "expire v2 keys", this.#expireDue());
     this.#isBusy = false;
   }
 
@@ -43,7 +44,9 @@ export class NodeExpiry {
     const now = Date.now() - (log.isLeader ? 0 : FOLLOWER_DELAY_MS);
     // Reading the state directly keeps an idle check out of the request path.
     const { kvs } = store.range({ ...dueBefore(now), limit: BATCH, keysOnly: true });
-    await Promise.allSettled(kvs.map(({ key }) => this.#expire(Uint8Array.from(key), now)));
+    const removals = kvs.map(({ key }) => this.#expire(Uint8Array.from(key), now));
+    const failure = (await Promise.allSettled(removals)).find((one) => one.status === "rejected");
+    if (failure) throw failure.reason;
   }
 
   async #expire(entry: Bytes, now: number): Promise<void> {
