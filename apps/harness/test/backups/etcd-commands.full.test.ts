@@ -4,11 +4,10 @@ import { script, testProject } from "../compose/test-project.js";
 import { startNetworkCluster } from "../network/cluster.js";
 import { canBackUp, passwordFile } from "./support.js";
 
-it.runIf(canBackUp)("survives an admin's etcdctl", { timeout: 600_000 }, async () => {
-  await using cluster = await startNetworkCluster({ machines: 2, workers: 1 });
+async function adminEtcdctl(cluster) {
   const [manager] = cluster.machines;
   const { endpoints, tlsFiles } = (await cluster.api.cluster()).store;
-  const etcdctl = (command) =>
+  return (command) =>
     manager.exec(
       "etcdctl",
       `--endpoints=${endpoints[0]}`,
@@ -19,11 +18,19 @@ it.runIf(canBackUp)("survives an admin's etcdctl", { timeout: 600_000 }, async (
       "--command-timeout=60s",
       ...command.split(" "),
     );
+}
 
+it.runIf(canBackUp)("refuses kv and etcdctl the deletion of all keys", async () => {
+  await using cluster = await startNetworkCluster({ machines: 1 });
+  const etcdctl = await adminEtcdctl(cluster);
   const refused = { code: 1, stderr: expect.stringContaining("the cluster's own records") };
   expect(await cluster.flotilla("kv", "del", "--prefix", "/")).toMatchObject(refused);
   expect(await etcdctl("del --prefix /")).toMatchObject(refused);
+});
 
+it.runIf(canBackUp)("backs up after etcdctl auth enable", { timeout: 600_000 }, async () => {
+  await using cluster = await startNetworkCluster({ machines: 2, workers: 1 });
+  const etcdctl = await adminEtcdctl(cluster);
   for (const command of ["user add root:secret", "user grant-role root root", "auth enable"]) {
     expect(await etcdctl(command)).toMatchObject({ code: 0 });
   }
