@@ -36,16 +36,17 @@ it.runIf(canBackUp)("backs up after etcdctl auth enable", { timeout: 600_000 }, 
   }
   expect((await etcdctl("get /app")).stderr).toContain("user name is empty");
 
+  const repository = join(cluster.root, "repository");
+  await cluster.ok("backup", "configure", repository, "--password-file", passwordFile(cluster));
+  const backup = await cluster.flotilla("backup", "run");
+  expect(backup).toMatchObject({ code: 0 });
+  expect(backup.stdout + backup.stderr).toContain("saved the cluster's state and key");
+
   // The worker still follows the store, and writes to it.
   await cluster.buildBusybox();
   const app = testProject(cluster, "app");
   const onWorker = { volumes: ["data:/data"], "x-flotilla": { machine: "n2" } };
   app.write({ web: script("exec sleep 1000", onWorker) }, { volumes: { data: {} } });
   await app.ok("up");
-
-  const repository = join(cluster.root, "repository");
-  await cluster.ok("backup", "configure", repository, "--password-file", passwordFile(cluster));
-  const backup = await cluster.flotilla("backup", "run");
-  expect(backup).toMatchObject({ code: 0 });
-  expect(backup.stdout + backup.stderr).toContain("saved the cluster's state and key");
+  await cluster.ok("backup", "run");
 });
