@@ -15,9 +15,10 @@ export function newestComplete(
   const now = { cluster, lineage, time: Number.POSITIVE_INFINITY };
   const chosen: Map<string, Chosen> = newestByItem(snapshots, now);
   for (const [item, newest] of chosen) {
-    if (!newest.partial) continue;
+    // In a Docker Engine, every backup may lack a journal, so an older one is no better.
+    if (newest.partial !== "yes") continue;
     const complete = snapshots.findLast(
-      (one) => one.item === item && one.lineage === newest.lineage && !one.partial,
+      (one) => one.item === item && one.lineage === newest.lineage && one.partial !== "yes",
     );
     if (complete !== undefined) chosen.set(item, { ...complete, skipped: newest });
   }
@@ -28,10 +29,18 @@ export function newestComplete(
 export function partialWarnings(snapshots: readonly Chosen[]): string[] {
   return snapshots.flatMap(({ volume, path, backup, began, partial, skipped }) => {
     const source = `${volume ?? path} is restored from backup ${backup} of ${began}`;
+    const warnings: string[] = [];
     if (partial) {
-      return `${source}, which is partial: a database lacks its journal, so it may be outdated or damaged`;
+      const lacks = partial === "yes" ? "lacks" : "may lack";
+      warnings.push(
+        `${source}, which is partial: a database ${lacks} its journal, so it may be outdated or damaged`,
+      );
     }
-    if (skipped === undefined) return [];
-    return `${source}, because the newer one of ${skipped.began} is partial; --backup ${skipped.backup} restores that one`;
+    if (skipped) {
+      warnings.push(
+        `${source}, because the newer one of ${skipped.began} is partial; --backup ${skipped.backup} restores that one`,
+      );
+    }
+    return warnings;
   });
 }

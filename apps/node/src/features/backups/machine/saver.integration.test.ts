@@ -108,7 +108,8 @@ describe.runIf(canSave)("a machine's share of a backup", { timeout: 120_000 }, (
     ["SQLite format 3", "containers", "", false],
     ["Another format", "docker-engine", "", false],
   ])("judges a single file in %s with %s%s", async ([header, capability, option, isPartial]) => {
-    const { cluster, save, sh } = await start({ volumes: ["data", "other"] });
+    const { cluster, restic, save, sh } = await start({ volumes: ["data", "other"] });
+    const run = vi.spyOn(restic, "run");
     const machine = cluster.view.machines.get("m2").value;
     const capabilities = [...machine.capabilities, capability];
     await cluster.put("machine", "m2", { ...machine, capabilities });
@@ -117,6 +118,7 @@ describe.runIf(canSave)("a machine's share of a backup", { timeout: 120_000 }, (
 
     const problem = isPartial ? expect.stringContaining("/app.db may be in a journal") : undefined;
     expect(await save("stop")).toEqual({ data: { ...SAVED, problem }, other: SAVED });
+    expect(run.mock.calls.some(([args]) => args.includes("partial=unknown"))).toBe(isPartial);
   });
 
   it.for([

@@ -151,7 +151,8 @@ export class Saver {
     const { data, volumes } = this.#machine;
     const finder = { ...data.machine, volumeDisk: volumes.local.disk };
     const problem = await findHiddenJournal(finder, item).catch((error: unknown) => error);
-    if (problem) this.#uploader.problems.set(item.key, errorText(problem));
+    if (problem)
+      this.#uploader.problems.set(item.key, { text: errorText(problem), partial: "unknown" });
   }
 
   /** Saves sources from one instant, and records an outcome for each. */
@@ -169,7 +170,8 @@ export class Saver {
         const text = `cannot delete the temporary copy of ${name}: ${errorText(error)}`;
         void report({ type: "warning", text });
       },
-      onJournal: ({ key }, error) => void uploader.problems.set(key, errorText(error)),
+      onJournal: ({ key }, error) =>
+        void uploader.problems.set(key, { text: errorText(error), partial: "yes" }),
     });
     for (const { data } of sources) await this.#noteHiddenJournal(data);
     await capture.precopy();

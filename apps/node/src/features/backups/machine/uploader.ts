@@ -27,12 +27,19 @@ type Overrides = Partial<Pick<SaveOptions, "signal" | "parent" | "isUrgent" | "p
   readonly localCopy?: string;
 };
 
+/** A database's journal that an upload lacks, or may lack. */
+interface Problem {
+  readonly text: string;
+  /** The snapshot's tag. */
+  readonly partial: "yes" | "unknown";
+}
+
 /** Uploads the items of one task to the repository, and records the outcome of each. It pauses no unit. */
 export class Uploader {
   /** By the items' keys. */
   readonly outcomes: Map<string, ItemOutcome> = new Map();
   /** Why an upload of all of an item's files still lacks data, by the item's key. */
-  readonly problems: Map<string, string> = new Map();
+  readonly problems: Map<string, Problem> = new Map();
   readonly #machine: SaverParts;
   readonly #restic: Restic;
   readonly #task: SaveTask;
@@ -184,13 +191,14 @@ export class Uploader {
   }
 
   #tagsOf({ key, type, name, project, excluded }: Item, method: Method): Tags {
+    const partial = this.problems.get(key)?.partial;
     return {
       ...this.#task.tags,
       item: key,
       [type]: name,
       method,
       format: "2",
-      ...(this.problems.has(key) && { partial: "yes" }),
+      ...(partial && { partial }),
       ...(project && { project }),
       ...(excluded && { excludes: excludesTag(excluded) }),
     };
@@ -199,7 +207,7 @@ export class Uploader {
   async #record(item: Item, method: Method, saved: Saved): Promise<void> {
     const { key, name } = item;
     const isRemote = await isNetworkMount(this.#restic.location);
-    const problem = this.problems.get(key);
+    const problem = this.problems.get(key)?.text;
     this.outcomes.set(key, {
       key,
       ...saved,
