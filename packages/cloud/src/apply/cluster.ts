@@ -30,6 +30,7 @@ StartLimitIntervalSec=0
 [Service]
 ExecStart=${[...flotillad, ...flags].map(quote).join(" ")}
 ExecReload=/bin/kill -HUP $MAINPID
+Environment=MALLOC_MMAP_THRESHOLD_=131072
 Restart=always
 RestartSec=1
 KillMode=process
