@@ -4,7 +4,6 @@ import {
   type CaptureSource,
   type Copy,
   copyInSteps,
-  copyWhole,
   erase,
   mountsWithin,
 } from "../../data/index.js";
@@ -16,6 +15,7 @@ import { livePathOf } from "./item-files.js";
 import type { Method, SaverParts } from "./save-task.js";
 import { Skeletons } from "./skeletons.js";
 import type { Uploader } from "./uploader.js";
+import { copyWhole } from "./whole-copy.js";
 
 /** An item, with the way in which it reaches the repository. */
 export type ItemSource = CaptureSource<Item>;
@@ -144,8 +144,11 @@ export class ItemCopies {
     const bytes = await diskUsage(source, signal);
     if (bytes > roomBytes) throw new Error(NO_ROOM);
     this.#promisedBytes += bytes;
+
+    const text = `a program outside the cluster changed ${item.name} while it was copied, so the backup may lack files or folders that it renamed`;
+    const warn = (): void => void this.#job.report({ type: "warning", text });
     return copyInSteps({
-      copyLast: () => copyWhole(source, target, signal),
+      copyLast: () => copyWhole(source, target, signal, warn),
       finish: () => uploader.uploadFiles(item, "freeze", { localCopy: target, signal }),
       [Symbol.asyncDispose]: () => erase(target, new AbortController().signal),
     });

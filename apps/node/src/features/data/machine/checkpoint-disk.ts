@@ -15,7 +15,6 @@ import { below, isWithin } from "../places.js";
 import type { CheckpointRecord, Part, Target } from "../records.js";
 import { type Copy, estimatePause } from "./capture/copy.js";
 import type { Journal } from "./capture/journals.js";
-import { copyWhole } from "./capture/whole-copy.js";
 import { copyFiles, erase, linkFiles, resolvePath, syncAll, typeOf } from "./files.js";
 import { InPlace, type Source } from "./in-place.js";
 import { isSameMount, mountsWithin } from "./mounts.js";
@@ -214,7 +213,7 @@ export class CheckpointDisk {
         await mkdir(directory);
       }
     }
-    await copyWhole(path, to, signal);
+    await copyFiles(path, to, signal);
   }
 
   /** Syncs the parts that {@link CheckpointDisk.copy} has captured. */

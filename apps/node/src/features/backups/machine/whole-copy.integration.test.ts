@@ -2,7 +2,7 @@ import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { copyWhole } from "./whole-copy.js";
 
 const { signal } = new AbortController();
@@ -15,11 +15,17 @@ function start() {
   const root = mkdtempSync(`${tmpdir()}/flotilla-whole-copy-`);
   onTestFinished(() => rmSync(root, { recursive: true }));
   const sh = (text) => execFileSync("sh", ["-ec", text], { cwd: root, encoding: "utf8" });
-  return { root, sh, copy: (target) => copyWhole(`${root}/data`, `${root}/${target}`, signal) };
+  const onChanged = vi.fn();
+  return {
+    root,
+    sh,
+    onChanged,
+    copy: (target) => copyWhole(`${root}/data`, `${root}/${target}`, signal, onChanged),
+  };
 }
 
 it("copies all other files of a folder in which a program renames one", async () => {
-  const { root, sh, copy } = start();
+  const { root, sh, copy, onChanged } = start();
   sh("mkdir -m 750 data; cd data; seq 300 | split -l 1 - photo; ln photoaa photo-link");
   const renamer = spawn("perl", ["-e", RENAMER], { cwd: `${root}/data` });
   const exited = once(renamer, "exit");
@@ -29,7 +35,8 @@ it("copies all other files of a folder in which a program renames one", async ()
   });
   await once(renamer.stdout, "data");
 
-  for (const target of ["first", "second", "third"]) {
+  // A copy can fall between two renames.
+  for (let target = 0; onChanged.mock.calls.length === 0; target++) {
     await copy(target);
     expect(sh(`cd ${target}; ${MANIFEST}`)).toBe(sh(`cd data; ${MANIFEST}`));
   }
