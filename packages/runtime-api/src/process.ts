@@ -147,7 +147,13 @@ export interface ProcessSpec {
 /** A process's exit status (wait(2)). `signal` is a name such as SIGTERM. */
 export type ProcessExit =
   | { readonly type: "exited"; readonly code: number }
-  | { readonly type: "signaled"; readonly signal: string; readonly coreDumped: boolean };
+  | {
+      readonly type: "signaled";
+      readonly signal: string;
+      readonly coreDumped: boolean;
+      /** The runtime has lost the process, so the signal is an assumption. */
+      readonly isLost?: boolean;
+    };
 
 /** Why a process could not be executed: `exitCode` is systemd's (200 CHDIR … 243), `step` its name. */
 export interface SpawnFailure {

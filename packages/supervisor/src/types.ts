@@ -180,6 +180,8 @@ export interface UnitStatus {
   readonly hookFailure?: string;
   /** The service's program ran and ended without being stopped, and Restart= does not start it again. */
   readonly hasFinished?: boolean;
+  /** The runtime has lost the main process. Its exit is unknown, and is reported as a SIGKILL. */
+  readonly isLost?: boolean;
   readonly stateChangedAt: number;
   /** For a service: when its last run began, whatever started it. */
   readonly startedAt?: number;

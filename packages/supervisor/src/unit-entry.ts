@@ -254,6 +254,7 @@ export function statusOf(entry: UnitEntry): UnitStatus {
     ...(state.willRestart && { willRestart: true }),
     ...(state.isSettingUp && { isSettingUp: true }),
     ...(state.hookFailure && { hookFailure: state.hookFailure }),
+    ...(exit?.type === "signaled" && exit.isLost && { isLost: true }),
     ...(state.hasFinished && { hasFinished: true }),
     ...(ofTemplate !== undefined && { ofTemplate }),
     ...(exit?.type === "exited" && { exitCode: exit.code }),

@@ -169,7 +169,7 @@ export class ProcessWatcher {
       return { type: "exited", code: failure.exitCode };
     } catch (error) {
       this.#options.log(`The runtime lost process ${running.pid}: ${(error as Error).message}`);
-      return { type: "signaled", signal: "SIGKILL", coreDumped: false };
+      return { type: "signaled", signal: "SIGKILL", coreDumped: false, isLost: true };
     }
   }
 

@@ -255,7 +255,12 @@ export class ServiceUnit implements ManagedUnit {
   #loseProcesses(): void {
     for (const pid of [this.#snapshot.mainPid, this.#snapshot.controlPid]) {
       if (pid === 0) continue;
-      const exit = { type: "signaled", signal: "SIGKILL", coreDumped: false } as const;
+      const exit = {
+        type: "signaled",
+        signal: "SIGKILL",
+        coreDumped: false,
+        isLost: true,
+      } as const;
       this.#post({ type: "exited", pid, exit, populated: false });
     }
   }

@@ -13,6 +13,7 @@ import { conditionsOf } from "../../state/start-conditions.js";
 import type { ParsedUnit } from "../../state/unit-models.js";
 import { gaveUp } from "../gave-up.js";
 import { unitStatus } from "../unit-status.js";
+import { wasInterrupted } from "./interruption.js";
 import type { RunLog } from "./run-log.js";
 
 /** How a launch has ended. */
@@ -20,7 +21,6 @@ export type Exit = NonNullable<Run["exit"]>;
 
 /** Docker reports this code for a container that was running when its host went down. */
 const INTERRUPTED: Exit = { code: 255, failed: true };
-const KILLED = 128 + constants.signals.SIGKILL;
 
 /** The parts of the daemon that {@link RunRecorder} uses. */
 export interface RunRecorderOptions {
@@ -109,7 +109,7 @@ export class RunRecorder implements Disposable {
   hasFinished(unit: string): boolean {
     const { supervisor, parsed } = this.#options;
     const status = unitStatus(supervisor, unit);
-    return status !== undefined && containerExit(status, parsed(unit)) !== undefined;
+    return status !== undefined && this.#containerExit(status, parsed(unit)) !== undefined;
   }
 
   [Symbol.dispose](): void {
@@ -136,39 +136,38 @@ export class RunRecorder implements Disposable {
     if (launch === undefined || file === undefined) return;
     const isTimed = this.#isTimed(name, launch);
     if (!isTimed && !file.compose && !file.isOneOff) return;
-    const exit = isTimed ? timedExit(status, file) : containerExit(status, file);
+    const exit = isTimed ? this.#timedExit(status, file) : this.#containerExit(status, file);
     const known = this.recordOf(name, launch);
     // Most starts need no record. One that repeats a launch replaces its exit: `flotilla restart` does.
     const isNeeded = known || file.isOneOff || conditionsOf(file.model).length > 0;
     if (exit !== undefined) runs.set(name, { launch, exit });
     else if (isRunning && isNeeded) runs.set(name, { launch });
   }
+
+  #containerExit(status: UnitStatus, file: ParsedUnit | undefined): Exit | undefined {
+    const isRecorded = file?.model?.container && (file.compose || file.isOneOff);
+    return isRecorded ? this.#exitIn(status, file) : undefined;
+  }
+
+  /** A job whose Restart= asks for another attempt gets it from the cluster. */
+  #timedExit(status: UnitStatus, file: ParsedUnit): Exit | undefined {
+    return gaveUp(status, file.model) ? undefined : this.#exitIn(status, file);
+  }
+
+  #exitIn(status: UnitStatus, file: ParsedUnit): Exit | undefined {
+    const { view, parsed } = this.#options;
+    const { hasFinished, exitCode, exitSignal, active } = status;
+    const { model } = file;
+    if (!hasFinished || model === undefined) return undefined;
+
+    const pod = model.container?.pod && parsed(model.container.pod.unit)?.model;
+    if (wasInterrupted(status, model, pod, view) && !startsOnce(file)) return undefined;
+    const code = exitCode ?? 128 + (constants.signals[exitSignal as NodeJS.Signals] ?? 0);
+    return { code, failed: active === "failed" };
+  }
 }
 
 /** As in Docker, a one-off without a restart policy is not started again even if it was interrupted. */
 export function startsOnce({ isOneOff, model }: ParsedUnit): boolean {
   return isOneOff === true && model?.service?.restart === "no";
-}
-
-function containerExit(status: UnitStatus, file: ParsedUnit | undefined): Exit | undefined {
-  const isRecorded = file?.model?.container && (file.compose || file.isOneOff);
-  return isRecorded ? exitIn(status, file) : undefined;
-}
-
-/** A job whose Restart= asks for another attempt gets it from the cluster. */
-function timedExit(status: UnitStatus, file: ParsedUnit): Exit | undefined {
-  return gaveUp(status, file.model) ? undefined : exitIn(status, file);
-}
-
-function exitIn(status: UnitStatus, file: ParsedUnit): Exit | undefined {
-  const { hasFinished, exitCode, exitSignal, active, result } = status;
-  if (!hasFinished || file.model === undefined) return undefined;
-  const code = exitCode ?? 128 + (constants.signals[exitSignal as NodeJS.Signals] ?? 0);
-  // The helper kills the units of a machine that has lost its lease. Their work is not finished.
-  // A program can also exit with that code by itself, as a script does whose last command was killed.
-  const wasKilled =
-    code === KILLED && (exitCode === undefined || file.model.flotilla.whenCutOff === "stop");
-  const isInterrupted = wasKilled && result !== "oom-kill" && result !== "start-limit-hit";
-  if (isInterrupted && !startsOnce(file)) return undefined;
-  return { code, failed: active === "failed" };
 }

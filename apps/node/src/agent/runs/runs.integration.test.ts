@@ -124,10 +124,10 @@ it("counts a container as finished only after its last attempt", async () => {
   expect(exit()).toEqual({ code: 3, failed: true });
 });
 
-it("does not count a service that was killed, as after a lost lease", async () => {
+it("counts a service that was killed from outside", async () => {
   const { run, exit } = await machine("kill -9 $$$$", SERVICE).boot();
   await run();
-  expect(exit()).toBeUndefined();
+  expect(exit()).toEqual({ code: 137, failed: true });
 });
 
 it("counts a service that exits with 137 by itself", async () => {

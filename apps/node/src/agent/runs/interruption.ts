@@ -1,0 +1,33 @@
+import { constants } from "node:os";
+import type { UnitStatus } from "@flotilla/supervisor";
+import type { UnitModel } from "@flotilla/units";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { volumesOf } from "../../state/ties.js";
+
+const KILLED = 128 + constants.signals.SIGKILL;
+
+/**
+ * Tells whether the machine itself may have killed a unit, whose work is then not finished. The helper
+ * kills a unit with WhenCutOff=stop or a standby volume when its lease expires. Any other SIGKILL of
+ * a container is a crash, as in Docker.
+ */
+export function wasInterrupted(
+  { exitCode, exitSignal, result, isLost }: UnitStatus,
+  model: UnitModel,
+  pod: UnitModel | undefined,
+  view: ClusterView,
+): boolean {
+  if (result === "oom-kill" || result === "start-limit-hit") return false;
+
+  const isKilled = exitSignal === "SIGKILL";
+  // An init or a shell reports the SIGKILL of its child as an exit code.
+  if (model.flotilla.whenCutOff === "stop") return isKilled || exitCode === KILLED;
+  if (!isKilled) return false;
+  if (isLost || model.container === undefined) return true;
+
+  return [...volumesOf(model), ...(pod ? volumesOf(pod) : [])].some((name) => {
+    // A worker may no longer get the record of a volume that has failed over.
+    const home = view.records.volume.get(name)?.value;
+    return home === undefined || home.standby !== undefined;
+  });
+}
