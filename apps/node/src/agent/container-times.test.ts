@@ -9,7 +9,7 @@ const timesAt = (ms, creations) =>
   new ContainerTimes({ creations, isContainer: () => true, publishedOf() {}, now: () => ms });
 
 it("dates a start before the process existed, however late it is reported", () => {
-  const times = timesAt(900, { note: () => 0 });
+  const times = timesAt(900, { note: () => 0, lastRunOf() {} });
   const observe = (mainPid, stateChangedAt, more) =>
     times.observe({ name: "web", mainPid, stateChangedAt, ...more }, "1");
 
@@ -20,6 +20,23 @@ it("dates a start before the process existed, however late it is reported", () =
   observe(0, 700, { exitSignal: "SIGKILL", oomKilledAt: 690 });
   observe(0, 800);
   expect(observe(8, 850)).toMatchObject({ startedAt: 800, finishedAt: 700, oomKilledAt: 690 });
+});
+
+it("remembers after a reboot how a stopped container has ended", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "flotilla-creations-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const idle = { name: "web", mainPid: 0, active: "inactive" };
+  const creations = await CreationLog.open(directory, console);
+  const before = timesAt(10, creations);
+  before.observe({ name: "web", mainPid: 7, active: "active" }, "1");
+  before.observe({ ...idle, stateChangedAt: 20, exitSignal: "SIGKILL" }, "1");
+  await creations.synced();
+
+  const reopened = await CreationLog.open(directory, console);
+  const after = timesAt(30, reopened);
+  expect(after.observe(idle, "1")).toMatchObject({ startedAt: 10, finishedAt: 20, exitCode: 137 });
+  expect(after.observe(idle, "2")).toEqual({ loadedAt: 30, oomKilledAt: 0 });
+  await reopened.synced();
 });
 
 it("divides a unit's time among its containers, across reboots and rollbacks", async () => {

@@ -8,7 +8,7 @@ type Times = NonNullable<StateRecord["container"]>;
 /** The dependencies of {@link ContainerTimes}. */
 export interface ContainerTimesOptions {
   readonly isContainer: (unit: string) => boolean;
-  readonly creations: Pick<CreationLog, "note">;
+  readonly creations: Pick<CreationLog, "note" | "noteRun" | "lastRunOf">;
   /** Returns the state that this machine has published, which may be the previous daemon's. */
   readonly publishedOf: (unit: string) => StateRecord | undefined;
   /** Milliseconds since the epoch. */
@@ -56,6 +56,10 @@ export class ContainerTimes {
       oomKilledAt: status.oomKilledAt ?? before.times.oomKilledAt ?? 0,
     };
     this.#known.set(name, { hash, pid, times, preparedAt: hasStarted ? undefined : preparedAt });
+    // A container that keeps crashing must not cause a synced write each time.
+    const isAtRest =
+      (status.active === "inactive" || status.active === "failed") && !status.willRestart;
+    if (isAtRest) this.#keepRun(name, times);
     return times;
   }
 
@@ -63,12 +67,18 @@ export class ContainerTimes {
     this.#known.delete(unit);
   }
 
+  #keepRun(unit: string, { startedAt, finishedAt, exitCode, oomKilledAt = 0 }: Times): void {
+    if (startedAt === undefined || finishedAt === undefined || exitCode === undefined) return;
+    this.#options.creations.noteRun(unit, { startedAt, finishedAt, exitCode, oomKilledAt });
+  }
+
   #first(unit: string, hash: string): Known | undefined {
     const { isContainer, publishedOf, creations, now } = this.#options;
     if (!isContainer(unit)) return undefined;
     const state = publishedOf(unit);
     if (state?.hash !== hash) {
-      return { hash, pid: 0, times: { loadedAt: creations.note(unit, hash, now()) } };
+      const loadedAt = creations.note(unit, hash, now());
+      return { hash, pid: 0, times: { loadedAt, ...creations.lastRunOf(unit) } };
     }
 
     const pid = state.settingUp ? 0 : state.mainPid;

@@ -2,12 +2,23 @@ import type { Logger } from "pino";
 import * as v from "valibot";
 import { readLedger, UnitLedger } from "./unit-ledger.js";
 
+const LastRunSchema = v.object({
+  startedAt: v.number(),
+  finishedAt: v.number(),
+  exitCode: v.number(),
+  oomKilledAt: v.number(),
+});
+
+/** The latest run of a container that has ended. Times are milliseconds since the epoch. */
+export type LastRun = v.InferOutput<typeof LastRunSchema>;
+
 interface Creation {
   readonly hash: string;
   /** Milliseconds since the epoch. */
   readonly at: number;
   /** The unit had no record. An earlier release may have created the container long before `at`. */
   readonly mayBeOlder?: boolean | undefined;
+  readonly lastRun?: LastRun | undefined;
 }
 
 /** The time in which a container existed, in milliseconds since the epoch. The end is excluded. */
@@ -17,7 +28,12 @@ export interface Lifetime {
 }
 
 const Creations = v.array(
-  v.object({ hash: v.string(), at: v.number(), mayBeOlder: v.optional(v.boolean()) }),
+  v.object({
+    hash: v.string(),
+    at: v.number(),
+    mayBeOlder: v.optional(v.boolean()),
+    lastRun: v.optional(LastRunSchema),
+  }),
 );
 
 /**
@@ -39,6 +55,17 @@ export class CreationLog extends UnitLedger<readonly Creation[]> {
     const created = { hash, at, ...(this.get(unit) === undefined && { mayBeOlder: true }) };
     this.set(unit, current ? [created, current] : [created]);
     return at;
+  }
+
+  /** Notes how a unit's current container has ended, which a reboot would otherwise erase. */
+  noteRun(unit: string, lastRun: LastRun): void {
+    const [current, ...earlier] = this.get(unit) ?? [];
+    if (current !== undefined) this.set(unit, [{ ...current, lastRun }, ...earlier]);
+  }
+
+  /** Returns the noted run of a unit's current container. */
+  lastRunOf(unit: string): LastRun | undefined {
+    return this.get(unit)?.[0]?.lastRun;
   }
 
   /** Notes that a unit was removed. Its empty record shows that the next container of this name is new. */

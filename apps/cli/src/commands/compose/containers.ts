@@ -146,6 +146,8 @@ export async function exitCodeOf(api: Client, container: Container): Promise<num
   if (state === undefined) return status === "exited" ? 0 : undefined;
   const reports = await api.status(unit.name).catch(() => []);
   const { exitCode, exitSignal } = reports.find(({ machine }) => machine === state.machine) ?? {};
-  if (exitSignal === undefined) return exitCode;
+  // After a reboot, only the container's history has the exit.
+  const earlier = isStopped(container) ? state.container?.exitCode : undefined;
+  if (exitSignal === undefined) return exitCode ?? earlier;
   return 128 + (constants.signals[exitSignal as NodeJS.Signals] ?? 0);
 }
