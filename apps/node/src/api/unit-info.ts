@@ -36,6 +36,7 @@ export class UnitReader {
     return {
       name,
       hash: unit.hash,
+      ...(unit.generation !== undefined && { generation: unit.generation }),
       desired,
       ...(global ? {} : { current: this.#current(name, run, target) }),
       description: model?.unit.description ?? "",

@@ -4,6 +4,7 @@ import { NodeError } from "../errors.js";
 import { deletionsMax } from "../store/txn-limit.js";
 import type { ClusterView } from "./cluster-view.js";
 import type { RegistryKeys } from "./keys.js";
+import { nextFile } from "./next-file.js";
 import { checkPodChange, newRequest, refusePodContainer } from "./pods.js";
 import {
   type Availability,
@@ -127,9 +128,8 @@ export class Registry {
       created = known === undefined;
       if (known?.value.hash === hash) return [];
       checkPodChange(name, content, this.#view);
-      return [
-        putOp(this.#keys.unit(name), encodeRecord("unit", { ...known?.value, content, hash })),
-      ];
+      const file = nextFile(this.#view, name, { content, hash });
+      return [putOp(this.#keys.unit(name), encodeRecord("unit", file))];
     });
     return { created };
   }

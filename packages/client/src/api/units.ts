@@ -13,6 +13,11 @@ export interface UnitInfo {
   readonly name: string;
   /** The SHA-1 of the unit file in hex, computed as in fleet. A change in place keeps the earlier one. */
   readonly hash: string;
+  /**
+   * Distinguishes a container from earlier ones with the same name and hash, as after a rollback. Absent
+   * for other units, and if an older node has created it.
+   */
+  readonly generation?: number | undefined;
   readonly desired: DesiredState;
   /** The state that the unit has reached. Absent for global units, as in fleet. */
   readonly current?: DesiredState;

@@ -53,7 +53,8 @@ export function dockerName({ unit, state }: PlacedUnit): string {
 }
 
 /**
- * Returns a container's ID. Like Docker's, it changes when the container's definition does.
+ * Returns a container's ID. Like Docker's, it is new each time that the container is created.
+ * That of a global service depends only on its definition and its machine.
  *
  * @example
  * ```ts
@@ -64,11 +65,12 @@ export function dockerId({
   unit,
   state,
 }: {
-  readonly unit: Pick<UnitInfo, "name" | "hash" | "global">;
+  readonly unit: Pick<UnitInfo, "name" | "hash" | "generation" | "global">;
   readonly state: Pick<UnitStateInfo, "machine"> | undefined;
 }): string {
-  const machine = unit.global ? state?.machine : "";
-  return createHash("sha256").update(`${unit.name} ${unit.hash} ${machine}`).digest("hex");
+  // A global unit gets its next generation only after its machines have replaced their containers.
+  const instance = unit.global ? state?.machine : (unit.generation ?? "");
+  return createHash("sha256").update(`${unit.name} ${unit.hash} ${instance}`).digest("hex");
 }
 
 /**

@@ -5,6 +5,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { givenIn } from "../../state/file-on.js";
 import { instancesOf } from "../../state/instances.js";
 import type { RegistryKeys } from "../../state/keys.js";
+import { nextFile } from "../../state/next-file.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
 import { noneUnder, putOp, unchanged } from "../../state/registry.js";
 import { baseOf } from "../../state/rollout-history.js";
@@ -200,7 +201,7 @@ export class RolloutController implements Controller {
       const hash = wantedHash(record, unit);
       const content = hash === undefined ? undefined : record.contents[hash];
       if (hash === undefined || content === undefined) continue;
-      const file = encodeRecord("unit", { content, hash });
+      const file = encodeRecord("unit", nextFile(view, unit, { content, hash }));
       bytes += Buffer.byteLength(file);
       // Those that are left have their turn in the next pass. Two comparisons are the transaction's own.
       if (compare.length + 2 >= opsMax || (bytes > BYTES_MAX && given.length > 0)) break;

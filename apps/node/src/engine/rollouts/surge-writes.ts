@@ -1,6 +1,7 @@
 import type { Compare, RequestOp } from "@flotilla/kv";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { RegistryKeys } from "../../state/keys.js";
+import { nextFile } from "../../state/next-file.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
 import { destroyOps, putOp, unchanged } from "../../state/registry.js";
 import { surgeOf } from "../../state/surge.js";
@@ -27,6 +28,7 @@ export function startSurge(
   const unit = surgeOf(template, view) ?? nextInstance(template, view);
   // The store's revision makes the run unique without randomness.
   const run = `surge-${view.revision}`;
+  const file = nextFile(view, unit, { content: record.contents[hash] ?? "", hash });
   return {
     record: { ...record, surge: { unit, run } },
     compare: [
@@ -34,7 +36,7 @@ export function startSurge(
       unchanged(keys.desired(unit), view.desired.get(unit)?.modRevision ?? 0),
     ],
     success: [
-      putOp(keys.unit(unit), encodeRecord("unit", { content: record.contents[hash] ?? "", hash })),
+      putOp(keys.unit(unit), encodeRecord("unit", file)),
       putOp(keys.desired(unit), encodeRecord("desired", { state: "launched", run })),
     ],
   };

@@ -1,7 +1,7 @@
 import { existsSync } from "node:fs";
-import { mkdir, readdir, rm } from "node:fs/promises";
+import { link, mkdir, readdir, rm } from "node:fs/promises";
 import type { Server } from "node:http";
-import { join, resolve } from "node:path";
+import { basename, join, resolve } from "node:path";
 import { dockerId } from "@flotilla/client/docker";
 import { messageOf } from "@flotilla/internal";
 import type {
@@ -27,6 +27,8 @@ import {
 import { settingOf } from "./records.js";
 import { ContainerSocket } from "./sockets/container-socket.js";
 
+type NamedFile = ContainerFile & { readonly name: string };
+
 /** The dependencies of {@link SocketHook}. */
 export interface SocketHookOptions
   extends AccessSource,
@@ -41,14 +43,17 @@ export interface SocketHookOptions
 export class SocketHook implements PreparationHook {
   readonly name = "docker-socket";
   readonly #options: SocketHookOptions;
-  /** Programs look for `containers/ID/` in /proc/self/mountinfo to find their own ID. */
+  /** Has a directory for each socket. Every release derives its name from the unit's file alone. */
   readonly #root: string;
+  /** Has the hard links that containers mount. */
+  readonly #links: string;
   readonly #sockets = new Map<string, ContainerSocket>();
   #supervisor: LocalSupervisor | undefined;
 
   constructor(options: SocketHookOptions) {
     this.#options = options;
     this.#root = resolve(options.directory.path, "docker/containers");
+    this.#links = resolve(options.directory.path, "docker/links");
   }
 
   applies(model: UnitModel): boolean {
@@ -67,7 +72,7 @@ export class SocketHook implements PreparationHook {
       return undefined;
     }
     const directory = this.#directoryOf(request);
-    await rm(directory, { recursive: true, force: true });
+    await this.#remove(directory);
     await mkdir(directory, { recursive: true, mode: 0o700 });
     const socket = await this.#serve(request, directory);
     await socket.startRelay(request.signal).catch((cause: unknown) => {
@@ -75,7 +80,7 @@ export class SocketHook implements PreparationHook {
         cause,
       });
     });
-    return mounting(socket.source);
+    return mounting(await this.#linkUnderId(request, socket));
   }
 
   /** A running container keeps the socket that it has, whatever the cluster's setting is now. */
@@ -91,7 +96,7 @@ export class SocketHook implements PreparationHook {
     if (socket === undefined) return;
     this.#sockets.delete(name);
     socket.close();
-    await rm(socket.directory, { recursive: true, force: true });
+    await this.#remove(socket.directory);
   }
 
   /** Follows the containers' processes, and deletes the directories that a reboot has left. */
@@ -101,8 +106,7 @@ export class SocketHook implements PreparationHook {
     for (const name of this.#sockets.keys()) this.#notePid(name);
     for (const id of await readdir(this.#root).catch(() => [])) {
       const directory = join(this.#root, id);
-      if (!this.#isInUse(directory, supervisor))
-        await rm(directory, { recursive: true, force: true });
+      if (!this.#isInUse(directory, supervisor)) await this.#remove(directory);
     }
   }
 
@@ -130,9 +134,33 @@ export class SocketHook implements PreparationHook {
     });
   }
 
-  #directoryOf({ name, model, content }: ContainerFile & { readonly name: string }): string {
-    const unit = { name, hash: unitHash(content), global: model.fleet.global };
-    return join(this.#root, dockerId({ unit, state: { machine: this.#options.machineId } }));
+  #idOf({ name, model, content }: NamedFile, generation?: number): string {
+    const unit = { name, hash: unitHash(content), generation, global: model.fleet.global };
+    return dockerId({ unit, state: { machine: this.#options.machineId } });
+  }
+
+  #directoryOf(file: NamedFile): string {
+    return join(this.#root, this.#idOf(file));
+  }
+
+  /** The name is shortened, so that no program takes it for an ID. */
+  #linksOf(directory: string): string {
+    return join(this.#links, basename(directory).slice(0, 32));
+  }
+
+  /** Returns the path to mount. Programs find their own ID as `containers/ID/` in /proc/self/mountinfo. */
+  async #linkUnderId(file: NamedFile, { directory, source }: ContainerSocket): Promise<string> {
+    const generation = this.#options.view.units.get(file.name)?.value.generation;
+    const parent = join(this.#linksOf(directory), "containers", this.#idOf(file, generation));
+    const path = join(parent, basename(source));
+    await mkdir(parent, { recursive: true, mode: 0o700 });
+    await link(source, path);
+    return path;
+  }
+
+  async #remove(directory: string): Promise<void> {
+    await rm(this.#linksOf(directory), { recursive: true, force: true });
+    await rm(directory, { recursive: true, force: true });
   }
 
   async #serve({ name, model, content }: PreparationRequest, directory: string) {

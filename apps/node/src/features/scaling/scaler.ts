@@ -7,6 +7,7 @@ import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { type GuardedWrite, nested, outcomes, transactions } from "../../state/guarded-writes.js";
 import type { RegistryKeys } from "../../state/keys.js";
+import { nextFile } from "../../state/next-file.js";
 import { refusePodContainer } from "../../state/pods.js";
 import { encodeRecord } from "../../state/records.js";
 import {
@@ -202,7 +203,8 @@ export class Scaler {
   }
 
   #putFile(name: string, content: string): RequestOp {
-    const record = encodeRecord("unit", { content, hash: unitHash(content) });
-    return putOp(this.#options.keys.unit(name), record);
+    const { keys, view } = this.#options;
+    const file = nextFile(view, name, { content, hash: unitHash(content) });
+    return putOp(keys.unit(name), encodeRecord("unit", file));
   }
 }

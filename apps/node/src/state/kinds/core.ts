@@ -36,7 +36,12 @@ export const RunSchema = fields({
 export type Run = v.InferOutput<typeof RunSchema>;
 
 const schemas = {
-  unit: fields({ content: v.string(), hash: v.string() }),
+  unit: fields({
+    content: v.string(),
+    hash: v.string(),
+    /** Distinguishes the containers that have had this file: see `nextFile`. Releases up to 0.5.0 set none. */
+    generation: v.exactOptional(v.number()),
+  }),
   desired: fields({
     state: DesiredSchema,
     /** Changes each time that the unit is launched: see `launchOf`. */

@@ -1,6 +1,7 @@
 import type { RequestOp } from "@flotilla/kv";
 import { podNameOf } from "@flotilla/units";
 import { isBatch } from "../../../state/launch.js";
+import { nextFile } from "../../../state/next-file.js";
 import { checkPodChange, newRequest } from "../../../state/pods.js";
 import { encodeRecord } from "../../../state/records.js";
 import { putOp, unitHash } from "../../../state/registry.js";
@@ -33,7 +34,7 @@ export function putOps(unit: string, step: PutStep, context: PutContext): Reques
   const ops: RequestOp[] = [];
   if (content !== known?.content) {
     checkPodChange(unit, content, view);
-    const record = { ...known, content, hash: unitHash(content) };
+    const record = nextFile(view, unit, { content, hash: unitHash(content) });
     ops.push(putOp(keys.unit(unit), encodeRecord("unit", record)));
   }
   if (known === undefined) ops.push(...placeOps(unit, content, step, context));
@@ -152,7 +153,7 @@ function containerRunOps(
     const lastRun = { launch: `${file.hash}/${id}`, ...end };
     const run = { state: "launched", run: id, lastRun } as const;
     return [
-      putOp(keys.unit(name), encodeRecord("unit", file)),
+      putOp(keys.unit(name), encodeRecord("unit", nextFile(view, name, file))),
       putOp(
         keys.desired(name),
         encodeRecord("desired", { ...view.desired.get(name)?.value, ...run }),

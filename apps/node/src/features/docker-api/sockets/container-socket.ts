@@ -26,7 +26,7 @@ export class ContainerSocket {
     this.#descriptor = openSync(directory, "r");
   }
 
-  /** The path that the container mounts. */
+  /** The socket that the container mounts. */
   get source(): string {
     return join(this.directory, MOUNTED_SOCKET);
   }

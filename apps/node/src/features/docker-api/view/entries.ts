@@ -86,7 +86,7 @@ function entryOf(
   const isStopping = state?.active === "deactivating" && state.mainPid > 0;
   const isLeaving = state?.leaving === true || (isStopping && earlier?.isLeaving === true);
   const shown = listed.state && shownState(listed.state, isLeaving);
-  const unit = { ...listed.unit, hash: file.hash };
+  const unit = { ...listed.unit, hash: file.hash, generation: file.generation };
   const container = { ...listed, unit, state: shown, id: dockerId({ unit, state: shown }) };
   const attached = view.records.attachment.get(`${pod ?? name}/${machine}`)?.value;
   const address = times?.address ?? attached?.address;
@@ -170,5 +170,9 @@ function exitCodeOf(
   const reported = state?.container?.exitCode;
   if (reported !== undefined || !hasEnded(status) || unit.run?.type === "created") return reported;
   const recorded = (state?.run ?? view.desired.get(unit.name)?.value.lastRun)?.exit?.code;
+  // Earlier releases, which set no generation, have not kept the exit of a stopped container.
+  const hasNeverRun =
+    status === "stopped" && unit.generation !== undefined && !state?.container?.startedAt;
+  if (hasNeverRun) return recorded;
   return recorded ?? Number(status === "failed");
 }

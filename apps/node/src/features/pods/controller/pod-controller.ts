@@ -6,6 +6,7 @@ import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
+import { nextFile } from "../../../state/next-file.js";
 import { podOf } from "../../../state/pods.js";
 import { encodeRecord } from "../../../state/records.js";
 import { desireOp, destroyOps, putOp, unchanged } from "../../../state/registry.js";
@@ -76,7 +77,7 @@ export class PodController implements Controller {
     const changes = containerChanges(pod, view, models);
     if (changes.length === 0) return this.#confirm(pod, leadership);
     const success = changes.flatMap(({ name, file, desired }) => [
-      ...(file ? [putOp(keys.unit(name), encodeRecord("unit", file))] : []),
+      ...(file ? [putOp(keys.unit(name), encodeRecord("unit", nextFile(view, name, file)))] : []),
       ...(desired ? [desireOp({ keys, view }, name, desired)] : []),
     ]);
     await this.#write(leadership, [pod, ...changes.map(({ name }) => name)], success);

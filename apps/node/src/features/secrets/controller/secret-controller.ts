@@ -10,6 +10,7 @@ import { instancesOf } from "../../../state/instances.js";
 import { isFinishedGlobal, keepFinished } from "../../../state/keep-result.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { newRollout } from "../../../state/new-rollout.js";
+import { nextFile } from "../../../state/next-file.js";
 import { podOf } from "../../../state/pods.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
 import { deleteOp, putOp, unchanged, unitHash } from "../../../state/registry.js";
@@ -101,9 +102,10 @@ export class SecretController implements Controller {
       if (write) return void (await this.#write(leadership, write.compare, write.success));
     }
     const { type, name, content, changed } = update;
+    const file = nextFile(view, name, { content, hash: unitHash(content) });
     const put =
       type === "rewrite"
-        ? putOp(keys.unit(name), encodeRecord("unit", { content, hash: unitHash(content) }))
+        ? putOp(keys.unit(name), encodeRecord("unit", file))
         : putOp(keys.rollout(name), encodeRecord("rollout", this.#rollout(name, content, changed)));
     const exists = unchanged(keys.unit(name), view.units.get(name)?.modRevision ?? 0);
     if (await this.#write(leadership, [exists], [put])) {
