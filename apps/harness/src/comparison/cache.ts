@@ -14,17 +14,15 @@ import { DOCKER_ROOT } from "@flotilla/test-support";
 import { REPOSITORY } from "../cluster/executables.js";
 import type { History } from "./history/history.js";
 import { scriptOf } from "./history/script.js";
-import { INTENDED } from "./intended.js";
-import type { Recording } from "./record.js";
+import { isCurrent, type Recording } from "./record.js";
 
 const CACHE = join(REPOSITORY, ".cache/docker-recordings");
 const SOURCES = join(REPOSITORY, "apps/harness/src/comparison");
-const RECORDER_FILES = /^(image\/|observe\/|imitations\.ts|record\.ts|server\.ts)/;
+const RECORDER_FILES = /^(image\/|observe\/|record\.ts|server\.ts)/;
 
-/** Everything but the history that a recording depends on. */
+/** Everything but the history and the imitations that a recording depends on. */
 const RECORDER = [
   statSync(join(DOCKER_ROOT, "usr/sbin/dockerd"), { throwIfNoEntry: false })?.mtimeMs,
-  ...INTENDED.flatMap(({ imitate }) => imitate?.name ?? []),
   ...readdirSync(SOURCES, { recursive: true, encoding: "utf8" })
     .filter((file) => RECORDER_FILES.test(file))
     .sort()
@@ -38,7 +36,10 @@ export async function cached(
 ): Promise<Recording> {
   const digest = createHash("sha256").update(RECORDER).update(scriptOf(history)).digest("hex");
   const path = join(CACHE, `${digest}.json`);
-  if (existsSync(path)) return JSON.parse(readFileSync(path, "utf8"));
+  if (existsSync(path)) {
+    const stored: Recording = JSON.parse(readFileSync(path, "utf8"));
+    if (isCurrent(stored)) return stored;
+  }
 
   const recording = await record();
   const temporary = `${path}.${process.pid}`;

@@ -34,38 +34,18 @@ export function keepStates(step: Step, { results }: Recording): Imitation {
   return { before, after };
 }
 
-/** Whether a container last ended by a SIGKILL from outside, and has not been stopped since. */
-function wasKilled(target: Target, { history, results }: Recording): boolean {
-  const name = containerOf(target);
-  if (results.at(-1)?.containers[name]?.["socket state"] !== "exited") return false;
-
-  const ran = results.findLastIndex(({ containers }) => containers[name]?.["process"]);
-  const [end, ...later] = history.steps.slice(ran + 1);
-  const stopsIt = (step: Step): boolean =>
-    step.kind === "compose" &&
-    ["stop", "kill"].includes(step.command) &&
-    containerOf({ ...target, ...step }) === name;
-  return end?.kind === "exit" && end.signal === "KILL" && !later.some(stopsIt);
-}
-
-/** Starts the killed containers after a reboot. */
-export function resumeKilled(step: Step, soFar: Recording): Imitation {
-  if (step.kind !== "reboot") return {};
-  const killed = targetsOf(soFar.history.projects).filter((target) => wasKilled(target, soFar));
-  return { after: killed.map((target) => `docker start ${containerOf(target)}`) };
-}
-
-/** Whether a service's mounted configuration was written after its container was created. */
+/** Whether a container runs, and its mounted configuration was written after its start. */
 function hasEditedConfig(target: Target, { history, results }: Recording): boolean {
   if (!history.projects[target.project]?.services[target.service]?.config) return false;
   const name = containerOf(target);
   const written = history.steps.findLastIndex(
     (step) => step.kind === "write" && containerOf(step) === name,
   );
-  const created = results.findLastIndex(
-    ({ containers }) => containers[name]?.["socket ID"] === "new",
+  const seen = results.map(({ containers }) => containers[name]);
+  const started = seen.findLastIndex(
+    (now, index) => now?.["container"] === "new" || now?.["starts"] !== seen[index - 1]?.["starts"],
   );
-  return written > created;
+  return seen.at(-1)?.["process"] !== undefined && written > started;
 }
 
 /** Removes the containers with edited configuration that an `up` selects, so that it creates them again. */

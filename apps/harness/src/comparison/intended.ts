@@ -1,12 +1,6 @@
 // The differences from Docker that are by design. Any other difference fails the comparison.
 import { containerOf, type Projects, type Step, targetsOf } from "./history/history.js";
-import {
-  type Imitation,
-  keepStates,
-  recreateEdited,
-  resumeKilled,
-  rollBack,
-} from "./imitations.js";
+import { type Imitation, keepStates, recreateEdited, rollBack } from "./imitations.js";
 import type { Difference } from "./observe/facts.js";
 import type { Recording } from "./record.js";
 
@@ -34,7 +28,6 @@ export interface Intended {
 export const INTENDED: readonly Intended[] = [
   { subject: "A failed update", imitate: rollBack },
   { subject: "A reboot", imitate: keepStates },
-  { subject: "A SIGKILL from outside", imitate: resumeKilled },
   { subject: "Edited configuration", imitate: recreateEdited },
   {
     subject: "Ports with `enable_ipv6`",

@@ -76,28 +76,32 @@ async function main(options: Options): Promise<number> {
   const pairs = Array.from({ length: options.jobs }, () => new Pair(side));
   const waiting = [...options.seeds];
   let agreeing = 0;
+  let isInterrupted = false;
 
   async function work(pair: Pair): Promise<void> {
     for (let seed = waiting.shift(); seed !== undefined; seed = waiting.shift()) {
       try {
         if (await compareSeed(pair, seed, options)) agreeing++;
       } catch (error) {
-        console.log(`Seed ${seed} did not finish:`, error);
+        console.log(`Seed ${seed} did not finish:`, isInterrupted ? "interrupted" : error);
       }
+      if (isInterrupted || performance.now() > options.timeMs) break;
     }
     await pair[Symbol.asyncDispose]();
   }
 
   async function interrupt(): Promise<void> {
-    waiting.length = 0;
+    isInterrupted = true;
     await Promise.all(pairs.map((pair) => pair[Symbol.asyncDispose]()));
     process.exit(130);
   }
 
   process.once("SIGINT", interrupt).once("SIGTERM", interrupt);
   await Promise.all(pairs.map(work));
-  console.log(`${agreeing} of ${options.seeds.length} seeds show no unlisted difference.`);
-  return agreeing === options.seeds.length ? 0 : 1;
+  const begun = options.seeds.length - waiting.length;
+  if (waiting.length > 0) console.log(`The run ended before seed ${waiting[0]}.`);
+  console.log(`${agreeing} of ${begun} seeds show no unlisted difference.`);
+  return agreeing === begun ? 0 : 1;
 }
 
 try {

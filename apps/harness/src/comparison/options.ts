@@ -9,6 +9,7 @@ Runs generated histories under Docker Compose and under Flotilla. It needs root.
 
   --seeds N         number of seeds if none is named, from SEED or a random one (default: 4)
   --jobs N          number of seeds to run concurrently (default: 4)
+  --time SECONDS    begin no further seed after this time (default: no limit)
   --release COMMIT  compare an earlier release, or the built checkout in a directory
   --aspects REGEX   compare only the aspects that match, and what runs
   --settle SECONDS  time that Flotilla may be idle before it has Docker's state (default: 20)
@@ -18,6 +19,7 @@ Runs generated histories under Docker Compose and under Flotilla. It needs root.
 export interface Options extends ReplayOptions {
   readonly seeds: readonly number[];
   readonly jobs: number;
+  readonly timeMs: number;
   readonly release: string | undefined;
   readonly shrinks: boolean;
 }
@@ -35,6 +37,7 @@ export function parseOptions(args: string[]): Options {
     options: {
       seeds: { type: "string", default: "4" },
       jobs: { type: "string", default: "4" },
+      time: { type: "string" },
       release: { type: "string" },
       aspects: { type: "string", default: "" },
       settle: { type: "string", default: "20" },
@@ -46,6 +49,7 @@ export function parseOptions(args: string[]): Options {
   return {
     seeds: positionals.length > 0 ? positionals.map((seed) => positive("a seed", seed)) : range,
     jobs: positive("--jobs", values.jobs),
+    timeMs: values.time === undefined ? Infinity : positive("--time", values.time) * 1_000,
     release: values.release,
     aspects: new RegExp(values.aspects),
     settleMs: positive("--settle", values.settle) * 1_000,

@@ -16,6 +16,8 @@ export interface Comparison {
 export class Pair implements AsyncDisposable {
   readonly #flotilla: Side;
   readonly #servers = new Map<Side, Promise<Server>>();
+  /** The history whose projects a server still has. They are removed only if another follows. */
+  readonly #leftOn = new WeakMap<Server, History>();
   #previous: History | undefined;
   #isDisposed = false;
 
@@ -49,10 +51,11 @@ export class Pair implements AsyncDisposable {
     this.#servers.set(side, starting);
     try {
       const server = await starting;
+      const left = this.#leftOn.get(server);
+      if (left !== undefined) await server.run(cleanupScript(left));
+      this.#leftOn.set(server, history);
       await server.run(setupScript(history));
-      const result = await work(server);
-      await server.run(cleanupScript(history));
-      return result;
+      return await work(server);
     } catch (error) {
       await this.#discard(side);
       throw error;

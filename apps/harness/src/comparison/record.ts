@@ -1,7 +1,9 @@
 // Runs a history under Docker. Its observations are the expectations for Flotilla.
+
 import { isDeepStrictEqual } from "node:util";
 import { waitFor } from "@flotilla/test-support";
 import { containerOf, type History, type Step, targetsOf } from "./history/history.js";
+import type { Imitation } from "./imitations.js";
 import { INTENDED } from "./intended.js";
 import type { Facts } from "./observe/facts.js";
 import { Observer } from "./observe/observer.js";
@@ -9,6 +11,8 @@ import type { Outcome, Server } from "./server.js";
 
 /** Docker's result of one step. */
 export interface Recorded extends Outcome {
+  /** The further commands that ran around the step. */
+  readonly imitation: Required<Imitation>;
   readonly containers: Facts;
   readonly answers: Facts;
 }
@@ -68,6 +72,25 @@ function applies(step: Step, soFar: Recording): boolean {
   }
 }
 
+function imitationOf(step: Step, soFar: Recording): Required<Imitation> {
+  const all = INTENDED.flatMap(({ imitate }) => imitate?.(step, soFar) ?? []);
+  return {
+    before: all.flatMap(({ before }) => before ?? []),
+    after: all.flatMap(({ after }) => after ?? []),
+  };
+}
+
+/** Whether a recording was made with the commands that the intended differences now ask for. */
+export function isCurrent({ history, results }: Recording): boolean {
+  return history.steps.every((step, index) => {
+    const soFar = {
+      history: { ...history, steps: history.steps.slice(0, index) },
+      results: results.slice(0, index),
+    };
+    return isDeepStrictEqual(results[index]?.imitation, imitationOf(step, soFar));
+  });
+}
+
 /** Runs the steps that apply on Docker's server, and observes it after each. */
 export async function record(server: Server, planned: History): Promise<Recording> {
   const observer = new Observer(server, planned);
@@ -77,18 +100,15 @@ export async function record(server: Server, planned: History): Promise<Recordin
 
   for (const step of planned.steps) {
     if (!applies(step, { history, results })) continue;
-    const imitations = INTENDED.flatMap(
-      ({ imitate }) => imitate?.(step, { history, results }) ?? [],
-    );
+    const imitation = imitationOf(step, { history, results });
     steps.push(step);
 
-    for (const command of imitations.flatMap(({ before }) => before ?? []))
-      await server.run(command);
+    for (const command of imitation.before) await server.run(command);
     const outcome = await server.perform(history, steps.length - 1);
-    for (const command of imitations.flatMap(({ after }) => after ?? [])) await server.run(command);
+    for (const command of imitation.after) await server.run(command);
 
     const containers = await settle(observer);
-    results.push({ ...outcome, containers, answers: await observer.answers() });
+    results.push({ ...outcome, imitation, containers, answers: await observer.answers() });
     observer.endStep();
   }
   return { history, results };
