@@ -8,6 +8,8 @@ import type { Recording } from "./record.js";
 export interface Context {
   readonly step: Step;
   readonly projects: Projects;
+  /** The output of this step under Flotilla. */
+  readonly output: string;
   /** The output of all of Flotilla's commands so far. */
   readonly printed: string;
 }
@@ -29,6 +31,27 @@ export const INTENDED: readonly Intended[] = [
   { subject: "A failed update", imitate: rollBack },
   { subject: "A reboot", imitate: keepStates },
   { subject: "Edited configuration", imitate: recreateEdited },
+  {
+    subject: "`start` of a removed service",
+    explains: ({ aspect, flotilla }, { step, output }) =>
+      aspect === "status" &&
+      flotilla === "failure" &&
+      step.kind === "compose" &&
+      step.command === "start" &&
+      output.includes(`service ${step.service} has no container to start`),
+  },
+  {
+    subject: "Peers with `enable_ipv6`",
+    explains({ aspect, docker = "", flotilla }, { projects, printed }) {
+      const { hasIpv6, subnet = "172.16.0.0/12" } = projects[docker.split("-")[0]!] ?? {};
+      return (
+        aspect === "peer answer" &&
+        hasIpv6 === true &&
+        printed.includes("containers have IPv4 only") &&
+        flotilla === docker.replace("fd00::/8", subnet)
+      );
+    },
+  },
   {
     subject: "Ports with `enable_ipv6`",
     explains({ subject, aspect, docker = "", flotilla }, { projects, printed }) {

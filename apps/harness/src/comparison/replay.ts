@@ -76,6 +76,7 @@ export async function replay(
     const context = {
       step: history.steps[index]!,
       projects: projectsAfter(history, index),
+      output: flotilla.output,
       printed,
     };
     const isUnlisted = (difference: Difference): boolean =>
