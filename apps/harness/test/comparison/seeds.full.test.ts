@@ -12,9 +12,9 @@ const compare = (...args: string[]) =>
   run(process.execPath, [PROGRAM, "--no-shrink", ...args], { timeoutMs: timeout });
 
 describe.skipIf(dockerUnavailable())("generated histories", { timeout }, () => {
-  // These seeds recreate no container with an earlier definition, whose ID is known to return.
+  // These seeds have a taken port, reboots, a rollback, and containers that are removed and created again.
   it("show no unlisted difference from Docker", async () => {
-    const { code, stdout, stderr } = await compare("3", "5", "16");
+    const { code, stdout, stderr } = await compare("4", "5", "1049");
     expect(code, stdout + stderr).toBe(0);
   });
 

@@ -71,6 +71,31 @@ describe.runIf(canRunNetworkCluster)("a machine", { timeout: 600_000 }, () => {
     await expect.poll(runs, SLOW).toBe(expected.replace(/done |one-off /g, "$&$&"));
   });
 
+  it("keeps killed containers stopped, with their IDs and exit codes", async () => {
+    const app = shellProject(cluster, "ends", {
+      services: { crashed: idle({ restart: "no" }), killed: idle(), web: idle() },
+    });
+    const inspect = (format: string) =>
+      app.ok(`flotilla docker inspect -f '${format}' ends-crashed-1 ends-killed-1`);
+    const ends = () => inspect("{{.State.Status}} {{.State.ExitCode}}");
+    await app.ok("flotilla compose up");
+    const ids = await inspect("{{.Id}}");
+
+    const { states } = await cluster.api.unit("ends-crashed@1.service");
+    expect(states[0].mainPid).toBeGreaterThan(1);
+    await cluster.machines[0].exec("sh", "-c", `kill -KILL ${states[0].mainPid}`);
+    await app.ok("flotilla compose kill killed");
+    await expect.poll(ends, SLOW).toBe("exited 137\nexited 137\n");
+
+    await cluster.machines[0].restartDaemon("SIGTERM");
+    await expect.poll(() => isRunning("ends-web@1.service"), SLOW).toBe(true);
+    await expect.poll(ends, SLOW).toBe("exited 137\nexited 137\n");
+    expect(await inspect("{{.Id}}")).toBe(ids);
+
+    await app.ok("flotilla compose down; flotilla compose create");
+    expect(await inspect("{{.Id}}")).not.toBe(ids);
+  });
+
   it("reports a detached container whose program cannot start", async () => {
     const app = shellProject(cluster, "unstarted", { services: { web: idle() } });
     for (const options of ["-u nosuch", "-v /etc/passwd:/bin"]) {
