@@ -129,6 +129,7 @@ async function localStatus(call: CallOf<PeerRoute>, options: MachineRoutesOption
     cpuCounters: _cpuCounters,
     isSettingUp: _isSettingUp,
     hookFailure: _hookFailure,
+    isLost: _isLost,
     hasFinished: _hasFinished,
     startedAt: _startedAt,
     ...rest

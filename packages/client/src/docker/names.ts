@@ -73,6 +73,11 @@ export function dockerId({
   return createHash("sha256").update(`${unit.name} ${unit.hash} ${instance}`).digest("hex");
 }
 
+/** Returns the ID that a CLI up to 0.5.0 prints for a container. It knows no generations. */
+function releasedId({ unit, state }: PlacedUnit): string {
+  return dockerId({ unit: { ...unit, generation: undefined }, state });
+}
+
 /**
  * Returns a unit's containers, if it is of a Compose project or a `run` command. Other units, such as
  * Flotilla's own and those from unit files, have none, so that no Docker command can touch them.
@@ -135,6 +140,7 @@ export function matchContainers<T extends DockerContainer>(all: readonly T[], gi
   // Any project can choose any container_name, so that must not hide a name or ID of another.
   const tests: ((one: DockerContainer) => unknown)[] = [
     ({ id }) => wanted.length >= 12 && id.startsWith(wanted),
+    (one) => /^[0-9a-f]{12,}$/.test(wanted) && releasedId(one).startsWith(wanted),
     ({ unit }) => [unit.name, stemOf(unit), unit.global && `${stemOf(unit)}-1`].includes(wanted),
     ({ name, unit }) => name === wanted || givenName(unit) === wanted,
     ({ id }) => wanted.length >= 3 && id.startsWith(wanted),
