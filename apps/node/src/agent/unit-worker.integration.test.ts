@@ -67,6 +67,19 @@ it("does not report the failure of a stop as the result of a start that is held"
   expect(state()).toMatchObject({ active: "inactive" });
 });
 
+it("does not count the restarts of a stopped launch against the next one", async () => {
+  const delays = "RestartSec=1ms\nRestartSteps=1\nRestartMaxDelaySec=1h";
+  const limit = "[Unit]\nStartLimitIntervalSec=infinity\nStartLimitBurst=2";
+  const service = `ExecStart=/bin/false\nRestart=always\n${delays}\n${limit}`;
+  const { worker, state, target } = await loaded(service, "1");
+  await expect.poll(state).toMatchObject({ sub: "auto-restart", restarts: 1 });
+  worker.launch({ ...target, launch: undefined }, 1);
+  await expect.poll(state).toMatchObject({ active: "inactive" });
+
+  worker.launch({ ...target, launch: "2" }, 1);
+  await expect.poll(state).toMatchObject({ sub: "auto-restart" });
+});
+
 describe("on a partitioned machine", () => {
   it("stops what was launched, for the next launch to start it again", async () => {
     const { worker, state } = await loaded("ExecStart=/bin/sleep 1000", "1");

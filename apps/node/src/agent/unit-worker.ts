@@ -170,7 +170,9 @@ export class UnitWorker {
 
   #start(launch: string, loads: number): void {
     // An earlier failure must not block this launch, or be reported as its result while it waits.
-    const hasFailed = unitStatus(this.#supervisor, this.#name)?.active === "failed";
+    // A unit that was stopped between two restarts is inactive, but may have used up its start limit.
+    const { active, restarts = 0 } = unitStatus(this.#supervisor, this.#name) ?? {};
+    const hasFailed = active === "failed" || (active === "inactive" && restarts > 0);
     if (this.#launched !== undefined || hasFailed) this.#supervisor.resetFailed(this.#name);
     this.#refusedAt = undefined;
     this.#started = undefined;
