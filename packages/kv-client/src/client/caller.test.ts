@@ -30,3 +30,26 @@ it("remembers that all servers are slow, instead of repeating each renewal", asy
 
   expect([await attemptsOfRenewal(), await attemptsOfRenewal()]).toEqual([5, 1]);
 });
+
+it("keeps sticky calls on one server until that one fails", async () => {
+  vi.spyOn(performance, "now").mockReturnValue(1);
+  const caller = new Caller(["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"], {
+    timeoutMs: 60_000,
+    requireLeader: false,
+  });
+  onTestFinished(() => caller.close());
+
+  const serverOfCall = (down?: string) =>
+    caller.run({ idempotent: true, sticky: true, attemptMs: 400 }, async ({ address }) => {
+      if (address !== down) return address;
+      const error = new KvError("timeout");
+      throw { error, unexecuted: true, endpointDown: true, permanent: false };
+    });
+
+  const first = await serverOfCall();
+  expect(await serverOfCall()).toBe(first);
+
+  const second = await serverOfCall(first);
+  expect(second).not.toBe(first);
+  expect(await serverOfCall()).toBe(second);
+});

@@ -41,6 +41,8 @@ export interface Repeat {
    * 40% of the remaining time, and at least one second.
    */
   readonly attemptMs?: number | undefined;
+  /** Begins with the server that answered the last such call, while that one is healthy. */
+  readonly sticky?: boolean;
 }
 
 /** Settings shared by all calls of a client. */
@@ -69,6 +71,7 @@ export class Caller {
   readonly #login: Pick<Login, "forget" | "token"> | null;
   readonly #requireLeader: boolean;
   readonly #isBorrowing: boolean;
+  #stickyUrl: string | undefined;
 
   /** Connects to the URLs, or borrows another caller's endpoints without owning them. */
   constructor(urls: readonly string[] | Endpoints, options: CallerOptions) {
@@ -118,10 +121,14 @@ export class Caller {
     for (let backoffMs = BACKOFF_MS_MIN; ; ) {
       this.#checkOpen();
       if (isAborted()) throw aborted(signal, before).error;
-      const endpoint = this.next(tried);
+      const endpoint = this.next(tried, options.sticky ? this.#stickyUrl : undefined);
       const left = Math.max(1, deadline - performance.now());
       const failure = await this.#attempt(endpoint, left, { ...options, attemptMs }, call);
-      if ("value" in failure) return failure.value;
+      if ("value" in failure) {
+        if (options.sticky) this.#stickyUrl = endpoint.url;
+        return failure.value;
+      }
+
       const { error, unexecuted, permanent } = failure;
       if (error.code === "cancelled" && isAborted()) continue;
       before = error;
@@ -145,8 +152,8 @@ export class Caller {
    * Picks the endpoint for the next call. Failed endpoints are probed in the background, because
    * testing them with real calls would delay a call each time a machine is still down.
    */
-  next(tried: ReadonlySet<Endpoint> = new Set()): Endpoint {
-    const chosen = this.endpoints.next(tried);
+  next(tried: ReadonlySet<Endpoint> = new Set(), preferredUrl?: string): Endpoint {
+    const chosen = this.endpoints.next(tried, preferredUrl);
     for (const endpoint of this.endpoints.due()) {
       if (endpoint !== chosen) this.probe(endpoint).catch(() => this.endpoints.failed(endpoint));
     }

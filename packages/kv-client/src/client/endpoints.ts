@@ -89,7 +89,10 @@ export class Endpoints {
   }
 
   /** Returns the next healthy endpoint not in `tried`, or else the one due for a probe first. */
-  next(tried: ReadonlySet<Endpoint>): Endpoint {
+  next(tried: ReadonlySet<Endpoint>, preferredUrl?: string): Endpoint {
+    const preferred = this.all.find(({ url }) => url === preferredUrl);
+    if (preferred?.downUntil === 0 && !tried.has(preferred)) return preferred;
+
     let best: Endpoint | undefined;
     for (let i = 0; i < this.all.length; i++) {
       const endpoint = this.all[(this.#turn + i) % this.all.length] as Endpoint;

@@ -27,7 +27,17 @@ export class LeaseAccess {
     this.#grants.set(id, policy.reason);
   }
 
-  /** Rejects unless the caller may renew or revoke the lease. */
+  /**
+   * Rejects unless the caller may renew the lease. If this member knows it as the caller's, the renewal
+   * does not wait for the member to apply other writes.
+   */
+  async requireHolder(policy: AccessPolicy, id: LeaseId, signal?: AbortSignal): Promise<void> {
+    const keys = this.#backend.store.leaseKeys(id);
+    if (keys.size > 0 && ownsKeys(policy, keys)) return;
+    await this.requireOwner(policy, id, signal);
+  }
+
+  /** Rejects unless the caller may revoke the lease. */
   async requireOwner(policy: AccessPolicy, id: LeaseId, signal?: AbortSignal): Promise<void> {
     // On a member that lags, another caller's lease could still look empty.
     await this.#backend.readBarrier(signal);

@@ -121,6 +121,16 @@ export class Lessor {
   }
 
   /**
+   * Gives a lease its full TTL without a promise to its holder, so leadership need not be confirmed.
+   * Does nothing on a follower, or if the lease has expired.
+   */
+  postpone(id: LeaseId): void {
+    const lease = this.#leases.get(id);
+    const now = this.#now();
+    if (lease !== undefined && lease.expiry > now) lease.expiry = now + lease.ttl * 1000;
+  }
+
+  /**
    * Returns the lease's checkpoint number, or 0 for none. The checkpoint must be cleared before a
    * renewal is acknowledged, or the next leader would give the lease less than its TTL.
    */

@@ -76,7 +76,12 @@ export class LeaseService {
    */
   async keepAlive(id: LeaseId, options?: LeaseOptions): Promise<number> {
     const policy = options?.caller?.policy;
-    if (policy !== undefined) await this.#access.requireOwner(policy, id, options?.signal);
+    if (policy !== undefined) await this.#access.requireHolder(policy, id, options?.signal);
+
+    // The lease must not expire while a slow quorum confirms. A user's rights are known only after that.
+    const { guard, lessor } = this.#backend;
+    if (!guard.enabled) lessor.postpone(id);
+
     return await this.#atLeader(
       options,
       async () => {
@@ -84,7 +89,7 @@ export class LeaseService {
         return await this.#renew(id);
       },
       async () => {
-        if (this.#backend.guard.enabled) await this.#backend.readBarrier(options?.signal);
+        if (guard.enabled) await this.#backend.readBarrier(options?.signal);
         await this.#checkKeys("write", [id], options);
         return await this.#leader.keepAlive(id, options?.signal);
       },
