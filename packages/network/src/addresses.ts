@@ -32,7 +32,19 @@ export function parseAddress(text: string): number {
   if (!isIPv4(text)) {
     throw new NetworkError("invalid-argument", `${JSON.stringify(text)} is not an IPv4 address`);
   }
-  return text.split(".").reduce((sum, octet) => sum * 256 + Number(octet), 0);
+
+  // Each change of a network parses every address several times, so this allocates nothing.
+  let address = 0;
+  let octet = 0;
+  for (let i = 0; i < text.length; i++) {
+    if (text[i] === ".") {
+      address = address * 256 + octet;
+      octet = 0;
+    } else {
+      octet = octet * 10 + Number(text[i]);
+    }
+  }
+  return address * 256 + octet;
 }
 
 export function formatAddress(value: number): string {

@@ -60,6 +60,8 @@ export class Enrollment {
   readonly #stateFile: string;
   #state: EnrollmentState | undefined;
   #certificate: X509Certificate | undefined;
+  /** Every check-in needs it, and matching a key takes milliseconds. */
+  #lastAuthority: Authority | undefined;
 
   constructor(dataDirectory: string) {
     this.directory = resolve(dataDirectory, "pki");
@@ -108,8 +110,13 @@ export class Enrollment {
 
   /** Returns a CA with its key, if this machine has that. */
   authorityOf(certificate: string): Authority | undefined {
-    const key = this.#authorityKeys().find((each) => isKeyOf(certificate, each));
-    return key === undefined ? undefined : { certificate, key };
+    const keys = this.#authorityKeys();
+    const last = this.#lastAuthority;
+    if (last?.certificate === certificate && keys.includes(last.key)) return last;
+
+    const key = keys.find((each) => isKeyOf(certificate, each));
+    this.#lastAuthority = key === undefined ? undefined : { certificate, key };
+    return this.#lastAuthority;
   }
 
   /** Whether this machine trusts the CA with this fingerprint, or did before a rotation. */

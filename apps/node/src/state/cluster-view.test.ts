@@ -132,3 +132,20 @@ it("keeps one copy of a unit file that instances share", async () => {
   expect(second).toBe(first);
   expect([first?.content, third?.content]).toEqual(["same", "other"]);
 });
+
+it("counts a machine's arrival, change and loss, but not a new TTL", async () => {
+  const { store, view } = await startView();
+  const ids = { id: "m1", name: "m1", directoryId: "d", bootId: "b" };
+  const record = { ...ids, ip: "", api: "", version: "", metadata: {}, schedulable: true };
+  const put = (more) =>
+    store.put(keys.machine("m1"), encodeRecord("machine", { ...record, ...more }));
+  async function versionAfter(write) {
+    await view.reaches((await write).revision);
+    return view.machinesVersion;
+  }
+
+  expect(await versionAfter(put({ ttlSeconds: 3 }))).toBe(1);
+  expect(await versionAfter(put({ ttlSeconds: 6 }))).toBe(1);
+  expect(await versionAfter(put({ ip: "10.0.0.2" }))).toBe(2);
+  expect(await versionAfter(store.delete(keys.machine("m1")))).toBe(3);
+});

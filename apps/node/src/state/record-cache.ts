@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from "node:util";
 import type { KeyValuePair } from "@flotilla/kv";
 import { ConcernedMachines } from "./concerned-machines.js";
 import { type RegistryKeys, splitKey } from "./keys.js";
@@ -41,6 +42,8 @@ export class RecordCache {
   /** The text of those records, for workers that may be able to read them. */
   readonly unreadableValues: Map<string, Versioned<string>> = new Map();
   engine: Versioned<string> | undefined;
+  /** Grows when a machine comes, goes or changes, but not with its TTL: overload changes that of every machine. */
+  machinesVersion = 0;
 
   readonly #keys: RegistryKeys;
   readonly #followers: ViewChanges[] = [];
@@ -147,7 +150,7 @@ export class RecordCache {
       if (kind === "schedule") this.#index(id, false);
       remember<unknown>(this.records[kind], id, record);
       if (kind === "schedule") this.#index(id, true);
-      if (kind === "machine" || kind === "override") this.#combine(id);
+      if (kind === "machine" || kind === "override") this.#updateMachine(id);
     } else if (machine !== undefined) {
       const byMachine = this.states.get(name) ?? new Map();
       remember(byMachine, machine, record);
@@ -164,6 +167,13 @@ export class RecordCache {
     if (isThere) units.add(unit);
     else units.delete(unit);
     remember(this.#scheduledOn, machine, units.size === 0 ? undefined : units);
+  }
+
+  #updateMachine(machine: string): void {
+    const withoutTtl = (): object => ({ ...this.machines.get(machine)?.value, ttlSeconds: 0 });
+    const before = withoutTtl();
+    this.#combine(machine);
+    if (!isDeepStrictEqual(before, withoutTtl())) this.machinesVersion++;
   }
 
   #combine(machine: string): void {

@@ -12,6 +12,7 @@ import { backgroundTask } from "../background-task.js";
 const INTERVAL_MS_MIN = 2_000;
 /** A long `--machine-ttl` makes the requests rarer, up to this. */
 const INTERVAL_MS_MAX = 6_000;
+const BUSY_INTERVAL_TTLS = 2;
 
 const SavedSchema = v.object({
   /** The endpoints of `--store`. The file is ignored once they change. */
@@ -28,7 +29,7 @@ export interface MemberFollowerOptions {
   readonly isWorker: boolean;
   /** `--machine-ttl`. */
   readonly ttlSeconds: number;
-  /** Returns the machine's present TTL. If that has grown, the store is busy and is asked once in each. */
+  /** Returns the machine's present TTL. If that has grown, the store is busy and is asked more rarely. */
   readonly presentTtlMs?: (() => number) | undefined;
   readonly connect: (endpoints: readonly string[]) => KeyValueClient;
   /** Called if the store has locked this machine out. */
@@ -69,7 +70,7 @@ export class MemberFollower {
   get #intervalMs(): number {
     const { ttlSeconds, presentTtlMs } = this.#options;
     const presentMs = presentTtlMs?.() ?? 0;
-    if (presentMs > ttlSeconds * 1_000) return presentMs;
+    if (presentMs > ttlSeconds * 1_000) return BUSY_INTERVAL_TTLS * presentMs;
     return Math.min(INTERVAL_MS_MAX, Math.max(INTERVAL_MS_MIN, ttlSeconds * 600));
   }
 

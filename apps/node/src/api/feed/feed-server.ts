@@ -32,8 +32,9 @@ const TURN_MS = 15;
 /** The pause after a round of batches, as a multiple of its duration. It makes batches larger under load. */
 const PAUSE_FACTOR = 2;
 /** A batch costs its worker more than the manager, so the pause also grows with the number of receivers. */
-const PAUSE_MS_PER_WORKER = 20;
-const PAUSE_MS_MAX = 250;
+const PAUSE_MS_PER_WORKER = 50;
+const FAN_OUT_MS_MAX = 400;
+const PAUSE_MS_MAX = 1_000;
 /** The time that the watch gets to reach a worker's revision before the store is asked, in milliseconds. */
 const SILENT_MS = 20;
 /** The time limit for that, in milliseconds. */
@@ -201,7 +202,7 @@ export class FeedServer {
     try {
       do {
         const { busyMs, workers } = await this.#round(records);
-        const fanOutMs = (workers - 1) * PAUSE_MS_PER_WORKER;
+        const fanOutMs = Math.min((workers - 1) * PAUSE_MS_PER_WORKER, FAN_OUT_MS_MAX);
         const pauseMs = Math.min(Math.max(busyMs * PAUSE_FACTOR, fanOutMs), PAUSE_MS_MAX);
         if (pauseMs >= 1) await delay(pauseMs, undefined, { ref: false });
       } while (records.indexNext() || touched.size > 0);

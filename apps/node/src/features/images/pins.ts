@@ -42,8 +42,12 @@ export function imageUsers(
   view: Pick<ClusterView, "units" | "rollouts">,
 ): Map<string, Set<string>> {
   const users = new Map<string, Set<string>>();
+  // The replicas of a service have the same file.
+  const digestsByFile = new Map<string, string[]>();
   const add = (unit: string, content: string): void => {
-    for (const digest of pinnedImages(content).values()) {
+    const digests = digestsByFile.get(content) ?? [...pinnedImages(content).values()];
+    digestsByFile.set(content, digests);
+    for (const digest of digests) {
       users.set(digest, (users.get(digest) ?? new Set<string>()).add(unit));
     }
   };

@@ -1,6 +1,7 @@
 import { sleep } from "@flotilla/internal";
 import type { Logger } from "pino";
 import { PassLoop } from "../../pass-loop.js";
+import { clusterSize } from "../../state/cluster-size.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Collector } from "./garbage/collector.js";
 import type { LocalImages } from "./local-images.js";
@@ -22,6 +23,8 @@ export interface UpkeepOptions {
 const INTERVAL_MS = 5_000;
 /** The pause after a pass, so that a busy cluster causes few of them. */
 const PAUSE_MS = 250;
+/** Every machine sees the changes of all others, so the pause grows with their number. */
+const PAUSE_MS_PER_MACHINE = 80;
 /** The pause after a failed pass. */
 const RETRY_MS = 10_000;
 
@@ -59,7 +62,8 @@ export function startUpkeep(options: UpkeepOptions): void {
         await sleep(RETRY_MS, signal);
         throw error;
       }
-      await sleep(PAUSE_MS, signal);
+      const sizeMs = Math.min(clusterSize(view) * PAUSE_MS_PER_MACHINE, INTERVAL_MS);
+      await sleep(Math.max(PAUSE_MS, sizeMs), signal);
     };
     return new PassLoop({ task, pass, intervalMs: INTERVAL_MS, log });
   }

@@ -73,9 +73,10 @@ function areNamesakes(
 }
 
 /** Returns a value that changes whenever a network record changes or a machine comes or goes. */
-export function networkRevision(view: Pick<ClusterView, "versionOf">): string {
+export function networkRevision(view: Pick<ClusterView, "versionOf" | "machinesVersion">): string {
   const leases = view.versionOf("networkSettings", "subnet", "serviceAddress", "networkAddress");
-  return String(leases + view.versionOf("networkPeer", "attachment", "machine", "member"));
+  const reports = view.versionOf("networkPeer", "attachment", "member");
+  return String(leases + reports + view.machinesVersion);
 }
 
 /** Subnets are always /24. */

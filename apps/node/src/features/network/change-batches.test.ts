@@ -5,7 +5,7 @@ beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
 /** `applied` gets the number of attachments that each batch has seen. */
-function clusterOf(size) {
+function clusterOf(size, durationMs = 0) {
   const machines = new Map(Array.from({ length: size }, (_, i) => [`m${i}`, {}]));
   const attachment = new Map();
   const changes = [];
@@ -13,9 +13,15 @@ function clusterOf(size) {
     machines,
     records: { attachment, subnet: new Map(machines) },
     versionOf: (...kinds) => changes.filter((kind) => kinds.includes(kind)).length,
+    get machinesVersion() {
+      return this.versionOf("machine");
+    },
   };
   const applied = [];
-  const batches = new ChangeBatches(view, () => applied.push(attachment.size));
+  const batches = new ChangeBatches(view, () => {
+    applied.push(attachment.size);
+    return new Promise((resolve) => setTimeout(resolve, durationMs));
+  });
 
   function changed(kind) {
     changes.push(kind);
@@ -37,6 +43,18 @@ it("applies 150 starts on 30 machines in a few batches, and misses none", () => 
   vi.advanceTimersByTime(3_000);
   expect(applied.length).toBeLessThan(10);
   expect(applied.at(-1)).toBe(150);
+});
+
+it.each([
+  [10, 22],
+  [5_000, 8],
+])("paces a minute of changes by batches that take %i ms", async (durationMs, expected) => {
+  const { changed, applied } = clusterOf(31, durationMs);
+  for (let second = 0; second < 59; second++) {
+    changed("attachment");
+    await vi.advanceTimersByTimeAsync(1_000);
+  }
+  expect(Math.abs(applied.length - expected)).toBeLessThanOrEqual(1);
 });
 
 it.each([

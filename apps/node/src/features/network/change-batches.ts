@@ -1,11 +1,15 @@
 import type { ClusterView } from "../../state/cluster-view.js";
 import { machineOfAttachment, networkRevision } from "./attachments.js";
 
-type View = Pick<ClusterView, "records" | "machines" | "versionOf">;
+type View = Pick<ClusterView, "records" | "machines" | "versionOf" | "machinesVersion">;
 
 /** Every machine works through each batch, so the time between batches grows with their number. */
 const INTERVAL_MS_PER_PEER = 100;
 const INTERVAL_MS_MAX = 3_000;
+/** An overloaded machine spends at most one part in this many of its time on batches. */
+const INTERVAL_PER_DURATION = 10;
+/** That stretches the interval by at most this factor. */
+const STRETCH_MAX = 4;
 /** Well below the second for which a withdrawn container keeps serving; see `drainConnections`. */
 const URGENT_MS = 200;
 /** After a quiet time, so many batches go without a wait. That covers the start of one service. */
@@ -18,19 +22,21 @@ const BURST = 3;
  */
 export class ChangeBatches implements Disposable {
   readonly #view: View;
-  readonly #apply: () => void;
+  readonly #apply: () => Promise<unknown>;
   #revision = "";
   #topology = 0;
   /** The attachments of live machines at the last change. */
   #attachments: View["records"]["attachment"] = new Map();
-  /** When the whole burst is available again. */
-  #restedAtMs = 0;
+  /** How much of the burst was used up after the last batch. Each interval gives one batch back. */
+  #used = 0;
   #lastBatchMs = Number.NEGATIVE_INFINITY;
+  #lastDurationMs = 0;
   #dueMs = Number.POSITIVE_INFINITY;
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
-  constructor(view: View, apply: () => void) {
+  /** `apply` resolves when the batch is done, and never rejects. */
+  constructor(view: View, apply: () => Promise<unknown>) {
     this.#view = view;
     this.#apply = apply;
   }
@@ -49,7 +55,7 @@ export class ChangeBatches implements Disposable {
 
   /** Asks for a batch. It is applied before this returns, unless there have just been others. */
   request({ isUrgent = false }: { readonly isUrgent?: boolean } = {}): void {
-    const regularMs = this.#restedAtMs - (BURST - 1) * this.#intervalMs();
+    const regularMs = this.#lastBatchMs + (this.#used - BURST + 1) * this.#intervalMs();
     const dueMs = isUrgent ? Math.min(regularMs, this.#lastBatchMs + URGENT_MS) : regularMs;
     if (this.#isClosed || dueMs >= this.#dueMs) return;
 
@@ -67,18 +73,21 @@ export class ChangeBatches implements Disposable {
 
   #run(): void {
     const nowMs = performance.now();
-    const intervalMs = this.#intervalMs();
+    const regained = (nowMs - this.#lastBatchMs) / Math.max(1, this.#intervalMs());
     // The limit keeps a series of urgent batches from delaying the next one by more than an interval.
-    const restMs = Math.max(0, this.#restedAtMs - nowMs) + intervalMs;
-    this.#restedAtMs = nowMs + Math.min(restMs, BURST * intervalMs);
+    this.#used = Math.min(Math.max(0, this.#used - regained) + 1, BURST);
     this.#lastBatchMs = nowMs;
     this.#dueMs = Number.POSITIVE_INFINITY;
-    this.#apply();
+    void this.#apply().then(() => {
+      this.#lastDurationMs = performance.now() - nowMs;
+    });
   }
 
   #intervalMs(): number {
     const peers = Math.max(0, this.#view.records.subnet.size - 1);
-    return Math.min(peers * INTERVAL_MS_PER_PEER, INTERVAL_MS_MAX);
+    const usualMs = Math.min(peers * INTERVAL_MS_PER_PEER, INTERVAL_MS_MAX);
+    const loadedMs = this.#lastDurationMs * INTERVAL_PER_DURATION;
+    return Math.max(usualMs, Math.min(loadedMs, usualMs * STRETCH_MAX));
   }
 
   /** Tells whether a container has left its address or stopped serving since the last call. */

@@ -93,8 +93,9 @@ export class NetworkSync {
       signal: this.#abort.signal,
     });
     this.#batches = new ChangeBatches(view, () => {
-      this.wake();
+      const pass = this.#pass();
       options.onBatch();
+      return pass;
     });
     this.tunnel = new TunnelHealth({
       view,
@@ -137,10 +138,7 @@ export class NetworkSync {
 
   /** Begins a pass and a write, and repeats them if they fail. */
   wake(): void {
-    if (this.#abort.signal.aborted || this.#kernel === undefined) return;
-    this.#publisher.wake();
-    const afterPass = (): void => this.#afterPass();
-    this.#kernel.sync().then(afterPass, afterPass);
+    void this.#pass();
   }
 
   /** Publishes the attachments now, and leaves the kernel to the next batch. */
@@ -246,6 +244,13 @@ export class NetworkSync {
     this.#batches.viewChanged();
     this.#options.onChange();
     return { host, kernel };
+  }
+
+  async #pass(): Promise<void> {
+    if (this.#abort.signal.aborted || this.#kernel === undefined) return;
+    this.#publisher.wake();
+    const afterPass = (): void => this.#afterPass();
+    await this.#kernel.sync().then(afterPass, afterPass);
   }
 
   /** Reports a failure or its end, and schedules the retry. */
