@@ -3,7 +3,7 @@ import * as v from "valibot";
 import { NodeError } from "../errors.js";
 import { type JoinTokenRecord, JoinTokenRecordSchema } from "../pki/join-token.js";
 import type { RegistryKeys } from "./keys.js";
-import { decodeRecord, encodeRecord, type Records } from "./records.js";
+import { decodeRecord, encodeRecord, type Records, textOf } from "./records.js";
 import { noneUnder, putOp } from "./registry.js";
 
 export type MemberRecord = Records["member"];
@@ -40,6 +40,8 @@ export function managersOf(members: Members): [id: string, record: MemberRecord]
 export class MemberTable {
   readonly #store: KeyValue;
   readonly #keys: RegistryKeys;
+  /** The records of the last read, by their text. Each join and check-in reads all of them. */
+  #decoded = new Map<string, MemberRecord>();
 
   constructor(store: KeyValue, keys: RegistryKeys) {
     this.#store = store;
@@ -88,16 +90,20 @@ export class MemberTable {
     const prefix = this.#keys.of("member", "");
     const { kvs, revision } = await this.#store.range(prefix, { prefix: true, signal });
     const members = new Map<string, MemberRecord>();
+    const decoded = new Map<string, MemberRecord>();
     for (const { key, value } of kvs) {
       const id = Buffer.from(key).toString("utf8").slice(prefix.length);
-      const record = decodeRecord("member", value);
+      const text = textOf(value);
+      const record = this.#decoded.get(text) ?? decodeRecord("member", value);
       if (record === undefined) {
         throw new NodeError("failed", `cannot read the member record of machine ${id}`, {
           hint: "it is damaged, or a newer flotillad wrote it; upgrade this machine",
         });
       }
       members.set(id, record);
+      decoded.set(text, record);
     }
+    this.#decoded = decoded;
     return { members, revision };
   }
 }
