@@ -5,10 +5,11 @@ import { expect, it, onTestFinished } from "vitest";
 import type { Backend } from "../server/backend.js";
 import { LeaderClient } from "./leader-client.js";
 
-it("keeps its connections to a slow leader when callers give up", async () => {
+/** A leader that holds each request, unless `answer` takes it. */
+async function startLeader(answer?) {
   const held: ServerResponse[] = [];
   let connections = 0;
-  const leader = createServer((_, response) => held.push(response));
+  const leader = createServer(answer ?? ((_, response) => held.push(response)));
   leader.on("connection", () => connections++);
   await once(leader.listen(0, "127.0.0.1"), "listening");
   const peerUrls = [`http://127.0.0.1:${(leader.address() as AddressInfo).port}`];
@@ -23,7 +24,11 @@ it("keeps its connections to a slow leader when callers give up", async () => {
     client.close();
     leader.close();
   });
+  return { client, held, connections: () => connections };
+}
 
+it("keeps its connections to a slow leader when callers give up", async () => {
+  const { client, held, connections } = await startLeader();
   const callers = new AbortController();
   const calls = Array.from({ length: 100 }, () =>
     client.promote(2n, { signal: callers.signal }).catch((error) => error.code),
@@ -37,5 +42,36 @@ it("keeps its connections to a slow leader when callers give up", async () => {
   await expect.poll(() => held.length, { timeout: 20_000 }).toBe(1);
   held[0]!.end("null");
   await later;
-  expect(connections).toBe(16);
+  expect(connections()).toBe(16);
+});
+
+function renewAll(client, ids) {
+  return Promise.all(ids.map((id) => client.keepAlive(id).catch((error) => error.code)));
+}
+
+it("sends the renewals that wait for the leader in one later request", async () => {
+  const answers = { "/leases/renew/1": "[10]", "/leases/renew/2,1,3": "[20,11,0]" };
+  const { client } = await startLeader(({ url }, response) => response.end(answers[url] ?? "[]"));
+  expect(await renewAll(client, [1n, 2n, 1n, 3n, 2n])).toEqual([10, 20, 11, "lease-not-found", 20]);
+});
+
+it("renews leases one by one at a leader of an older version", async () => {
+  const { client } = await startLeader(({ url }, response) => {
+    response.setHeader("content-type", "application/json");
+    if (url === "/leases/1") response.end("10");
+    else if (url === "/leases/2") response.writeHead(400).end('{"code":"lease-not-found"}');
+    else response.writeHead(405).end();
+  });
+  expect(await renewAll(client, [1n, 2n, 1n])).toEqual([10, "lease-not-found", 10]);
+});
+
+it("keeps the connection of an attempt that timed out", async () => {
+  const { client, held } = await startLeader();
+  const renewal = client.keepAlive(1n);
+  await expect.poll(() => held.length).toBeGreaterThan(1);
+  expect(held[0].destroyed).toBe(false);
+
+  const answering = setInterval(() => held.pop()?.end("[10]"), 10);
+  onTestFinished(() => clearInterval(answering));
+  expect(await renewal).toBe(10);
 });

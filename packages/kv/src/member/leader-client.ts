@@ -1,6 +1,7 @@
 import { Agent as HttpAgent } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import { setTimeout as sleep } from "node:timers/promises";
+import { abortable } from "@flotilla/internal";
 import type { LeaseId } from "@flotilla/kv-client";
 import { KvError, type KvErrorCode } from "@flotilla/kv-client";
 import { CLUSTER_ID, ResponseTimes, unlessAborted, untilAny } from "@flotilla/kv-client/internal";
@@ -9,18 +10,21 @@ import { isSecureUrl } from "../api/urls.js";
 import type { LeaseTime } from "../lease/types.js";
 import type { Backend } from "../server/backend.js";
 import { attributesOf } from "../server/member-record.js";
-import { LEASE_PATH, PROMOTE_PATH } from "../server/peer-port/leader-routes.js";
+import { LEASE_PATH, PROMOTE_PATH, RENEW_PATH, ttlOrZero } from "../server/peer-port/leader-routes.js";
 import type { PromotionPort } from "../server/services/cluster-service.js";
 import type { RequestOptions } from "../server/services/kv-service.js";
 import type { LeaderPort } from "../server/services/lease-service.js";
 import { Slots } from "../server/slots.js";
 import { sendHttpRequest } from "../tls/http-request.js";
 import { bodyOf, pemOf } from "./remote-members.js";
+import { RenewalBatches } from "./renewal-batches.js";
 
 /** Delay between attempts to reach the leader. */
 const RETRY_MS = 100;
 /** The time limit of the first attempt. It doubles for each further one that is sent. */
 const ATTEMPT_MS = 1000;
+/** A request that nobody waits for keeps its connection for this many times the member's request timeout. */
+const CONNECTION_TIMEOUTS = 2;
 /**
  * Limits concurrent connections to the leader, whose peer port allows 128 in total. Further
  * requests wait.
@@ -33,6 +37,9 @@ interface LeaderRequest {
   readonly signal: AbortSignal | undefined;
 }
 
+/** The leader has an older version. */
+class UnknownRoute extends KvError {}
+
 /**
  * Forwards requests that only the leader can answer (lease TTLs, learner promotion) to its peer
  * URL, as etcd does. While there is no leader or it has just changed, retries for as long as a
@@ -44,7 +51,8 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   readonly #agents = { plain: new HttpAgent(CONNECTIONS), secure: new HttpsAgent(CONNECTIONS) };
   /** An agent's own queue opens a connection even for a request that was aborted while it waited. */
   readonly #slots = new Slots(CONNECTIONS.maxSockets);
-  /** An attempt that times out costs a TLS handshake, so later requests allow for a slow leader. */
+  readonly #renewals = new RenewalBatches((ids) => this.#renewAll(ids));
+  /** A further attempt may cost a TLS handshake, so later requests allow for a slow leader. */
   readonly #times = new ResponseTimes();
   #closed = false;
 
@@ -55,8 +63,9 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   }
 
   async keepAlive(id: LeaseId, signal?: AbortSignal): Promise<number> {
-    const request = { method: "POST", attemptMs: ATTEMPT_MS, signal } as const;
-    return (await this.#request(`${LEASE_PATH}${id}`, request)) as number;
+    const ttl = await abortable(this.#renewals.renew(id), signal, cancelled);
+    if (ttl === 0) throw new KvError("lease-not-found");
+    return ttl;
   }
 
   async timeToLive(id: LeaseId, signal?: AbortSignal): Promise<LeaseTime> {
@@ -86,6 +95,17 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     this.#agents.secure.destroy();
   }
 
+  async #renewAll(ids: readonly LeaseId[]): Promise<number[]> {
+    const request = { method: "POST", attemptMs: ATTEMPT_MS, signal: undefined } as const;
+    try {
+      return (await this.#request(`${RENEW_PATH}${ids.join()}`, request)) as number[];
+    } catch (error) {
+      if (!(error instanceof UnknownRoute)) throw error;
+      const renewals = ids.map((id) => this.#request(`${LEASE_PATH}${id}`, request));
+      return await Promise.all((renewals as Promise<number>[]).map(ttlOrZero));
+    }
+  }
+
   async #request(path: string, request: LeaderRequest): Promise<unknown> {
     const expiry = AbortSignal.timeout(Math.ceil(this.#backend.limits.requestTimeoutMs));
     let { attemptMs } = request;
@@ -94,11 +114,10 @@ export class LeaderClient implements LeaderPort, PromotionPort {
       try {
         if (this.#leaderUrl(attempt) !== undefined) {
           const release = await untilAny([expiry, request.signal], (end) => this.#slots.take(end));
-          const answer = this.#send(path, { ...request, attemptMs }, attempt).finally(release);
+          const answer = this.#send(path, request.method, attempt).finally(release);
+          const waiting = this.#wait(answer, { ...request, attemptMs });
           attemptMs = Math.min(2 * attemptMs, this.#backend.limits.requestTimeoutMs);
-          // A caller that gives up leaves the request running. Aborting it would cost a TLS handshake
-          // just when the members are overloaded.
-          return await unlessAborted(answer, request.signal);
+          return await waiting;
         }
       } catch (thrown) {
         const isOwn = KvError.is(thrown) && thrown.code !== "cancelled";
@@ -106,42 +125,48 @@ export class LeaderClient implements LeaderPort, PromotionPort {
         if (error.code !== "no-leader" && error.code !== "not-leader") throw error;
         last = error;
       }
-      if (request.signal?.aborted === true) throw new KvError("cancelled", "the call was aborted");
+      if (request.signal?.aborted === true) throw cancelled();
       if (expiry.aborted || this.#closed) throw last;
       await sleep(RETRY_MS);
     }
   }
 
+  /**
+   * Waits for the answer to one attempt. Giving up leaves the request running: aborting it would cost a
+   * TLS handshake just when the members are overloaded.
+   */
+  async #wait(answer: Promise<unknown>, { attemptMs, signal }: LeaderRequest): Promise<unknown> {
+    const began = performance.now();
+    const { requestTimeoutMs } = this.#backend.limits;
+    const limitMs = Math.ceil(Math.min(this.#times.limitMs(attemptMs, began), requestTimeoutMs));
+    const late = new AbortController();
+    const timer = setTimeout(() => late.abort(), limitMs);
+    try {
+      return await untilAny([late.signal, signal], (end) => unlessAborted(answer, end));
+    } finally {
+      clearTimeout(timer);
+      this.#times.note(Math.min(performance.now() - began, limitMs), performance.now());
+    }
+  }
+
   /** Sends one request to the current leader, and aborts it if the leader changes. */
-  async #send(path: string, request: LeaderRequest, attempt: number): Promise<unknown> {
+  async #send(path: string, method: LeaderRequest["method"], attempt: number): Promise<unknown> {
     const url = this.#leaderUrl(attempt);
     if (url === undefined || this.#closed) throw new KvError("no-leader");
     const ends = [this.#backend.leadership.leaderSignal];
-    const began = performance.now();
-    const stretchedMs = Math.min(
-      this.#times.limitMs(0, began),
-      this.#backend.limits.requestTimeoutMs,
-    );
-    const attemptMs = Math.max(request.attemptMs, stretchedMs);
-    try {
-      return await untilAny(ends, (signal) =>
-        this.#requestAt(url, path, { ...request, attemptMs }, signal),
-      );
-    } finally {
-      this.#times.note(Math.min(performance.now() - began, attemptMs), performance.now());
-    }
+    return await untilAny(ends, (signal) => this.#requestAt(url, path, method, signal));
   }
 
   async #requestAt(
     url: string,
     path: string,
-    { method, attemptMs }: LeaderRequest,
+    method: LeaderRequest["method"],
     signal: AbortSignal,
   ): Promise<unknown> {
     const response = await sendHttpRequest(url, path, {
       method,
       tls: pemOf(this.#tls?.() ?? null),
-      timeoutMs: attemptMs,
+      timeoutMs: Math.ceil(CONNECTION_TIMEOUTS * this.#backend.limits.requestTimeoutMs),
       agent: isSecureUrl(url) ? this.#agents.secure : this.#agents.plain,
       headers: { [CLUSTER_ID]: this.#backend.clusterId.toString(16) },
       signal,
@@ -149,6 +174,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     const { statusCode, headers } = response;
     const text = await bodyOf(response);
     if (statusCode === 200) return JSON.parse(text);
+    if (statusCode === 405) throw new UnknownRoute("unavailable", `the leader lacks ${path}`);
     if (headers["content-type"] !== "application/json" || text === "") {
       // 503 means that the member has just started and may no longer be the leader.
       const code = statusCode === 503 ? "no-leader" : "unavailable";
@@ -165,4 +191,8 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     const urls = member === undefined ? [] : attributesOf(member).peerUrls;
     return urls[attempt % urls.length];
   }
+}
+
+function cancelled(): KvError {
+  return new KvError("cancelled", "the call was aborted");
 }

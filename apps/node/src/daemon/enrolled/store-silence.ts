@@ -4,6 +4,9 @@ const SILENCE_MS = 2_000;
 const SMALL_CLUSTER = 10;
 /** In a larger one, the managers get about one check-in per this many milliseconds. */
 const SPACING_MS = 250;
+/** There, silence is most often overload, so the turns begin only after this many rounds' time. */
+const PATIENCE_PERIODS = 4;
+const PATIENCE_MS_MAX = 20_000;
 /** The longest pause after check-ins that brought no news. */
 const PAUSE_MS_MAX = 30_000;
 
@@ -43,7 +46,8 @@ export class StoreSilence {
   /** Returns whether to check in now, and if so uses up this turn. */
   takeTurn(now: number): boolean {
     const periodMs = Math.max(0, this.#workers - SMALL_CLUSTER) * SPACING_MS;
-    const first = this.#healthyAt + SILENCE_MS + this.#offset * periodMs;
+    const patienceMs = Math.min(periodMs * PATIENCE_PERIODS, PATIENCE_MS_MAX);
+    const first = this.#healthyAt + SILENCE_MS + patienceMs + this.#offset * periodMs;
     if (now <= Math.max(first, this.#askedAt + periodMs + this.#pauseMs)) return false;
     this.#askedAt = now;
     return true;

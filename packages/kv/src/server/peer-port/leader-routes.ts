@@ -6,8 +6,13 @@ import type { Services } from "../services/services.js";
 
 /** Followed by a lease ID. GET returns its TTL, and POST renews it. */
 export const LEASE_PATH = "/leases/";
+/** Followed by lease IDs with commas. POST renews all, and returns their TTLs. Members up to 0.5.0 lack it. */
+export const RENEW_PATH = "/leases/renew/";
 /** Followed by a learner's ID. POST promotes it. */
 export const PROMOTE_PATH = "/members/promote/";
+
+const WITH_ID = /^(\/leases\/|\/members\/promote\/)(-?\d{1,20})$/;
+const WITH_IDS = /^(\/leases\/renew\/)(-?\d{1,20}(?:,-?\d{1,20})*)$/;
 
 /**
  * Serves requests that other members have authorized and forwarded to the leader: lease renewals,
@@ -21,7 +26,7 @@ export function answerMember(
   backend: Backend,
   { lease, cluster }: Services,
 ): Promise<unknown> | null {
-  const [, place, id] = /^(\/leases\/|\/members\/promote\/)(-?\d{1,20})$/.exec(path) ?? [];
+  const [, place, id] = WITH_ID.exec(path) ?? WITH_IDS.exec(path) ?? [];
   if (place === undefined || id === undefined) return null;
   if (request.headers[CLUSTER_ID] !== backend.clusterId.toString(16)) {
     return Promise.reject(new KvError("wrong-cluster", "the request is for another cluster"));
@@ -34,5 +39,19 @@ export function answerMember(
   }
   if (request.method !== "POST") return null;
   if (place === LEASE_PATH) return lease.keepAlive(BigInt(id), options);
+  if (place === RENEW_PATH) {
+    const renewals = id.split(",").map((each) => lease.keepAlive(BigInt(each), options));
+    return Promise.all(renewals.map(ttlOrZero));
+  }
   return cluster.promote(BigInt(id), options).then(() => null);
+}
+
+/** In a batch, a lease that does not exist has the TTL 0, so that it fails no other. */
+export async function ttlOrZero(renewal: Promise<number>): Promise<number> {
+  try {
+    return await renewal;
+  } catch (error) {
+    if (KvError.is(error) && error.code === "lease-not-found") return 0;
+    throw error;
+  }
 }
