@@ -63,6 +63,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   }
 
   async keepAlive(id: LeaseId, signal?: AbortSignal): Promise<number> {
+    if (signal?.aborted === true) throw cancelled();
     const ttl = await abortable(this.#renewals.renew(id), signal, cancelled);
     if (ttl === 0) throw new KvError("lease-not-found");
     return ttl;

@@ -17,6 +17,10 @@ it("lets the workers of a small cluster check in after two seconds", () => {
   expect(outage(10, 6)).toEqual(Array(10).fill([3, 4, 5]));
 });
 
+it("gives the managers of 30 workers time to recover first", () => {
+  expect(Math.min(...outage(30, 60).flat())).toBe(23);
+});
+
 it("backs off while the managers have no news, until the store has answered", () => {
   const silence = new StoreSilence(0, 0);
   const turns = [];
@@ -30,7 +34,7 @@ it("backs off while the managers have no news, until the store has answered", ()
 });
 
 it("spreads the check-ins of 1,000 workers, and gives each its turns", () => {
-  const turns = outage(1_000, 500);
+  const turns = outage(1_000, 520);
   const bySecond = new Map<number, number>();
   for (const second of turns.flat()) bySecond.set(second, (bySecond.get(second) ?? 0) + 1);
   expect(Math.max(...bySecond.values())).toBeLessThanOrEqual(5);
