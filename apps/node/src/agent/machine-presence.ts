@@ -265,8 +265,8 @@ export class MachinePresence {
         await this.#options.follows?.(attempt);
         const sent = performance.now();
         // Each further member that is tried gets the same work.
-        const attemptMs = this.#hasGrown ? this.#intervalMs / 2 : undefined;
-        await lease.renew({ signal: attempt, attemptMs });
+        const patience = { attemptMs: this.#intervalMs / 2, timeoutMs: this.ttlSeconds * 1_000 };
+        await lease.renew({ signal: attempt, ...(this.#hasGrown && patience) });
         this.#contact(sent);
       });
 

@@ -41,6 +41,8 @@ export interface Repeat {
    * 40% of the remaining time, and at least one second.
    */
   readonly attemptMs?: number | undefined;
+  /** Replaces the client's deadline for this call, in milliseconds. */
+  readonly timeoutMs?: number | undefined;
   /** Begins with the server that answered the last such call, while that one is healthy. */
   readonly sticky?: boolean;
 }
@@ -112,8 +114,8 @@ export class Caller {
     options: Repeat & { readonly signal?: AbortSignal | undefined },
     call: (channel: GrpcChannel, settings: CallSettings) => Promise<T>,
   ): Promise<T> {
-    const { signal } = options;
-    const deadline = performance.now() + this.timeoutMs;
+    const { signal, timeoutMs = this.timeoutMs } = options;
+    const deadline = performance.now() + timeoutMs;
     const tried = new Set<Endpoint>();
     let { attemptMs } = options;
     let before: KvError | undefined;
@@ -139,7 +141,7 @@ export class Caller {
       tried.clear();
       // If no server has answered in time, they are more likely slow than down.
       if (attemptMs !== undefined && error.code === "timeout") {
-        this.endpoints.responseTimes.note(this.#limitMs(attemptMs), performance.now());
+        this.endpoints.responseTimes.note(this.#limitMs(attemptMs, timeoutMs), performance.now());
       }
       await this.#pause(backoffMs, signal);
       if (performance.now() >= deadline) throw error;
@@ -169,8 +171,8 @@ export class Caller {
     const { signal } = options;
     const others = this.endpoints.all.length > 1;
     const { attemptMs = Math.max(ATTEMPT_MS_MIN, left * 0.4) } = options;
-    const timeoutMs =
-      options.idempotent && others ? Math.min(left, this.#limitMs(attemptMs)) : left;
+    const limitMs = this.#limitMs(attemptMs, options.timeoutMs);
+    const timeoutMs = options.idempotent && others ? Math.min(left, limitMs) : left;
     try {
       if (others) await this.#checkAlive(endpoint, options);
       const settings = { timeoutMs, signal };
@@ -329,9 +331,9 @@ export class Caller {
   }
 
   /** One hung server must leave time for another. */
-  #limitMs(usualMs: number): number {
+  #limitMs(usualMs: number, callMs: number = this.timeoutMs): number {
     const stretchedMs = this.endpoints.responseTimes.limitMs(usualMs, performance.now());
-    return Math.max(usualMs, Math.min(stretchedMs, Math.ceil(this.timeoutMs * ATTEMPT_SHARE_MAX)));
+    return Math.max(usualMs, Math.min(stretchedMs, Math.ceil(callMs * ATTEMPT_SHARE_MAX)));
   }
 
   /** A response beyond its time limit only shows that this process has stalled. */

@@ -218,10 +218,10 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     id: LeaseId,
     options?: Parameters<KeyValue["leaseKeepAlive"]>[1],
   ): Promise<number> {
-    const { attemptMs = KEEP_ALIVE_MS, signal } = options ?? {};
+    const { attemptMs = KEEP_ALIVE_MS, timeoutMs, signal } = options ?? {};
     // Each server in use costs an open stream, and the pings that go with it.
     return await this.#caller.run(
-      { idempotent: true, sticky: true, attemptMs, signal },
+      { idempotent: true, sticky: true, attemptMs, timeoutMs, signal },
       (channel, settings) => leaseKeepAliveOnce(channel, id, settings),
     );
   }

@@ -138,6 +138,8 @@ export interface KeyValue {
     options?: CallOptions & {
       /** Milliseconds until a remote client tries the next server; 400 by default. A long lease can afford more. */
       readonly attemptMs?: number | undefined;
+      /** Replaces a remote client's deadline for all attempts, in milliseconds. */
+      readonly timeoutMs?: number | undefined;
     },
   ): Promise<number>;
   /** Revokes a lease and deletes its keys. Rejects with `lease-not-found` if it does not exist. */

@@ -17,3 +17,44 @@ export function leaseClock(monotonicMs: () => number): () => number {
     return time;
   };
 }
+
+/** A leader that needs longer than this to confirm a renewal is overloaded. */
+const PROMPT_MS = 400;
+/** It counts as overloaded for this many times that delay, up to a limit. */
+const OVERLOAD_PER_DELAY = 10;
+const OVERLOAD_MS_MAX = 10_000;
+
+/**
+ * A clock that runs slower while the leader is overloaded, as in Lifeguard. Renewals then wait in queues,
+ * so their absence says little about their holders.
+ */
+export class StretchingClock {
+  readonly #source: () => number;
+  readonly #stretch: number;
+  #readAt: number;
+  #slowUntil = Number.NEGATIVE_INFINITY;
+  #lostMs = 0;
+
+  constructor(source: () => number, stretch: number) {
+    this.#source = source;
+    this.#stretch = stretch;
+    this.#readAt = source();
+  }
+
+  now(): number {
+    const now = this.#source();
+    const slowMs = Math.max(0, Math.min(now, this.#slowUntil) - this.#readAt);
+    this.#lostMs += slowMs - slowMs / this.#stretch;
+    this.#readAt = now;
+    return now - this.#lostMs;
+  }
+
+  /** Notes how long the confirmation of a renewal has taken. */
+  noteDelay(delayMs: number): void {
+    if (delayMs <= PROMPT_MS) return;
+    // The time so far has passed at the earlier pace.
+    this.now();
+    const overloadMs = Math.min(delayMs * OVERLOAD_PER_DELAY, OVERLOAD_MS_MAX);
+    this.#slowUntil = Math.max(this.#slowUntil, this.#readAt + overloadMs);
+  }
+}

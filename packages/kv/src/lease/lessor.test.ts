@@ -28,6 +28,22 @@ describe("Lessor", () => {
     expect(lessor.expired()).toEqual([7n]);
   });
 
+  it.each([
+    ["a prompt quorum", 5, 400, 3_000],
+    ["a slow quorum", 5, 500, 7_000],
+    ["a long stall", 5, 60_000, 11_000],
+    ["a slow quorum, without a stretch", 1, 500, 3_000],
+  ])("expires a lease of 3 s after %s", (_, maxStretch, delayMs, expiryMs) => {
+    lessor = new Lessor({ store: kv.store, now: () => now, minTtlSeconds: 2, maxStretch });
+    lessor.promote(kv.term);
+    kv.grant(7n, 3);
+    lessor.noteDelay(delayMs);
+    now += expiryMs - 1;
+    expect(lessor.expired()).toEqual([]);
+    now += 1;
+    expect(lessor.expired()).toEqual([7n]);
+  });
+
   it("does not report a lease again while its revoke is pending, but retries a lost revoke", () => {
     lessor.promote(kv.term);
     kv.grant(7n, 3);

@@ -3,6 +3,7 @@ import { KvError } from "@flotilla/kv-client";
 import { MAX_LEASE_TTL } from "../store/apply.js";
 import type { LeaseChange } from "../store/types.js";
 import { ExpiryHeap, type HeapItem } from "./expiry-heap.js";
+import { StretchingClock } from "./lease-clock.js";
 import type { LeaseSource, LeaseTime, LessorOptions } from "./types.js";
 
 /** Default limit per `expired()` call. Polled every 100 ms, it gives etcd's 1,000 revokes/s. */
@@ -48,7 +49,7 @@ export class Lessor {
   /** Called on the leader after a lease was granted. */
   onGranted: ((ttlSeconds: number) => void) | undefined;
   readonly #store: LeaseSource;
-  readonly #now: () => number;
+  readonly #time: StretchingClock;
   readonly #retryMs: number;
   readonly #leases = new Map<LeaseId, Clocked>();
   /** One entry per lease, due no later than its expiry. Renewals do not update the heap. */
@@ -61,7 +62,7 @@ export class Lessor {
 
   constructor(options: LessorOptions) {
     this.#store = options.store;
-    this.#now = options.now;
+    this.#time = new StretchingClock(options.now, options.maxStretch ?? 1);
     this.#retryMs = options.retryMs ?? 3000;
     this.minTtlSeconds = options.minTtlSeconds;
     this.#store.onLease = (change) => this.#changed(change);
@@ -113,7 +114,7 @@ export class Lessor {
    */
   renew(id: LeaseId): number {
     const lease = this.#leased(id);
-    const now = this.#now();
+    const now = this.#time.now();
     if (lease.expiry <= now) throw new KvError("lease-not-found");
     lease.expiry = now + lease.ttl * 1000;
     this.renewals++;
@@ -126,8 +127,13 @@ export class Lessor {
    */
   postpone(id: LeaseId): void {
     const lease = this.#leases.get(id);
-    const now = this.#now();
+    const now = this.#time.now();
     if (lease !== undefined && lease.expiry > now) lease.expiry = now + lease.ttl * 1000;
+  }
+
+  /** Notes how many milliseconds a quorum took to confirm a renewal; see `maxStretch`. */
+  noteDelay(delayMs: number): void {
+    this.#time.noteDelay(delayMs);
   }
 
   /**
@@ -153,7 +159,7 @@ export class Lessor {
     intervalMs: number,
   ): Generator<{ readonly id: LeaseId; readonly remaining: number }> {
     for (const lease of this.#leases.values()) {
-      const remainingMs = lease.expiry - this.#now();
+      const remainingMs = lease.expiry - this.#time.now();
       const ttlMs = lease.ttl * 1000;
       if (ttlMs <= intervalMs || remainingMs <= 0 || remainingMs > ttlMs - intervalMs) continue;
       lease.checkpoint = ++this.#checkpoints;
@@ -164,7 +170,7 @@ export class Lessor {
   /** Throws KvError `lease-not-found` or `not-leader`. The keys are in `store.lease(id)`. */
   timeToLive(id: LeaseId): LeaseTime {
     const lease = this.#leased(id);
-    const left = Math.max(0, Math.floor((lease.expiry - this.#now()) / 1000));
+    const left = Math.max(0, Math.floor((lease.expiry - this.#time.now()) / 1000));
     return { id, grantedTtl: lease.ttl, ttl: left };
   }
 
@@ -173,7 +179,7 @@ export class Lessor {
    * is returned again. The result is empty on a follower.
    */
   expired(limit: number = EXPIRED_PER_POLL): LeaseId[] {
-    const now = this.#now();
+    const now = this.#time.now();
     const due: LeaseId[] = [];
     while (due.length < limit) {
       const lease = this.#heap.first;
@@ -189,7 +195,7 @@ export class Lessor {
 
   /** Milliseconds until `expired()` may return a lease; Infinity if no lease is tracked. */
   get nextCheckMs(): number {
-    return Math.max(0, (this.#heap.first?.time ?? Number.POSITIVE_INFINITY) - this.#now());
+    return Math.max(0, (this.#heap.first?.time ?? Number.POSITIVE_INFINITY) - this.#time.now());
   }
 
   #leased(id: LeaseId): Clocked {
@@ -232,7 +238,7 @@ export class Lessor {
 
   /** Starts tracking a lease with `remaining` seconds left. 0 means the full TTL. */
   #clock(id: LeaseId, ttl: number, remaining: number): void {
-    const expiry = this.#now() + (remaining > 0 ? remaining : ttl) * 1000;
+    const expiry = this.#time.now() + (remaining > 0 ? remaining : ttl) * 1000;
     const checkpoint = remaining > 0 ? ++this.#checkpoints : 0;
     const lease = { id, ttl, expiry, checkpoint, time: expiry, place: -1 };
     this.#leases.set(id, lease);

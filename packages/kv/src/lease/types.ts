@@ -27,6 +27,8 @@ export interface LessorOptions {
    * commit; 3,000 by default.
    */
   readonly retryMs?: number;
+  /** The factor by which leases last longer while renewals are confirmed slowly; 1 by default. */
+  readonly maxStretch?: number;
 }
 
 /** A lease's remaining time, as tracked by the leader. */

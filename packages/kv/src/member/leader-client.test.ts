@@ -33,7 +33,7 @@ it("keeps its connections to a slow leader when callers give up", async () => {
   const calls = Array.from({ length: 100 }, () =>
     client.promote(2n, { signal: callers.signal }).catch((error) => error.code),
   );
-  await expect.poll(() => held.length, { timeout: 20_000 }).toBe(16);
+  await expect.poll(() => held.length, { timeout: 20_000 }).toBe(8);
   callers.abort();
   expect(new Set(await Promise.all(calls))).toEqual(new Set(["cancelled"]));
 
@@ -42,7 +42,7 @@ it("keeps its connections to a slow leader when callers give up", async () => {
   await expect.poll(() => held.length, { timeout: 20_000 }).toBe(1);
   held[0]!.end("null");
   await later;
-  expect(connections()).toBe(16);
+  expect(connections()).toBe(8);
 });
 
 function renewAll(client, ids) {
@@ -65,13 +65,18 @@ it("renews leases one by one at a leader of an older version", async () => {
   expect(await renewAll(client, [1n, 2n, 1n])).toEqual([10, "lease-not-found", 10]);
 });
 
-it("keeps the connection of an attempt that timed out", async () => {
+it("takes the late answer to an attempt that timed out", async () => {
   const { client, held } = await startLeader();
   const renewal = client.keepAlive(1n);
   await expect.poll(() => held.length).toBeGreaterThan(1);
-  expect(held[0].destroyed).toBe(false);
-
-  const answering = setInterval(() => held.pop()?.end("[10]"), 10);
-  onTestFinished(() => clearInterval(answering));
+  held[0].end("[10]");
   expect(await renewal).toBe(10);
+});
+
+it("renews a lease while other requests fill their connections", async () => {
+  const { client } = await startLeader(({ url }, response) => {
+    if (url === "/leases/renew/1") response.end("[10]");
+  });
+  for (let i = 0; i < 20; i++) client.promote(2n).catch(() => undefined);
+  expect(await client.keepAlive(1n)).toBe(10);
 });

@@ -10,7 +10,12 @@ import { isSecureUrl } from "../api/urls.js";
 import type { LeaseTime } from "../lease/types.js";
 import type { Backend } from "../server/backend.js";
 import { attributesOf } from "../server/member-record.js";
-import { LEASE_PATH, PROMOTE_PATH, RENEW_PATH, ttlOrZero } from "../server/peer-port/leader-routes.js";
+import {
+  LEASE_PATH,
+  PROMOTE_PATH,
+  RENEW_PATH,
+  ttlOrZero,
+} from "../server/peer-port/leader-routes.js";
 import type { PromotionPort } from "../server/services/cluster-service.js";
 import type { RequestOptions } from "../server/services/kv-service.js";
 import type { LeaderPort } from "../server/services/lease-service.js";
@@ -25,16 +30,22 @@ const RETRY_MS = 100;
 const ATTEMPT_MS = 1000;
 /** A request that nobody waits for keeps its connection for this many times the member's request timeout. */
 const CONNECTION_TIMEOUTS = 2;
-/**
- * Limits concurrent connections to the leader, whose peer port allows 128 in total. Further
- * requests wait.
- */
-const CONNECTIONS = { keepAlive: true, maxSockets: 16 };
+/** The size of each of the two pools. The leader's peer port allows 128 connections in total. */
+const CONNECTIONS = { keepAlive: true, maxSockets: 8 };
+
+/** Connections to the leader. Requests beyond their number wait. */
+class Pool {
+  readonly plain = new HttpAgent(CONNECTIONS);
+  readonly secure = new HttpsAgent(CONNECTIONS);
+  /** An agent's own queue opens a connection even for a request that was aborted while it waited. */
+  readonly slots = new Slots(CONNECTIONS.maxSockets);
+}
 
 interface LeaderRequest {
   readonly method: "GET" | "POST";
+  readonly pool: "renewals" | "others";
   readonly attemptMs: number;
-  readonly signal: AbortSignal | undefined;
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** The leader has an older version. */
@@ -48,9 +59,8 @@ class UnknownRoute extends KvError {}
 export class LeaderClient implements LeaderPort, PromotionPort {
   readonly #backend: Backend;
   readonly #tls: (() => TlsOptions) | null;
-  readonly #agents = { plain: new HttpAgent(CONNECTIONS), secure: new HttpsAgent(CONNECTIONS) };
-  /** An agent's own queue opens a connection even for a request that was aborted while it waited. */
-  readonly #slots = new Slots(CONNECTIONS.maxSockets);
+  /** Other requests must not take the open connection that a renewal needs. */
+  readonly #pools = { renewals: new Pool(), others: new Pool() };
   readonly #renewals = new RenewalBatches((ids) => this.#renewAll(ids));
   /** A further attempt may cost a TLS handshake, so later requests allow for a slow leader. */
   readonly #times = new ResponseTimes();
@@ -70,7 +80,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   }
 
   async timeToLive(id: LeaseId, signal?: AbortSignal): Promise<LeaseTime> {
-    const request = { method: "GET", attemptMs: ATTEMPT_MS, signal } as const;
+    const request = { method: "GET", pool: "others", attemptMs: ATTEMPT_MS, signal } as const;
     const time = (await this.#request(`${LEASE_PATH}${id}`, request)) as Omit<LeaseTime, "id">;
     return { id, ...time };
   }
@@ -81,6 +91,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     try {
       await this.#request(`${PROMOTE_PATH}${id}`, {
         method: "POST",
+        pool: "others",
         attemptMs,
         signal: options?.signal,
       });
@@ -92,12 +103,14 @@ export class LeaderClient implements LeaderPort, PromotionPort {
 
   close(): void {
     this.#closed = true;
-    this.#agents.plain.destroy();
-    this.#agents.secure.destroy();
+    for (const { plain, secure } of Object.values(this.#pools)) {
+      plain.destroy();
+      secure.destroy();
+    }
   }
 
   async #renewAll(ids: readonly LeaseId[]): Promise<number[]> {
-    const request = { method: "POST", attemptMs: ATTEMPT_MS, signal: undefined } as const;
+    const request = { method: "POST", pool: "renewals", attemptMs: ATTEMPT_MS } as const;
     try {
       return (await this.#request(`${RENEW_PATH}${ids.join()}`, request)) as number[];
     } catch (error) {
@@ -109,14 +122,19 @@ export class LeaderClient implements LeaderPort, PromotionPort {
 
   async #request(path: string, request: LeaderRequest): Promise<unknown> {
     const expiry = AbortSignal.timeout(Math.ceil(this.#backend.limits.requestTimeoutMs));
+    const { slots } = this.#pools[request.pool];
+    const answers: Promise<unknown>[] = [];
     let { attemptMs } = request;
     for (let attempt = 0; ; attempt++) {
       let last = new KvError("no-leader");
       try {
         if (this.#leaderUrl(attempt) !== undefined) {
-          const release = await untilAny([expiry, request.signal], (end) => this.#slots.take(end));
-          const answer = this.#send(path, request.method, attempt).finally(release);
-          const waiting = this.#wait(answer, { ...request, attemptMs });
+          const release = await untilAny([expiry, request.signal], (end) => slots.take(end));
+          const answer = this.#send(path, request, attempt).finally(release);
+          // A late answer to an earlier attempt is as good, and needs no new connection.
+          answers.push(answer);
+          const first = Promise.race([answer, Promise.any(answers)]);
+          const waiting = this.#wait(first, { ...request, attemptMs });
           attemptMs = Math.min(2 * attemptMs, this.#backend.limits.requestTimeoutMs);
           return await waiting;
         }
@@ -151,24 +169,24 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   }
 
   /** Sends one request to the current leader, and aborts it if the leader changes. */
-  async #send(path: string, method: LeaderRequest["method"], attempt: number): Promise<unknown> {
+  async #send(path: string, request: LeaderRequest, attempt: number): Promise<unknown> {
     const url = this.#leaderUrl(attempt);
     if (url === undefined || this.#closed) throw new KvError("no-leader");
     const ends = [this.#backend.leadership.leaderSignal];
-    return await untilAny(ends, (signal) => this.#requestAt(url, path, method, signal));
+    return await untilAny(ends, (signal) => this.#requestAt(url, path, request, signal));
   }
 
   async #requestAt(
     url: string,
     path: string,
-    method: LeaderRequest["method"],
+    { method, pool }: LeaderRequest,
     signal: AbortSignal,
   ): Promise<unknown> {
     const response = await sendHttpRequest(url, path, {
       method,
       tls: pemOf(this.#tls?.() ?? null),
       timeoutMs: Math.ceil(CONNECTION_TIMEOUTS * this.#backend.limits.requestTimeoutMs),
-      agent: isSecureUrl(url) ? this.#agents.secure : this.#agents.plain,
+      agent: this.#pools[pool][isSecureUrl(url) ? "secure" : "plain"],
       headers: { [CLUSTER_ID]: this.#backend.clusterId.toString(16) },
       signal,
     });

@@ -201,7 +201,12 @@ async function openMember(
   const hub = new WatchHub(store, { progressIntervalMs: settings.watchProgressMs });
   // etcd's rule: 2 s with its default timings.
   const minTtlSeconds = Math.ceil((1.5 * electionMs) / 1000);
-  const lessor = new Lessor({ store, now: leaseClock(() => performance.now()), minTtlSeconds });
+  const lessor = new Lessor({
+    store,
+    now: leaseClock(() => performance.now()),
+    minTtlSeconds,
+    maxStretch: settings.maxElectionStretch,
+  });
   // Open this first, so that nothing needs closing if it fails.
   const audit = settings.audit === null ? null : new AuditTrail(settings.audit);
   const group = await RaftGroup.open<Command, CommandResult>({

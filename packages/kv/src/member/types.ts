@@ -95,7 +95,8 @@ export interface MemberOptions {
   readonly electionMs?: number;
   /**
    * The factor by which the election timeout may grow while ticks or heartbeats are late, so that an
-   * overloaded cluster keeps its leader; 1 by default. Above 1, a silent peer also keeps its connections for that long.
+   * overloaded cluster keeps its leader; 1 by default. Above 1, a silent peer also keeps its connections for that long,
+   * and leases last that many times longer while the leader is slow to confirm renewals.
    */
   readonly maxElectionStretch?: number;
   readonly snapshotCount?: number;

@@ -82,9 +82,11 @@ export class LeaseService {
     const { guard, lessor } = this.#backend;
     if (!guard.enabled) lessor.postpone(id);
 
+    const arrivedAt = performance.now();
     return await this.#atLeader(
       options,
       async () => {
+        lessor.noteDelay(performance.now() - arrivedAt);
         await this.#checkKeys("write", [id], options);
         return await this.#renew(id);
       },
