@@ -34,6 +34,8 @@ export class StretchingClock {
   #readAt: number;
   #slowUntil = Number.NEGATIVE_INFINITY;
   #lostMs = 0;
+  /** When the present series of slow confirmations was first and last seen. */
+  #series = { first: Number.NEGATIVE_INFINITY, last: Number.NEGATIVE_INFINITY };
 
   constructor(source: () => number, stretch: number) {
     this.#source = source;
@@ -54,7 +56,13 @@ export class StretchingClock {
     if (delayMs <= PROMPT_MS) return;
     // The time so far has passed at the earlier pace.
     this.now();
+    const now = this.#readAt;
+    const first = now - this.#series.last > OVERLOAD_MS_MAX ? now : this.#series.first;
+    this.#series = { first, last: now };
+
+    // One slow sync delays all renewals that wait for it, and must not delay a failover.
+    if (now - delayMs < first) return;
     const overloadMs = Math.min(delayMs * OVERLOAD_PER_DELAY, OVERLOAD_MS_MAX);
-    this.#slowUntil = Math.max(this.#slowUntil, this.#readAt + overloadMs);
+    this.#slowUntil = Math.max(this.#slowUntil, now + overloadMs);
   }
 }

@@ -29,13 +29,17 @@ describe("Lessor", () => {
   });
 
   it.each([
-    ["a prompt quorum", 5, 400, 3_000],
-    ["a slow quorum", 5, 500, 7_000],
-    ["a long stall", 5, 60_000, 11_000],
-    ["a slow quorum, without a stretch", 1, 500, 3_000],
-  ])("expires a lease of 3 s after %s", (_, maxStretch, delayMs, expiryMs) => {
+    ["a prompt quorum", 5, 400, 400, 3_000],
+    ["one slow sync", 5, 500, 0, 3_000],
+    ["two slow syncs far apart", 5, 500, 60_000, 3_000],
+    ["a slow quorum", 5, 500, 500, 7_000],
+    ["a very slow quorum", 5, 6_000, 6_000, 11_000],
+    ["a slow quorum, without a stretch", 1, 500, 500, 3_000],
+  ])("expires a lease of 3 s after %s", (_, maxStretch, delayMs, apartMs, expiryMs) => {
     lessor = new Lessor({ store: kv.store, now: () => now, minTtlSeconds: 2, maxStretch });
     lessor.promote(kv.term);
+    lessor.noteDelay(delayMs);
+    now += apartMs;
     kv.grant(7n, 3);
     lessor.noteDelay(delayMs);
     now += expiryMs - 1;

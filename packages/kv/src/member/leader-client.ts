@@ -64,6 +64,8 @@ export class LeaderClient implements LeaderPort, PromotionPort {
   readonly #renewals = new RenewalBatches((ids) => this.#renewAll(ids));
   /** A further attempt may cost a TLS handshake, so later requests allow for a slow leader. */
   readonly #times = new ResponseTimes();
+  /** The peer URL that answered last. Another one may drop all packets. */
+  #goodUrl = "";
   #closed = false;
 
   /** `tls` is called for each connection. It is null for plaintext. */
@@ -190,6 +192,7 @@ export class LeaderClient implements LeaderPort, PromotionPort {
       headers: { [CLUSTER_ID]: this.#backend.clusterId.toString(16) },
       signal,
     });
+    this.#goodUrl = url;
     const { statusCode, headers } = response;
     const text = await bodyOf(response);
     if (statusCode === 200) return JSON.parse(text);
@@ -208,7 +211,8 @@ export class LeaderClient implements LeaderPort, PromotionPort {
     const { leader } = this.#backend.leadership;
     const member = this.#backend.log.members().find(({ id }) => id === leader);
     const urls = member === undefined ? [] : attributesOf(member).peerUrls;
-    return urls[attempt % urls.length];
+    const first = Math.max(0, urls.indexOf(this.#goodUrl));
+    return urls[(first + attempt) % urls.length];
   }
 }
 

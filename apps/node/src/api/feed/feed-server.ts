@@ -33,8 +33,8 @@ const TURN_MS = 15;
 const PAUSE_FACTOR = 2;
 /** A batch costs its worker more than the manager, so the pause also grows with the number of receivers. */
 const PAUSE_MS_PER_WORKER = 50;
-const FAN_OUT_MS_MAX = 400;
-const PAUSE_MS_MAX = 1_000;
+/** Well below the second for which a withdrawn container keeps serving; see `drainConnections`. */
+const PAUSE_MS_MAX = 400;
 /** The time that the watch gets to reach a worker's revision before the store is asked, in milliseconds. */
 const SILENT_MS = 20;
 /** The time limit for that, in milliseconds. */
@@ -202,7 +202,7 @@ export class FeedServer {
     try {
       do {
         const { busyMs, workers } = await this.#round(records);
-        const fanOutMs = Math.min((workers - 1) * PAUSE_MS_PER_WORKER, FAN_OUT_MS_MAX);
+        const fanOutMs = (workers - 1) * PAUSE_MS_PER_WORKER;
         const pauseMs = Math.min(Math.max(busyMs * PAUSE_FACTOR, fanOutMs), PAUSE_MS_MAX);
         if (pauseMs >= 1) await delay(pauseMs, undefined, { ref: false });
       } while (records.indexNext() || touched.size > 0);
