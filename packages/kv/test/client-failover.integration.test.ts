@@ -71,15 +71,17 @@ test("a member that hangs does not cost a short lease", async () => {
   await using client = connect({ endpoints: proxies.urls });
   const { id } = await client.leaseGrant(3);
   // Each has answered, so that all are thought to be well.
-  for (const _ of proxies.urls) await client.leaseKeepAlive(id);
-  proxies.all[0]?.block();
+  for (const _ of proxies.urls) await client.get("a");
+  await client.leaseKeepAlive(id);
   let longestMs = 0;
-  for (const _ of proxies.urls) {
+  // Renewals stay with one member, which may be any.
+  for (const proxy of proxies.all) {
+    proxy.block();
     const took = await ownTimeOf(async () => expect(await client.leaseKeepAlive(id)).toBe(3));
     longestMs = Math.max(longestMs, took);
+    proxy.heal();
   }
   expect(longestMs).toBeLessThan(1_500);
-  proxies.all[0]?.heal();
 });
 
 describe.skipIf(!hasEtcd)(`three members of Debian's etcd, one of which hangs${NO_ETCD}`, () => {
