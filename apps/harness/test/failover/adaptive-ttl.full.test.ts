@@ -33,13 +33,15 @@ it.each(["this build", ...(hasRelease ? ["4d61a1c0"] : [])])(
     await manager.api.put("web.service", { content: UNIT, desired: "launched" });
     const pids = await manager.pidsOf("web.service", 2);
 
+    // An older manager lacks some kinds of records, so its worker follows the store from the start.
+    const logged = worker.daemon.output().length;
     await stall(worker, 5_000);
     await worker.printed(/"ttlSeconds":24,.*TTL has changed/);
     await stall(worker, 13_000);
 
     const hasShrunk = () => /"ttlSeconds":12,.*TTL has changed/.test(worker.daemon.output());
     await waitFor("the usual TTL", hasShrunk, { timeoutMs: 180_000 });
-    expect(worker.daemon.output()).not.toMatch(/lease expired|following the store/);
+    expect(worker.daemon.output().slice(logged)).not.toMatch(/lease expired|following the store/);
     expect(await manager.pidsOf("web.service", 2)).toEqual(pids);
   },
   400_000,
