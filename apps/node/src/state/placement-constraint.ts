@@ -31,6 +31,8 @@ export interface PlacementConstraint extends ClaimSource {
   tiedUnits?(view: ClusterView): Iterable<string>;
   /** Tells whether the feature has yet to install an anonymous volume that it has filled for the unit. */
   hasStagedData?(unit: string, view: ClusterView): boolean;
+  /** Tells whether a machine that loses its lease may kill the units that use this volume. */
+  fencesVolume?(name: string, view: ClusterView): boolean;
   /** Lists the data that would be lost with its machine. */
   storedData?(view: ClusterView): readonly StoredData[];
   /** Returns the capabilities that the unit's machine needs, besides those that its pins name. */

@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { CONSTRAINTS } from "../../daemon/features.js";
 import { parseUnit } from "../../state/unit-models.js";
 import { wasInterrupted } from "./interruption.js";
 
@@ -18,6 +19,6 @@ it.each([
   ["a process that the runtime has lost", true, "", "", { isLost: true }],
 ])("the SIGKILL of %s is an interruption: %s", (_, expected, own, pod, more) => {
   const status = { exitSignal: "SIGKILL", result: "signal", ...more };
-  const view = { records: { volume } };
+  const view = { records: { volume }, constraints: CONSTRAINTS };
   expect(wasInterrupted(status, modelWith(own), modelWith(pod), view)).toBe(expected);
 });

@@ -25,9 +25,6 @@ export function wasInterrupted(
   if (!isKilled) return false;
   if (isLost || model.container === undefined) return true;
 
-  return [...volumesOf(model), ...(pod ? volumesOf(pod) : [])].some((name) => {
-    // A worker may no longer get the record of a volume that has failed over.
-    const home = view.records.volume.get(name)?.value;
-    return home === undefined || home.standby !== undefined;
-  });
+  const volumes = [...volumesOf(model), ...(pod ? volumesOf(pod) : [])];
+  return volumes.some((name) => view.constraints.some((rule) => rule.fencesVolume?.(name, view)));
 }

@@ -43,7 +43,7 @@ interface Needs {
 export const standbyFeature: FeatureDefinition<Feature, Needs> = {
   name: "standby",
   kinds: STANDBY_KINDS,
-  constraint: { storedData: lastCopies },
+  constraint: { storedData: lastCopies, fencesVolume },
   needs: { images: imagesFeature, volumes: volumesFeature },
   capabilityUsers: {
     [CAPABILITY]: ({ records }) =>
@@ -166,4 +166,10 @@ function refuseOlderMachines(volume: string, { machines }: ClusterView): void {
     `volume ${volume} cannot have a standby: the flotillad of ${older.sort().join(", ")} is too old for failovers`,
     "update all machines first",
   );
+}
+
+/** A worker may no longer get the record of a volume that has failed over. */
+function fencesVolume(name: string, view: ClusterView): boolean {
+  const home = view.records.volume.get(name)?.value;
+  return home === undefined || home.standby !== undefined;
 }
