@@ -116,7 +116,7 @@ export class Lessor {
     const lease = this.#leased(id);
     const now = this.#time.now();
     if (lease.expiry <= now) throw new KvError("lease-not-found");
-    lease.expiry = now + lease.ttl * 1000;
+    extend(lease, now);
     this.renewals++;
     return lease.ttl;
   }
@@ -128,7 +128,7 @@ export class Lessor {
   postpone(id: LeaseId): void {
     const lease = this.#leases.get(id);
     const now = this.#time.now();
-    if (lease !== undefined && lease.expiry > now) lease.expiry = now + lease.ttl * 1000;
+    if (lease !== undefined && lease.expiry > now) extend(lease, now);
   }
 
   /** Notes how many milliseconds a quorum took to confirm a renewal; see `maxStretch`. */
@@ -244,4 +244,8 @@ export class Lessor {
     this.#leases.set(id, lease);
     this.#heap.push(lease);
   }
+}
+
+function extend(lease: Clocked, now: number): void {
+  lease.expiry = now + lease.ttl * 1000;
 }
