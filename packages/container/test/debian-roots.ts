@@ -42,6 +42,7 @@ const APPLICATIONS = {
     files: ["/etc/nginx"],
     user: ["www-data", 33],
     setUp: `mkdir -p var/log/nginx var/lib/nginx var/www/html
+      rm -f etc/nginx/modules-enabled/*
       echo 'Welcome to nginx!' >var/www/html/index.html
       ln -s /dev/stdout var/log/nginx/access.log
       ln -s /dev/stderr var/log/nginx/error.log`,
