@@ -11,6 +11,7 @@ it.for([
   ["a partial backup if there is no other", [PARTIAL, PARTIAL], "b1", ["which is partial"]],
   ["the newest backup although its journal was hidden", [{}, UNKNOWN], "b1", ["may lack"]],
   ["such a backup before a partial one", [{}, UNKNOWN, PARTIAL], "b1", ["may lack", "--backup b2"]],
+  ["a backup of a changing folder", [{}, { partial: "changed" }], "b1", ["a program renamed"]],
   ["nothing of a trial", [PARTIAL, { lineage: "trial" }], "b0", ["which is partial"]],
 ])("restores %s", ([, series, backup, warnings]) => {
   const item = { ...OWN, item: "volume:db", volume: "db" };

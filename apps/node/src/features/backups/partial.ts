@@ -1,5 +1,12 @@
-// A partial snapshot has all files of its item, but not the journal of a database among them.
+// A partial snapshot can be restored, but lacks some of its item's data, or may lack it.
 import { newestByItem, type Snapshot } from "./restic/snapshots.js";
+
+/** By the value of the tag `partial`. */
+const RISKS: Readonly<Record<string, string>> = {
+  yes: "a database lacks its journal, so it may be outdated or damaged",
+  unknown: "a database may lack its journal, so it may be outdated or damaged",
+  changed: "it may lack files or folders that a program renamed during the backup",
+};
 
 /** A snapshot that was chosen for a restore. */
 export interface Chosen extends Snapshot {
@@ -7,7 +14,7 @@ export interface Chosen extends Snapshot {
   readonly skipped?: Snapshot;
 }
 
-/** Returns the newest snapshot of each item. It is a partial one only if its lineage has no complete one. */
+/** Returns the newest snapshot of each item. It is known to lack a journal only if all of its lineage are. */
 export function newestComplete(
   snapshots: readonly Snapshot[],
   { cluster, lineage }: Pick<Snapshot, "cluster" | "lineage">,
@@ -15,7 +22,7 @@ export function newestComplete(
   const now = { cluster, lineage, time: Number.POSITIVE_INFINITY };
   const chosen: Map<string, Chosen> = newestByItem(snapshots, now);
   for (const [item, newest] of chosen) {
-    // In a Docker Engine, every backup may lack a journal, so an older one is no better.
+    // An older backup certainly lacks the newer data, so a mere risk is no reason to prefer it.
     if (newest.partial !== "yes") continue;
     const complete = snapshots.findLast(
       (one) => one.item === item && one.lineage === newest.lineage && one.partial !== "yes",
@@ -31,10 +38,7 @@ export function partialWarnings(snapshots: readonly Chosen[]): string[] {
     const source = `${volume ?? path} is restored from backup ${backup} of ${began}`;
     const warnings: string[] = [];
     if (partial) {
-      const lacks = partial === "yes" ? "lacks" : "may lack";
-      warnings.push(
-        `${source}, which is partial: a database ${lacks} its journal, so it may be outdated or damaged`,
-      );
+      warnings.push(`${source}, which is partial: ${RISKS[partial] ?? "it may lack data"}`);
     }
     if (skipped) {
       warnings.push(

@@ -40,8 +40,8 @@ it("keeps the newest backup of 7 days, 4 weeks and 6 months", () => {
   ]);
 });
 
-it("keeps the last backup that lacks no journal", () => {
-  const all = days(5).map((day) => snapshot("volume:db", day, day > 1 && { partial: "yes" }));
+it.for(["yes", "unknown", "changed"])("keeps the last backup without partial=%s", (partial) => {
+  const all = days(5).map((day) => snapshot("volume:db", day, day > 1 && { partial }));
   expect(ids(kept(all, { keep: { last: 1 } }))).toEqual(["volume:db@1", "volume:db@4"]);
 });
 

@@ -54,7 +54,7 @@ export function expired(all: readonly Snapshot[], facts: RetentionFacts): Snapsh
     const isOver = states.length > 0 && facts.isDeleted(item) && snapshots[0]!.time < oldest;
     if (isOver) continue;
     // Partial snapshots have the newest files, but must not take the places of complete ones.
-    for (const candidates of [snapshots, snapshots.filter(({ partial }) => partial !== "yes")]) {
+    for (const candidates of [snapshots, snapshots.filter(({ partial }) => !partial)]) {
       for (const one of byPolicy(candidates, facts.keep)) kept.add(one);
       for (const one of newestByMount(candidates)) kept.add(one);
     }

@@ -146,9 +146,13 @@ export class ItemCopies {
     this.#promisedBytes += bytes;
 
     const text = `a program outside the cluster changed ${item.name} while it was copied, so the backup may lack files or folders that it renamed`;
-    const warn = (): void => void this.#job.report({ type: "warning", text });
+    const markPartial = (): void => {
+      // A missing journal is the more serious problem.
+      if (uploader.problems.has(item.key)) return;
+      uploader.problems.set(item.key, { text, partial: "changed" });
+    };
     return copyInSteps({
-      copyLast: () => copyWhole(source, target, signal, warn),
+      copyLast: () => copyWhole(source, target, signal, markPartial),
       finish: () => uploader.uploadFiles(item, "freeze", { localCopy: target, signal }),
       [Symbol.asyncDispose]: () => erase(target, new AbortController().signal),
     });

@@ -1,5 +1,6 @@
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { canSave, startBackupMachine } from "../../../../test/support/backup-machine.js";
+import { startRenamer } from "../../../../test/support/renamer.js";
 import { LiveCopy, RESERVE_BYTES } from "../../volumes/index.js";
 
 const SAVED = { key: expect.any(String), snapshot: expect.any(String), bytes: expect.any(Number) };
@@ -100,6 +101,22 @@ describe.runIf(canSave)("a machine's share of a backup", { timeout: 120_000 }, (
     sh("head -c 3M /dev/urandom | tee first/file >second/file");
     await save();
     expect(steps).toEqual(["draft", "flush", "freeze", "upload", "thaw", "upload"]);
+  });
+
+  it("calls a whole copy partial if a program renames a file meanwhile", async () => {
+    const { restic, save, sh, mountTmpfs } = await start({ volumes: ["data", "other"] });
+    const run = vi.spyOn(restic, "run");
+    mountTmpfs("data");
+    sh("cd data; seq 300 | split -l 1 - photo");
+    await startRenamer(sh("realpath data").trim());
+
+    // A copy can fall between two renames.
+    let outcomes = await save();
+    while (outcomes.data.snapshot && !outcomes.data.problem) outcomes = await save();
+
+    const problem = expect.stringContaining("may lack files or folders");
+    expect(outcomes).toEqual({ data: { ...SAVED, problem }, other: SAVED });
+    expect(run.mock.calls.filter(([args]) => args.includes("partial=changed"))).toHaveLength(1);
   });
 
   it.for([

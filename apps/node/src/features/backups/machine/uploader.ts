@@ -27,18 +27,18 @@ type Overrides = Partial<Pick<SaveOptions, "signal" | "parent" | "isUrgent" | "p
   readonly localCopy?: string;
 };
 
-/** A database's journal that an upload lacks, or may lack. */
+/** Data that an upload lacks, or may lack. */
 interface Problem {
   readonly text: string;
   /** The snapshot's tag. */
-  readonly partial: "yes" | "unknown";
+  readonly partial: "yes" | "unknown" | "changed";
 }
 
 /** Uploads the items of one task to the repository, and records the outcome of each. It pauses no unit. */
 export class Uploader {
   /** By the items' keys. */
   readonly outcomes: Map<string, ItemOutcome> = new Map();
-  /** Why an upload of all of an item's files still lacks data, by the item's key. */
+  /** Why a successful upload still lacks data, by the item's key. */
   readonly problems: Map<string, Problem> = new Map();
   readonly #machine: SaverParts;
   readonly #restic: Restic;

@@ -1,14 +1,11 @@
-import { execFileSync, spawn } from "node:child_process";
-import { once } from "node:events";
+import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { expect, it, onTestFinished, vi } from "vitest";
+import { startRenamer } from "../../../../test/support/renamer.js";
 import { copyWhole } from "./whole-copy.js";
 
 const { signal } = new AbortController();
-/** Keeps renaming a file, for at most two minutes. */
-const RENAMER = `alarm 120; open F, ">0.part"; close F; syswrite STDOUT, "ready";
-  for ($n = 0; rename "$n.part", ($n + 1) . ".part"; $n++) { select undef, undef, undef, 0.001 }`;
 const MANIFEST = "stat -c '%n %a %h %y' photo*; stat -c %a .; md5sum photo*";
 
 function start() {
@@ -27,13 +24,7 @@ function start() {
 it("copies all other files of a folder in which a program renames one", async () => {
   const { root, sh, copy, onChanged } = start();
   sh("mkdir -m 750 data; cd data; seq 300 | split -l 1 - photo; ln photoaa photo-link");
-  const renamer = spawn("perl", ["-e", RENAMER], { cwd: `${root}/data` });
-  const exited = once(renamer, "exit");
-  onTestFinished(async () => {
-    renamer.kill();
-    await exited;
-  });
-  await once(renamer.stdout, "data");
+  await startRenamer(`${root}/data`);
 
   // A copy can fall between two renames.
   for (let target = 0; onChanged.mock.calls.length === 0; target++) {

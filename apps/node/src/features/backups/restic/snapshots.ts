@@ -37,7 +37,10 @@ export interface Tags {
   readonly parents?: string;
   /** The relative paths that it leaves to other items, URL-encoded and separated by spaces. */
   readonly excludes?: string;
-  /** `yes` if it has all files of its item, but not the journal of a database among them. `unknown` if one could not be seen. */
+  /**
+   * `yes` if it has all files of its item, but not the journal of a database among them. `unknown` if one
+   * could not be seen. `changed` if it may lack folders that another program renamed during the copy.
+   */
   readonly partial?: string;
   /** Present if the item is a single file. */
   readonly file?: string;
