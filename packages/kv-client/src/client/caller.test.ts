@@ -31,6 +31,26 @@ it("remembers that all servers are slow, instead of repeating each renewal", asy
   expect([await attemptsOfRenewal(), await attemptsOfRenewal()]).toEqual([5, 1]);
 });
 
+it("gives the probes of a write more time once all servers have missed one", async () => {
+  vi.spyOn(performance, "now").mockReturnValue(1_000);
+  const caller = new Caller(["127.0.0.1:1", "127.0.0.1:2"], {
+    timeoutMs: 60_000,
+    requireLeader: false,
+  });
+  onTestFinished(() => caller.close());
+
+  const limits = [];
+  for (const { channel } of caller.endpoints.all) {
+    vi.spyOn(channel, "unary").mockImplementation(async (_path, _request, { timeoutMs }) => {
+      if (limits.push(timeoutMs) > 2) return;
+      throw { error: new KvError("timeout"), endpointDown: true, permanent: false };
+    });
+  }
+
+  await caller.run({ idempotent: false }, async () => {});
+  expect(limits).toEqual([700, 700, 1_400]);
+});
+
 it("keeps sticky calls on one server until that one fails", async () => {
   vi.spyOn(performance, "now").mockReturnValue(1);
   const caller = new Caller(["127.0.0.1:1", "127.0.0.1:2", "127.0.0.1:3"], {

@@ -140,8 +140,9 @@ export class Caller {
       if (tried.size < this.endpoints.all.length) continue;
       tried.clear();
       // If no server has answered in time, they are more likely slow than down.
-      if (attemptMs !== undefined && error.code === "timeout") {
-        this.endpoints.responseTimes.note(this.#limitMs(attemptMs, timeoutMs), performance.now());
+      if (error.code === "timeout") {
+        const missedMs = this.#limitMs(attemptMs ?? PROBE_TIMEOUT_MS, timeoutMs);
+        this.endpoints.responseTimes.note(missedMs, performance.now());
       }
       await this.#pause(backoffMs, signal);
       if (performance.now() >= deadline) throw error;
