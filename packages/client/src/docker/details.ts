@@ -161,8 +161,16 @@ export function describeContainer<Section extends ContainerDefinition>(
     startedAt:
       facts.startedAt ?? state?.container?.startedAt ?? (isRunning ? state?.changedAt : undefined),
     finishedAt:
-      isRunning || dockerState === "created" ? undefined : (state?.changedAt ?? unit.finishedAt),
+      isRunning || dockerState === "created"
+        ? undefined
+        : (reportedEnd(container) ?? state?.changedAt ?? unit.finishedAt),
   };
+}
+
+/** Returns the end of the latest run, if its machine has reported it. Unlike `changedAt`, it outlasts a reboot. */
+function reportedEnd({ state }: DockerContainer): number | undefined {
+  const { startedAt = 0, finishedAt = 0 } = state?.container ?? {};
+  return finishedAt > startedAt ? finishedAt : undefined;
 }
 
 /**

@@ -29,6 +29,12 @@ it.each([
   expect(inspect({}, history).State.OOMKilled).toBe(expected);
 });
 
+it("dates an exit by the end of the run, and not by a later reboot", () => {
+  const state = { mainPid: 0, changedAt: 900, container: { startedAt: 10, finishedAt: 20 } };
+  const facts = { content: "", section: SECTION, config: {}, volumes: [], exitCode: 3 };
+  expect(describeContainer({ unit: UNIT, status: "failed", state }, facts).finishedAt).toBe(20);
+});
+
 it("shows the settings that the container has, and none that are unknown", () => {
   const content = "\nRestart=on-failure\nStartLimitBurst=4\nTasksMax=50\nPid=host\n";
   const section = { ...SECTION, addedCapabilities: ["net_admin"] };
