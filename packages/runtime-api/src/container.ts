@@ -231,4 +231,6 @@ export interface ContainerSupport {
   readonly missing: readonly string[];
   /** Features that containers have to do without here, such as user namespaces. */
   readonly limitations: readonly string[];
+  /** The OCI runtime that containers would use, if there is one. */
+  readonly oci?: "crun" | "runc";
 }

@@ -32,10 +32,11 @@ describe.runIf(canRunNetworkCluster)("Docker's socket, on a manager and a worker
     await cluster.buildBusybox();
     home = testProject(cluster, "home", { "web.env": `PASSWORD=${PASSWORD}\n`, key: PASSWORD });
     const web = { labels: ROUTE, expose: [80], env_file: "web.env", secrets: ["key"] };
+    const healthcheck = { test: "true", interval: "10s" };
     home.write(
       {
         web: idle({ ...web, environment: { VIRTUAL_HOST: "shop.example" }, ...on("n1") }),
-        reader: idle({ volumes: [WRITABLE], ...on("n2", { "docker-api": "read" }) }),
+        reader: idle({ volumes: [WRITABLE], healthcheck, ...on("n2", { "docker-api": "read" }) }),
         controller: idle({ volumes: [WRITABLE], user: "7", ...on("n2") }),
         agent: idle({ volumes: [READ_ONLY], deploy: { mode: "global" } }),
       },
@@ -69,6 +70,13 @@ describe.runIf(canRunNetworkCluster)("Docker's socket, on a manager and a worker
     expect(stats.pids_stats.current).toBeGreaterThan(0);
     const { NetworkSettings } = await reader.get("/containers/home-web-1/json");
     expect(NetworkSettings.Ports).toEqual({ "80/tcp": null });
+  });
+
+  it("has the runtime and the failing streak of a container on another machine", async () => {
+    const socket = new DockerSocket(`${manager.data}/docker.sock`);
+    const { HostConfig, State } = await socket.get("/containers/home-reader-1/json");
+    expect(State.Health).toEqual({ Status: "healthy", FailingStreak: 0 });
+    expect(HostConfig.Runtime).toMatch(/^(crun|runc)$/);
   });
 
   it("lets a container find its own ID", async () => {

@@ -22,7 +22,7 @@ import { endpointOf } from "./endpoint.js";
 import { gaveUp } from "./gave-up.js";
 import type { FirstStarts } from "./health/first-starts.js";
 import { HealthMonitor, type HealthState } from "./health/health-monitor.js";
-import type { ProbeLog } from "./health/probe-log.js";
+import { type ProbeLog, publishedStreak } from "./health/probe-log.js";
 import { healthSettings } from "./health/settings.js";
 import type { HeldStarts } from "./held-starts.js";
 import type { HostUnits } from "./host-units.js";
@@ -277,6 +277,7 @@ export class MachineUnits {
         if (this.#health.state(name) === "healthy") void firstStarts.noteHealthy(name);
         this.#reportWithPod(name);
       },
+      onStreakChange: (name) => this.#publisher.changed(name),
       log: log.child({ part: "health" }),
     });
   }
@@ -347,6 +348,7 @@ export class MachineUnits {
       machineId,
       loadedUnit: (name) => this.#agent.loadedUnit(name),
       healthOf: (name) => this.#healthOf(name),
+      failingStreakOf: (name) => publishedStreak(this.probesOf(name)),
       progressOf: (name) => this.#health.progress(name),
       warningsOf: (name) => host.warnings?.of(name) ?? [],
       isLeaving: (name) => this.#leaving.has(name),

@@ -28,6 +28,8 @@ export interface StatePublisherOptions {
   readonly loadedUnit: (name: string) => LoadedUnit | undefined;
   /** Returns the unit's health, or undefined if it has no health checks. */
   readonly healthOf: (name: string) => HealthState | undefined;
+  /** Returns a container's consecutive failed health checks, or undefined to leave them out. */
+  readonly failingStreakOf?: (name: string) => number | undefined;
   /** Says what a running unit waits for until it is healthy. */
   readonly progressOf?: (name: string) => string | undefined;
   /** Returns the runtime's warnings about the unit's container. */
@@ -261,6 +263,7 @@ export class StatePublisher implements AsyncDisposable {
     const health = healthOf(name);
     const run = this.#options.runOf?.(name, loaded.launch);
     const container = this.#options.containerOf?.(status);
+    const failingStreak = container && health && this.#options.failingStreakOf?.(name);
     const progress = this.#options.progressOf?.(name);
     const hookFailure = status.hookFailure?.slice(0, PROGRESS_LENGTH_MAX);
     const warnings = [...(this.#options.warningsOf?.(name) ?? [])];
@@ -268,6 +271,7 @@ export class StatePublisher implements AsyncDisposable {
     const record = encodeRecord("state", {
       ...toRecord(status, loaded),
       ...(health === undefined ? {} : { health }),
+      ...(failingStreak !== undefined && { failingStreak }),
       ...(this.#options.isLeaving?.(name) ? { leaving: true } : {}),
       ...(gaveUp(status) ? { gaveUp: true } : {}),
       ...(this.#options.isUnprepared?.(status) ? { unprepared: true } : {}),

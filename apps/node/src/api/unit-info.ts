@@ -71,6 +71,7 @@ export class UnitReader {
         gaveUp: _gaveUp,
         unprepared: _unprepared,
         hookFailure: _hookFailure,
+        failingStreak: _failingStreak,
         done: _done,
         ended: _ended,
         run: _run,

@@ -72,7 +72,8 @@ async function assemble(options: NodeOptions, closers: Closer[]): Promise<Flotil
   const version = features.find((feature) => feature.version)?.version ?? VERSION;
   const capabilities = features.flatMap((feature) => feature.capabilities ?? []);
   const record = machineRecord(config, context.directory, api, capabilities, version);
-  const presence = createPresence(core, record);
+  const containerHost = features.find((feature) => feature.containerHost)?.containerHost;
+  const presence = createPresence(core, { ...record, ...(containerHost && { containerHost }) });
   const dns = await startDns(config, store, closers);
   closers.push({ what: "view", close: () => view[Symbol.asyncDispose]() });
 

@@ -23,6 +23,7 @@ import type { DataAdvice } from "../state/data-advice.js";
 import type { RegistryKeys } from "../state/keys.js";
 import type { RecordKind } from "../state/kinds/kind.js";
 import type { PlacementConstraint } from "../state/placement-constraint.js";
+import type { MachineRecord } from "../state/records.js";
 import type { Registry } from "../state/registry.js";
 import type { UnitModels } from "../state/unit-models.js";
 import type { UnitResolver } from "../state/unit-resolver.js";
@@ -75,6 +76,8 @@ export interface RunningParts {
 export interface Feature {
   /** Advertised in the machine's record. */
   readonly capabilities?: readonly string[];
+  /** Describes how the machine runs containers, in its record. */
+  readonly containerHost?: MachineRecord["containerHost"];
   /** The version of the release that the daemon runs, if that is not its package's. */
   readonly version?: string | undefined;
   readonly hooks?: readonly PreparationHook[];

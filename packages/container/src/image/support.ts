@@ -37,7 +37,12 @@ export async function checkContainerSupport(
       "no user namespaces: they need Linux 5.19 and user.max_user_namespaces > 0",
     !findInit() && "no init for containers (apt-get install catatonit)",
   ].filter((entry) => entry !== false);
-  return { available: missing.length === 0, missing, limitations };
+  return {
+    available: missing.length === 0,
+    missing,
+    limitations,
+    ...(oci && { oci: oci.program }),
+  };
 }
 
 let hasBackport: boolean | undefined;

@@ -44,6 +44,7 @@ function watch(settings: Partial<HealthSettings>, wasHealthy = false) {
   const restarts: string[] = [];
   const changes: boolean[] = [];
   const reasons: string[] = [];
+  const streaks: number[] = [];
   let follow: (status: UnitStatus) => void;
   const monitor = new HealthMonitor({
     supervisor: {
@@ -72,6 +73,7 @@ function watch(settings: Partial<HealthSettings>, wasHealthy = false) {
     }),
     wasHealthy: () => wasHealthy,
     onChange: (unit) => changes.push(monitor.gaveUp(unit)),
+    onStreakChange: (unit) => streaks.push(monitor.probes(unit).failingStreak),
     stableMs: 100,
     log: pino({ enabled: false }),
   });
@@ -79,6 +81,7 @@ function watch(settings: Partial<HealthSettings>, wasHealthy = false) {
   return {
     restarts,
     reasons,
+    streaks,
     /** Whether the monitor had given up, at each change. */
     changes,
     state: () => monitor.state("web.service"),
@@ -104,6 +107,15 @@ test.each([
   await expect.poll(state).toBe("unhealthy");
   restartUntil("active");
   expect(state()).toBe(expected);
+});
+
+test("only the start and the end of a long failing streak are reported", async () => {
+  const { port, statuses, asked } = await startWeb();
+  statuses["/"] = 503;
+  const { streaks } = watch({ liveness: [{ type: "http", port, path: "/" }], restarts: false });
+  await expect.poll(asked).toBeGreaterThan(6);
+  statuses["/"] = 200;
+  await expect.poll(() => streaks).toEqual([1, 2, 3, 4, 0]);
 });
 
 test("a restarted unit is not healthy while its post_start runs", () => {

@@ -5,7 +5,7 @@ import type { Logger } from "pino";
 import { limited } from "../../limited.js";
 import { withOutput } from "./check-output.js";
 import { describeCheck, probe, type RunInSandbox } from "./probe.js";
-import { NO_PROBES, type ProbeLog, withProbe } from "./probe-log.js";
+import { NO_PROBES, type ProbeLog, publishedStreak, withProbe } from "./probe-log.js";
 import { firstStartPauseMs, type MonitoredHealth } from "./settings.js";
 
 /**
@@ -30,6 +30,8 @@ export interface HealthMonitorOptions {
   readonly wasHealthy: (unit: string) => boolean;
   /** Called when a unit's health changes. */
   readonly onChange: (unit: string) => void;
+  /** Called when a probe changes a unit's {@link publishedStreak}. */
+  readonly onStreakChange?: (unit: string) => void;
   /**
    * Milliseconds that a unit must stay healthy before its restart count resets. Default: one
    * minute.
@@ -242,8 +244,12 @@ export class HealthMonitor implements Disposable {
       if (watched.signal.aborted) return;
 
       const result = { startedAt, endedAt: Date.now(), hasPassed: reason === undefined };
-      const probes = withProbe(this.probes(watched.unit), result, probedAt >= countsFrom);
+      const before = this.probes(watched.unit);
+      const probes = withProbe(before, result, probedAt >= countsFrom);
       this.#probes.set(watched.unit, probes);
+      if (publishedStreak(probes) !== publishedStreak(before)) {
+        this.#options.onStreakChange?.(watched.unit);
+      }
 
       if (reason === undefined) {
         failures = 0;

@@ -26,3 +26,11 @@ export function withProbe(log: ProbeLog, result: ProbeResult, counts: boolean): 
     results: [...log.results, result].slice(-RESULTS_MAX),
   };
 }
+
+/** Docker's default for `retries`. */
+const PUBLISHED_STREAK_MAX = 3;
+
+/** Returns the streak for other machines. A long one is left out, or each probe would cause a write. */
+export function publishedStreak({ failingStreak }: ProbeLog): number | undefined {
+  return failingStreak <= PUBLISHED_STREAK_MAX ? failingStreak : undefined;
+}

@@ -30,6 +30,7 @@ import { Refusals } from "./refusals.js";
 import { socketRoutes } from "./routes.js";
 import { MachineSocket } from "./sockets/machine-socket.js";
 import { dockerServer } from "./sockets/server.js";
+import { hasAppArmor } from "./view/read-proc.js";
 
 interface Needs {
   readonly images: Images;
@@ -120,6 +121,9 @@ async function openDockerApi(
   let drainOf: ProxyDrain | undefined;
   return {
     capabilities: [CAPABILITY, GRANTS_CAPABILITY, HOST_CONFIG_CAPABILITY],
+    containerHost: images.runtime
+      ? { runtime: images.runtime, hasAppArmor: hasAppArmor() }
+      : undefined,
     contributions: [
       PROJECT_LEFTOVERS.contribute(grantLeftovers(context)),
       SECRET_CONSUMERS.contribute((machine) =>

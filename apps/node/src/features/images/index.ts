@@ -82,6 +82,8 @@ export const IMAGE_RESERVATIONS: ExtensionPoint<Reservations> = new ExtensionPoi
 
 /** The services that images offer to other features. */
 export interface Images extends Feature {
+  /** The OCI runtime of this machine's containers. Undefined if it has none, or a Docker Engine runs them. */
+  readonly runtime: string | undefined;
   /** Returns the one-off containers that would stop if this daemon exited. */
   readonly attachedUnits: () => string[];
   /** Returns the options of a client for a reference's registry, with the cluster's login and CA. */
@@ -146,7 +148,7 @@ async function openImages(
   const log = context.log.child({ part: "images" });
   const expectedUnits = contributed.to(EXPECTED_UNITS);
   const reservations = contributed.to(IMAGE_RESERVATIONS);
-  const { available, missing, limitations } = await checkContainerSupport({
+  const { available, missing, limitations, oci } = await checkContainerSupport({
     oci: context.config["oci-runtime"],
   });
   if (!available) log.info({ missing }, "this machine cannot run containers");
@@ -258,6 +260,7 @@ async function openImages(
       await service.export([{ image: digest, tags: [] }], cancel, read);
     },
     rolloutGate: new ImageGate(context),
+    runtime: inEngine ? undefined : oci,
     capabilities: available
       ? [
           "images",

@@ -89,6 +89,8 @@ const schemas = {
     architecture: v.exactOptional(v.string()),
     /** Features that units may require. Absent on machines of the first release. */
     capabilities: v.exactOptional(v.array(v.string())),
+    /** Present if it runs containers itself. Releases up to 0.5.0 do not record it. */
+    containerHost: v.exactOptional(fields({ runtime: v.string(), hasAppArmor: v.boolean() })),
     /** Set through the API, not by the machine: see {@link OverrideRecord}. */
     availability: v.exactOptional(AvailabilitySchema),
     atOnce: v.exactOptional(v.number()),
@@ -235,6 +237,8 @@ const schemas = {
     startedAt: v.exactOptional(v.number()),
     /** Present if the unit has health checks. */
     health: v.exactOptional(v.picklist(["starting", "healthy", "unready", "unhealthy"])),
+    /** A container's consecutive failed health checks, if they are few: see `publishedStreak`. */
+    failingStreak: v.exactOptional(v.number()),
     /** It is about to be stopped, so proxies must send it no more requests. */
     leaving: v.exactOptional(v.boolean()),
     /**

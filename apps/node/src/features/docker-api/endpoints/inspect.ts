@@ -8,6 +8,7 @@ import { readsSettings } from "../access/clients.js";
 import { readSecretVariables } from "../access/variables.js";
 import type { Entry } from "../view/entries.js";
 import { readProc } from "../view/read-proc.js";
+import { remoteFields } from "../view/remote-fields.js";
 import { type DockerCall, type Endpoint, findContainer, reply, visible } from "./call.js";
 
 /** Traefik inspects every container after each event, although few have changed. */
@@ -17,19 +18,27 @@ const inspections = new WeakMap<Entry, ContainerInspection>();
 export const inspect: Endpoint = async (call) => {
   const { backend, execs } = call;
   const entry = findContainer(call);
-  const { details } = entry;
+  const { details, machine = "" } = entry;
   const known = await inspectionFor(call, entry);
 
   // These can change while the entry does not.
   const { Health } = known.State;
-  const probes =
-    entry.machine === backend.machineId && probeFields(backend.units.probesOf(details.unit.name));
+  const { name } = details.unit;
+  const remote = machine !== backend.machineId && remoteFields(backend.view, name, machine);
+  const probes = remote
+    ? { FailingStreak: remote.FailingStreak }
+    : probeFields(backend.units.probesOf(name));
   const commands = execs.idsIn(details.id);
   reply(call.response, {
     ...known,
+    ...(remote && { AppArmorProfile: remote.AppArmorProfile }),
     State: { ...known.State, Health: Health && { ...Health, ...probes } },
     ExecIDs: commands.length > 0 ? commands : null,
-    HostConfig: { ...known.HostConfig, VolumesFrom: volumesFrom(call, details) },
+    HostConfig: {
+      ...known.HostConfig,
+      ...(remote && { Runtime: remote.Runtime }),
+      VolumesFrom: volumesFrom(call, details),
+    },
   });
 };
 

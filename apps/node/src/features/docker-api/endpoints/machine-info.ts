@@ -2,7 +2,7 @@ import { readdir } from "node:fs/promises";
 import { findInit } from "@flotilla/container";
 import { cgroupControllers, unifiedLimits } from "../../../cgroup-controllers.js";
 import { CDI_DIRECTORIES } from "../../devices/index.js";
-import { readProc } from "../view/read-proc.js";
+import { hasAppArmor, readProc } from "../view/read-proc.js";
 import type { Backend, DockerCall } from "./call.js";
 
 const PROXIES = { HttpProxy: "HTTP_PROXY", HttpsProxy: "HTTPS_PROXY", NoProxy: "NO_PROXY" };
@@ -47,7 +47,6 @@ async function kernelInfo(machineId: string): Promise<object> {
 
 async function runtimeInfo({ runtimes }: Backend): Promise<object> {
   const { installed, used } = await runtimes;
-  const hasAppArmor = readProc("/sys/module/apparmor/parameters/enabled").startsWith("Y");
   return {
     Runtimes: Object.fromEntries(installed.map(({ program, path }) => [program, { path }])),
     DefaultRuntime: used ?? "",
@@ -55,7 +54,7 @@ async function runtimeInfo({ runtimes }: Backend): Promise<object> {
     CDISpecDirs: used ? CDI_DIRECTORIES : [],
     // Not `userns`, from which clients conclude that files have shifted owners on the host.
     SecurityOptions: [
-      ...(hasAppArmor ? ["name=apparmor"] : []),
+      ...(hasAppArmor() ? ["name=apparmor"] : []),
       "name=seccomp,profile=builtin",
       "name=cgroupns",
     ],

@@ -11,3 +11,8 @@ export function readProc(path: string): string {
     return "";
   }
 }
+
+/** Tells whether this machine's kernel has AppArmor enabled. */
+export function hasAppArmor(): boolean {
+  return readProc("/sys/module/apparmor/parameters/enabled").startsWith("Y");
+}

@@ -1,0 +1,23 @@
+import { expect, it } from "vitest";
+import { remoteFields } from "./remote-fields.js";
+
+function fieldsFor(machine: object, state: object) {
+  const machines = new Map([["m2", { value: machine }]]);
+  const states = new Map([["web.service", new Map([["m2", { value: state }]])]]);
+  return remoteFields({ machines, states }, "web.service", "m2");
+}
+
+it("has the values that 0.5.0 sent, if they are true", () => {
+  const containerHost = { runtime: "runc", hasAppArmor: false };
+  expect(fieldsFor({ containerHost }, { failingStreak: 0 })).toEqual({
+    Runtime: "runc",
+    AppArmorProfile: "",
+    FailingStreak: 0,
+  });
+});
+
+it("guesses no profile under AppArmor, and nothing for a machine of 0.5.0", () => {
+  const containerHost = { runtime: "crun", hasAppArmor: true };
+  expect(fieldsFor({ containerHost }, {})).toEqual({ Runtime: "crun" });
+  expect(fieldsFor({}, { health: "healthy" })).toEqual({});
+});
