@@ -45,6 +45,13 @@ it.for(["yes", "unknown", "changed"])("keeps the last backup without partial=%s"
   expect(ids(kept(all, { keep: { last: 1 } }))).toEqual(["volume:db@1", "volume:db@4"]);
 });
 
+it("keeps a backup that may be complete if the later ones certainly are not", () => {
+  const tags = [undefined, "changed", "yes", "yes"];
+  const all = tags.map((partial, day) => snapshot("volume:db", day, { partial }));
+  const expected = [0, 1, 3].map((day) => `volume:db@${day}`);
+  expect(ids(kept(all, { keep: { last: 1 } }))).toEqual(expected);
+});
+
 it("gives partial backups none of the places of complete ones", () => {
   const all = days(9).map((day) => snapshot("volume:db", day, day > 2 && { partial: "yes" }));
   const expected = [1, 2, 7, 8].map((day) => `volume:db@${day}`);

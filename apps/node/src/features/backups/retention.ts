@@ -53,8 +53,10 @@ export function expired(all: readonly Snapshot[], facts: RetentionFacts): Snapsh
     // The data of a deleted volume expires with the last state that had the volume.
     const isOver = states.length > 0 && facts.isDeleted(item) && snapshots[0]!.time < oldest;
     if (isOver) continue;
-    // Partial snapshots have the newest files, but must not take the places of complete ones.
-    for (const candidates of [snapshots, snapshots.filter(({ partial }) => !partial)]) {
+    // Partial snapshots have the newest files, but must not take the places of better ones.
+    const possiblyComplete = snapshots.filter(({ partial }) => partial !== "yes");
+    const complete = snapshots.filter(({ partial }) => !partial);
+    for (const candidates of [snapshots, possiblyComplete, complete]) {
       for (const one of byPolicy(candidates, facts.keep)) kept.add(one);
       for (const one of newestByMount(candidates)) kept.add(one);
     }
