@@ -132,6 +132,7 @@ image prometheus --config.entrypoint prometheus --config.user nobody --config.wo
   --config.volume /prometheus --config.exposedports 9090/tcp
 image java --config.cmd java --config.cmd Limits --config.workingdir /app --config.user nobody \
   --config.exposedports 8080/tcp
+image python --config.cmd python3
 
 cat >registry.yml <<END
 version: 0.1
