@@ -76,6 +76,11 @@ export class NetworkMachine extends Machine {
     return this.#power.boot!.enter;
   }
 
+  /** Returns the path by which the test reaches a file in the machine's mounts. */
+  pathOf(file: string): string {
+    return join(dirname(this.#power.boot!.proc), file);
+  }
+
   /** Runs the CLI in the machine's network, with the test's files and working directory. */
   override flotilla(...args: string[]): Promise<RunResult> {
     const [command, ...rest] = [...this.host.enter, process.execPath, FLOTILLA, ...args];
