@@ -6,6 +6,7 @@ import { planTable } from "../plan/firewall.js";
 import { planStaleFlows } from "../plan/flows.js";
 import { needsInterfaces } from "../plan/interfaces.js";
 import { findClash, overlayMtu, planLinks, planWireguard, reachablePeers } from "../plan/links.js";
+import { planResets } from "../plan/resets.js";
 import {
   type Container,
   type HostState,
@@ -21,6 +22,7 @@ import { deleteFlows } from "./flows.js";
 import { observeHost } from "./observe.js";
 import { allowForwarding } from "./other-firewalls.js";
 import { relayPorts } from "./relays.js";
+import { resetSockets } from "./resets.js";
 
 /** Options of the {@link HostNetwork} constructor. */
 export interface HostNetworkOptions {
@@ -109,9 +111,14 @@ export class HostNetwork {
     return this.#firewall.transactions;
   }
 
-  /** Deletes the tracked connections that the change from one state to the next has made stale. */
+  /**
+   * Deletes the tracked connections that the change from one state to the next has made stale, and
+   * aborts the TCP sockets of their clients on this host.
+   */
   async flushStaleFlows(before: HostState, after: HostState): Promise<void> {
-    await deleteFlows(this.#run, planStaleFlows(before, after));
+    const flows = await deleteFlows(this.#run, planStaleFlows(before, after));
+    const resets = planResets(flows, after);
+    await resetSockets(this.#run, resets, (address) => this.namespacePath(address));
   }
 
   /** Returns the path of a local container's network namespace. */
