@@ -3,9 +3,9 @@ import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { NO_SYSTEMD, SystemdHost } from "../../src/cluster/systemd-host.js";
 import { FLOTILLA, FLOTILLAD, waitFor } from "../../src/index.js";
 import { LONG_LEASES } from "../support.js";
-import { NO_SYSTEMD, SystemdHost } from "./systemd-host.js";
 
 if (NO_SYSTEMD) console.warn(`skipped: ${NO_SYSTEMD}`);
 

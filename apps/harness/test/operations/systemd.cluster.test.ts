@@ -2,11 +2,11 @@ import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { expect, it } from "vitest";
 import { REPOSITORY } from "../../src/cluster/executables.js";
+import { NO_SYSTEMD, SystemdHost } from "../../src/cluster/systemd-host.js";
 import { FLOTILLAD, waitFor } from "../../src/index.js";
 import { Site } from "../membership/machines.js";
 import { LONG_LEASES, temporaryDirectory, untilFinished } from "../support.js";
 import { doctorNames } from "./support.js";
-import { NO_SYSTEMD, SystemdHost } from "./systemd-host.js";
 
 if (NO_SYSTEMD) console.warn(`skipped: ${NO_SYSTEMD}`);
 

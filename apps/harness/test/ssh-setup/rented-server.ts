@@ -3,8 +3,8 @@ import { existsSync, mkdtempSync, realpathSync } from "node:fs";
 import { join } from "node:path";
 import type { TestNetwork } from "@flotilla/test-support";
 import { REPOSITORY } from "../../src/cluster/executables.js";
+import { NO_SYSTEMD, SystemdHost } from "../../src/cluster/systemd-host.js";
 import { canRunNetworkCluster } from "../network/cluster.js";
-import { NO_SYSTEMD, SystemdHost } from "../operations/systemd-host.js";
 
 /** The output of scripts/unpack-debian-server.sh. */
 const DEBIAN = join(REPOSITORY, ".cache/debian-server");

@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PATIENCE, TestNetwork, waitFor } from "@flotilla/test-support";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import type { SystemdHost } from "../operations/systemd-host.js";
+import type { SystemdHost } from "../../src/cluster/systemd-host.js";
 import { type RunResult, run } from "../run.js";
 import { Laptop, NODE_MIRROR } from "./laptop.js";
 import { canRentServers, rentServer } from "./rented-server.js";

@@ -2,8 +2,8 @@
 import { cpSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
+import { NO_SYSTEMD, SystemdHost } from "../../src/cluster/systemd-host.js";
 import { waitFor } from "../../src/index.js";
-import { NO_SYSTEMD, SystemdHost } from "../operations/systemd-host.js";
 import { temporaryDirectory, untilFinished } from "../support.js";
 import { LIMITS, settled, UpdateSite } from "./support.js";
 
