@@ -19,6 +19,8 @@ export default defineConfig(
     "bench-dashboard": "src/bench/dashboard-bench.ts",
     "bench-docker": "src/bench/docker/main.ts",
     "bench-keys": "src/bench/keys-bench.ts",
+    "bench-planned": "src/bench/planned/main.ts",
+    "bench-planned-writer": "src/bench/planned/writer.ts",
     "bench-watch-reader": "src/bench/watch-reader.ts",
     failover: "src/failover/main.ts",
     comparison: "src/comparison/main.ts",

@@ -28,8 +28,23 @@ export interface Registry extends AsyncDisposable {
   readonly certificate: string;
 }
 
-/** Serves the images over TLS in the namespace of the network's bridge. */
+/** Serves the images of {@link prepareImages}. */
 export async function startRegistry(network: TestNetwork, directory: string): Promise<Registry> {
+  const registry = await serveStorage(network, directory, join(CACHE, "registry"));
+  const [command = "", ...copy] = [...network.enter, "skopeo", "copy", "--dest-tls-verify=false"];
+  for (const name of IMAGES) {
+    const [from, to] = [`oci:${LAYOUT}:${name}`, `docker://${REGISTRY}/${name}`];
+    execFileSync(command, [...copy, from, to], { stdio: "pipe" });
+  }
+  return registry;
+}
+
+/** Serves a registry's storage over TLS in the namespace of the network's bridge. */
+export async function serveStorage(
+  network: TestNetwork,
+  directory: string,
+  rootdirectory: string,
+): Promise<Registry> {
   const [command = "", ...enter] = network.enter;
   const run = (...argv: string[]): Buffer =>
     execFileSync(command, [...enter, ...argv], { stdio: "pipe" });
@@ -52,15 +67,11 @@ export async function startRegistry(network: TestNetwork, directory: string): Pr
     certificate,
   );
   const config = join(directory, "registry.yml");
-  const storage = { filesystem: { rootdirectory: join(CACHE, "registry") } };
+  const storage = { filesystem: { rootdirectory } };
   const http = { addr: REGISTRY, tls: { certificate, key } };
   writeFileSync(config, JSON.stringify({ version: "0.1", storage, http }));
   const args = [...enter, "docker-registry", "serve", config];
   const server = new RealProcess({ command, args, log: join(directory, "registry.log") });
   await waitFor("the registry", () => server.output().includes("listening on"));
-  for (const name of IMAGES) {
-    const [from, to] = [`oci:${LAYOUT}:${name}`, `docker://${REGISTRY}/${name}`];
-    run("skopeo", "copy", "--dest-tls-verify=false", from, to);
-  }
   return { certificate, [Symbol.asyncDispose]: async () => void (await server.kill()) };
 }

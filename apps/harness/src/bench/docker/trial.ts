@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { TestNetwork } from "@flotilla/test-support";
 import { median } from "../table.js";
-import { moveAway } from "./laptop.js";
+import { moveAway } from "./distance.js";
 import { Machine } from "./machine.js";
 import { startRegistry } from "./registry.js";
 import type { Row } from "./rows.js";
@@ -46,6 +46,7 @@ export interface Scenario {
 /** Undoes a step of a trial's set-up. */
 export type Cleanup = () => unknown;
 
+const LAPTOP_ROUND_TRIP_MS = 50;
 const START_MS = 180_000;
 
 /** Starts a side on new machines, in a network that has no uplink. Adds to `cleanups`, even if it fails. */
@@ -69,7 +70,7 @@ export async function startTrial(
   }
   async function addLaptop(): Promise<Machine> {
     const laptop = await boot("laptop");
-    const link = await moveAway(laptop, network);
+    const link = await moveAway(laptop.host, network, LAPTOP_ROUND_TRIP_MS);
     cleanups.push(() => link[Symbol.dispose]());
     return laptop;
   }

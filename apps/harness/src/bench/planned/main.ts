@@ -1,0 +1,74 @@
+/**
+ * `npm run bench:planned -w @flotilla/harness`, as root: counts the requests that planned operations fail.
+ * `SIDE=` and `ONLY=` list sides and operations, with commas. `ROUNDS=` defaults to 3.
+ * `RELEASE=` measures an earlier release instead: its commit, or the directory of a built checkout.
+ * `KEEP=1` keeps the machines' files, with their journals.
+ */
+import { once } from "node:events";
+import { chmodSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { dockerUnavailable } from "@flotilla/test-support";
+import { REPOSITORY } from "../../cluster/executables.js";
+import { installLaptopTools } from "../docker/distance.js";
+import { findRelease } from "../docker/release.js";
+import type { Cleanup } from "../docker/trial.js";
+import { ROUNDS } from "../table.js";
+import { OPERATIONS } from "./operations.js";
+import { formatResult, formatTable } from "./report.js";
+import { type Result, runRound } from "./round.js";
+import { SIDES, type Side } from "./sides.js";
+import { siteUnavailable, startSite } from "./site.js";
+
+/** Returns the items that an environment variable names, or all. */
+function select<T extends { readonly name: string }>(variable: string, all: readonly T[]): T[] {
+  const names = all.map(({ name }) => name);
+  const wanted = process.env[variable]?.split(",") ?? names;
+  const unknown = wanted.find((name) => !names.includes(name));
+  if (unknown !== undefined) {
+    throw new Error(`${variable}= has the unknown name "${unknown}"\nhint: give some of ${names}`);
+  }
+  return all.filter(({ name }) => wanted.includes(name));
+}
+
+const sides = select("SIDE", SIDES);
+const operations = select("ONLY", OPERATIONS);
+const needsDocker = sides.some(({ engine }) => engine === "docker");
+const problem = siteUnavailable() ?? (needsDocker ? dockerUnavailable() : undefined);
+if (problem !== undefined) throw new Error(`cannot run the benchmark: ${problem}`);
+if (sides.some(({ roundTripMs }) => roundTripMs !== undefined)) installLaptopTools();
+const { RELEASE, KEEP } = process.env;
+const release = realpathSync(RELEASE ? await findRelease(RELEASE) : REPOSITORY);
+const results: Result[] = [];
+
+async function measure(side: Side, cleanups: Cleanup[]): Promise<void> {
+  const own = operations.filter(({ name }) => side.operations?.includes(name) ?? true);
+  if (own.length === 0) return;
+  const directory = mkdtempSync(join(tmpdir(), "flotilla-planned-"));
+  chmodSync(directory, 0o755);
+  if (KEEP) console.error(`The files of ${side.name} stay in ${directory}`);
+  else cleanups.push(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
+
+  const site = await startSite(side, { directory, release, cleanups });
+  for (let round = 1; round <= ROUNDS; round++) {
+    for await (const result of runRound(site, own)) {
+      results.push(result);
+      console.error(`Round ${round}, ${formatResult(result)}`);
+    }
+  }
+}
+
+const interrupted = Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]);
+for (const side of sides) {
+  const cleanups: Cleanup[] = [];
+  // After a failure, the other sides still give their figures.
+  const signal = await Promise.race([measure(side, cleanups), interrupted]).catch((error) => {
+    console.error(`${side.name} failed:`, error);
+    process.exitCode = 1;
+  });
+  for (let undo = cleanups.pop(); undo; undo = cleanups.pop()) {
+    await Promise.resolve().then(undo).catch(console.error);
+  }
+  if (signal !== undefined) process.exit(130);
+}
+console.log(formatTable(results));

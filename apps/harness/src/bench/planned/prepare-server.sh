@@ -1,0 +1,11 @@
+#!/bin/sh
+# Gives a new server what an installed system has, and makes its services trust the certificate in $1.
+echo "127.0.0.1 localhost $(hostname)" >/etc/hosts
+echo "nameserver 127.0.0.1" >/etc/resolv.conf
+printf 'icmp 1\ntcp 6\nudp 17\n' >/etc/protocols
+echo "$1" >/etc/registry.crt
+printf '[Manager]\nDefaultEnvironment=NODE_EXTRA_CA_CERTS=/etc/registry.crt\n' >/etc/systemd/system.conf
+systemctl daemon-reload
+mkdir -p /var/log/journal
+systemctl restart systemd-journald
+journalctl --flush
