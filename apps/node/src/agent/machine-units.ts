@@ -12,7 +12,6 @@ import type { RegistryKeys } from "../state/keys.js";
 import { launchOf } from "../state/launch.js";
 import type { StateRecord } from "../state/records.js";
 import { unchanged } from "../state/registry.js";
-import { hasHome } from "../state/ties.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { Agent } from "./agent.js";
 import { completionOf, isDone } from "./completion.js";
@@ -41,7 +40,7 @@ import { survivesDaemon } from "./survivors.js";
 import { UnitFiles } from "./unit-files.js";
 import type { UnitFences, UnitHost } from "./unit-host.js";
 import { unitStatus } from "./unit-status.js";
-import { workersHaveStopped } from "./workers-first.js";
+import { UnitStops } from "./unit-stops.js";
 
 /** The parts of the daemon that {@link MachineUnits} uses. */
 export interface MachineUnitsOptions {
@@ -86,6 +85,7 @@ export interface Supervision {
  * - The publisher writes their states to the store.
  * - `serving` (container networks), the registrar (discovery) and `leaving` (proxies) decide which of
  *   them get traffic.
+ * - `stops` prepares every planned stop.
  */
 export class MachineUnits {
   readonly supervisor: LocalSupervisor;
@@ -99,6 +99,7 @@ export class MachineUnits {
   readonly #health: HealthMonitor;
   readonly #pods: PodMonitor;
   readonly #leaving: LeavingUnits;
+  readonly #stops: UnitStops;
   readonly #sidekicks: Sidekicks;
   readonly #agent: Agent;
   readonly #times: ContainerTimes;
@@ -135,6 +136,7 @@ export class MachineUnits {
       hasIngress: (name) => files.hasIngress(name),
     });
     this.#leaving = this.#createLeavingUnits();
+    this.#stops = this.#createStops();
 
     // Take over the adopted units, and follow the schedule.
     this.#sidekicks = new Sidekicks({
@@ -179,13 +181,13 @@ export class MachineUnits {
     this.#agent.relaunch(names);
   }
 
-  /** Withdraws a unit from traffic, then restarts it. */
-  async restart(name: string): Promise<JobResult> {
-    await this.#withdraw(name);
+  /** Restarts a unit. With `mayStartFirst`, a `start-first` service gets an extra instance meanwhile. */
+  async restart(
+    name: string,
+    { mayStartFirst = false }: { readonly mayStartFirst?: boolean } = {},
+  ): Promise<JobResult> {
     try {
-      // As in Docker, a requested restart does not count against the start limit.
-      this.supervisor.resetFailed(name);
-      return await this.supervisor.restart(name);
+      return await this.#stops.restart(name, mayStartFirst);
     } finally {
       // The unit is still up if the restart did not happen.
       this.#reportWithPod(name);
@@ -235,6 +237,7 @@ export class MachineUnits {
       { what: "states", close: () => this.#publisher[Symbol.asyncDispose]() },
       { what: "runs", close: () => this.#closeRuns() },
       { what: "units", close: () => this.#supervision.host.shutdown() },
+      { what: "stops", close: async () => this.#stops[Symbol.dispose]() },
       { what: "sidekicks", close: async () => this.#sidekicks[Symbol.dispose]() },
       { what: "pods", close: async () => this.#pods[Symbol.dispose]() },
       { what: "health", close: async () => this.#health[Symbol.dispose]() },
@@ -254,6 +257,7 @@ export class MachineUnits {
 
     const leaseMs = await this.#moveToHandoverLease();
     await this.#supervision.host.detach(leaseMs);
+    this.#stops[Symbol.dispose]();
   }
 
   #createHealthMonitor(): HealthMonitor {
@@ -309,6 +313,30 @@ export class MachineUnits {
     });
   }
 
+  #createStops(): UnitStops {
+    const { store, keys, view, presence, saveState, log } = this.#options;
+    return new UnitStops({
+      store,
+      keys,
+      view,
+      presence,
+      saveState,
+      supervisor: this.supervisor,
+      files: this.#files,
+      pods: this.#pods,
+      machineId: this.#machineId,
+      isHealthy: (name) => this.#isHealthy(name),
+      loadedHash: (name) => this.#agent.loadedUnit(name)?.hash,
+      withdraw: (name) =>
+        Promise.all([
+          this.serving.withdraw(name),
+          this.#registrar.withdraw(name),
+          this.#leaving.withdraw(name),
+        ]),
+      log: log.child({ part: "agent" }),
+    });
+  }
+
   #createAgent(): Agent {
     const { config, view, models, planner, presence, log } = this.#options;
     const { host, hostUnits } = this.#supervision;
@@ -328,7 +356,7 @@ export class MachineUnits {
         return status !== undefined && this.#needsRetry(status);
       },
       hasClaimed: (name) => this.#publisher.hasClaimed(name),
-      beforeStop: (name) => this.#beforeStop(name),
+      beforeStop: (name) => this.#stops.beforeStop(name),
       ttlSeconds: config["machine-ttl"],
       intervalMs: AGENT_INTERVAL_MS,
       log: log.child({ part: "agent" }),
@@ -427,35 +455,6 @@ export class MachineUnits {
       const model = this.#files.wanted(name)?.model;
       if (model) host.setSurvivor(name, survivesDaemon(model, view, models));
     }
-  }
-
-  /**
-   * Withdraws a unit from traffic. A unit with data also waits until the view is saved and, in a
-   * shutdown, until the services that may still write to it have stopped.
-   */
-  async #beforeStop(name: string): Promise<void> {
-    const { view, saveState } = this.#options;
-    const model = this.#files.loadedWithData(name);
-    const isShuttingDown = view.machines.get(this.#machineId)?.value.schedulable === false;
-    if (model && isShuttingDown) {
-      await workersHaveStopped(model, this.supervisor, (unit) => this.#files.loaded(unit)?.model);
-    }
-
-    const withdrawn = this.#withdraw(name);
-    const saved = model && hasHome(model) ? saveState?.() : undefined;
-    await Promise.all([withdrawn, saved]);
-  }
-
-  /** Takes a unit out of all traffic, together with its pod or, if it is a pod, its containers. */
-  async #withdraw(name: string): Promise<void> {
-    const pod = this.#pods.podOf(name);
-    const related = pod === undefined ? this.#pods.containersOf(name) : [pod];
-    const withdrawals = [name, ...related].flatMap((unit) => [
-      this.serving.withdraw(unit),
-      this.#registrar.withdraw(unit),
-      this.#leaving.withdraw(unit),
-    ]);
-    await Promise.all(withdrawals);
   }
 
   /** Publishes a unit's state, and decides again whether it gets traffic. */

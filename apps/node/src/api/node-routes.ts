@@ -146,7 +146,7 @@ export class NodeRoutes {
       view,
       models,
       supervisor,
-      restart: (name) => units.restart(name),
+      restart: (name) => units.restart(name, { mayStartFirst: true }),
       reader,
       machineId,
       publicIp: config["public-ip"],

@@ -20,6 +20,7 @@ import { operationsFeature } from "../features/operations/index.js";
 import { podsFeature } from "../features/pods/index.js";
 import { poolsFeature } from "../features/pools/index.js";
 import { projectsFeature } from "../features/projects/index.js";
+import { replacementsFeature } from "../features/replacements/index.js";
 import { restartsFeature } from "../features/restarts/index.js";
 import { scalingFeature } from "../features/scaling/index.js";
 import { secretsFeature } from "../features/secrets/index.js";
@@ -52,6 +53,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   restartsFeature,
   spreadingFeature,
   projectsFeature,
+  replacementsFeature,
   localPathsFeature,
   dataFeature,
   deploymentsFeature,

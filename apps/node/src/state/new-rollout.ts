@@ -3,11 +3,10 @@ import type { UnitName } from "@flotilla/units";
 import { NodeError } from "../errors.js";
 import type { ClusterView } from "./cluster-view.js";
 import { givenIn } from "./file-on.js";
-import { instancesOf } from "./instances.js";
 import type { RolloutRecord } from "./records.js";
 import { unitHash, unknownUnit } from "./registry.js";
 import { baseOf, commonest, isDone, nextHistory, revisionsOf } from "./rollout-history.js";
-import { surgeObstacle } from "./surge.js";
+import { replicasOf, surgeObstacle } from "./surge.js";
 import { parseUnit } from "./unit-models.js";
 
 /**
@@ -37,7 +36,7 @@ export function newRollout(
     );
   }
   const own = view.units.get(name.name);
-  const units = name.isTemplate ? instancesOf(name.name, view) : [name.name];
+  const units = name.isTemplate ? replicasOf(name.name, view) : [name.name];
   // Instances may have been started from a file that the cluster was never given.
   if (own === undefined && (!name.isTemplate || units.length === 0)) throw unknownUnit(name.name);
   const before: Record<string, string> = {};

@@ -27,6 +27,8 @@ export interface PlacementConstraint extends ClaimSource {
   tie?(model: UnitModel, view: ClusterView): Tie | undefined;
   /** Tells whether the feature itself moves the unit and its data off a drained machine. */
   movesOnDrain?(model: UnitModel, view: ClusterView): boolean;
+  /** Tells whether a template is `start-first`. Undefined if the feature does not know it. */
+  startsFirst?(template: string, view: ClusterView): boolean | undefined;
   /** Returns the units that may be tied although their files declare no data. */
   tiedUnits?(view: ClusterView): Iterable<string>;
   /** Tells whether the feature has yet to install an anonymous volume that it has filled for the unit. */

@@ -3,6 +3,7 @@ import { CORE_KINDS } from "./kinds/core.js";
 import { HISTORY_KINDS } from "./kinds/history.js";
 import type { RecordKind } from "./kinds/kind.js";
 import { MEMBERSHIP_KINDS } from "./kinds/membership.js";
+import { REPLACEMENT_KINDS } from "./kinds/replacements.js";
 import { withFacts, withoutFacts } from "./machine-facts.js";
 import { TRIAL_KINDS } from "./trial.js";
 
@@ -13,6 +14,7 @@ export const BASE_KINDS = {
   ...CORE_KINDS,
   ...HISTORY_KINDS,
   ...MEMBERSHIP_KINDS,
+  ...REPLACEMENT_KINDS,
   ...TRIAL_KINDS,
 } as const;
 

@@ -3,7 +3,7 @@ import type { ClusterView } from "./cluster-view.js";
 import { instancesOf } from "./instances.js";
 import type { RolloutRecord } from "./records.js";
 import { commonest } from "./rollout-history.js";
-import { surgeOf } from "./surge.js";
+import { isExtraInstance } from "./surge.js";
 
 /**
  * The record that starts a requested rollback. Its `before` gives every instance a version other
@@ -12,9 +12,8 @@ import { surgeOf } from "./surge.js";
  */
 export function newRollback(name: string, record: RolloutRecord, view: ClusterView): RolloutRecord {
   const { hash, phase, abandoned = [] } = record;
-  const extra = surgeOf(name, view);
   const units = [...new Set([...record.units, ...instancesOf(name, view)])].filter(
-    (unit) => unit !== extra,
+    (unit) => !isExtraInstance(unit, view),
   );
   if (phase === "reverted" && !units.some((unit) => view.units.get(unit)?.value.hash === hash)) {
     throw new NodeError("unit-differs", "the rollout is already reverted", {

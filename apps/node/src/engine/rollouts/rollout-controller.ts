@@ -3,23 +3,22 @@ import type { Logger } from "pino";
 import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { givenIn } from "../../state/file-on.js";
-import { instancesOf } from "../../state/instances.js";
 import type { RegistryKeys } from "../../state/keys.js";
 import { nextFile } from "../../state/next-file.js";
 import { encodeRecord, type RolloutRecord } from "../../state/records.js";
 import { noneUnder, putOp, unchanged } from "../../state/registry.js";
 import { baseOf } from "../../state/rollout-history.js";
-import { surgeObstacle, surgeOf } from "../../state/surge.js";
+import { replicasOf, surgeObstacle, surgeOf } from "../../state/surge.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import { Attempts } from "../attempts.js";
 import { commit } from "../commit.js";
 import type { Controller } from "../engine.js";
+import { endExtra, startExtra } from "../extra-instances.js";
 import { admit, type RolloutGate } from "./gate.js";
 import { nextStep, type RolloutStep, type Turn, type UnitLook, wantedHash } from "./next-step.js";
 import { Observer } from "./observer.js";
 import { type SurgeFacts, withSurge } from "./surge-step.js";
-import { endSurge, startSurge } from "./surge-writes.js";
 
 export interface RolloutControllerOptions {
   readonly gates?: readonly RolloutGate[];
@@ -100,9 +99,10 @@ export class RolloutController implements Controller {
     const admitted = admit(this.#options.gates ?? [], name, nextStep(record, look));
     const step = withSurge(record, admitted, { ...this.#surgeFacts(name, record), look });
     if (step.type === "surge") {
-      const surge = startSurge(this.#options, name, record, step.hash);
-      const put = putOp(keys.rollout(name), encodeRecord("rollout", surge.record));
-      return { step, compare: surge.compare, success: [put, ...surge.success] };
+      const file = { content: record.contents[step.hash] ?? "", hash: step.hash };
+      const { mark, compare, success } = startExtra(this.#options, name, file, record.surge);
+      const put = putOp(keys.rollout(name), encodeRecord("rollout", { ...record, surge: mark }));
+      return { step, compare, success: [put, ...success] };
     }
     if (step.type === "replace") {
       const noted = noteService(record, step.units, look);
@@ -130,9 +130,9 @@ export class RolloutController implements Controller {
   /** Changes the phase. The extra instance is destroyed in the transaction that ends the rollout. */
   #turn(name: string, before: RolloutRecord, step: Turn): Write {
     const turned = afterTurn(before, step);
-    const { record, compare, success } = hasEnded(turned)
-      ? endSurge(this.#options, name, turned)
-      : { record: turned, compare: [], success: [] };
+    const { surge, ...withoutExtra } = turned;
+    const record = hasEnded(turned) ? withoutExtra : turned;
+    const { compare, success } = endExtra(this.#options, hasEnded(turned) ? surge : undefined);
     const put = putOp(this.#options.keys.rollout(name), encodeRecord("rollout", record));
     return { step, compare, success: [put, ...success] };
   }
@@ -156,8 +156,8 @@ export class RolloutController implements Controller {
   /** Instances that were added after the rollout began and that it has yet to handle. */
   #newcomers(template: string, record: RolloutRecord): readonly string[] {
     const { view } = this.#options;
-    const known = new Set([...record.units, surgeOf(template, view)]);
-    const added = instancesOf(template, view).filter((unit) => !known.has(unit));
+    const known = new Set(record.units);
+    const added = replicasOf(template, view).filter((unit) => !known.has(unit));
     if (record.phase !== "reverting") return added;
     const base = baseOf(template, record);
     return added.filter((unit) => view.units.get(unit)?.value.hash !== base);

@@ -12,6 +12,7 @@ import { encodeRecord } from "../../state/records.js";
 import { putOp, unchanged, unknownUnit } from "../../state/registry.js";
 import { isCompletedJob, runOf } from "../../state/run.js";
 import { holdingConditions } from "../../state/start-conditions.js";
+import { isExtraInstance } from "../../state/surge.js";
 import type { FeatureContext } from "../feature.js";
 import { RESTARTS_CAPABILITY, type RestartPart, type RestartRecord } from "./records.js";
 
@@ -73,7 +74,10 @@ function partsOf(
 ): RestartPart[] {
   const all = isTemplate ? instancesOf(name, view) : [name];
   if (!view.units.has(name) && !all.some((unit) => view.units.has(unit))) throw unknownUnit(name);
-  const [known, wanted] = [new Set(all), new Set(chosen ?? all)];
+  const [known, wanted] = [
+    new Set(all),
+    new Set(chosen ?? all.filter((unit) => !isExtraInstance(unit, view))),
+  ];
   const other = chosen?.find((unit) => !known.has(unit));
   if (other !== undefined) {
     throw new NodeError("bad-request", `units: ${other} is not an instance of ${name}`);

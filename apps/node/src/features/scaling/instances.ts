@@ -1,7 +1,7 @@
 import type { ScalePlan } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { UnitRecord } from "../../state/records.js";
-import { surgeOf } from "../../state/surge.js";
+import { isExtraInstance } from "../../state/surge.js";
 
 /** An instance whose name is a number, such as `web@3.service`. Scaling ignores all others. */
 export interface NumberedInstance {
@@ -24,13 +24,13 @@ export function templateOfInstance(name: string): string {
 export function numberedInstances(template: string, view: ClusterView): NumberedInstance[] {
   const stem = template.slice(0, template.indexOf("@") + 1);
   const instances: NumberedInstance[] = [];
-  const extra = surgeOf(template, view);
   for (const name of view.units.keys()) {
     if (!name.startsWith(stem)) continue;
     const number = Number.parseInt(name.slice(stem.length), 10);
     if (!(number > 0) || name !== instanceOf(template, number)) continue;
-    // A rollout's extra instance does not count. Scaling up to its number launches and keeps it.
-    const isLaunched = name !== extra && view.desired.get(name)?.value.state === "launched";
+    // An extra instance does not count. Scaling up to its number launches and keeps it.
+    const isLaunched =
+      !isExtraInstance(name, view) && view.desired.get(name)?.value.state === "launched";
     instances.push({ name, number, isLaunched });
   }
   return instances.sort((a, b) => a.number - b.number);

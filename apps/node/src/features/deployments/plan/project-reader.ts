@@ -10,10 +10,10 @@ import { UnitReader } from "../../../api/unit-info.js";
 import { UnplacedReasons } from "../../../engine/placement/unplaced-reasons.js";
 import type { StateRecord } from "../../../state/records.js";
 import { runOf } from "../../../state/run.js";
-import { surgeOf } from "../../../state/surge.js";
+import { isExtraInstance } from "../../../state/surge.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
-import { containerName, isTimer, templateOf } from "./names.js";
+import { containerName, isTimer } from "./names.js";
 
 /** A unit on one machine. */
 export interface Container {
@@ -119,7 +119,7 @@ export class ProjectReader {
     if (name.includes("@.")) return "template";
     if (isTimer(name)) return "timer";
     const whole = model?.container?.pod?.unit ?? name;
-    if (surgeOf(templateOf(whole), this.#options.view) === whole) return "extra";
+    if (isExtraInstance(whole, this.#options.view)) return "extra";
     return model?.pod ? "pod" : "container";
   }
 

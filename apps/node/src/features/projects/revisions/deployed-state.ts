@@ -6,7 +6,7 @@ import * as v from "valibot";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { fields } from "../../../state/kinds/kind.js";
 import { podOf, withContainers } from "../../../state/pods.js";
-import { surgeOf } from "../../../state/surge.js";
+import { isExtraInstance } from "../../../state/surge.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import type { FeatureContext } from "../../feature.js";
 import { autoscaleMax } from "../../scaling/index.js";
@@ -56,8 +56,9 @@ export function deployedGroups(project: string, source: StateSource): UnitGroup[
     .sort(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, { service, names }]) => {
       const content = wantedFile(name, names, view);
-      const extra = surgeOf(name, view);
-      const running = names.filter((unit) => !unit.includes("@.") && unit !== extra).sort();
+      const running = names
+        .filter((unit) => !unit.includes("@.") && !isExtraInstance(unit, view))
+        .sort();
       const units = running.map((unit) => [
         unit,
         view.desired.get(unit)?.value.state ?? "inactive",

@@ -6,7 +6,6 @@ import { commit } from "../../../engine/commit.js";
 import type { Controller } from "../../../engine/engine.js";
 import { claimFence, claimsByName } from "../../../state/claims.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
-import { instancesOf } from "../../../state/instances.js";
 import { isFinishedGlobal, keepFinished } from "../../../state/keep-result.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { newRollout } from "../../../state/new-rollout.js";
@@ -14,6 +13,7 @@ import { nextFile } from "../../../state/next-file.js";
 import { podOf } from "../../../state/pods.js";
 import { encodeRecord, type RolloutRecord } from "../../../state/records.js";
 import { deleteOp, putOp, unchanged, unitHash } from "../../../state/registry.js";
+import { replicasOf, startsFirst } from "../../../state/surge.js";
 import { revokedIn, type UnitResolver } from "../../../state/unit-resolver.js";
 import { deletionsMax } from "../../../store/txn-limit.js";
 import { currentVersion, referenceOf, type Use, usesOf, valueId } from "../usage.js";
@@ -73,7 +73,7 @@ export class SecretController implements Controller {
   #group(name: string): UnitGroup {
     const { view } = this.#options;
     const { isTemplate } = parseUnitName(name);
-    const names = [name, ...(isTemplate ? instancesOf(name, view) : [])];
+    const names = [name, ...(isTemplate ? replicasOf(name, view) : [])];
     const files = new Map<string, string>();
     for (const unit of names) {
       const content = view.units.get(unit)?.value.content;
@@ -117,7 +117,8 @@ export class SecretController implements Controller {
   #rollout(name: string, content: string, changed: readonly string[]): RolloutRecord {
     const { view } = this.#options;
     const last = view.rollouts.get(name)?.value.strategy ?? STRATEGY;
-    const strategy = { ...last, canaries: 0, revert: true };
+    const surge = startsFirst(name, view);
+    const strategy = { ...last, canaries: 0, revert: true, surge };
     const reason = `${changed.map((reference) => reference.replace(":", " ")).join(", ")} changed`;
     return { ...newRollout(parseUnitName(name), content, strategy, view), reason };
   }

@@ -1,0 +1,117 @@
+import type { JobResult } from "@flotilla/supervisor";
+import { fileOn } from "../state/file-on.js";
+import { launchOf } from "../state/launch.js";
+import { hasHome } from "../state/ties.js";
+import type { PodMonitor } from "./pod-monitor.js";
+import { type PlannedStop, Replacements, type ReplacementsOptions } from "./replacements.js";
+import { workersHaveStopped } from "./workers-first.js";
+
+/** The dependencies of {@link UnitStops}. */
+export interface UnitStopsOptions extends ReplacementsOptions {
+  readonly pods: Pick<PodMonitor, "podOf" | "containersOf">;
+  /** Returns the hash of the file that a unit was loaded with. */
+  readonly loadedHash: (name: string) => string | undefined;
+  /** Takes one unit out of all traffic, and resolves once its requests in progress have ended. */
+  readonly withdraw: (name: string) => Promise<unknown>;
+  /** Saves the view on disk. */
+  readonly saveState: (() => Promise<void>) | undefined;
+}
+
+/**
+ * The one way in which this machine stops a unit on purpose, whichever operation has asked for it:
+ *
+ * 1. If the unit will run again, the cluster is told, so that clients wait for it.
+ * 2. A `start-first` service gets an extra instance.
+ * 3. The unit is taken out of traffic, and requests in progress finish.
+ */
+export class UnitStops implements Disposable {
+  readonly #options: UnitStopsOptions;
+  readonly #replacements: Replacements;
+  /** The restarts that have not stopped their unit yet. */
+  readonly #restarts = new Map<string, Promise<JobResult>>();
+
+  constructor(options: UnitStopsOptions) {
+    this.#options = options;
+    this.#replacements = new Replacements(options);
+  }
+
+  /**
+   * Resolves when the agent may stop a unit. A unit with data also waits until the view is saved and,
+   * in a shutdown, until the services that may still write to it have stopped.
+   */
+  async beforeStop(name: string): Promise<void> {
+    const { supervisor, files, saveState } = this.#options;
+    const model = files.loadedWithData(name);
+    if (model && this.#isShuttingDown()) {
+      await workersHaveStopped(model, supervisor, (unit) => files.loaded(unit)?.model);
+    }
+
+    const prepared = this.#prepare(name, this.#plannedStop(name));
+    const saved = model && hasHome(model) ? saveState?.() : undefined;
+    await Promise.all([prepared, saved]);
+  }
+
+  /** Restarts a unit. Requests that arrive before it stops share one restart. */
+  restart(name: string, mayStartFirst: boolean): Promise<JobResult> {
+    const restart = this.#restarts.get(name) ?? this.#restart(name, mayStartFirst);
+    this.#restarts.set(name, restart);
+    return restart;
+  }
+
+  [Symbol.dispose](): void {
+    this.#replacements[Symbol.dispose]();
+  }
+
+  async #restart(name: string, mayStartFirst: boolean): Promise<JobResult> {
+    const { supervisor, view } = this.#options;
+    const launch = launchOf(view, name);
+    try {
+      await this.#prepare(name, { cause: "restart", mayStartFirst });
+    } finally {
+      this.#restarts.delete(name);
+    }
+    // A restart must not undo a stop that was requested during the wait.
+    if (launch !== undefined && launchOf(view, name) === undefined) return "canceled";
+
+    // As in Docker, a requested restart does not count against the start limit.
+    supervisor.resetFailed(name);
+    return supervisor.restart(name);
+  }
+
+  /** A pod and its containers share an address, so they leave traffic together. */
+  async #prepare(name: string, stop: PlannedStop | undefined): Promise<void> {
+    const { pods, withdraw } = this.#options;
+    const pod = pods.podOf(name);
+    const containers = pods.containersOf(name);
+    if (stop !== undefined) {
+      await Promise.all([name, ...containers].map((unit) => this.#replacements.begin(unit, stop)));
+    }
+    const related = pod === undefined ? containers : [pod];
+    await Promise.all([name, ...related].map(withdraw));
+  }
+
+  /** Derives from the cluster's records why the agent stops a unit. Undefined if no successor is due. */
+  #plannedStop(name: string): PlannedStop | undefined {
+    const { view, files, machineId, loadedHash } = this.#options;
+    if (launchOf(view, name) === undefined) return undefined;
+
+    // After a partition, the unit may have failed over already.
+    const target = view.schedule.get(name)?.value.machine;
+    if (target !== undefined && target !== machineId) return undefined;
+
+    // A rollout starts its extra instance itself, so that a bad version never reaches this unit.
+    const isUpdated = fileOn(view, name, machineId)?.hash !== loadedHash(name);
+    if (isUpdated) return { cause: "update", mayStartFirst: false };
+
+    // It pauses while a unit that it requires is replaced.
+    if (target === machineId) return { cause: "restart", mayStartFirst: false };
+
+    if (files.wanted(name)?.model?.fleet.global) return undefined;
+    return { cause: this.#isShuttingDown() ? "shutdown" : "move", mayStartFirst: true };
+  }
+
+  #isShuttingDown(): boolean {
+    const { view, machineId } = this.#options;
+    return view.machines.get(machineId)?.value.schedulable === false;
+  }
+}

@@ -1,0 +1,40 @@
+import type { ClusterView } from "../../state/cluster-view.js";
+import { projectOfFile } from "../../state/project-of-file.js";
+import { REPLACEMENTS_CAPABILITY } from "../../state/replacements.js";
+import type { FeatureDefinition } from "../feature.js";
+import { projectsFeature, settingsOf } from "../projects/index.js";
+import { ReplacementController } from "./controller.js";
+
+/** The leader's part of a replacement: it starts the extra instance, and waits for the successor. */
+export const replacementsFeature: FeatureDefinition = {
+  name: "replacements",
+  needs: { projects: projectsFeature },
+  capabilityUsers: {
+    [REPLACEMENTS_CAPABILITY]: ({ records }) =>
+      [...records.extraInstance.values()].map(({ value }) => `the extra instance ${value.unit}`),
+  },
+  constraint: { startsFirst: declaresStartFirst },
+  async open({ member, store, keys, view, log }) {
+    return {
+      capabilities: member.isWorker ? [] : [REPLACEMENTS_CAPABILITY],
+      start({ engine }) {
+        const controller = new ReplacementController({
+          store,
+          keys,
+          view,
+          now: () => performance.now(),
+          log: log.child({ part: "replacements" }),
+        });
+        engine?.addController("replacements", controller);
+      },
+    };
+  },
+};
+
+/** Returns undefined unless the template is a Compose service with known settings. */
+function declaresStartFirst(template: string, view: ClusterView): boolean | undefined {
+  const file = view.units.get(template)?.value;
+  const project = file && projectOfFile(template, file.content);
+  const declaration = view.records.declaration.get(project ?? "")?.value;
+  return declaration && settingsOf(declaration.applied).services[template]?.update?.surge;
+}

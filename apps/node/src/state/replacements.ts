@@ -1,0 +1,63 @@
+// The one answer to "is this unit being replaced on purpose?". The unit's machine begins a replacement
+// (agent/replacements.ts), and the leader ends it (features/replacements).
+
+import type { ClusterView } from "./cluster-view.js";
+import { launchOf } from "./launch.js";
+import type { Records, StateRecord } from "./records.js";
+
+/** A machine with this capability starts extra instances and ends replacements when it leads. */
+export const REPLACEMENTS_CAPABILITY = "replacements";
+
+/** A planned stop of a healthy unit, after which the unit runs again, here or on another machine. */
+export interface Replacement {
+  /** The name of its record. */
+  readonly name: string;
+  readonly unit: string;
+  /** The machine of the run that is replaced. */
+  readonly machine: string;
+  readonly record: Records["replacement"];
+  /** The revision at which the record last changed. */
+  readonly revision: number;
+}
+
+/** The condition of a run that is to take over. It is `absent` while no machine has the unit. */
+export type Condition = "absent" | "starting" | "healthy" | "failed" | "stopped";
+
+/** Lists the replacements in progress. The old run may still serve, and the new one may serve already. */
+export function replacementsOf(view: ClusterView): Replacement[] {
+  return [...view.records.replacement].map(([name, { value, modRevision }]) => {
+    const [unit = "", machine = ""] = name.split("/");
+    return { name, unit, machine, record: value, revision: modRevision };
+  });
+}
+
+/** Tells whether a unit's successor is expected, but not healthy yet. */
+export function isBeingReplaced(view: ClusterView, unit: string): boolean {
+  return replacementsOf(view).some((replacement) => {
+    if (replacement.unit !== unit) return false;
+    const successor = successorOf(view, replacement);
+    return successor === "absent" || successor === "starting";
+  });
+}
+
+/** Returns the condition of the run that replaces the old one. The view must follow the unit. */
+export function successorOf(view: ClusterView, { unit, machine, record }: Replacement): Condition {
+  if (launchOf(view, unit) === undefined) return "stopped";
+
+  // The old run may fail as it stops, which says nothing about the next.
+  const states = view.states.get(unit);
+  if (states?.get(machine)?.value.startedAt === record.startedAt) return "starting";
+
+  const target = record.global ? machine : view.schedule.get(unit)?.value.machine;
+  return conditionOf(states?.get(target ?? "")?.value);
+}
+
+/** Judges a successor or an extra instance by its state. */
+export function conditionOf(state: StateRecord | undefined): Condition {
+  if (state === undefined) return "absent";
+
+  const { active, sub, health = "healthy", ended } = state;
+  if (active === "failed" || sub === "auto-restart" || health === "unhealthy") return "failed";
+  if (active === "inactive" && ended !== undefined) return "failed";
+  return active === "active" && health === "healthy" ? "healthy" : "starting";
+}
