@@ -6,6 +6,8 @@ import { run } from "../run.js";
 import type { Application } from "./application.js";
 import type { Engine } from "./engines.js";
 
+type BorrowedEngine = Omit<Engine, keyof AsyncDisposable>;
+
 const LIMIT_MS = 300_000 * PATIENCE;
 
 export const linesOf = (text: string): string[] => text.split(/\r?\n/).filter(Boolean);
@@ -20,10 +22,10 @@ export async function eventually(what: string, assert: () => Promise<unknown>): 
 export class Project {
   readonly name: string;
   readonly directory: string;
-  readonly engine: Engine;
+  readonly engine: BorrowedEngine;
 
   /** With `source`, it is a second checkout of that project, under another name. */
-  constructor(engine: Engine, { name }: Application, source?: Project) {
+  constructor(engine: BorrowedEngine, { name }: Application, source?: Project) {
     this.name = source ? `${name}-try` : name;
     this.directory = join(engine.root, this.name);
     this.engine = engine;

@@ -1,0 +1,60 @@
+// Measures how long the sites of home/ store no rows during a move, and during Docker's own stop and start.
+import { loadavg } from "node:os";
+import { it } from "vitest";
+import { HOME_PROJECTS, startHomeProjects } from "./home-projects.js";
+import type { Server } from "./server.js";
+import { migrate } from "./sides.js";
+import { SystemdServer } from "./systemd-server.js";
+import { Writers } from "./writers.js";
+
+const { MB = "5000", ROUNDS = "1" } = process.env;
+const MEDIA_FILE_MB = 100;
+const SMALL_FILES = 20_000;
+
+/** A fifth of the data goes into the table that is being written to, and the rest into files. */
+async function fillVolumes(server: Server, megabytes: number): Promise<void> {
+  const tableRows = (megabytes / 5) * 1_000;
+  const mediaFiles = Math.ceil((megabytes * 0.8) / MEDIA_FILE_MB);
+  await server.sh(`docker exec postgres-app-1 psql -c 'ALTER TABLE orders ADD note text' \\
+      -c "INSERT INTO orders (note) SELECT repeat(md5(n::text), 30) FROM generate_series(1, ${tableRows}) n" \\
+      -c 'CREATE INDEX ON orders (item)' -c 'VACUUM ANALYZE' -c CHECKPOINT
+    cd /var/lib/docker/volumes/library/_data
+    head -c ${MEDIA_FILE_MB}MB /dev/urandom >film.1
+    for n in $(seq 2 ${mediaFiles}); do cp --reflink=never film.1 film.$n; done
+    mkdir covers; head -c ${SMALL_FILES * 4}K film.1 | split -b 4K -a 4 - covers/
+    sync -f .`);
+}
+
+/** Runs a Compose command in all projects at once, which is Docker's fastest way. */
+const inAllProjects = (verb: string) =>
+  `printf '%s\\n' ${HOME_PROJECTS.join(" ")} | xargs -P 0 -I % env -C % docker compose --progress quiet ${verb}`;
+
+const SCRIPTS = {
+  "Docker's stop and start": `${inAllProjects("stop")}\n${inAllProjects("start")}`,
+  "from-docker": migrate("from-docker"),
+  "to-docker": migrate("to-docker"),
+};
+
+const seconds = (ms: number) => `${(ms / 1_000).toFixed(1)} s`;
+
+it("measures the downtime of a move", { timeout: 7_200_000 }, async () => {
+  await using server = await SystemdServer.start();
+  const sites = await startHomeProjects(server);
+  await server.installFlotilla();
+  await fillVolumes(server, Number(MB));
+  console.log(await server.sh("du -s --si /var/lib/docker/volumes"));
+  await using writers = new Writers(server, sites);
+  await writers.untilServed();
+
+  for (let round = 1; round <= Number(ROUNDS); round++) {
+    for (const [name, script] of Object.entries(SCRIPTS)) {
+      const began = Date.now();
+      await server.sh(script);
+      const totalMs = Date.now() - began;
+      await writers.expectNoLoss();
+      const gaps = Object.entries(writers.longestGapsMs(began)).sort((a, b) => b[1] - a[1]);
+      console.log(`${name}: the command took ${seconds(totalMs)}, load ${loadavg()[0].toFixed(1)}`);
+      console.log(`  down: ${gaps.map(([site, ms]) => `${site} ${seconds(ms)}`).join(", ")}`);
+    }
+  }
+});

@@ -1,0 +1,103 @@
+import { describe, expect, it } from "vitest";
+import { untilFinished } from "../support.js";
+import { canRunLightServer, LightServer } from "./light-server.js";
+import { observeMove } from "./observed-move.js";
+import { DIRECTIONS, dockerState, LONG, migrate, notes, runningNotes } from "./sides.js";
+import { startSmallProjects } from "./small-projects.js";
+import { siteAt, Writers } from "./writers.js";
+
+const MIB = 2 ** 20;
+const NO_SPACE = /space|disk is full/i;
+
+const fillDisk = (leftBytes: number) =>
+  `fallocate -l $(($(df -B1 --output=avail /srv | tail -1) - ${leftBytes})) /srv/filler`;
+const FILL_COMPLETELY = `${fillDisk(MIB)}; head -c 64M /dev/zero >>/srv/filler || :`;
+
+describe.runIf(canRunLightServer)("a full disk", LONG, () => {
+  it("is refused in the plan", async () => {
+    const server = untilFinished(await LightServer.start());
+    const { expectMoved } = await startSmallProjects(server);
+    await server.sh(
+      "docker exec shop-web-1 sh -c 'yes | dd of=/named/large bs=1M count=200 iflag=fullblock conv=fsync'",
+    );
+
+    await server.sh(fillDisk(150 * MIB));
+    expect(await server.fails(migrate("from-docker"))).toMatch(NO_SPACE);
+    await expectMoved("to-docker");
+
+    await server.sh(`rm filler; ${migrate("from-docker")}; ${fillDisk(150 * MIB)}`);
+    expect(await server.fails(migrate("to-docker"))).toMatch(NO_SPACE);
+    await expectMoved("from-docker");
+  });
+
+  it.each(["copy", "copy-changes", "start"])("loses nothing in the step %s", async (step) => {
+    const server = untilFinished(await LightServer.start());
+    const { overlaps, expectMoved } = await startSmallProjects(server);
+
+    for (const direction of DIRECTIONS) {
+      let isFull = false;
+      const { code, output } = await observeMove(server, direction, async (point) => {
+        if (isFull || point.step !== step) return;
+        isFull = true;
+        await server.sh(FILL_COMPLETELY);
+      });
+      expect(isFull, output).toBe(true);
+      overlaps.expectNone();
+      await server.sh("rm filler");
+
+      // flotillad releases its reserve on a full disk, which may be enough to finish.
+      if (code !== 0) {
+        expect(output).toMatch(NO_SPACE);
+        await server.sh(migrate(direction));
+      }
+      await expectMoved(direction);
+    }
+  });
+});
+
+describe.runIf(canRunLightServer)("a failed verification", LONG, () => {
+  // Each fault comes from a file that only the layer of Docker's container has.
+  it.each([
+    {
+      fault: "a container is unhealthy",
+      keys: { healthcheck: { test: "test -e /site/index.html", interval: "2s", retries: 5 } },
+      report: /health/,
+    },
+    {
+      fault: "a port answers differently",
+      keys: { ports: ["8001:80", "8002:81"] },
+      report: /8002.*404/,
+    },
+  ])("returns to Docker with the new writes if $fault", async ({ keys, report }) => {
+    const server = untilFinished(await LightServer.start());
+    const start =
+      "echo start | tee -a /data/starts >>/named/starts; mkdir -p /site; httpd -p 81 -h /site";
+    const web = notes("shop", {
+      command: ["sh", "-c", `${start}; exec serve shop`],
+      environment: { STORES: "/data /named" },
+      volumes: ["named:/named"],
+      ports: ["8001:80"],
+      ...keys,
+    });
+    await server.dockerUp("shop", { services: { web }, volumes: { named: {} } });
+    const writers = untilFinished(new Writers(server, [siteAt(server, "shop", 8001)]));
+    await writers.untilServed();
+    await server.sh(
+      "cd shop; docker compose exec web touch /site/index.html; docker compose up --wait",
+    );
+    const before = await dockerState(server);
+
+    const output = await server.fails(migrate("from-docker"));
+
+    expect(output).toContain("/site");
+    expect(output).toMatch(report);
+    expect(await dockerState(server)).toBe(before);
+    await writers.expectNoLoss();
+    expect(runningNotes(server)).toEqual(["shop"]);
+    // The second of the three starts was Flotilla's.
+    const starts = await server.sh(
+      "docker exec shop-web-1 grep -c start /data/starts /named/starts",
+    );
+    expect(starts).toBe("/data/starts:3\n/named/starts:3");
+  });
+});

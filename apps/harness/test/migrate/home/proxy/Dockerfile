@@ -1,0 +1,3 @@
+FROM scratch
+COPY programs /
+ENTRYPOINT ["/usr/bin/traefik"]

@@ -1,0 +1,93 @@
+import { describe, expect, it } from "vitest";
+import { untilFinished } from "../support.js";
+import { canRunLightServer, LightServer } from "./light-server.js";
+import { observeMove, type Point, stepsIn } from "./observed-move.js";
+import { DIRECTIONS, type Direction, LONG } from "./sides.js";
+import { startSmallProjects } from "./small-projects.js";
+
+const MAX_INTERRUPTIONS = 80;
+
+/**
+ * Repeats the command until it finishes. Each attempt is killed at the first point that no
+ * earlier attempt has reached, so one move is interrupted after each kind of request of each step.
+ */
+async function moveThroughInterruptions(
+  server: LightServer,
+  direction: Direction,
+  afterEach: (point: string) => Promise<void>,
+): Promise<void> {
+  const reached = new Map<string, Point>();
+  const announced = new Set(["plan"]);
+  while (reached.size < MAX_INTERRUPTIONS) {
+    let interruptedAt: string | undefined;
+    const { code, output } = await observeMove(server, direction, async (point, kill) => {
+      const name = `${point.step}: ${point.request}`;
+      if (reached.has(name)) return;
+      reached.set(name, point);
+      interruptedAt = name;
+      await kill("SIGKILL");
+    });
+    for (const step of stepsIn(output)) announced.add(step);
+    if (interruptedAt === undefined) {
+      expect(code, [...reached.keys(), output].join("\n")).toBe(0);
+      break;
+    }
+    await afterEach(interruptedAt);
+  }
+
+  console.log([`${direction} was interrupted at:`, ...reached.keys()].join("\n  "));
+  expect(reached.size).toBeLessThan(MAX_INTERRUPTIONS);
+  expect(announced).toContain("verify");
+  expect(new Set([...reached.values()].map(({ step }) => step))).toEqual(announced);
+}
+
+describe.runIf(canRunLightServer)("an interrupted move", LONG, () => {
+  it.each([
+    { cause: "a kill", cutsPower: false },
+    { cause: "a power cut", cutsPower: true },
+  ] as const)("continues after $cause at every step", async ({ cutsPower }) => {
+    const server = untilFinished(await LightServer.start());
+    const { overlaps, expectMoved } = await startSmallProjects(server);
+
+    for (const direction of DIRECTIONS) {
+      await moveThroughInterruptions(server, direction, async (point) => {
+        if (cutsPower) await server.cutPower();
+        overlaps.expectNone(`after ${direction}, ${point}`);
+      });
+      if (cutsPower) await server.cutPower();
+      await expectMoved(direction);
+    }
+  });
+
+  it("finishes the switch after a lost SSH connection", async () => {
+    const server = untilFinished(await LightServer.start());
+    const { expectMoved } = await startSmallProjects(server);
+
+    for (const direction of DIRECTIONS) {
+      let hangUps = 0;
+      const { code, output } = await observeMove(server, direction, async ({ step }, kill) => {
+        if (!step.startsWith("stop-") && step !== "start") return;
+        hangUps++;
+        await kill("SIGHUP");
+      });
+      expect(code, output).toBe(0);
+      expect(hangUps).toBeGreaterThan(1);
+      await expectMoved(direction);
+    }
+  });
+
+  it.each(["copy", "stop-docker", "networks", "create", "verify"])(
+    "can be undone from the step %s",
+    async (step) => {
+      const server = untilFinished(await LightServer.start());
+      const { expectMoved } = await startSmallProjects(server);
+      const { code } = await observeMove(server, "from-docker", async (point, kill) => {
+        if (point.step === step) await kill("SIGKILL");
+      });
+      expect(code).toBe(-1);
+
+      await server.sh("flotilla migrate to-docker --yes");
+      await expectMoved("to-docker");
+    },
+  );
+});

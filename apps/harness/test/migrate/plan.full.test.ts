@@ -1,0 +1,172 @@
+// biome-ignore-all lint/suspicious/noTemplateCurlyInString: These are Compose's variables.
+import { once } from "node:events";
+import { createServer, get } from "node:http";
+import { join } from "node:path";
+import { waitFor } from "@flotilla/test-support";
+import { describe, expect, it } from "vitest";
+import { untilFinished } from "../support.js";
+import { canRunLightServer, LightServer } from "./light-server.js";
+import { NOTES, type Server } from "./server.js";
+import { dockerState, LONG, migrate, notes, runningInDocker, runningNotes } from "./sides.js";
+import { startSmallProjects } from "./small-projects.js";
+
+const SOCKET = "/var/run/docker.sock:/var/run/docker.sock";
+const start = async () => untilFinished(await LightServer.start());
+
+/** Asserts that a move fails for this reason, and leaves Docker's containers alone. */
+async function expectRefusal(server: Server, reason: RegExp, ...projects: string[]): Promise<void> {
+  const before = await dockerState(server);
+  expect(await server.fails(migrate("from-docker", ...projects))).toMatch(reason);
+  expect(await dockerState(server)).toBe(before);
+}
+
+/** Returns a socket that leads to the server's Docker, but describes it as a rootless one does. */
+async function imitateRootless(server: Server): Promise<string> {
+  const info = JSON.parse(await server.sh("docker info --format json"));
+  info.SecurityOptions.push("name=rootless");
+  const socketPath = server.pathOf("/run/docker.sock");
+  const proxy = createServer(({ url: path }, response) => {
+    if (path.endsWith("/info")) response.end(JSON.stringify(info));
+    else get({ socketPath, path }, (answer) => answer.pipe(response.writeHead(answer.statusCode)));
+  });
+  const socket = join(server.scratch, "user.sock");
+  await once(untilFinished(proxy).listen(socket), "listening");
+  return socket;
+}
+
+describe.runIf(canRunLightServer)("the plan of a move", LONG, () => {
+  it("recovers how a project was started, and runs nothing that was stopped or finished", async () => {
+    const server = await start();
+    const job = { restart: "no", command: "sh -c 'echo ran >>/out/runs'", volumes: ["./out:/out"] };
+    const services = {
+      setup: notes("setup", job),
+      web: notes("web", {
+        environment: { A: "${FROM_SHELL}", B: "b-${FROM_FILE}" },
+        depends_on: { setup: { condition: "service_completed_successfully" } },
+      }),
+      stopped: notes("stopped", { restart: "unless-stopped" }),
+      chosen: notes("chosen", { profiles: ["chosen"] }),
+      other: notes("other", { profiles: ["other"] }),
+    };
+    server.write({
+      "app/base.yaml": { services },
+      "app/live.yaml": { services: { web: { environment: { C: "override" } } } },
+      "app/live.env": "FROM_FILE=file\r\n",
+    });
+    await server.sh(`cd app; export FROM_SHELL='hunter2 $x'
+      docker compose -p shop -f base.yaml -f live.yaml --env-file live.env --profile chosen up -d
+      docker stop shop-stopped-1`);
+    const before = await dockerState(server);
+
+    expect(await server.sh(migrate("from-docker"))).not.toContain("hunter2");
+    expect(runningNotes(server)).toEqual(["chosen", "web"]);
+    const variables = await server.sh(
+      `cd app; flotilla compose exec -T web sh -c 'echo "$A,$B,$C"'`,
+    );
+    expect(variables).toBe("hunter2 $x,b-file,override");
+
+    await server.sh(migrate("to-docker"));
+    expect(await dockerState(server)).toBe(before);
+    expect(await server.sh("cat app/out/runs")).toBe("ran");
+  });
+
+  it("finds a stack of Portainer, and stops the manager until the way back", async () => {
+    const server = await start();
+    // This stands for Portainer: it has that image's name, and deploys from a path of its own mounts.
+    server.write({
+      "portainer/compose/7/docker-compose.yml": {
+        services: { web: notes("web", { environment: { A: "${A}" }, volumes: ["./files:/data"] }) },
+      },
+      "portainer/compose/7/stack.env": "A=from-portainer\n",
+    });
+    await server.sh(`docker tag ${NOTES} portainer/portainer-ce; mkdir data
+      docker run -d --name portainer --restart always -v /srv/portainer:/srv/data -v ${SOCKET} portainer/portainer-ce
+      unshare --mount sh -ec 'mount --bind portainer data; cd data/compose/7
+        docker compose -p wiki --env-file stack.env up -d'
+      echo page >data/compose/7/files/page`);
+    const before = await dockerState(server);
+
+    expect(await server.sh(migrate("from-docker"))).toContain("portainer");
+    expect(await runningInDocker(server)).toEqual([]);
+    const seen = await server.sh(
+      "flotilla compose -p wiki exec -T web sh -c 'echo $A; cat /data/page'",
+    );
+    expect(seen).toBe("from-portainer\npage");
+
+    await server.sh(migrate("to-docker"));
+    expect(await dockerState(server)).toBe(before);
+  });
+
+  it("moves projects that share a network together, and names what stays", async () => {
+    const server = await start();
+    const { writers } = await startSmallProjects(server);
+    await server.dockerUp("drifted", { services: { web: notes("before") } });
+    server.write({ "drifted/compose.yaml": { services: { web: notes("after") } } });
+    await server.dockerUp("fileless", { services: { web: notes("fileless") } });
+    await server.sh(`rm fileless/compose.yaml; docker run -d --rm --name plain ${NOTES}`);
+
+    await expectRefusal(server, /drifted.*command/s, "drifted");
+    await expectRefusal(server, /\/srv\/fileless\/compose.yaml/, "fileless");
+    await expectRefusal(server, /unknown/, "unknown");
+    expect(await server.fails("flotilla migrate from-docker")).toContain("--yes");
+    expect(await server.sh("flotilla migrate from-docker --dry-run")).toMatch(/plain.*docker run/);
+
+    await server.sh(migrate("from-docker", "blog"));
+    expect(await runningInDocker(server)).toEqual(["drifted-web-1", "fileless-web-1", "plain"]);
+    await writers.expectNoLoss();
+  });
+
+  it("leaves Swarm's services in Docker", async () => {
+    const server = await start();
+    await server.dockerUp("shop", { services: { web: notes("shop") } });
+    await server.sh(`docker swarm init --advertise-addr ${server.ip}
+      docker service create --quiet --no-resolve-image --name queue ${NOTES}`);
+
+    expect(await server.sh(migrate("from-docker"))).toMatch(/queue.*Swarm/);
+    expect(await runningInDocker(server)).toEqual([expect.stringMatching(/^queue\.1\./)]);
+  });
+
+  it("refuses a Docker that remaps users", async () => {
+    const server = await start();
+    server.write({ ranges: "daemon:200000:65536\n" });
+    await server.sh(`for file in /etc/subuid /etc/subgid; do mount --bind ranges $file; done
+      docker save -o notes.tar ${NOTES}`);
+    await server.configureDocker({ "userns-remap": "daemon" });
+    await server.sh("docker load -i notes.tar");
+    await server.dockerUp("shop", { services: { web: notes("shop") } });
+
+    await expectRefusal(server, /userns-remap/);
+  });
+
+  it("refuses a rootless Docker", async () => {
+    const server = await start();
+    await server.dockerUp("shop", { services: { web: notes("shop") } });
+    const socket = await imitateRootless(server);
+
+    const output = await server.fails(`DOCKER_HOST=unix://${socket} ${migrate("from-docker")}`);
+    expect(output).toMatch(/rootless/i);
+    expect(await runningInDocker(server)).toEqual(["shop-web-1"]);
+  });
+});
+
+describe.runIf(canRunLightServer)("two engines on one directory", LONG, () => {
+  it("is refused by up, and reported by doctor", async () => {
+    const server = await start();
+    await server.dockerUp("shop", {
+      services: { web: notes("shop", { volumes: ["./data:/data"] }) },
+    });
+    await server.sh(`docker save -o notes.tar ${NOTES}; flotilla image load -i notes.tar`);
+
+    const refusal = await server.fails("cd shop; flotilla compose up");
+    expect(refusal).toContain("/srv/shop/data");
+    expect(refusal).toContain("flotilla migrate from-docker");
+    expect(runningNotes(server)).toEqual(["shop"]);
+
+    await server.sh(migrate("from-docker"));
+    const isReported = async () =>
+      (await server.attempt("flotilla doctor")).output.includes("/srv/shop/data");
+    expect(await isReported()).toBe(false);
+    await server.sh("cd shop; docker compose up -d --force-recreate");
+    await waitFor("doctor's report", isReported, { intervalMs: 2_000 });
+  });
+});
