@@ -75,9 +75,13 @@ export class ImageClient {
     return call(this.#connection, "GET /flotilla/v1/images/:reference/history", input);
   }
 
-  /** Creates or moves a tag. */
-  tag(body: PostTag, options?: CallOptions): Promise<ImageInfo> {
-    return call(this.#connection, "POST /flotilla/v1/images/tag", { ...options, body });
+  /** Creates or moves a tag. With `project`, no other project's images change. */
+  tag(
+    body: PostTag,
+    { project, ...options }: CallOptions & ProjectImageQuery = {},
+  ): Promise<ImageInfo> {
+    const input = { ...options, body, query: { project } };
+    return call(this.#connection, "POST /flotilla/v1/images/tag", input);
   }
 
   /** Copies an image from a registry to the cluster. */

@@ -71,7 +71,7 @@ export type {
   UnitStatusReport,
 } from "./api/units.js";
 export type * from "./api/updates.js";
-export type * from "./api/volumes.js";
+export * from "./api/volumes.js";
 export * from "./backups.js";
 export { type CallOptions, Client, createClient } from "./client.js";
 export { composeCommand } from "./compose-command.js";

@@ -2,12 +2,14 @@ import type { IncomingMessage } from "node:http";
 import type { ProjectPaths } from "./api/paths.js";
 import type {
   BackupQuery,
+  ImportDirectory,
   LocalPaths,
   LocalPathsInfo,
   MachinePath,
   MoveResult,
   OwnPaths,
   PathIdentity,
+  PostImport,
   PostMove,
   PostRelocation,
   PostUploadWrites,
@@ -57,6 +59,17 @@ export class VolumeClient {
   /** Moves a volume's data to or from a path of its machine. */
   relocate(name: string, body: PostRelocation, options?: CallOptions): Promise<MoveResult> {
     return this.#move(pathOf("POST /flotilla/v1/volumes/:name/relocate", { name }), body, options);
+  }
+
+  /** Returns the place in which a program on a machine can prepare a volume. */
+  importDirectory(machine: string, options: CallOptions = {}): Promise<ImportDirectory> {
+    const input = { ...options, parameters: { machine } };
+    return call(this.#connection, "GET /flotilla/v1/import-directories/:machine", input);
+  }
+
+  /** Turns a prepared directory into the volume. Earlier data stays as an orphaned copy. */
+  import(name: string, body: PostImport, options?: CallOptions): Promise<MoveResult> {
+    return this.#move(pathOf("POST /flotilla/v1/volumes/:name/import", { name }), body, options);
   }
 
   /** Returns the treatments of a project's local paths, and the edits of those in place. */

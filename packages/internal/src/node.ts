@@ -1,7 +1,9 @@
 import { unlinkSync } from "node:fs";
 import { open, stat } from "node:fs/promises";
 
+export { anonymousName } from "./anonymous-name.js";
 export { chunksOf, freeChunk, freeingChunks, writeChunk } from "./chunks.js";
+export { type MountTable, readMountTable } from "./mount-table.js";
 
 /** Flushes a file's content or a directory's entries to disk. */
 export async function syncPath(path: string): Promise<void> {

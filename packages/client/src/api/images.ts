@@ -362,8 +362,16 @@ export interface ImageRoutes {
     gives: string;
     stream: "application/octet-stream";
   };
-  /** Creates or moves a tag. */
-  "POST /flotilla/v1/images/tag": { role: "deploy"; takes: PostTag; gives: ImageInfo };
+  /**
+   * Creates or moves a tag. With `project`, no other project's images change, and the target may have a digest:
+   * an image that was loaded from an archive can have another digest than in its registry.
+   */
+  "POST /flotilla/v1/images/tag": {
+    role: "deploy";
+    query: ProjectImageQuery;
+    takes: PostTag;
+    gives: ImageInfo;
+  };
   /** Removes images that have no tag and that no unit uses. */
   "POST /flotilla/v1/images/prune": {
     role: "deploy";

@@ -140,6 +140,27 @@ export interface MachinePath {
   readonly path: string;
 }
 
+/** The capability of machines that can turn a prepared directory into a volume. */
+export const VOLUME_IMPORT_CAPABILITY = "volume-imports";
+
+/** Absolute paths of a machine, on one file system. They may not exist yet. */
+export interface ImportDirectory {
+  /** The place in which to prepare directories for an import. */
+  readonly imports: string;
+  /** The place of the machine's copies, as `NAME/ID`. */
+  readonly volumes: string;
+}
+
+/** A request to turn a prepared directory into a volume. */
+export interface PostImport {
+  /** The name or ID of the machine. */
+  readonly machine: string;
+  /** The directory's name in the machine's import directory. Its content must be synced. */
+  readonly entry: string;
+  /** Makes it an anonymous volume. The unit need not exist yet, and first starts on this machine. */
+  readonly owner?: { readonly unit: string; readonly destination: string };
+}
+
 /** A request to move a volume's data within its machine. */
 export type PostRelocation =
   /** Copies a path in place to the daemon's directory. The path stays, and is no longer used. */
@@ -245,7 +266,7 @@ export interface MoveResult {
   readonly volumes: string[];
   /** Those of the volumes whose data came from another copy. Earlier releases leave it out. */
   readonly copied?: string[];
-  /** The data that a relocation has set aside: a path of the machine, or an orphaned copy as `NAME@ID`. */
+  /** The data that a relocation or an import has set aside: a path of the machine, or an orphaned copy as `NAME@ID`. */
   readonly kept?: string;
 }
 
@@ -277,6 +298,15 @@ export interface VolumeRoutes {
   "POST /flotilla/v1/volumes/:name/relocate": {
     role: "deploy";
     takes: PostRelocation;
+    gives: MoveEvent;
+    stream: "application/x-ndjson";
+  };
+  /** Returns the place in which a program on a machine can prepare a volume. */
+  "GET /flotilla/v1/import-directories/:machine": { role: "admin"; gives: ImportDirectory };
+  /** Turns a prepared directory into the volume by a rename. Earlier data stays as an orphaned copy. */
+  "POST /flotilla/v1/volumes/:name/import": {
+    role: "admin";
+    takes: PostImport;
     gives: MoveEvent;
     stream: "application/x-ndjson";
   };

@@ -1,4 +1,5 @@
 import { isAbsolute, resolve } from "node:path";
+import { generatedImageName } from "@flotilla/internal/compose";
 import type { Build } from "../model/service.js";
 import type { ServiceContext } from "./context.js";
 import type { BuildPlan, ImagePlan } from "./types.js";
@@ -6,7 +7,7 @@ import type { BuildPlan, ImagePlan } from "./types.js";
 /** Converts `image`, `pull_policy` and `build`. */
 export async function writeImage(context: ServiceContext): Promise<ImagePlan> {
   const { name, service, unit } = context;
-  const reference = service.image ?? generatedReference(context, name);
+  const reference = service.image ?? generatedImageName(context.project.name, name);
   unit.plain("Container.Image", reference, ["image"]);
   // `up` fetches the image first, with the user's logins and a progress display.
   unit.raw("Container.Pull", "missing");
@@ -16,12 +17,6 @@ export async function writeImage(context: ServiceContext): Promise<ImagePlan> {
     platform: service.platform,
     build: service.build && (await buildPlan(context, service.build, reference, [name])),
   };
-}
-
-/** No registry is ever asked for a name under localhost/. */
-function generatedReference({ project }: ServiceContext, service: string): string {
-  const name = `${project.name}-${service}`.toLowerCase().replace(/[._-]{2,}/g, "-");
-  return `localhost/${name.replace(/[._-]$/, "")}`;
 }
 
 function policyOf({ service: { pull_policy: policy }, unit }: ServiceContext): ImagePlan["policy"] {
@@ -53,7 +48,7 @@ async function namedContexts(
     } else if (chain.includes(other)) {
       refuse(`the builds ${[...chain, other].join(" -> ")} form a cycle`, "remove one context");
     } else {
-      const reference = service.image ?? generatedReference(scope, other);
+      const reference = service.image ?? generatedImageName(scope.project.name, other);
       const plan = await buildPlan(scope, service.build, reference, [...chain, other]);
       // With no_cache, each user would get another image than the service itself.
       prerequisites.push({ ...plan, noCache: false });

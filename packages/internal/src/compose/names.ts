@@ -81,3 +81,9 @@ export function volumeSuffix(project: string, volume: string): string | undefine
   const isGenerated = volume.startsWith(`${project}_`) || projectOfBindVolume(volume) === project;
   return isGenerated ? volume.slice(project.length) : undefined;
 }
+
+/** Names the image of a service that has only `build`. No registry is asked for a name under localhost/. */
+export function generatedImageName(project: string, service: string): string {
+  const name = `${project}-${service}`.toLowerCase().replace(/[._-]{2,}/g, "-");
+  return `localhost/${name.replace(/[._-]$/, "")}`;
+}

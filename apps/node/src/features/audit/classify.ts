@@ -13,6 +13,7 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "GET /flotilla/v1/ca/rotation",
   "GET /flotilla/v1/certificates",
   "GET /flotilla/v1/deployments/:name/:id/progress",
+  "GET /flotilla/v1/import-directories/:machine",
   "GET /flotilla/v1/join-tokens",
   "GET /flotilla/v1/local-paths/:name/:machine",
   "GET /flotilla/v1/projects/:name/paths",

@@ -90,7 +90,9 @@ export class CatalogWriter {
   /** Marks a recorded image as used just now, and optionally tags it. Throws `not-found`. */
   async use(digest: string, tag?: string, project?: string, isStaged = false): Promise<void> {
     const key = this.#options.keys.of("image", digest);
-    const tags = tag === undefined ? [] : [this.#tag(tag, digest, false, project)];
+    // A name with a digest can stand for another image only within one project.
+    const isShared = tag !== undefined && !tag.includes("@");
+    const tags = isShared ? [this.#tag(tag, digest, false, project)] : [];
     if (tag && project && !isStaged)
       tags.push(...setProjectTags(this.#options.keys, project, { [tag]: digest }));
     if (await this.#write([isThere(key)], [touchOp(key), ...tags])) return;

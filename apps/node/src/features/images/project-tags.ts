@@ -87,9 +87,12 @@ export function digestOfName(
 ): string | undefined {
   const reference = tryParseReference(name);
   if (reference === undefined) return undefined;
-  if (reference.digest !== undefined)
-    return visible ? visible.get(reference.digest) : reference.digest;
   const tag = formatReference(reference);
+  if (reference.digest !== undefined) {
+    // An image that was moved from Docker has lost its registry's digest, and is the project's own.
+    const named = visible ? visible.get(reference.digest) : reference.digest;
+    return digestInProject(view, scope, tag, visible) ?? named;
+  }
   const shared = visible ? visible.get(tag) : view.records.imageTag.get(tag)?.value.digest;
   return digestInProject(view, scope, tag, visible) ?? shared;
 }

@@ -1,16 +1,10 @@
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { pipeline } from "node:stream/promises";
+import { TAR_METADATA } from "@flotilla/internal/tree-copy";
 import { NodeError } from "../../errors.js";
 import { runProgram, startProgram } from "./run-program.js";
 
-/** ACLs are among the extended attributes. SELinux labels belong to the machine. */
-export const TAR_METADATA: readonly string[] = [
-  "--numeric-owner",
-  "--xattrs",
-  "--xattrs-include=*",
-  "--xattrs-exclude=security.selinux",
-];
 /** A tar archive ends with two blocks of zeros. */
 const END_BYTES = 1_024;
 

@@ -1,8 +1,8 @@
 import { realpath } from "node:fs/promises";
+import { canCopyLive } from "@flotilla/internal/tree-copy";
 import { type VolumeContext, waitUntil } from "./context.js";
 import type { CopyName } from "./copies.js";
 import { LiveCopy } from "./live-copy/live-copy.js";
-import { canCopyLive } from "./live-copy/tracks-writes.js";
 import type { LocalVolumes } from "./local-volumes.js";
 import { runProgram } from "./run-program.js";
 import { diskUsage } from "./sizes.js";

@@ -1,7 +1,9 @@
-import { createHash, randomBytes } from "node:crypto";
+import { randomBytes } from "node:crypto";
 import { isVolumeName } from "@flotilla/units";
 import type { ClusterView } from "../../state/cluster-view.js";
 import type { Records } from "../../state/records.js";
+
+export { anonymousName } from "@flotilla/internal/node";
 
 /** One directory with a volume's data. A move or a restore makes a new one. */
 export interface CopyName {
@@ -38,13 +40,6 @@ export function isCopyName({ name, id }: CopyName): boolean {
 /** Returns the key of a copy's record, below its folder. */
 export function copyKey({ name, id }: CopyName, machine: string): string {
   return `${name}@${id}/${machine}`;
-}
-
-/** Returns the name of the anonymous volume at a path of a unit's container. */
-export function anonymousName(unit: string, destination: string): string {
-  const hash = createHash("sha256").update(`${unit}\0${destination}`).digest("hex");
-  const stem = unit.replace(/\.service$/, "").replaceAll(/[^\w.-]/g, "-");
-  return `anon-${stem.slice(0, 64)}-${hash.slice(0, 12)}`;
 }
 
 /** Returns all copies that machines have reported, newest first. */

@@ -2,6 +2,7 @@
 // (`MachineVolumes`). The leader chooses the machine of a new volume (`Binder`), moves volumes between
 // machines (`MoveController`), and converts them when their policy changes (`Converter`).
 
+import { VOLUME_IMPORT_CAPABILITY } from "@flotilla/client";
 import type { DataAdvice } from "../../state/data-advice.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
@@ -21,6 +22,7 @@ import { type DataGroup, dataConstraint } from "./placement.js";
 import { VOLUME_KINDS } from "./records.js";
 import { dataHint, recoveryHint } from "./recovery-hint.js";
 import { volumeResolver } from "./resolver.js";
+import { importRoutes } from "./routes/import-routes.js";
 import { LINK_CAPABILITY, linkRoutes } from "./routes/link-routes.js";
 import { volumePeerRoutes } from "./routes/peer-routes.js";
 import { relocateRoutes } from "./routes/relocate-routes.js";
@@ -31,6 +33,8 @@ import { snapshotFindings } from "./snapshots/findings.js";
 import { SNAPSHOT_CAPABILITY, type Snapshot, type SnapshotPool } from "./snapshots/pool.js";
 import { storedVolumes } from "./stored-data.js";
 
+export { type MountTable, readMountTable } from "@flotilla/internal/node";
+export { canCopyLive, tracksWrites } from "@flotilla/internal/tree-copy";
 export { pack, unpack } from "./archive.js";
 export { allModels, dataIdOf, findVolume, listVolumes, unknownVolume } from "./catalog.js";
 export { moveBlockers } from "./claims.js";
@@ -53,8 +57,6 @@ export { entriesOf, ifMissing } from "./files.js";
 export { homeTopic } from "./followers.js";
 export { isPathMissing, linkOf } from "./links.js";
 export { LiveCopy } from "./live-copy/live-copy.js";
-export { canCopyLive, tracksWrites } from "./live-copy/tracks-writes.js";
-export { type MountTable, readMountTable } from "./mount-table.js";
 export { moveGroups } from "./move-group.js";
 export {
   connectedGroup,
@@ -136,7 +138,7 @@ async function openVolumes(
   const binder = new Binder(context);
   const converter = new Converter(context);
 
-  const capabilities = ["volumes", LINK_CAPABILITY, PRECOPY_CAPABILITY];
+  const capabilities = ["volumes", LINK_CAPABILITY, PRECOPY_CAPABILITY, VOLUME_IMPORT_CAPABILITY];
   if (pool.isAvailable) capabilities.push(SNAPSHOT_CAPABILITY);
 
   return {
@@ -175,6 +177,7 @@ async function openVolumes(
       volumePeerRoutes(router, context);
       volumeRoutes(router, context, contributed.to(VOLUME_ANNOTATIONS));
       linkRoutes(router, context);
+      importRoutes(router, context);
       relocateRoutes(router, context);
       machine.start(running, context);
 

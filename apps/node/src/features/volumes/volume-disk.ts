@@ -11,8 +11,10 @@ import {
   unlink,
   utimes,
 } from "node:fs/promises";
-import { dirname, join, relative } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
+import type { ImportDirectory } from "@flotilla/client";
 import { syncPath } from "@flotilla/internal/node";
+import { NodeError } from "../../errors.js";
 import { type CopyName, isCopyName } from "./copies.js";
 import { entriesOf, ifMissing } from "./files.js";
 import { runProgram } from "./run-program.js";
@@ -20,6 +22,9 @@ import { POOL_NAME, SnapshotPool } from "./snapshots/pool.js";
 
 /** Holds copies that are incomplete or half deleted. No volume name starts with a dot. */
 const SCRATCH = ".scratch";
+
+/** Holds directories that another program fills. The daemon never deletes them. */
+const IMPORTS = ".imports";
 
 /** The entry that holds the file in a volume that stands for a single file. */
 export const FILE_ENTRY = "content";
@@ -51,6 +56,10 @@ export class VolumeDisk {
     this.#wantsSnapshots = wantsSnapshots;
     this.#root = root;
     this.#signal = signal;
+  }
+
+  get directories(): ImportDirectory {
+    return { imports: resolve(this.#root, IMPORTS), volumes: resolve(this.#root) };
   }
 
   pathOf({ name, id }: CopyName): string {
@@ -89,6 +98,19 @@ export class VolumeDisk {
       throw error;
     }
     await Promise.all([dirname(path), this.#root, dirname(this.#root)].map(syncPath));
+  }
+
+  /** Turns an entry of the import directory into a copy. Its content must be synced already. */
+  async import(copy: CopyName, entry: string): Promise<void> {
+    const source = join(this.directories.imports, entry);
+    const stats = await lstat(source).catch(ifMissing(undefined));
+    if (!stats?.isDirectory()) {
+      throw new NodeError("not-found", `cannot import ${source}: there is no such directory`);
+    }
+    const path = this.pathOf(copy);
+    await mkdir(dirname(path), { recursive: true });
+    await rename(source, path);
+    await Promise.all([dirname(path), dirname(source), this.#root].map(syncPath));
   }
 
   /** Like {@link VolumeDisk.create}, but in the pool even if no unit asks for snapshots yet. */

@@ -17,7 +17,7 @@ import type { ImageDescription, JobOptions } from "../jobs.js";
 import type { LocalImages } from "../local-images.js";
 import type { Logins } from "../logins.js";
 import type { ImagesOf } from "../project-images.js";
-import { canonicalTag } from "../references.js";
+import { canonical, canonicalTag } from "../references.js";
 import { whileReserved } from "./reservation.js";
 import { BODIES } from "./schemas.js";
 
@@ -156,14 +156,16 @@ export function imageWriteRoutes(
         return cluster.loadAci(checked(BODIES.aci, head), { ...job, upload });
       }),
     )
-    .on("POST /flotilla/v1/images/tag", async ({ request, response, caller }) => {
+    .on("POST /flotilla/v1/images/tag", async (call) => {
+      const { request, response, caller } = call;
       const { source, target } = checked(BODIES.tag, await readJson(request));
-      const tag = canonicalTag(target);
+      const project = projectOf(call);
+      const tag = project === undefined ? canonicalTag(target) : canonical(target);
       await writer.catchUp();
       const own = imagesOf(caller);
       const { digest } = (own ?? catalog).find(source);
       await own?.reserve([tag]);
-      await (own ? own.tag(digest, [tag]) : writer.use(digest, tag));
+      await (own ? own.tag(digest, [tag]) : writer.use(digest, tag, project));
       sendJson(response, 200, (own ?? catalog).info(digest));
     })
     .on("DELETE /flotilla/v1/images/:reference", (call) =>

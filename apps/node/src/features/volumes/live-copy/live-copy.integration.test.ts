@@ -4,11 +4,11 @@ import * as fs from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate as turn } from "node:timers/promises";
+import { tracksWrites } from "@flotilla/internal/tree-copy";
 import { waitFor } from "@flotilla/test-support";
 import { canMount } from "@flotilla/test-support/abilities";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { LiveCopy } from "./live-copy.js";
-import { tracksWrites } from "./tracks-writes.js";
 
 const root = fs.realpathSync(fs.mkdtempSync(join(tmpdir(), "flotilla-live-copy-")));
 afterAll(() => execFileSync("rm", ["-rf", root]));

@@ -1,13 +1,8 @@
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
+import { catchUp, type Demand } from "@flotilla/internal/tree-copy";
 import { type Program, startProgram } from "../run-program.js";
-import type { Demand } from "./demand.js";
-
-/** Further passes gain little once one is this quick, or is not much quicker than the one before. */
-const QUICK_MS = 200;
-const PROGRESS = 0.7;
-const PASSES_MAX = 4;
 
 /**
  * Copies a directory that is in use, so that its writers need to pause only for the last changes. The
@@ -56,13 +51,8 @@ export class LiveCopy implements AsyncDisposable {
   }
 
   /** Copies while the writers run, until few changes are left. It can be repeated. */
-  async catchUp(): Promise<void> {
-    let previousMs = Infinity;
-    for (let pass = 0; pass < PASSES_MAX; pass++) {
-      const ms = await this.#step<number>("live");
-      if (ms < QUICK_MS || ms > previousMs * PROGRESS) return;
-      previousMs = ms;
-    }
+  catchUp(): Promise<void> {
+    return catchUp(() => this.#step("live"));
   }
 
   /** Copies the last changes. The writers must be paused, and can continue afterwards. */

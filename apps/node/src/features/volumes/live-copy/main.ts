@@ -4,8 +4,7 @@
  */
 import { createInterface } from "node:readline";
 import { messageOf } from "@flotilla/internal";
-import { endPrograms } from "./programs.js";
-import { TreeCopier } from "./tree-copier.js";
+import { endPrograms, TreeCopier } from "@flotilla/internal/tree-copy";
 
 const [source = "", target = "", skeleton, ...excluded] = process.argv.slice(2);
 const lines = createInterface({ input: process.stdin });

@@ -1,11 +1,11 @@
 import { lstatSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { TAR_METADATA } from "../archive.js";
 import { copyWithParents, listOf } from "./copy-with-parents.js";
 import { updateLargeFile } from "./large-file.js";
 import { DESCRIPTORS, OpenDirectories } from "./open-directories.js";
 import { hasVanished, ProgramError, run } from "./programs.js";
 import { bytesOf, factsOf, isDirectory, type Listing, rawPath, type Version } from "./scan.js";
+import { TAR_METADATA } from "./tar-metadata.js";
 
 /** The copy of one version. A directory's copy is empty. */
 export interface Piece {

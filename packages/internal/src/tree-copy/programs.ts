@@ -36,7 +36,9 @@ export async function run(
   options: RunOptions = {},
 ): Promise<Buffer> {
   const { input, cwd, accepted = [0], tolerates } = options;
-  const child = spawn(command, args, { cwd, detached: true });
+  // Messages are matched in English, and variables such as TAR_OPTIONS must not get through.
+  const env = { PATH: process.env["PATH"], LC_ALL: "C.UTF-8" };
+  const child = spawn(command, args, { cwd, env, detached: true });
   const { pid } = child;
   if (pid !== undefined) groups.add(pid);
   child.stdin.on("error", () => undefined).end(input);

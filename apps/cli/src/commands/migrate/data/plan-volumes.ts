@@ -1,0 +1,165 @@
+import { join } from "node:path";
+import type { VolumeInfo } from "@flotilla/client";
+import type { Project } from "@flotilla/compose";
+import { composeLabel, nameOf } from "../docker/labels.js";
+import type { DockerVolume } from "../docker/types.js";
+import type { Direction, Pair, Remark, Sides } from "../sides.js";
+import { copyInEffect } from "./places.js";
+import { diskUsage } from "./space.js";
+import { declaredVolumes, mountedVolumes, type VolumeUse } from "./volume-uses.js";
+
+/** A volume whose data moves. */
+export interface VolumeMove extends VolumeUse {
+  readonly bytes: number;
+  /** Docker's volume binds this directory, so Flotilla's links to it and nothing is copied. */
+  readonly link?: string;
+}
+
+type Refusal = Pick<Remark, "message" | "hint">;
+
+/** The source of a volume's data, or the reason why it cannot move. Undefined if it has none to move. */
+type Source = { readonly directory: string } | { readonly link: string } | Refusal | undefined;
+
+/** Decides which volumes move, and measures them. It changes nothing. */
+export async function planVolumes(
+  sides: Sides,
+  direction: Direction,
+  pairs: readonly Pair[],
+  projects: readonly Pick<Project, "name" | "volumes">[],
+): Promise<{ volumes: VolumeMove[]; remarks: Remark[] }> {
+  const mounted = pairs
+    .flatMap(mountedVolumes)
+    .filter((use) => direction === "from-docker" || !isOutdated(use));
+  const uses = [...mounted, ...projects.flatMap(declaredVolumes)];
+  const moving = new Set([
+    ...pairs.map(({ project }) => project),
+    ...projects.map(({ name }) => name),
+  ]);
+  const copies = await sides.api.volumes.list();
+  const volumes: VolumeMove[] = [];
+  const remarks = direction === "from-docker" ? await bindsOfVolumes(sides, pairs) : [];
+
+  for (const use of uses) {
+    if (volumes.some(({ name }) => name === use.name)) continue;
+    const inDocker = await sides.docker.volume(use.dockerName);
+    const source =
+      direction === "from-docker"
+        ? sourceInDocker(inDocker)
+        : await sourceInFlotilla(sides, copyInEffect(copies, use.name, sides.machine), inDocker);
+    if (source === undefined) continue;
+
+    const refuse = (refusal: Refusal) =>
+      remarks.push({ project: use.project, ...refusal, refuses: true });
+    if ("message" in source) refuse(source);
+    else if ("link" in source) volumes.push({ ...use, ...source, bytes: 0 });
+    else {
+      const refusal = splitVolume(use, uses) ?? (await otherUsers(sides, use, copies, moving));
+      if (refusal) refuse(refusal);
+      else volumes.push({ ...use, bytes: await diskUsage(source.directory) });
+    }
+  }
+  const distinct = new Map(
+    remarks.map((remark) => [`${remark.project} ${remark.message}`, remark]),
+  );
+  return { volumes, remarks: [...distinct.values()] };
+}
+
+/** Tells whether a service has got another volume since its container in Docker was created. */
+function isOutdated({ name, dockerName, owner }: VolumeUse): boolean {
+  return owner ? !/^[0-9a-f]{64}$/.test(dockerName) : name !== dockerName;
+}
+
+function sourceInDocker(volume: DockerVolume | undefined): Source {
+  if (volume === undefined) return undefined;
+  const { Name, Driver, Mountpoint, Options } = volume;
+  if (Driver !== "local") {
+    return {
+      message: `volume ${Name} needs Docker's plugin ${Driver}`,
+      hint: "mount its storage on the server, and bind that path in the Compose file",
+    };
+  }
+
+  const { device, type, o: flags = "" } = Options ?? {};
+  if (!device) return { directory: Mountpoint };
+  if (/(?:^|,)r?bind(?:,|$)/.test(flags)) return { link: device };
+  return {
+    message: `volume ${Name} is a ${type} mount that the Compose file does not describe`,
+    hint: `write the options of docker volume inspect ${Name} as its driver_opts`,
+  };
+}
+
+async function sourceInFlotilla(
+  { api, machine }: Sides,
+  copy: VolumeInfo | undefined,
+  target: DockerVolume | undefined,
+): Promise<Source> {
+  if (copy === undefined) return undefined;
+  const { name, id, machineName, path } = copy;
+  if (copy.machine !== machine) {
+    return {
+      message: `volume ${name} is on ${machineName}`,
+      hint: `run flotilla volume move ${name} ${machine}`,
+    };
+  }
+
+  const place = sourceInDocker(target);
+  if (place === undefined || "directory" in place) {
+    const { volumes } = await api.volumes.importDirectory(machine);
+    return { directory: join(volumes, name, id) };
+  }
+  if ("link" in place && place.link === path) return undefined;
+  return {
+    message: `Docker's volume ${name} has other storage than Flotilla's`,
+    hint: `save its data, and run docker volume rm ${name}`,
+  };
+}
+
+/** Refuses a volume that containers share on one side and not on the other. */
+function splitVolume(use: VolumeUse, uses: readonly VolumeUse[]): Refusal | undefined {
+  const isSplit = uses.some(
+    ({ name, dockerName }) => (name === use.name) !== (dockerName === use.dockerName),
+  );
+  if (!isSplit) return undefined;
+  return {
+    message: `containers would share Docker's volume ${use.dockerName} differently in Flotilla`,
+    hint: "declare it as an external volume with that name, and mount it in each service that uses it",
+  };
+}
+
+/** Refuses a volume that a container uses which does not move. The two would have different data. */
+async function otherUsers(
+  { api, docker }: Sides,
+  { name, dockerName }: VolumeUse,
+  copies: readonly VolumeInfo[],
+  moving: ReadonlySet<string | undefined>,
+): Promise<Refusal | undefined> {
+  const containers = (await docker.containers({ volume: [dockerName] })).filter(
+    (container) => container.State.Running && !moving.has(composeLabel(container, "project")),
+  );
+  const users = containers.map(nameOf);
+  for (const user of copies.find((copy) => copy.name === name)?.units ?? []) {
+    const unit = await api.findUnit(user);
+    const isRunning = unit?.states.some(({ mainPid }) => mainPid > 0);
+    if (isRunning && !moving.has(unit?.compose?.project)) users.push(user);
+  }
+  if (users.length === 0) return undefined;
+  return {
+    message: `volume ${dockerName} is also used by ${users.join(", ")}, which would not move`,
+    hint: "move them together, or stop that container",
+  };
+}
+
+/** Warns of containers that reach volumes through Docker's directory, as backup programs do. */
+async function bindsOfVolumes({ docker }: Sides, pairs: readonly Pair[]): Promise<Remark[]> {
+  const root = join((await docker.info()).DockerRootDir, "volumes/");
+  return pairs.flatMap(({ project, service, container }) =>
+    container.Mounts.filter(
+      ({ Type, Source }) => Type === "bind" && `${Source}/`.startsWith(root),
+    ).map(({ Source }) => ({
+      project,
+      message: `${service} mounts ${Source}, which keeps the data from before the move`,
+      hint: "mount the volumes by name instead",
+      refuses: false,
+    })),
+  );
+}

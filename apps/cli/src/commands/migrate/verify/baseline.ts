@@ -1,0 +1,55 @@
+import { nameOf } from "../docker/labels.js";
+import type { DockerContainer } from "../docker/types.js";
+import type { Direction, Pair, Sides } from "../sides.js";
+import { type RecordedAnswer, recordAnswers } from "./answers.js";
+import { type DataMount, dataMountsOf } from "./mounts.js";
+import { type Observation, observeDocker, observeFlotilla } from "./observe.js";
+
+/** A container that ran before the move. */
+export interface RecordedContainer extends Pick<Pair, "project" | "service" | "unit"> {
+  /** Its name in Docker. */
+  readonly name: string;
+  /** Its position among the service's containers, from 0. */
+  readonly replica: number;
+  readonly before: Observation;
+  readonly mounts: readonly DataMount[];
+}
+
+/** The behaviour that a move must keep. It is plain JSON, and has only hashes of variables. */
+export interface Baseline {
+  readonly direction: Direction;
+  readonly containers: readonly RecordedContainer[];
+  readonly answers: readonly RecordedAnswer[];
+}
+
+/** Records the running containers of the side that is about to stop, and the answers of their ports. */
+export async function recordBaseline(
+  sides: Sides,
+  direction: Direction,
+  pairs: readonly Pair[],
+): Promise<Baseline> {
+  const observe = ({ container, unit }: Pair): Promise<Observation | undefined> =>
+    direction === "from-docker" ? observeDocker(sides, container.Id) : observeFlotilla(sides, unit);
+
+  const running = new Map<Pair, number>();
+  for (const pair of pairs) {
+    const first = await observe(pair);
+    if (first?.isRunning) running.set(pair, first.pid);
+  }
+  const serving: DockerContainer[] = [...running.keys()].map(({ container }) => container);
+  const answers = await recordAnswers(serving);
+
+  const containers: RecordedContainer[] = [];
+  for (const [pair, pid] of running) {
+    const { project, service, unit, container } = pair;
+    // A container that keeps crashing need not run after the move.
+    const before = await observe(pair);
+    if (!before?.isRunning || before.pid !== pid) continue;
+    const mounts = await dataMountsOf(pair, pid);
+    const replica = pairs
+      .filter((one) => one.project === project && one.service === service)
+      .indexOf(pair);
+    containers.push({ project, service, unit, replica, name: nameOf(container), before, mounts });
+  }
+  return { direction, containers, answers };
+}
