@@ -20,6 +20,7 @@ const CAPABILITIES: ReadonlyMap<string, string> = new Map([
   ["ingress", "ingress-options"],
   ["network", "network"],
   ["pods", "pods"],
+  ["quadlet", "quadlet-keys"],
   ["secret", "secrets"],
   ["config", "secrets"],
   ["signature", "trust"],

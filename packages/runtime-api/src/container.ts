@@ -88,6 +88,8 @@ export interface ContainerSpec {
   readonly resetsPod?: boolean;
   /** Namespaced kernel parameters, such as `net.core.somaxconn`. `net.*` needs a private network. */
   readonly sysctls?: Readonly<Record<string, string>>;
+  /** Sets /etc/localtime to a zone such as `Europe/Berlin`, or to the host's with `local`. */
+  readonly timeZone?: string;
   /** Additional entries of /etc/hosts. */
   readonly hosts?: readonly { readonly name: string; readonly address: string }[];
   /** Each list replaces that part of the host's /etc/resolv.conf. */
@@ -154,6 +156,11 @@ export type ContainerMount =
       readonly readOnly?: boolean;
       /** If `source` is an empty directory, first copies the image's content, owner and mode to it. */
       readonly populate?: boolean;
+      /**
+       * First gives `source` to the user and group of the container's process. `recursive` includes its
+       * content. `if-new` applies only to an empty directory of root's at a path that the image lacks.
+       */
+      readonly chown?: "recursive" | "if-new";
       /** Fails if `source` leads through a symbolic link when it is mounted. An engine ignores this. */
       readonly noLinks?: boolean;
       /** Later mounts of the host below `source` appear too, as with `rslave`. */

@@ -180,8 +180,8 @@ export class LoadedUnits {
 
   /** True if the unit supports reloading or propagates reloads. */
   canReload(name: string): boolean {
-    const { service, mount, socket } = this.#entries.get(name)?.definition.model ?? {};
-    if (mount) return true;
+    const { service, mount, socket, container } = this.#entries.get(name)?.definition.model ?? {};
+    if (mount || container?.reloadCommand || container?.reloadSignal) return true;
     if (service && !socket)
       return service.execReload.length > 0 || service.type === "notify-reload";
     return this.dependencies.get(name, "propagatesReloadTo").size > 0;

@@ -37,6 +37,7 @@ const BUSYBOX = "/bin/busybox";
 const canRun = !CANNOT_SHARE && existsSync(BUSYBOX) && (await checkContainerSupport()).available;
 if (!canRun) console.warn("skipped: needs root and Debian's packages crun and busybox-static");
 
+const TOKYO = "/usr/share/zoneinfo/Asia/Tokyo";
 const A = "web@1.service";
 const WAIT_OPTIONS = { timeout: 30_000, interval: 10 };
 const signal = new AbortController().signal;
@@ -172,6 +173,64 @@ Exec=sh -c 'echo kept > /data/file; for d in / /same /tmp /cache; do touch $d/x 
       ...["10.1.2.3 db", "nameserver 10.9.9.9"],
     ]);
     expect(await readFile(join(directory, "data/file"), "utf8")).toBe("kept\n");
+  });
+
+  it("gives the user of keep-id its new volumes, and the mounts with U", async () => {
+    const data = await temporaryDirectory();
+    for (const path of ["new", "used/old", "taken/old", "bound/old"]) {
+      await mkdir(join(data, path), { recursive: true });
+    }
+    await symlink(join(data, "used"), join(data, "bound/link"));
+    const volumes = ["new", "used", "taken"].map((name) => ({
+      source: join(data, name),
+      destination: `/${name}`,
+      readOnly: false,
+      populate: true,
+    }));
+    const { run } = await open({}, { volumes });
+    const lines = await run(`UserNS=keep-id:uid=700,gid=800
+Volume=new:/new
+Volume=used:/used
+Volume=taken:/taken:U
+PodmanArgs=-v ${data}/bound:/bound:U
+Exec=sh -c 'id -u; stat -c %%u:%%g /new /used /taken/old /bound/old'`);
+    expect(lines).toEqual(["700", "700:800", "0:0", "700:800", "700:800"]);
+  });
+
+  it.skipIf(!existsSync(TOKYO))(
+    "sets the time zone from the image, or else the machine",
+    async () => {
+      await mkdir(join(layers, "top/usr/share/zoneinfo"), { recursive: true });
+      await copyFile(TOKYO, join(layers, "top/usr/share/zoneinfo/Own"));
+      const { run, start, journal } = await open({
+        Cmd: ["sh", "-c", "echo $(date +%z) $(readlink /etc/localtime)"],
+      });
+      await run("Timezone=Asia/Tokyo\nReadOnly=true");
+      expect(await run("Timezone=Own")).toEqual(["+0900", "+0900 /usr/share/zoneinfo/Own"]);
+      expect(await start("Timezone=Asia/Nowhere")).toBe("failed");
+      expect(JSON.stringify(await journal())).toContain("cannot set the time zone Asia/Nowhere");
+    },
+  );
+
+  it("has Podman's names for the machine, and starts without an optional device", async () => {
+    const { run } = await open({ Cmd: ["sh", "-c", "grep -m2 '\\shost\\.' /etc/hosts"] });
+    expect(
+      await run("Network=host\nAddHost=host.docker.internal:10.1.1.1\nAddDevice=-/dev/absent"),
+    ).toEqual(["10.1.1.1\thost.docker.internal", "127.0.0.1\thost.containers.internal"]);
+  });
+
+  it.each([
+    ["ReloadSignal=SIGUSR1", "done", "signalled"],
+    ["ReloadCmd=cat /etc/layer", "done", "top"],
+    ["ReloadCmd=sh -c 'echo invalid; exit 1'", "failed", "invalid"],
+  ])("reloads with %s", async (line, result, printed) => {
+    const script = "trap 'echo signalled' USR1; echo ready; while :; do sleep 0.05; done";
+    const { supervisor, start, output } = await open({ Cmd: ["sh", "-c", script] });
+    await start(line);
+    await expect.poll(output, WAIT_OPTIONS).toEqual(["ready"]);
+    expect(await supervisor.reload(A)).toBe(result);
+    await expect.poll(output, WAIT_OPTIONS).toEqual(["ready", printed]);
+    expect((await supervisor.status(A))?.active).toBe("active");
   });
 
   it("gives credentials and files to the container's user", async () => {

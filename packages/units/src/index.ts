@@ -37,6 +37,7 @@ export {
   readNetworkLabel,
 } from "./container/network-label.js";
 export { checkPoolAddress, formatPool, parsePool } from "./container/pool.js";
+export { expandKeyVariables } from "./container/translate/variables.js";
 export type * from "./container/types.js";
 export { isUploadPath, readUploadCommand, UPLOAD_SCRIPTS } from "./container/uploads.js";
 export { isVolumeName } from "./container/volumes.js";

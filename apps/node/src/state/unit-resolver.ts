@@ -1,6 +1,7 @@
 import { type Pins, type RevokedUse, splitPins, withPins } from "@flotilla/client";
 import { attachmentOf, type UnitModel } from "@flotilla/units";
 import { NodeError } from "../errors.js";
+import { needsQuadletKeys } from "./quadlet-keys.js";
 import type { Fence, Fencing } from "./registry.js";
 import { parseUnit } from "./unit-models.js";
 
@@ -113,7 +114,10 @@ async function pinUnit(
   const waitFor = parts.some((part) => part.model.flotilla.waitFor) && {
     "wait-for:units": "required",
   };
-  const all: Pins = Object.assign(network, waitFor, ...resolved);
+  const keys = parts.some((part) => needsQuadletKeys(part.content)) && {
+    "quadlet:keys": "required",
+  };
+  const all: Pins = Object.assign(network, waitFor, keys, ...resolved);
   return withPins(content, model.pod ? podPins(name, all) : all);
 }
 

@@ -4,9 +4,11 @@ import type { Bundle, ContainerState } from "../image/bundle.js";
 import { capabilitiesOf } from "../image/capabilities.js";
 import { enteringState } from "../image/enter.js";
 import { checkProgram } from "../image/interpreter.js";
+import { prepareMountSources } from "../image/mount-sources.js";
 import { identityIn, limitsOf } from "../image/process.js";
-import { type ImageSandbox, populateVolumes } from "../image/start.js";
+import type { ImageSandbox } from "../image/start.js";
 import { StartFailure } from "../image/start-failure.js";
+import { LOCAL_TIME, zoneFile } from "../image/time-zone.js";
 import { openView } from "../image/view.js";
 import { defaultHostname } from "../oci/launcher.js";
 import { isWithin, resolveInRoot } from "../oci/root.js";
@@ -39,7 +41,7 @@ export async function createContainer(
   let request: object;
   try {
     const { root } = view;
-    const { mounts: wanted = [] } = container;
+    const wanted = [...(container.mounts ?? [])];
     const identity = await identityIn(root, spec, 0);
     const state: ContainerState = {
       firstId: 0,
@@ -54,7 +56,11 @@ export async function createContainer(
     const covers = (path: string): boolean =>
       wanted.some((mount) => isWithin(resolve(path), resolve(mount.path)));
     await checkProgram(spec, { root, hasMountPoints: false, covers });
-    await populateVolumes({ host: host.images, container, signal }, view);
+    await prepareMountSources({ host: host.images, container, signal }, view, identity);
+    if (container.timeZone !== undefined && !covers(LOCAL_TIME)) {
+      const source = await zoneFile(container.timeZone);
+      wanted.push({ kind: "bind", source, path: LOCAL_TIME, readOnly: true });
+    }
     const mounts = await engineMounts(wanted, { bundle, root, identity });
     bundle.saveState(state);
     request = createRequest({ spec, container, state, box: sandbox.spec, mounts });

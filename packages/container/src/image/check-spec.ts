@@ -29,6 +29,9 @@ export function checkContainerSpec(spec: ContainerSpec): void {
   if ((hasShares || spec.hooks?.length) && spec.userNamespace !== "host") {
     refuse("a container with a share or a hook cannot have a user namespace");
   }
+  if (spec.timeZone !== undefined && !/^[\w+-]+(?:\/[\w+-]+)*$/.test(spec.timeZone)) {
+    refuse(`${JSON.stringify(spec.timeZone)} is not a time zone such as Europe/Berlin`);
+  }
   for (const name of Object.keys(spec.sysctls ?? {})) checkSysctl(name, spec);
   for (const { source, path = source } of spec.devices ?? []) {
     checkPath("device", source);

@@ -52,7 +52,8 @@ async function populate(
   await rmdir(copied);
 }
 
-async function hasData(volume: string): Promise<boolean> {
+/** Whether a directory holds more than an unfinished copy. */
+export async function hasData(volume: string): Promise<boolean> {
   for await (const { name } of await opendir(volume)) {
     if (name !== COPYING && name !== "lost+found") return true;
   }

@@ -1,14 +1,12 @@
 import { existsSync } from "node:fs";
-import { readdir, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
 import { NOTIFY_MOUNT } from "../oci/config.js";
 import { defaultHostname } from "../oci/launcher.js";
-import { isWithin, resolveInRoot } from "../oci/root.js";
+import { isWithin } from "../oci/root.js";
 import { STARTER_MOUNT, terminalStarter } from "../oci/starter.js";
 import type { Step } from "../oci/steps.js";
 import type { Launch } from "../process/sandbox.js";
-import { findProgram } from "../programs.js";
 import type { ContainerSpec, ProcessSpec, SandboxSpec } from "../runtime.js";
 import type { Bundle, ContainerState } from "./bundle.js";
 import { capabilitiesOf } from "./capabilities.js";
@@ -23,13 +21,14 @@ import { checkProgram } from "./interpreter.js";
 import { lowPortsProgram } from "./low-ports.js";
 import { MountPlan } from "./mount-plan.js";
 import { createDockerFiles, createInRoot, createKernelDirectories } from "./mount-points.js";
+import { prepareMountSources } from "./mount-sources.js";
 import { joinSteps, preparedNetwork, warnOfIdleCapabilities } from "./network.js";
 import { overlaySteps } from "./overlay.js";
 import { type JoinedPod, podSteps } from "./pod.js";
-import { populateVolume } from "./populate.js";
 import { identityIn, limitsOf, runtimeLaunch, terminalOf, withTerminal } from "./process.js";
 import { failing, StartFailure } from "./start-failure.js";
 import { findInit } from "./support.js";
+import { setTimeZone } from "./time-zone.js";
 import { bindSources, pathsToProbe, usesUserNamespace } from "./user-namespace.js";
 import { containerOverlay, type ImageView, openView } from "./view.js";
 
@@ -158,11 +157,15 @@ async function planMounts(
   state: ContainerState,
 ): Promise<MountPlan> {
   const { bundle, container, sandbox } = start;
-  await populateVolumes(start, view);
+  await prepareMountSources(start, view, state.identity);
   const [files] = await Promise.all([
     etcFiles(container, state.hostname),
     createKernelDirectories(view.root).catch(failing("cannot create mount points")),
   ]);
+  const { timeZone } = container;
+  if (timeZone !== undefined) {
+    await setTimeZone(view.root, timeZone).catch(failing(`cannot set the time zone ${timeZone}`));
+  }
   const plan = new MountPlan(bundle, view, state.firstId);
   await plan.addAll(container.mounts ?? [], state.identity);
   if (start.host.runtime.program === "crun") await plan.addSubmounts(container.mounts ?? []);
@@ -217,39 +220,6 @@ function writeEtcFile(
   const path = join(pod.bundle.path, name);
   if (existsSync(path) && !container.resetsPod) return path;
   return pod.bundle.writeMounted(name, content, pod.rootId, 0o644);
-}
-
-/** Copies the image's content to the empty volumes that ask for it. */
-export async function populateVolumes(
-  { host, container, signal }: Pick<Start, "host" | "container" | "signal">,
-  view: ImageView,
-): Promise<void> {
-  const run = async (...argv: [string, ...string[]]): Promise<void> => {
-    const path = findProgram(argv[0]) ?? `/bin/${argv[0]}`;
-    let output = "";
-    const command = await host.commands.start({ path, argv }, (text) => {
-      output = (output + text).slice(-500);
-    });
-    const abort = (): void => void command.kill();
-    if (signal.aborted) abort();
-    signal.addEventListener("abort", abort);
-    const succeeded = await command.succeeded;
-    signal.removeEventListener("abort", abort);
-    if (!succeeded) throw new Error(output.trim().split("\n").at(-1) || "the copy was interrupted");
-  };
-  const copy = async (from: string, to: string): Promise<void> => {
-    await run("cp", "-a", "--", from, to);
-    // After a power loss, files without their content would pass for the volume's data.
-    if ((await readdir(to)).length > 0) await run("sync", "-f", to);
-  };
-  for (const mount of container.mounts ?? []) {
-    if (mount.kind !== "bind" || !mount.populate) continue;
-    const content = await resolveInRoot(view.root, mount.path);
-    if (content === undefined || !(await stat(content)).isDirectory()) continue;
-    await populateVolume(content, mount.source, copy).catch(
-      failing(`cannot copy the image's ${mount.path} to ${mount.source}`),
-    );
-  }
 }
 
 /** Returns the path without symbolic links, so that it cannot lead to /proc/self/fd/N. */

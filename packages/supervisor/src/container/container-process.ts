@@ -15,6 +15,7 @@ import type { CommandContext } from "../service/process-spec.js";
 import { standardStreams, usesSocket } from "../service/standard-streams.js";
 import { containerSpec, withReplacements } from "./container-spec.js";
 import { withDockerDefaults } from "./docker-defaults.js";
+import { withPodmanDefaults } from "./podman-defaults.js";
 import { credentialText } from "./private-credentials.js";
 import { containerVariables, expandWords } from "./variables.js";
 
@@ -42,7 +43,8 @@ export async function containerProcess(
   const handed = usesSocket(settings) ? [] : listeners;
   const { oomScoreAdjust, scheduling } = execSettings(settings);
   const files = [...dataMounts(container, prepared), ...mounts];
-  const plain = containerSpec(settings.name, container, image, files, network);
+  const declared = containerSpec(settings.name, container, image, files, network);
+  const plain = withPodmanDefaults(declared, container, settings, network);
   return {
     path: argv[0],
     argv,

@@ -1,5 +1,11 @@
+import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { type ContainerSection, containerHostName, type UnitName } from "@flotilla/units";
+import {
+  type ContainerBind,
+  type ContainerSection,
+  containerHostName,
+  type UnitName,
+} from "@flotilla/units";
 import type { PreparedImage, PreparedNetwork, PreparedReplacement } from "../preparation/hook.js";
 import type { ContainerMount, ContainerSpec } from "../runtime.js";
 import { privilegesOf } from "./isolation.js";
@@ -16,7 +22,10 @@ export function containerSpec(
   files: readonly ContainerMount[],
   network: PreparedNetwork | undefined,
 ): ContainerSpec {
-  const { userNamespace, shmBytes } = container;
+  const { userNamespace, shmBytes, timeZone } = container;
+  const devices = container.devices.filter(
+    ({ source, optional }) => !optional || existsSync(source),
+  );
   return {
     root: {
       layers: image.lowerDirectories.toReversed(),
@@ -35,12 +44,13 @@ export function containerSpec(
     seccomp: container.seccomp ? "default" : "unconfined",
     readOnly: container.readOnly,
     mounts: [...mountsOf(container, files), ...files],
-    devices: container.devices.map(({ source, destination: path, readOnly }) => ({
+    devices: devices.map(({ source, destination: path, readOnly }) => ({
       source,
       path,
       readOnly,
     })),
     ...(shmBytes && { shmSizeBytes: shmBytes }),
+    ...(timeZone && { timeZone }),
     init: container.init,
     sysctls: container.sysctls,
   };
@@ -59,6 +69,19 @@ export function withReplacements(
   return { ...spec, mounts };
 }
 
+/** Describes a path of the host for the runtime. */
+export function bindMount(bind: ContainerBind): ContainerMount {
+  const { source, destination: path, readOnly, chown, followsHost } = bind;
+  return {
+    kind: "bind",
+    source,
+    path,
+    readOnly,
+    ...(chown && { chown: "recursive" }),
+    ...(followsHost && { followsHost }),
+  };
+}
+
 function mountsOf(
   container: ContainerSection,
   files: readonly ContainerMount[],
@@ -70,14 +93,7 @@ function mountsOf(
     .filter((path) => !taken.has(path))
     .map((path) => ({ destination: path, options: [path === "/run" ? "mode=755" : "mode=1777"] }));
   return [
-    ...binds.map(
-      ({ source, destination: path, readOnly }): ContainerMount => ({
-        kind: "bind",
-        source,
-        path,
-        readOnly,
-      }),
-    ),
+    ...binds.map(bindMount),
     ...[...tmpfs, ...scratch].map(
       ({ destination: path, options }): ContainerMount => ({
         kind: "tmpfs",

@@ -31,7 +31,8 @@ const DOCKER_DEVICES = [
   { device: "/dev/char/10:200", rights: "rwm" },
 ];
 
-const isCompose = (settings: UnitSettings): boolean => settings.keys("X-Compose").size > 0;
+/** Whether the Compose converter has written the unit. */
+export const isCompose = (settings: UnitSettings): boolean => settings.keys("X-Compose").size > 0;
 
 const has = (settings: UnitSettings, key: string, value: string): boolean =>
   settings.written("X-Compose", key).includes(value);

@@ -86,7 +86,8 @@ function withoutProcess(container: ContainerSection): ContainerSection {
   const absent = [...container.binds.filter((one) => !binds.includes(one)), ...container.tmpfs];
   return {
     ...container,
-    binds,
+    // The idle process is root's, and must not take the files from the container's user.
+    binds: binds.map((bind) => ({ ...bind, chown: false })),
     devices: [],
     sysctls: {},
     init: false,

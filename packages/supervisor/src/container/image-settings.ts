@@ -9,6 +9,7 @@ import type { ImageRunConfig } from "../preparation/hook.js";
 import type { ServiceSettings } from "../service/service-settings.js";
 import type { ContainerHealthCheck } from "../types.js";
 import { withHooks } from "./lifecycle-hooks.js";
+import { reloadCommands } from "./reload.js";
 
 /** Placeholder for the container in the service's state machine, as its only ExecStart= command. */
 export const CONTAINER_COMMAND: ExecCommand = {
@@ -96,6 +97,7 @@ export function withContainer(
     oomPolicy: "main",
     ...withHooks(service, container),
     execStart: [CONTAINER_COMMAND],
+    execReload: [...service.execReload, ...reloadCommands(container)],
     killSignal,
     successExitStatus: { codes: [...codes, ...stopped], signals },
   };

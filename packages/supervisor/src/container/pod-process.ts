@@ -1,12 +1,14 @@
 import type { ExecCommand, PodSection } from "@flotilla/units";
 import type { Prepared } from "../preparation/hook.js";
-import type { ContainerMount, PodSpec, ProcessSpec } from "../runtime.js";
+import type { PodSpec, ProcessSpec } from "../runtime.js";
 import { makeDirectories } from "../service/directories.js";
 import type { UnitSettings } from "../settings/unit-settings.js";
 import { volumeMount } from "./container-process.js";
+import { bindMount } from "./container-spec.js";
 import { podWithDockerDefaults } from "./docker-defaults.js";
 import { CONTAINER_COMMAND, type ImageSettings } from "./image-settings.js";
 import { networkSpec } from "./network-spec.js";
+import { podWithPodmanDefaults } from "./podman-defaults.js";
 
 /** Placeholder for the pod's idle process in the state machine, as its only ExecStart= command. */
 export const POD_COMMAND: ExecCommand = { ...CONTAINER_COMMAND, path: "the pod" };
@@ -36,14 +38,11 @@ export async function podProcess(
   await makeDirectories(settings, undefined);
   const { hostName, shmBytes } = pod;
   const userNamespace = requiresUserNamespace ? "auto" : pod.userNamespace;
-  const binds = pod.binds.map(
-    ({ destination: path, ...bind }): ContainerMount => ({ kind: "bind", path, ...bind }),
-  );
   const plain: PodSpec = {
     hostname: hostName,
     ...networkSpec(pod, network),
     ...(userNamespace && { userNamespace: userNamespace === "auto" ? "private" : "host" }),
-    mounts: [...binds, ...volumes.map(volumeMount)],
+    mounts: [...pod.binds.map(bindMount), ...volumes.map(volumeMount)],
     ...(shmBytes && { shmSizeBytes: shmBytes }),
   };
   return {
@@ -51,6 +50,6 @@ export async function podProcess(
     argv: [],
     environment: {},
     untilExecuted: true,
-    pod: podWithDockerDefaults(plain, pod, settings),
+    pod: podWithDockerDefaults(podWithPodmanDefaults(plain, pod, settings, network), pod, settings),
   };
 }

@@ -4,6 +4,7 @@ import { CONTAINER_COMMAND } from "../container/image-settings.js";
 import { hookProcess, isHookCommand } from "../container/lifecycle-hooks.js";
 import { POD_COMMAND, podProcess } from "../container/pod-process.js";
 import { visibleFiles } from "../container/private-credentials.js";
+import { isReloadCommand } from "../container/reload.js";
 import { WrittenFiles } from "../preparation/files.js";
 import type { Prepared } from "../preparation/hook.js";
 import type { ProcessSpec, Sandbox } from "../runtime.js";
@@ -55,9 +56,12 @@ export class CommandSpecs {
     command: ExecCommand,
     snapshot: ServiceSnapshot,
   ): Promise<ProcessSpec> {
-    const { pod, settings, prepared } = this.#options;
+    const { container, pod, settings, prepared } = this.#options;
     if (command === CONTAINER_COMMAND) return this.#containerSpec(sandbox);
     if (isHookCommand(command)) return hookProcess(command, prepared?.());
+    if (container && isReloadCommand(command)) {
+      return enteringProcess(this.#options, container, command);
+    }
     if (pod && command === POD_COMMAND) return podProcess(pod, settings, prepared?.());
     return this.#specOf(sandbox, section, command, snapshot);
   }

@@ -7,13 +7,15 @@ import type { AssignmentNode, UnitFile } from "../syntax/tree.js";
 import type { UnitName } from "../types.js";
 import { parseBoolean } from "../values/scalars.js";
 import { checkComposeKeys } from "./compose-keys.js";
+import { checkIgnored } from "./ignored-keys.js";
 import { isNetworkMode, namesPort } from "./network.js";
 import { dependsOnInstance } from "./read.js";
 import { type Checks, hostOnlyHint, type Refusal, SUPPORTED, unsupportedHint } from "./support.js";
+import { effectiveLines } from "./translate/index.js";
+import { translateArguments } from "./translate/podman-args.js";
+import { checkVariables } from "./translate/variables.js";
+import { keptUser } from "./user-namespace.js";
 import { readVolumes } from "./volumes.js";
-
-/** Keys in which `${NAME}` is replaced when the container starts, or is plain text. */
-const WITH_VARIABLES = /^(?:Exec|Entrypoint|Environment|HealthCmd|Label)$/;
 
 const FILE_REFERENCES = new Map([
   ["Network", /^([^:]+)\.network(?=:|$)/],
@@ -38,11 +40,13 @@ export function checkContainer(
       if (problem) settings.reportProblemAt({ severity: "error", ...problem }, file, line);
     }
   }
+  checkArguments(settings, files);
   refuseDroppedValues(settings, name, files);
   const all = settings.all();
   const own: ContainerSettings = all["Container"] ?? {};
   checkImage(settings, own, dependsOnInstance(name, files, "Image"));
   checkCombinations(settings, own);
+  checkKeptUser(settings, own);
   checkMembership(settings, own, files);
   checkVolumes(settings, own);
   checkComposeKeys(settings, files);
@@ -64,8 +68,10 @@ export function checkLine(
   { supported, hintOf }: SectionSupport = { supported: SUPPORTED, hintOf: unsupportedHint },
 ): ValueProblem | undefined {
   const { key, value } = line;
-  // The key table has reported it.
-  if (!settings.knows(line)) return undefined;
+  // The key table and `checkArguments` report these.
+  if (!settings.knows(line) || key === "PodmanArgs") return undefined;
+  const ignored = checkIgnored(line) ?? checkServiceName(name, line);
+  if (ignored !== undefined) return ignored;
   const check = supported[key as keyof ContainerSettings] as
     | ((value: unknown) => Refusal | undefined)
     | undefined;
@@ -75,21 +81,52 @@ export function checkLine(
   }
   if (name.isTemplate && /%[iIf]/.test(value)) return undefined;
   const read = settings.valueAt(line);
-  const refusal: Refusal | undefined =
-    !WITH_VARIABLES.test(key) && /\$[\w{]/.test(value)
-      ? [
-          "variables are not expanded in this key",
-          "Write the value, or use a specifier such as %i.",
-        ]
-      : read === undefined
-        ? undefined
-        : check(read);
+  const refusal = checkVariables(line) ?? (read === undefined ? undefined : check(read));
   if (refusal === undefined) return unreadFile(line);
   return {
     code: "unsupported-value",
     message: `${key}=${value}: ${refusal[0]}.`,
     hint: refusal[1],
   };
+}
+
+/** Reports the options of PodmanArgs= that no key stands for. */
+export function checkArguments(
+  settings: Settings,
+  files: readonly UnitFile[],
+  section = "Container",
+): void {
+  const effective = new Set(effectiveLines(files, section, "PodmanArgs"));
+  for (const file of files) {
+    for (const line of file.assignments.filter((one) => effective.has(one))) {
+      for (const problem of translateArguments(line).problems) {
+        settings.reportProblemAt(problem, file, line);
+      }
+    }
+  }
+}
+
+/** The caller has named the unit already. */
+function checkServiceName(
+  name: UnitName,
+  { key, value }: AssignmentNode,
+): ValueProblem | undefined {
+  if (key !== "ServiceName" || value.replace(/@$/, "") === name.prefix) return undefined;
+  return {
+    code: "ignored-key",
+    severity: "warning",
+    message: `ServiceName=${value} is ignored: the unit is ${name.name}.`,
+    hint: "Start the file's folder, or rename the file.",
+  };
+}
+
+/** The author of a file for rootless Podman expects their own user. */
+function checkKeptUser(settings: Settings, { UserNS, User }: ContainerSettings): void {
+  if (!UserNS?.startsWith("keep-id") || User || keptUser(UserNS)) return;
+  const message =
+    "keep-id has no user to keep: the container runs as its image's user, or as root.";
+  const hint = "Name the owner of its files, as in UserNS=keep-id:uid=1000,gid=1000.";
+  settings.reportProblem({ code: "no-kept-user", message, hint }, ["Container.UserNS"]);
 }
 
 /** Quadlet would take the settings of a network or a volume from the file that the value names. */
@@ -106,6 +143,11 @@ function unreadFile({ key, value }: AssignmentNode): ValueProblem | undefined {
 }
 
 function checkServiceLine({ section, key, value }: AssignmentNode): ValueProblem | undefined {
+  if (section === "Service" && key.startsWith("Exec") && /^\S*\bpodman\s/.test(value)) {
+    const message = `${key}= runs Podman, which does not see the cluster's containers.`;
+    const hint = key === "ExecReload" ? "Use ReloadCmd= or ReloadSignal=." : "Remove it.";
+    return { code: "runs-podman", severity: "warning", message, hint };
+  }
   const hint = section === "Service" ? hostOnlyHint(key) : undefined;
   if (hint === undefined || (parseBoolean(value) === false && value !== "0")) return undefined;
   const message = `${key}= in [Service] does not apply to a container.`;
@@ -157,6 +199,12 @@ export function checkCombinations(
   }
   if (own.Group && own.User?.includes(":")) {
     conflict("Group", "User= already includes a group.", "Keep one of the two.");
+  }
+  if (own.ReloadCmd && own.ReloadSignal) {
+    conflict("ReloadSignal", "ReloadCmd= excludes ReloadSignal=.", "Keep one of the two.");
+  }
+  if (own.IP && own.Network?.length !== 1) {
+    conflict("IP", "IP= needs exactly one Network=.", "Write Network=NAME:ip=ADDRESS.");
   }
   const mode = own.Network?.find(isNetworkMode);
   if (mode !== undefined && new Set(own.Network).size > 1) {

@@ -10,7 +10,8 @@ import { readComposeKeys } from "./compose-keys.js";
 import { readAttachment } from "./network.js";
 import { mountTarget } from "./support.js";
 import type { ContainerBind, ContainerHealth, ContainerSection } from "./types.js";
-import { isHostPath, isSet, readVolumes } from "./volumes.js";
+import { keptUser, userNamespaceOf } from "./user-namespace.js";
+import { asksForChown, isHostPath, isSet, readVolumes } from "./volumes.js";
 
 /** The time between the stop signal and SIGKILL, as in podman and Docker. */
 const STOP_TIMEOUT_MS = 10_000;
@@ -54,11 +55,14 @@ export function readContainer(
     droppedCapabilities: own.DropCapability ?? [],
     noNewPrivileges: own.NoNewPrivileges ?? true,
     seccomp: own.SeccompProfile !== "unconfined",
-    ...defined("userNamespace", own.UserNS as ContainerSection["userNamespace"]),
+    ...defined("userNamespace", userNamespaceOf(own.UserNS)),
     init: own.RunInit ?? false,
     sysctls: withValues(own.Sysctl),
     labels: withValues(own.Label),
     ...defined("stopSignal", own.StopSignal ?? killSignal),
+    ...defined("reloadCommand", own.ReloadCmd),
+    ...defined("reloadSignal", own.ReloadSignal),
+    ...defined("timeZone", own.Timezone),
     health: readHealthKeys(own),
     startsWhenHealthy: own.Notify === "healthy",
   };
@@ -70,7 +74,7 @@ function withValues(pairs: ContainerSettings["Label"] = {}): Readonly<Record<str
 }
 
 function readProcess(own: ContainerSettings) {
-  const [user, group = own.Group] = own.User?.split(":") ?? [];
+  const [user, group = own.Group] = (own.User ?? keptUser(own.UserNS))?.split(":") ?? [];
   return {
     ...defined(
       "entrypoint",
@@ -81,7 +85,7 @@ function readProcess(own: ContainerSettings) {
     environmentFiles: own.EnvironmentFile ?? [],
     ...defined("user", user || undefined),
     ...defined("group", group || undefined),
-    groups: own.GroupAdd ?? [],
+    groups: (own.GroupAdd ?? []).filter((name) => name !== "keep-groups"),
     ...defined("workingDirectory", own.WorkingDir),
   };
 }
@@ -108,6 +112,8 @@ export function readMounts(own: ContainerSettings): Pick<ContainerSection, Mount
         source,
         destination,
         readOnly: options.includes("ro"),
+        ...(options.includes("U") && { chown: true }),
+        ...(options.includes("rslave") && { followsHost: true }),
       }),
     );
   const ofType = (type: string): readonly Mount[] =>
@@ -117,10 +123,11 @@ export function readMounts(own: ContainerSettings): Pick<ContainerSection, Mount
     volumes: readVolumes(own, placeOf),
     tmpfs: [...(own.Tmpfs ?? []), ...ofType("tmpfs").map(tmpfsOf)],
     devices: (own.AddDevice ?? []).map(
-      ({ host, container = host, rights = "rw" }): ContainerBind => ({
+      ({ host, container = host, rights = "rw", optional }): ContainerBind => ({
         source: host,
         destination: container,
         readOnly: !rights.includes("w"),
+        ...(optional && { optional }),
       }),
     ),
     readOnly: own.ReadOnly ?? false,
@@ -130,11 +137,15 @@ export function readMounts(own: ContainerSettings): Pick<ContainerSection, Mount
 }
 
 function isReadOnly({ options }: Mount): boolean {
-  return isSet(options["ro"] ?? options["readonly"]);
+  return isSet(options["ro"] ?? options["readonly"]) || !isSet(options["rw"] ?? true);
 }
 
 function placeOf(mount: Mount): Omit<ContainerBind, "source"> {
-  return { destination: mountTarget(mount) ?? "", readOnly: isReadOnly(mount) };
+  return {
+    destination: mountTarget(mount) ?? "",
+    readOnly: isReadOnly(mount),
+    ...(asksForChown(mount) && { chown: true }),
+  };
 }
 
 function bindOf(mount: Mount): ContainerBind {

@@ -1,6 +1,6 @@
 import { RESOURCE_LIMITS } from "../keys/resource-limit.js";
 import { checkPodName } from "../pod/membership.js";
-import type { ContainerSettings, Mount } from "../quadlet/types.js";
+import type { ContainerSettings, DeviceMapping, Mount, VolumeMount } from "../quadlet/types.js";
 import { parseBoolean } from "../values/scalars.js";
 import { isJsonArray, parseJsonWords } from "./commands.js";
 import {
@@ -10,7 +10,9 @@ import {
   checkPublishedPort,
   type NetworkExtensions,
 } from "./network.js";
+import { checkUserNamespace } from "./user-namespace.js";
 import {
+  asksForChown,
   checkVolume,
   isHostPath,
   subpathOf,
@@ -56,14 +58,27 @@ function hostPath(source: string | undefined): Refusal | undefined {
   ];
 }
 
+const OWN_MAPPING: Refusal = [
+  "a mount cannot have its own ID mapping",
+  "Write idmap alone: files then have the same owners as on the machine.",
+];
+
+/** A container could replace the subpath with a link to files of the machine. */
+const CHOWN_OF_SUBPATH: Refusal = ["U cannot be used with subpath", "Remove one of the two."];
+
+function off(isOn: boolean): Refusal | undefined {
+  return isOn ? ["only false is supported", "Set each variable with Environment=."] : undefined;
+}
+
 function knownOptions(given: readonly string[], known: readonly string[]): Refusal | undefined {
+  if (given.some((option) => option.startsWith("idmap="))) return OWN_MAPPING;
   const other = given.find((option) => !known.includes(option.split("=", 1)[0] ?? ""));
   if (other === undefined) return undefined;
   return [`the option ${other} is not supported`, `The options are ${known.join(", ")}.`];
 }
 
-/** `z` and `Z` ask for SELinux labels, which containers do not get. */
-const BIND_OPTIONS = "ro rw z Z rbind rprivate".split(" ");
+/** `z` and `Z` ask for SELinux labels, which containers do not get. `idmap` is the default. */
+const BIND_OPTIONS = "ro rw z Z U idmap rbind rprivate rslave".split(" ");
 const TMPFS_OPTIONS = "size mode uid gid nr_inodes ro rw exec noexec suid nosuid dev nodev".split(
   " ",
 );
@@ -83,18 +98,42 @@ function mount(value: Mount): Refusal | undefined {
   if (!isAbsolute(mountTarget(value) ?? "")) {
     return ["the destination must be an absolute path", "Add destination=/PATH."];
   }
-  const flags = [options["ro"], options["readonly"]];
-  if (flags.some((flag) => typeof flag === "string" && parseBoolean(flag) === undefined)) {
-    return ["ro must be true or false", "Write ro=true."];
+  for (const name of ["ro", "readonly", "rw", "U", "chown"]) {
+    const flag = options[name];
+    if (typeof flag !== "string" || parseBoolean(flag) !== undefined) continue;
+    return [`${name} must be true or false`, `Write ${name}=true.`];
   }
+  if (typeof options["idmap"] === "string") return OWN_MAPPING;
+  if (asksForChown(value) && "subpath" in options) return CHOWN_OF_SUBPATH;
   const own = {
-    bind: ["relabel"],
+    bind: ["relabel", "U", "chown", "idmap"],
     tmpfs: ["tmpfs-size", "tmpfs-mode"],
     volume: VOLUME_MOUNT_OPTIONS,
   }[type];
-  const problem = knownOptions(Object.keys(options), [...TARGETS, "ro", "readonly", ...own]);
+  const problem = knownOptions(Object.keys(options), [...TARGETS, "ro", "readonly", "rw", ...own]);
   if (type === "volume") return problem ?? checkVolume(source, options["subpath"]);
   return problem ?? (type === "bind" ? hostPath(source) : undefined);
+}
+
+function volume({ source, options }: VolumeMount): Refusal | undefined {
+  if (isHostPath(source)) return hostPath(source) ?? knownOptions(options, BIND_OPTIONS);
+  const subpath = subpathOf(options);
+  if (subpath !== undefined && options.includes("U")) return CHOWN_OF_SUBPATH;
+  return checkVolume(source, subpath) ?? knownOptions(options, VOLUME_OPTIONS);
+}
+
+function device({ host, rights = "r" }: DeviceMapping): Refusal | undefined {
+  if (!isAbsolute(host)) {
+    const hint = "Name the device's nodes, as in /dev/dri, or use devices in a Compose file.";
+    return ["CDI names are not supported", hint];
+  }
+  if (rights.includes("r")) return undefined;
+  return ["a device must be readable", "Write it as in /dev/fuse:rw."];
+}
+
+function timeZone(name: string): Refusal | undefined {
+  if (/^[\w+-]+(?:\/[\w+-]+)*$/.test(name)) return undefined;
+  return ["this is not a time zone", "Write it as in Europe/Berlin, or local for the machine's."];
 }
 
 function image(reference: string): Refusal | undefined {
@@ -119,11 +158,7 @@ function requireValues(pairs: Readonly<Record<string, string | undefined>>): Ref
 /** The supported keys of [Container]. Each function checks the value of one line. */
 export const SUPPORTED: Checks = {
   AddCapability: any,
-  AddDevice: each(({ host, rights, optional }) =>
-    isAbsolute(host) && !optional && (rights ?? "r").includes("r")
-      ? undefined
-      : ["only required, readable device nodes are supported", "Write it as in /dev/fuse."],
-  ),
+  AddDevice: each(device),
   AddHost: any,
   ContainerName: any,
   DNS: each((server) =>
@@ -136,11 +171,10 @@ export const SUPPORTED: Checks = {
   Environment: (pairs) =>
     Object.hasOwn(pairs, "") ? ["a name is missing", "Write NAME=VALUE."] : undefined,
   EnvironmentFile: each(absolute),
+  EnvironmentHost: off,
   Exec: any,
   Group: any,
-  GroupAdd: each((group) =>
-    group === "keep-groups" ? ["this value is not supported", "Name each group."] : undefined,
-  ),
+  GroupAdd: any,
   HealthCmd: command,
   HealthInterval: positive,
   HealthOnFailure: only(["none", "kill", "restart"], "Use restart or none."),
@@ -152,9 +186,11 @@ export const SUPPORTED: Checks = {
     /^[\w.%-]{1,64}$/.test(name)
       ? undefined
       : ["this is not a host name", "Use at most 64 letters, digits, dots and dashes."],
+  HttpProxy: off,
   Image: image,
+  IP: any,
   Label: any,
-  LogDriver: only(["journald", "passthrough"], "Remove it: output goes to the unit's journal."),
+  LogDriver: any,
   Memory: any,
   Mount: each(mount),
   Network: each(checkNetworkValue),
@@ -168,15 +204,19 @@ export const SUPPORTED: Checks = {
   Pull: any,
   ReadOnly: any,
   ReadOnlyTmpfs: any,
+  ReloadCmd: any,
+  ReloadSignal: any,
   RunInit: any,
   SeccompProfile: only(["unconfined"], "Remove it for the default filter, or use unconfined."),
   Secret: any,
   SecurityLabelDisable: any,
+  ServiceName: any,
   ShmSize: any,
   StartWithPod: any,
   StopSignal: any,
   StopTimeout: any,
   Sysctl: requireValues,
+  Timezone: timeZone,
   Tmpfs: each(({ options }) => knownOptions(options, TMPFS_OPTIONS)),
   Ulimit: each((limit) =>
     limit !== "host" && Object.hasOwn(RESOURCE_LIMITS, limit.name.toUpperCase())
@@ -184,28 +224,19 @@ export const SUPPORTED: Checks = {
       : ["this limit is not supported", "Name a resource of setrlimit(2), as in nofile=1024:4096."],
   ),
   User: any,
-  UserNS: only(["host", "auto"], "Use host or auto. Mounted files keep their owners with both."),
-  Volume: each(({ source, options }) =>
-    isHostPath(source)
-      ? (hostPath(source) ?? knownOptions(options, BIND_OPTIONS))
-      : (checkVolume(source, subpathOf(options)) ?? knownOptions(options, VOLUME_OPTIONS)),
-  ),
+  UserNS: checkUserNamespace,
+  Volume: each(volume),
   WorkingDir: absolute,
 };
 
 const HINTS: readonly (readonly [keys: RegExp, hint: string])[] = [
-  [/^ExposeHostPort$/, "Remove it: containers on the same network can reach all ports."],
-  [/^IP$/, "Write Network=NAME:ip=ADDRESS, or use NetworkAlias=, whose address does not change."],
   [/^IP6$/, "Use NetworkAlias=: the name resolves to an address that does not change."],
-  [/^(PodmanArgs|GlobalArgs|ContainersConfModule)$/, "Podman is not used; set the matching key."],
-  [/^AutoUpdate$/, "Run `flotilla deploy` to roll out a tag that has moved."],
+  [/^(GlobalArgs|ContainersConfModule)$/, "Podman is not used; set the matching key."],
   [/^Rootfs$/, "Use Image=, or RootDirectory= in a .service file."],
-  [/^ServiceName$/, "The service has the name of the file; rename the file."],
-  [/^Timezone$/, "Use Environment=TZ=… or Volume=/etc/localtime:/etc/localtime:ro."],
-  [/^Reload/, "Run the reload command with `flotilla exec`."],
-  [/^HealthStartup/, "Use HealthStartPeriod=, or StartExec= in [X-Health]."],
-  [/^(EnvironmentHost|HttpProxy)$/, "Set each variable with Environment=."],
-  [/^(Remap|(Sub)?[UG]IDMap$)/, "Remove it: each container has a user namespace by default."],
+  [
+    /^(Remap|(Sub)?[UG]IDMap$)/,
+    "Remove it, and give mounted files the owners that the container should see.",
+  ],
   [/^VolatileTmp$/, "Use Tmpfs=/tmp."],
 ];
 

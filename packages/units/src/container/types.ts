@@ -12,6 +12,12 @@ export interface ContainerBind {
   readonly source: string;
   readonly destination: string;
   readonly readOnly: boolean;
+  /** The option `U`: each start gives the source and its content to the container's user. */
+  readonly chown?: boolean;
+  /** The option `rslave`: later mounts of the host below the source appear too. */
+  readonly followsHost?: boolean;
+  /** A device with a leading `-`, which is skipped if the machine lacks it. */
+  readonly optional?: boolean;
 }
 
 /** A network that a container joins. */
@@ -58,6 +64,8 @@ export interface ContainerVolume {
   readonly readOnly: boolean;
   /** An empty volume is filled from the image first. False with `nocopy`. */
   readonly copy: boolean;
+  /** The option `U`: each start gives the volume and its content to the container's user. */
+  readonly chown?: boolean;
   /** A file or directory in the volume that is mounted in place of the whole. */
   readonly subpath?: string;
   /** The volume is a tmpfs with these mount options, which may be empty. */
@@ -179,6 +187,11 @@ export interface ContainerSection {
   readonly sysctls: Readonly<Record<string, string>>;
   readonly labels: Readonly<Record<string, string>>;
   readonly stopSignal?: string;
+  /** ReloadCmd=, which runs in the container. */
+  readonly reloadCommand?: readonly string[];
+  readonly reloadSignal?: string;
+  /** A name such as `Europe/Berlin`, or `local` for the machine's. */
+  readonly timeZone?: string;
   readonly health: ContainerHealth;
   /** Notify=healthy: the start is complete when the health check first succeeds. */
   readonly startsWhenHealthy: boolean;

@@ -5,9 +5,11 @@ import type { Refusal } from "./support.js";
 import type { ContainerVolume } from "./types.js";
 
 /** The options of a named or anonymous volume in Volume=. */
-export const VOLUME_OPTIONS: readonly string[] = "ro rw z Z copy nocopy subpath".split(" ");
+export const VOLUME_OPTIONS: readonly string[] = "ro rw z Z U idmap copy nocopy subpath".split(" ");
 /** The options of Mount=type=volume, besides the destination and `ro`. */
-export const VOLUME_MOUNT_OPTIONS: readonly string[] = ["volume-nocopy", "subpath"];
+export const VOLUME_MOUNT_OPTIONS: readonly string[] = "volume-nocopy subpath U chown idmap".split(
+  " ",
+);
 
 /**
  * Checks whether a text is a valid volume name: up to 128 letters, digits, `_`, `.` and `-`,
@@ -59,10 +61,15 @@ export function isSet(flag: string | true | undefined): boolean {
   return flag === true || (flag !== undefined && parseBoolean(flag) === true);
 }
 
+/** Whether a Mount= gives its source to the container's user. */
+export function asksForChown({ options }: Mount): boolean {
+  return isSet(options["U"] ?? options["chown"]);
+}
+
 /** Reads the named and anonymous volumes of Volume= and Mount=. */
 export function readVolumes(
   own: ContainerSettings,
-  placeOf: (mount: Mount) => Pick<ContainerVolume, "destination" | "readOnly">,
+  placeOf: (mount: Mount) => Pick<ContainerVolume, "destination" | "readOnly" | "chown">,
 ): readonly ContainerVolume[] {
   const fromMounts = (own.Mount ?? [])
     .filter(({ type }) => type === "volume")
@@ -85,6 +92,7 @@ function volumeOf({ source, destination, options }: VolumeMount): ContainerVolum
     destination,
     readOnly: options.includes("ro"),
     copy: !options.includes("nocopy"),
+    ...(options.includes("U") && { chown: true }),
     ...defined("subpath", subpathOf(options)),
   };
 }

@@ -3,9 +3,10 @@ import { isContainer, isPod } from "../container/detect.js";
 import { serviceNameOf } from "../container/names.js";
 import { readContainer } from "../container/read.js";
 import { containerTable } from "../container/table.js";
+import { translateKeys } from "../container/translate/index.js";
 import { UnitsError } from "../errors.js";
 import { canBeTemplate, parseUnitName } from "../names/unit-name.js";
-import { checkPod } from "../pod/checks.js";
+import { checkPod, checkPodUser } from "../pod/checks.js";
 import { loadPodContainers } from "../pod/containers.js";
 import { boundToPod } from "../pod/membership.js";
 import { readPod } from "../pod/read.js";
@@ -157,8 +158,9 @@ type Checked =
 function check(name: string, file: UnitFile, options: LoadOptions): Checked {
   const parsed = tryName(name, file);
   if (!("prefix" in parsed)) return { diagnostics: [parsed, ...file.diagnostics] };
-  const files = options.dropIns === undefined ? [file] : [file, ...options.dropIns];
-  if (isContainer(parsed, files)) {
+  const written = options.dropIns === undefined ? [file] : [file, ...options.dropIns];
+  if (isContainer(parsed, written)) {
+    const files = translateKeys(written, "Container");
     const settings = new Settings(files, parsed, options.specifiers, containerTable());
     checkFleetSection(settings);
     checkAutoscale(settings, parsed);
@@ -166,17 +168,19 @@ function check(name: string, file: UnitFile, options: LoadOptions): Checked {
     checkContainer(settings, parsed, files);
     return { settings, parsed, containerFiles: files, diagnostics: settings.sorted() };
   }
-  if (isPod(parsed, files)) {
+  if (isPod(parsed, written)) {
+    const files = translateKeys(written, "Pod");
     const settings = new Settings(files, parsed, options.specifiers, containerTable("Pod"));
     checkFleetSection(settings);
     checkPod(settings, parsed, files);
     const load = (name: string, own: UnitFile): LoadResult =>
       loadUnit(name, own, { ...options, dropIns: [] });
     const { containers, diagnostics: theirs } = loadPodContainers(parsed, file, load);
+    checkPodUser(settings, containers);
     const diagnostics = [...settings.sorted(), ...theirs];
     return { settings, parsed, containerFiles: files, containers, diagnostics };
   }
-  const settings = new Settings(files, parsed, options.specifiers);
+  const settings = new Settings(written, parsed, options.specifiers);
   checkFleetSection(settings);
   checkAutoscale(settings, parsed);
   checkTypeSection(settings, parsed, options.machine ?? {});

@@ -5,6 +5,7 @@ export const SHARED_KEYS = [
   "DNSOption",
   "DNSSearch",
   "HostName",
+  "IP",
   "Network",
   "NetworkAlias",
   "NetworkLink",

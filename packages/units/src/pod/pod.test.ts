@@ -84,7 +84,7 @@ describe("a pod's file", () => {
 });
 
 it.each([
-  ["IP=10.0.0.1", ":2 IP= is not supported"],
+  ["IP6=fd00::1", ":2 IP6= is not supported"],
   ["PublishPort=x", ":2 "],
   ["Volume=data:/data:subpath=a", "subpath is not supported in a pod"],
   ["Network=host\nPublishPort=80", "cannot be used with Network=host"],

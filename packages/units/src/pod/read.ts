@@ -1,5 +1,6 @@
 import { containerHostName, readAttachment } from "../container/network.js";
 import { readMounts, readNetwork } from "../container/read.js";
+import { userNamespaceOf } from "../container/user-namespace.js";
 import { defined } from "../model/defined.js";
 import type { Settings } from "../model/settings.js";
 import type { ContainerSettings, PodSettings } from "../quadlet/types.js";
@@ -32,7 +33,7 @@ export function readPod(
     volumes,
     containers,
     ...defined("shmBytes", own.ShmSize),
-    ...defined("userNamespace", own.UserNS as PodSection["userNamespace"]),
+    ...defined("userNamespace", userNamespaceOf(own.UserNS)),
     exitPolicy: own.ExitPolicy ?? "stop",
   };
   const restart = settings.fills("Service", "Restart") ? service.restart : "on-failure";

@@ -81,7 +81,7 @@ const BAD_CHARACTER =
   /[\ufffd]|[\ud800-\udbff](?![\udc00-\udfff])|(?<![\ud800-\udbff])[\udc00-\udfff]/;
 
 /** Stores only the nodes. Sections and assignments are derived from them lazily. */
-class ParsedFile implements UnitFile {
+export class ParsedFile implements UnitFile {
   readonly file: string;
   readonly text: string;
   readonly nodes: readonly SyntaxNode[];

@@ -9,6 +9,7 @@ import type { RegistryClientOptions } from "@flotilla/image/registry";
 import { CONFINEMENT } from "../../state/confined.js";
 import { NO_CONTAINER_INIT } from "../../state/container-init.js";
 import { DOCKER_ENGINE } from "../../state/docker-engine.js";
+import { QUADLET_KEYS } from "../../state/quadlet-keys.js";
 import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import { type Names, namesFeature } from "../names/index.js";
@@ -266,6 +267,7 @@ async function openImages(
           "images",
           "containers",
           "trust",
+          QUADLET_KEYS,
           BUILD_OPTIONS,
           CONTEXT_CACHE,
           PARTIAL_CONTEXTS_CAPABILITY,

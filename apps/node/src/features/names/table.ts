@@ -49,6 +49,12 @@ function defaultName(unit: string): string[] {
   return [containerHostName(parseUnitName(unit.replace("-pod@", "@")), {}).toLowerCase()];
 }
 
+/** Returns `systemd-web`, which is Quadlet's name for the container or pod of `web`. */
+function quadletName(unit: string): string[] {
+  const [, stem] = /^([\w.-]+?)(?:-pod)?\.service$/.exec(unit) ?? [];
+  return stem === undefined ? [] : [`systemd-${stem.toLowerCase()}`];
+}
+
 /** Selects the part of the cluster's state that this machine's name server needs. */
 export function nameTable({ view, machineId, local, resolversOf }: TableSource): NameTable {
   const localUnits = new Set(local.map(({ unit }) => unit));
@@ -75,7 +81,7 @@ export function nameTable({ view, machineId, local, resolversOf }: TableSource):
       address,
       networks,
       healthy,
-      names: [...new Set([...names, ...defaultName(unit)])],
+      names: [...new Set([...names, ...defaultName(unit), ...quadletName(unit)])],
     })),
     services: [...serviceAddress]
       .filter(([key]) => used.has(key.slice(0, key.indexOf("/"))))

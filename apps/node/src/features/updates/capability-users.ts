@@ -14,6 +14,7 @@ const OF_UNITS = [
   "ingress",
   "network",
   "pods",
+  "quadlet-keys",
   "store",
   "cgroup-options",
   "container-hooks",

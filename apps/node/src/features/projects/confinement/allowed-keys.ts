@@ -78,6 +78,9 @@ const mounts: Rule = (line) => {
     if (binds.some(({ source }) => source !== own && !isServed(source))) {
       return ["a path of the machine cannot be mounted", "use a named volume, or a relative path"];
     }
+    if ([...binds, ...volumes].some(({ chown }) => chown)) {
+      return ["the machine cannot be made to change the owner of files", "remove the option U"];
+    }
     for (const { name, readOnly, subpath = "" } of volumes) {
       if (name !== undefined)
         refer({ kind: "volume", name, writes: readOnly ? undefined : subpath });
@@ -225,7 +228,7 @@ export const ALLOWED_KEYS: Readonly<Record<string, Readonly<Record<string, Rule>
       `ContainerName DropCapability Entrypoint Environment Exec Group GroupAdd HealthCmd
        HealthInterval HealthOnFailure HealthRetries HealthStartPeriod HealthTimeout
        NoNewPrivileges PidsLimit Pull ReadOnly ReadOnlyTmpfs RunInit StartWithPod StopSignal
-       StopTimeout Tmpfs User WorkingDir`,
+       StopTimeout Timezone Tmpfs User WorkingDir AutoUpdate ReloadCmd`,
     ),
     AddCapability: capabilities,
     Image: literal(({ model, refer }) => {

@@ -3,6 +3,7 @@ import {
   type AssignmentNode,
   attachmentOf,
   containerNameOf,
+  expandKeyVariables,
   loadUnit,
   parseUnitFile,
   podContainerFiles,
@@ -114,6 +115,12 @@ function checkLine(
 ): Problem | undefined {
   // It would bring back a default, such as the shared network.
   if (value === "") return ["a setting cannot be reset", "remove it and the lines that it resets"];
+  // A variable such as HOME stands for a specifier, which the rules would not see.
+  if (key !== "Label" && value.includes("$")) {
+    const alone = parseUnitFile(`[${section}]\n${key}=${value}\n`);
+    const isExpanded = expandKeyVariables(alone).text !== alone.text;
+    if (isExpanded) return ["variables are not allowed in this key", "write the value itself"];
+  }
   let loaded: UnitModel | undefined;
   const model = (): UnitModel => {
     const head = section === "Pod" ? "[Pod]" : "[Container]\nImage=none";

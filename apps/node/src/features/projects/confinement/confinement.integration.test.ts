@@ -115,6 +115,7 @@ it("refuses the values that reach the machine or another project, at their line"
       ...[`Mount=source=${UPLOAD}/content,type=bind,source=/etc,destination=/x`],
       ...["Mount=type=bind,source=/etc,destination=/x", "Mount=type=volume,src=blog_data,dst=/x"],
       ...["Volume=blog_data:/x", "Volume=shop_a_data:/x", "Volume=shop_a_data.volume:/x"],
+      ...["Volume=shop_data:/x:U", `Network=shop_\${USER}`],
       ...["Volume=shop_%i:/x", "Mount=type=volume,src=shop_\\x25i,dst=/x"],
       ...["Network=host", "Network=", "Network=bridge", "Network=blog_default", "Network=shop_%i"],
       ...["UserNS=host", "AddCapability=all", "AddCapability=CHOWN SYS_ADMIN", "Notify=true"],
