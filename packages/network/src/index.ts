@@ -40,6 +40,7 @@ export type {
   Backend,
   Container,
   HostState,
+  Pause,
   Peer,
   PublishedPorts,
   Service,

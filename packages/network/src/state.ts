@@ -1,3 +1,4 @@
+import { isIP } from "node:net";
 import { contains, parseAddress, parseCidr, serviceRange } from "./addresses.js";
 import { NetworkError } from "./errors.js";
 
@@ -71,6 +72,18 @@ export interface Service {
   readonly backends: readonly string[];
 }
 
+/** Makes new TCP connections wait, whether or not a container would accept them. Open ones continue. */
+export interface Pause {
+  /** Service addresses. */
+  readonly addresses: readonly string[];
+  /** Ports of this host. `ip` may be an IPv6 address. */
+  readonly ports: readonly PublishedPorts[];
+  /** Local containers, which get no new connections from other machines. */
+  readonly containers?: readonly string[] | undefined;
+  /** When it ends by itself, in milliseconds since 1970. It is rounded up to a second. */
+  readonly untilMs: number;
+}
+
 /** The desired network of one host. */
 export interface HostState {
   /** Contains all subnets and service addresses. */
@@ -87,6 +100,8 @@ export interface HostState {
   readonly peers: readonly Peer[];
   readonly containers: readonly Container[];
   readonly services: readonly Service[];
+  /** The addresses and ports whose container is being replaced. */
+  readonly pauses?: readonly Pause[] | undefined;
   /**
    * Subnets outside the range. The host has each one's gateway. Their other addresses are those of
    * `services`, or are refused.
@@ -150,6 +165,14 @@ export function checkState(state: HostState): void {
     check(contains(own.subnet, own.gateway), own.gateway, `in ${own.subnet}`);
   }
   [...state.protectedPorts, ...protectedEndpoints.map(({ port }) => port)].forEach(checkPort);
+  state.pauses?.forEach(checkPause);
+}
+
+function checkPause({ addresses, ports, containers = [], untilMs }: Pause): void {
+  [...addresses, ...containers].forEach(parseAddress);
+  ports.forEach(checkPorts);
+  for (const { ip = "::" } of ports) check(isIP(ip) !== 0 && !ip.includes("%"), ip, "an address");
+  check(Number.isFinite(untilMs) && untilMs > 0, untilMs, "a time");
 }
 
 /** Throws `invalid-argument` unless the numbers and the protocol are valid. */

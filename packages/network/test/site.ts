@@ -10,6 +10,7 @@ import {
   generateWireguardKey,
   HostNetwork,
   type HostState,
+  type Pause,
   type Run,
   type Service,
   type Subnet,
@@ -90,6 +91,7 @@ export class Site implements AsyncDisposable {
   readonly machines: Machine[] = [];
   containers: Container[] = [];
   services: Service[] = [];
+  pauses: Pause[] = [];
   subnets: Subnet[] = [];
   backend: Backend = "vxlan";
   client!: Machine;
@@ -119,6 +121,7 @@ export class Site implements AsyncDisposable {
       })),
       containers: [...this.containers],
       services: [...this.services],
+      pauses: this.pauses,
       subnets: this.subnets,
       protectedPorts: [STORE_PORT],
       protectedEndpoints: others.map(({ host }) => ({ address: host.ip, port: STORE_PORT })),

@@ -36,9 +36,14 @@ export async function fetchFrom(machine: NetworkMachine, address: string, target
 }
 
 /** Starts a steady client in a container. The result stops it and returns its requests. */
-export async function startLoad(machine: NetworkMachine, address: string, target: string) {
+export async function startLoad(
+  machine: NetworkMachine,
+  address: string,
+  target: string,
+  host = target,
+) {
   const stop = join(mkdtempSync(join(machine.home, "load-")), "stop");
-  const script = loadScript(target, stop, 600);
+  const script = loadScript(target, host, stop, 600);
   const [command, ...args] = [...machine.enter, ...enterOf(machine, address), process.execPath];
   const running = run(command, [...args, "-e", script], { timeoutMs: 700_000 });
   await waitFor("the first answer", () => existsSync(`${stop}.started`));
@@ -51,11 +56,11 @@ export async function startLoad(machine: NetworkMachine, address: string, target
   };
 }
 
-function loadScript(target: string, stop: string, seconds: number): string {
+function loadScript(target: string, host: string, stop: string, seconds: number): string {
   return `const { existsSync, writeFileSync } = require("fs");
 const request = () => new Promise((resolve) => {
   const fail = (error) => resolve("error:" + error.code);
-  const options = { agent: false, signal: AbortSignal.timeout(20000) };
+  const options = { agent: false, headers: { host: "${host}" }, signal: AbortSignal.timeout(20000) };
   require("http").get("http://${target}/", options, (response) => {
     response.on("error", fail).toArray().then((body) => resolve(body.join("").trim()), () => {});
   }).on("error", fail);

@@ -3,7 +3,8 @@ import { once } from "node:events";
 import { connect, createServer } from "node:net";
 import { canCreateNetworks } from "@flotilla/test-support";
 import { expect, it, onTestFinished } from "vitest";
-import { acceptedConnections, drainConnections, hasClients } from "./drain-connections.js";
+import { drainConnections } from "./drain-connections.js";
+import { acceptedConnections, hasClients } from "./tcp-sockets.js";
 
 it.each([
   [0, 1_000],

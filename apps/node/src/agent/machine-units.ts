@@ -12,6 +12,7 @@ import type { RegistryKeys } from "../state/keys.js";
 import { launchOf } from "../state/launch.js";
 import type { StateRecord } from "../state/records.js";
 import { unchanged } from "../state/registry.js";
+import { formerPortsOf } from "../state/replacements.js";
 import type { UnitModels } from "../state/unit-models.js";
 import { Agent } from "./agent.js";
 import { completionOf, isDone } from "./completion.js";
@@ -36,9 +37,11 @@ import { ServiceRegistrar } from "./service-registrar.js";
 import { ServingUnits } from "./serving-units.js";
 import { Sidekicks } from "./sidekicks.js";
 import { StatePublisher } from "./state-publisher.js";
+import { SuccessorPorts } from "./successor-ports.js";
 import { survivesDaemon } from "./survivors.js";
 import { UnitFiles } from "./unit-files.js";
 import type { UnitFences, UnitHost } from "./unit-host.js";
+import { serverOf } from "./unit-server.js";
 import { unitStatus } from "./unit-status.js";
 import { UnitStops } from "./unit-stops.js";
 
@@ -90,6 +93,7 @@ export interface Supervision {
 export class MachineUnits {
   readonly supervisor: LocalSupervisor;
   readonly serving: ServingUnits;
+  readonly successorPorts: SuccessorPorts;
   readonly fences: UnitFences;
   readonly #options: MachineUnitsOptions;
   readonly #supervision: Supervision;
@@ -127,11 +131,12 @@ export class MachineUnits {
       launchOf: (name) => this.#agent.loadedUnit(name)?.launch,
       parsed: (name) => files.loaded(name),
     });
+    this.successorPorts = this.#createSuccessorPorts();
     this.#health = this.#createHealthMonitor();
     this.#pods = this.#createPodMonitor();
     this.serving = new ServingUnits({
       supervisor,
-      isReady: (name) => this.#isHealthy(name),
+      isReady: (name) => this.#isReady(name),
       isRouted: (name) => files.isRouted(name),
       hasIngress: (name) => files.hasIngress(name),
     });
@@ -240,6 +245,7 @@ export class MachineUnits {
       { what: "stops", close: async () => this.#stops[Symbol.dispose]() },
       { what: "sidekicks", close: async () => this.#sidekicks[Symbol.dispose]() },
       { what: "pods", close: async () => this.#pods[Symbol.dispose]() },
+      { what: "ports", close: async () => this.successorPorts[Symbol.dispose]() },
       { what: "health", close: async () => this.#health[Symbol.dispose]() },
       { what: "agent", close: () => this.#agent[Symbol.asyncDispose]() },
     ];
@@ -248,6 +254,7 @@ export class MachineUnits {
   /** Closes, but leaves the units running and their state published, for the next daemon to adopt. */
   async handOver(): Promise<void> {
     this.#health[Symbol.dispose]();
+    this.successorPorts[Symbol.dispose]();
     this.#pods[Symbol.dispose]();
     this.serving[Symbol.dispose]();
     this.#sidekicks[Symbol.dispose]();
@@ -258,6 +265,24 @@ export class MachineUnits {
     const leaseMs = await this.#moveToHandoverLease();
     await this.#supervision.host.detach(leaseMs);
     this.#stops[Symbol.dispose]();
+  }
+
+  #createSuccessorPorts(): SuccessorPorts {
+    const { config, view } = this.#options;
+    const { supervisor } = this;
+    const files = this.#files;
+    return new SuccessorPorts({
+      supervisor,
+      formerPorts: (name) => formerPortsOf(view, name),
+      presentPorts: async (name) => (await serverOf(name, { supervisor, files })).ports,
+      isHealthy: (name) => this.#isHealthy(name),
+      waitMs: config["replacement-wait"] * 1_000,
+      onChange: (name) => {
+        this.#report(name);
+        const pod = this.#pods.podOf(name);
+        if (pod !== undefined) this.#report(pod);
+      },
+    });
   }
 
   #createHealthMonitor(): HealthMonitor {
@@ -327,6 +352,7 @@ export class MachineUnits {
       machineId: this.#machineId,
       isHealthy: (name) => this.#isHealthy(name),
       loadedHash: (name) => this.#agent.loadedUnit(name)?.hash,
+      pause: (name) => this.serving.pause(name),
       withdraw: (name) =>
         Promise.all([
           this.serving.withdraw(name),
@@ -379,7 +405,10 @@ export class MachineUnits {
       failingStreakOf: (name) => publishedStreak(this.probesOf(name)),
       progressOf: (name) => this.#health.progress(name),
       warningsOf: (name) => host.warnings?.of(name) ?? [],
-      isLeaving: (name) => this.#leaving.has(name),
+      isLeaving: (name) =>
+        this.#leaving.has(name) ||
+        (this.#stops.hasWithdrawn(name) && this.#publishedState(name)?.leaving === true),
+      awaitsPorts: (name) => this.successorPorts.areAwaited(name),
       gaveUp: (status) => this.#needsRetry(status),
       isUnprepared: (status) => failures.isUnprepared(status),
       containerOf: (status) => this.#observeContainer(status),
@@ -416,7 +445,7 @@ export class MachineUnits {
         const podModel = pod ? this.#files.wanted(pod)?.model : undefined;
         return endpointOf(this.#files.wanted(name)?.model, address, podModel);
       },
-      isReady: (name) => this.#isHealthy(name) && !this.serving.isWithdrawn(name),
+      isReady: (name) => this.#isReady(name) && !this.serving.isWithdrawn(name),
       log,
     });
   }
@@ -478,6 +507,13 @@ export class MachineUnits {
   #isHealthy(name: string): boolean {
     const health = this.#healthOf(name);
     return health === undefined || health === "healthy";
+  }
+
+  /** Tells whether an active unit may get new connections. */
+  #isReady(name: string): boolean {
+    const members = [name, ...this.#pods.containersOf(name)];
+    const isListening = !members.some((unit) => this.successorPorts.areAwaited(unit));
+    return isListening && this.#isHealthy(name) && !this.#stops.hasWithdrawn(name);
   }
 
   /** Tells whether this machine has stopped restarting a unit that keeps failing. */

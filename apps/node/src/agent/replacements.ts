@@ -2,7 +2,7 @@ import { setMaxListeners } from "node:events";
 import { messageOf, sleep } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { LocalSupervisor } from "@flotilla/supervisor";
-import type { UnitModel } from "@flotilla/units";
+import { attachmentOf, type UnitModel } from "@flotilla/units";
 import type { Logger } from "pino";
 import { withLimit } from "../limited.js";
 import type { ClusterView } from "../state/cluster-view.js";
@@ -13,6 +13,7 @@ import { REPLACEMENTS_CAPABILITY } from "../state/replacements.js";
 import { surgeObstacle } from "../state/surge.js";
 import type { MachinePresence } from "./machine-presence.js";
 import type { UnitFiles } from "./unit-files.js";
+import { serverOf } from "./unit-server.js";
 import { unitStatus } from "./unit-status.js";
 
 /** The dependencies of {@link Replacements}. */
@@ -65,7 +66,7 @@ export class Replacements implements Disposable {
     const name = `${unit}/${machineId}`;
     try {
       await withLimit(this.#closing.signal, WRITE_MS, async (signal) => {
-        const value = encodeRecord("replacement", record);
+        const value = encodeRecord("replacement", { ...record, ...(await this.#reachOf(unit)) });
         const { revision } = await store.put(keys.of("replacement", name), value, { signal });
         await view.reaches(revision, signal);
       });
@@ -116,6 +117,25 @@ export class Replacements implements Disposable {
       startedAt,
       ...(model.fleet.global && { global: true }),
       ...(extraOf !== undefined && { extraOf, awaitsExtra: true }),
+    };
+  }
+
+  /** Describes how clients reach a unit, because its attachment is deleted when it stops. */
+  async #reachOf(
+    unit: string,
+  ): Promise<Pick<Records["replacement"], "ports" | "networks" | "pod">> {
+    const { files } = this.#options;
+    const pod = files.loaded(unit)?.model?.container?.pod?.unit;
+    const attachment = attachmentOf(files.loaded(pod ?? unit)?.model);
+    const networks = attachment?.networks.map(({ name, aliases }) => ({
+      name,
+      aliases: [...aliases],
+    }));
+    const { ports } = await serverOf(unit, this.#options);
+    return {
+      ...(ports.length > 0 && { ports: [...ports] }),
+      ...(networks !== undefined && { networks }),
+      ...(pod !== undefined && { pod }),
     };
   }
 

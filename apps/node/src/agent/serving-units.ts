@@ -1,5 +1,6 @@
 import type { Supervisor, UnitStatus } from "@flotilla/supervisor";
-import { acceptedConnections, drainConnections, hasClients } from "./drain-connections.js";
+import { drainConnections } from "./drain-connections.js";
+import { acceptedConnections, hasClients } from "./tcp-sockets.js";
 
 /** Records whether a container may get new connections. A withdrawal resolves when the cluster knows. */
 export type ServingSink = (unit: string, isServing: boolean) => Promise<void>;
@@ -25,6 +26,7 @@ export class ServingUnits implements Disposable {
   readonly #running = new Map<string, number>();
   readonly #withdrawals = new Map<string, Promise<void>>();
   #sink: ServingSink | undefined;
+  #pause: ((unit: string) => Promise<void>) | undefined;
   #hasOtherReplica: (unit: string) => boolean = () => true;
 
   constructor(options: ServingUnitsOptions) {
@@ -41,6 +43,18 @@ export class ServingUnits implements Disposable {
     this.#sink = sink;
     if (hasOtherReplica !== undefined) this.#hasOtherReplica = hasOtherReplica;
     for (const unit of this.#running.keys()) this.refresh(unit);
+  }
+
+  /** Supplies the work of {@link pause}, which must not reject. */
+  pauseWith(pause: (unit: string) => Promise<void>): void {
+    this.#pause = pause;
+  }
+
+  /** Resolves once the new connections of a withdrawn unit wait for its successor. */
+  async pause(unit: string): Promise<void> {
+    // A container with published ports but no name was not withdrawn.
+    await this.#sink?.(unit, false);
+    await this.#pause?.(unit);
   }
 
   isServing(unit: string): boolean {

@@ -36,6 +36,8 @@ export interface StatePublisherOptions {
   readonly warningsOf?: (name: string) => readonly string[];
   /** Tells whether a unit is being taken out of ingress. */
   readonly isLeaving?: (name: string) => boolean;
+  /** Tells whether the successor of a replaced unit does not listen yet. */
+  readonly awaitsPorts?: (name: string) => boolean;
   /** Whether this machine has given up on the unit. */
   readonly gaveUp: (status: UnitStatus) => boolean;
   /** Whether the unit's container cannot be prepared on this machine. */
@@ -273,6 +275,7 @@ export class StatePublisher implements AsyncDisposable {
       ...(health === undefined ? {} : { health }),
       ...(failingStreak !== undefined && { failingStreak }),
       ...(this.#options.isLeaving?.(name) ? { leaving: true } : {}),
+      ...(this.#options.awaitsPorts?.(name) && { awaitsPorts: true }),
       ...(gaveUp(status) ? { gaveUp: true } : {}),
       ...(this.#options.isUnprepared?.(status) ? { unprepared: true } : {}),
       ...(isDone(status, loaded) ? { done: true } : {}),

@@ -4,6 +4,8 @@ import { launchOf } from "../state/launch.js";
 import { hasHome } from "../state/ties.js";
 import type { PodMonitor } from "./pod-monitor.js";
 import { type PlannedStop, Replacements, type ReplacementsOptions } from "./replacements.js";
+import { finishRequests } from "./requests-in-progress.js";
+import { serverOf } from "./unit-server.js";
 import { workersHaveStopped } from "./workers-first.js";
 
 /** The dependencies of {@link UnitStops}. */
@@ -11,8 +13,10 @@ export interface UnitStopsOptions extends ReplacementsOptions {
   readonly pods: Pick<PodMonitor, "podOf" | "containersOf">;
   /** Returns the hash of the file that a unit was loaded with. */
   readonly loadedHash: (name: string) => string | undefined;
-  /** Takes one unit out of all traffic, and resolves once its requests in progress have ended. */
+  /** Takes one unit out of all traffic, and resolves once that has taken effect. */
   readonly withdraw: (name: string) => Promise<unknown>;
+  /** Resolves once the new connections of a withdrawn container or pod wait for its successor. */
+  readonly pause: (name: string) => Promise<void>;
   /** Saves the view on disk. */
   readonly saveState: (() => Promise<void>) | undefined;
 }
@@ -29,6 +33,8 @@ export class UnitStops implements Disposable {
   readonly #replacements: Replacements;
   /** The restarts that have not stopped their unit yet. */
   readonly #restarts = new Map<string, Promise<JobResult>>();
+  /** The units that each stop in preparation has taken out of traffic. */
+  readonly #withdrawn = new Set<readonly string[]>();
 
   constructor(options: UnitStopsOptions) {
     this.#options = options;
@@ -56,6 +62,11 @@ export class UnitStops implements Disposable {
     const restart = this.#restarts.get(name) ?? this.#restart(name, mayStartFirst);
     this.#restarts.set(name, restart);
     return restart;
+  }
+
+  /** Tells whether a unit is about to stop, and must not return to traffic. */
+  hasWithdrawn(name: string): boolean {
+    return [...this.#withdrawn].some((units) => units.includes(name));
   }
 
   [Symbol.dispose](): void {
@@ -87,7 +98,25 @@ export class UnitStops implements Disposable {
       await Promise.all([name, ...containers].map((unit) => this.#replacements.begin(unit, stop)));
     }
     const related = pod === undefined ? containers : [pod];
-    await Promise.all([name, ...related].map(withdraw));
+    const units = [name, ...related];
+    const withdrawals = units.map(withdraw);
+    this.#withdrawn.add(units);
+    try {
+      await Promise.all(withdrawals);
+      await Promise.all([name, ...containers].map((unit) => this.#finishRequests(unit, stop)));
+    } finally {
+      this.#withdrawn.delete(units);
+    }
+  }
+
+  /** A stop that a user has asked for waits for no request. */
+  async #finishRequests(name: string, stop: PlannedStop | undefined): Promise<void> {
+    const { view, files, pods, machineId, pause } = this.#options;
+    const isReplaced = stop !== undefined && view.records.replacement.has(`${name}/${machineId}`);
+    // An extra instance is destroyed when its work is done.
+    const isRemovedBackend = !view.units.has(name) && files.hasIngress(name);
+    if (isReplaced) await pause(pods.podOf(name) ?? name);
+    if (isReplaced || isRemovedBackend) await finishRequests(await serverOf(name, this.#options));
   }
 
   /** Derives from the cluster's records why the agent stops a unit. Undefined if no successor is due. */

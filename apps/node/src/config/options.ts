@@ -363,6 +363,11 @@ export const OPTIONS = {
     default: "auto",
     help: "memory limit of each build step, such as 4G; auto leaves a tenth of the machine's memory free",
   },
+  "replacement-wait": {
+    schema: v.pipe(number(1, 300), v.integer("must be a whole number")),
+    default: "30",
+    help: "seconds for which requests and connections wait while a service is replaced on purpose",
+  },
   "machine-ttl": {
     schema: v.pipe(number(2, 3_600), v.integer("must be a whole number")),
     default: "3",

@@ -4,6 +4,7 @@
 import type { ClusterView } from "./cluster-view.js";
 import { launchOf } from "./launch.js";
 import type { Records, StateRecord } from "./records.js";
+import { withTemplate } from "./topics.js";
 
 /** A machine with this capability starts extra instances and ends replacements when it leads. */
 export const REPLACEMENTS_CAPABILITY = "replacements";
@@ -31,13 +32,13 @@ export function replacementsOf(view: ClusterView): Replacement[] {
   });
 }
 
-/** Tells whether a unit's successor is expected, but not healthy yet. */
-export function isBeingReplaced(view: ClusterView, unit: string): boolean {
-  return replacementsOf(view).some((replacement) => {
-    if (replacement.unit !== unit) return false;
-    const successor = successorOf(view, replacement);
-    return successor === "absent" || successor === "starting";
-  });
+/** Returns the ports of the run that a unit succeeds, or for which it is the extra instance. */
+export function formerPortsOf(view: ClusterView, unit: string): readonly number[] {
+  const names = withTemplate(unit);
+  const replaced = replacementsOf(view).find(
+    (each) => each.unit === unit || names.includes(each.record.extraOf ?? ""),
+  );
+  return replaced?.record.ports ?? [];
 }
 
 /** Returns the condition of the run that replaces the old one. The view must follow the unit. */
@@ -59,5 +60,6 @@ export function conditionOf(state: StateRecord | undefined): Condition {
   const { active, sub, health = "healthy", ended } = state;
   if (active === "failed" || sub === "auto-restart" || health === "unhealthy") return "failed";
   if (active === "inactive" && ended !== undefined) return "failed";
+  if (state.awaitsPorts) return "starting";
   return active === "active" && health === "healthy" ? "healthy" : "starting";
 }

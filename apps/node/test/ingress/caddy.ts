@@ -34,7 +34,11 @@ const echo: RequestListener = async (incoming, response) => {
 /** Starts a real Caddy, and configures it as a machine's proxy does. */
 export async function startCaddy(program: string) {
   const home = mkdtempSync(join(tmpdir(), "flotilla-caddy-"));
-  const paths = { adminSocket: join(home, "admin.sock"), backends: join(home, "backends") };
+  const paths = {
+    adminSocket: join(home, "admin.sock"),
+    backends: join(home, "backends"),
+    gates: join(home, "gates"),
+  };
   const [port, securePort] = await freePorts(2);
   writeFileSync(join(home, "start.json"), JSON.stringify(bootstrapConfig(paths)));
   const env = { HOME: home, PATH: process.env.PATH, HIDDEN: "a value of the environment" };
@@ -66,7 +70,7 @@ export async function startCaddy(program: string) {
    */
   async function serve(
     lines,
-    { settings = {}, backends = [usual], auth = [], projects = [] } = {},
+    { settings = {}, backends = [usual], auth = [], projects = [], waitMs = 600_000 } = {},
   ) {
     const rules = lines.map((line) => {
       const [address, ...options] = typeof line === "string" ? line.split(" ") : line;
@@ -83,6 +87,7 @@ export async function startCaddy(program: string) {
       paths,
       traits,
       settings,
+      waitMs,
       logFile: join(home, "access.log"),
       certificates: new Map(),
       http: `127.0.0.1:${port}`,
@@ -133,6 +138,7 @@ export async function startCaddy(program: string) {
     serve,
     get,
     adminSocket: paths.adminSocket,
+    gates: paths.gates,
     status: async (address: string, options = {}) => (await get(address, options)).status,
     journal: () => journal,
     table: () => ({ routes }),

@@ -174,11 +174,11 @@ it("warns if a unit's next file opens a protected path", async () => {
 });
 
 /** Starts a machine's proxy with a Caddy that accepts every configuration. */
-async function startProxy(state, { beforeLoad, ...more } = {}) {
+async function startProxy(state, { beforeLoad, adopted = "null", ...more } = {}) {
   const machineId = randomBytes(16).toString("hex");
   const paths = proxyPaths(machineId);
   mkdirSync(paths.home);
-  let config = "null";
+  let config = adopted;
   const admin = createServer(async (request, response) => {
     if (request.method === "POST") {
       await beforeLoad?.();
@@ -209,7 +209,8 @@ async function startProxy(state, { beforeLoad, ...more } = {}) {
     const folder = join(paths.backends, routeFolder(rule));
     return existsSync(folder) && readdirSync(folder).length > 0;
   };
-  return { port, record, hasBackends, config: () => config };
+  const hasGate = (rule) => existsSync(join(paths.gates, routeFolder(rule)));
+  return { port, record, hasBackends, hasGate, config: () => config };
 }
 
 describe.runIf(canWriteToRun)("a route whose users move to another secret", () => {
@@ -336,5 +337,24 @@ it.runIf(canWriteToRun)(
     lost = "";
     await controller.run(leadership);
     await waitFor("the redirect", () => config().includes("gone.test"));
+  },
+);
+
+it.runIf(canWriteToRun)(
+  "gives a Caddy of 0.5.0 gates at the first replacement, and ends a wait that no leader ends",
+  async () => {
+    const state = await cluster();
+    await state.put("unit", "a.service", { content: file("a.test 1"), hash: "a" });
+    const [{ rule }] = state.routes.table().routes;
+    const adopted = JSON.stringify({ apps: { http: { servers: {} } } });
+    const proxy = await startProxy(state, { adopted, waitMs: 1_500 });
+    await waitFor("the proxy's record", proxy.record);
+    expect(proxy.config()).not.toContain("gates");
+    expect(proxy.hasGate(rule)).toBe(false);
+
+    await state.put("replacement", "a.service/m1", { cause: "restart", startedAt: 1 });
+    await waitFor("the gate", () => proxy.hasGate(rule));
+    await waitFor("the reload", () => proxy.config().includes("gates"));
+    await waitFor("the time limit", () => !proxy.hasGate(rule));
   },
 );

@@ -18,6 +18,7 @@ import {
   serviceRangeOf,
 } from "../state.js";
 import { addressMap, baseChain, chain, type Entry, hashOf, set, verdictMap } from "./objects.js";
+import { pauseChain, TO_PAUSES } from "./pauses.js";
 import { sourceObjects } from "./sources.js";
 import { planUpdate, type Table, withTable } from "./table.js";
 
@@ -57,6 +58,7 @@ export function planTable(state: HostState): Table {
     ...containerSets(facts),
     ...networkObjects(facts),
     ...serviceObjects(facts),
+    pauseChain(state),
     ...sourceObjects(state, facts.local),
     ...publishObjects(facts),
     ...subnetObjects(facts),
@@ -248,6 +250,7 @@ function natChains(facts: Facts): Entry[] {
   const dns = `ip daddr ${gateway} meta l4proto { tcp, udp } th dport 53`;
   return [
     baseChain("nat_prerouting", "nat hook prerouting priority -110", [
+      TO_PAUSES,
       toServices,
       `${dns} dnat ip to ${gateway}:${DNS_PORT}`,
       `iifname != ${TUNNEL} ip daddr != 127.0.0.0/8 ${toPublished}`,
@@ -260,6 +263,7 @@ function natChains(facts: Facts): Entry[] {
       `iifname ${VETH} ip saddr vmap @host_sources`,
     ]),
     baseChain("nat_output", "nat hook output priority -110", [
+      TO_PAUSES,
       toServices,
       `ip daddr ${serviceRangeOf(facts)} goto refuse`,
       "jump to_subnets",

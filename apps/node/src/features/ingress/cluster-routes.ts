@@ -9,6 +9,8 @@ import { formatAddress } from "../../address.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { fileOn, givenIn } from "../../state/file-on.js";
 import { instancesOf } from "../../state/instances.js";
+import type { StateRecord } from "../../state/records.js";
+import { replacementsOf } from "../../state/replacements.js";
 import { modelOf } from "../../state/ties.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
@@ -95,23 +97,47 @@ export class ClusterRoutes {
   /** The instances of a route that are loaded on a live machine. */
   backends(route: Route): IngressBackend[] {
     const name = routeName(route.rule);
-    const forwards = route.rule.redirect === undefined && route.closed === undefined;
-    const units = forwards ? route.claims.map(({ unit }) => unit) : [];
-    return this.#backends(units, (model) => {
+    return this.#backends(this.unitsOf(route), (model) => {
       const rule = model?.flotilla.ingress?.find((each) => routeName(each) === name);
       return rule?.redirect === undefined ? rule?.port : undefined;
     });
   }
 
   /** The instances of an authentication service that are loaded on a live machine. */
-  authBackends({ unit, port }: IngressForwardAuth): IngressBackend[] {
+  authBackends(auth: IngressForwardAuth): IngressBackend[] {
+    return this.#backends(this.authUnits(auth), (model) => model && auth.port);
+  }
+
+  /** The units that may get a route's requests. */
+  unitsOf({ rule, closed, claims }: Route): string[] {
+    const forwards = rule.redirect === undefined && closed === undefined;
+    return forwards ? claims.map(({ unit }) => unit) : [];
+  }
+
+  /** The units of an authentication service. */
+  authUnits({ unit }: IngressForwardAuth): string[] {
     const version = this.#view.versionOf("unit");
     if (this.#instances.version !== version) this.#instances = { version, byTemplate: new Map() };
     const { byTemplate } = this.#instances;
     const units =
       byTemplate.get(unit) ?? (unit.includes("@.") ? instancesOf(unit, this.#view) : [unit]);
     byTemplate.set(unit, units);
-    return this.#backends(units, (model) => model && port);
+    return units;
+  }
+
+  /** Tells whether one of these units is being replaced on purpose. */
+  awaitsReplacement(units: readonly string[]): boolean {
+    // The record counts until it is deleted, because a successor's state may arrive before its address.
+    const isAnnounced = replacementsOf(this.#view).some(({ unit }) => units.includes(unit));
+    return isAnnounced || units.some((unit) => this.#isOutdated(unit));
+  }
+
+  /** An instance with another file gets no requests even before its machine announces the replacement. */
+  #isOutdated(unit: string): boolean {
+    return [...(this.#view.states.get(unit) ?? [])].some(
+      ([machine, { value: state }]) =>
+        isReady(state) && state.hash !== fileOn(this.#view, unit, machine)?.hash,
+    );
   }
 
   #backends(
@@ -133,15 +159,13 @@ export class ClusterRoutes {
         const host = isBridged
           ? view.records.attachment.get(`${owner}/${machine}`)?.value.address
           : machineIp;
-        const isUp = state.active === "active" || state.active === "reloading";
         // An instance with another file is about to be replaced.
         const stays = state.leaving !== true && state.hash === file?.hash;
-        const isHealthy = (state.health ?? "healthy") === "healthy";
         backends.push({
           unit,
           machine,
           ...(host !== undefined && { address: formatAddress({ host, port }) }),
-          healthy: host !== undefined && isUp && stays && isHealthy,
+          healthy: host !== undefined && stays && isReady(state),
         });
       }
     }
@@ -189,6 +213,11 @@ export class ClusterRoutes {
     }
     return [...claims.values()];
   }
+}
+
+function isReady({ active, health = "healthy", awaitsPorts }: StateRecord): boolean {
+  const isUp = active === "active" || active === "reloading";
+  return isUp && health === "healthy" && awaitsPorts !== true;
 }
 
 /** A pod's containers have records of their own, but a pod's template must claim for them. */

@@ -137,6 +137,7 @@ async function openIngress(
           program: resolve(program),
           http: config["ingress-http"],
           https: config["ingress-https"],
+          waitMs: config["replacement-wait"] * 1_000,
           fetchKey: (id, signal) => delivery.fetch(id, signal),
         });
   if (proxy !== undefined) view.include("ingress", [PROXY_TOPIC]);

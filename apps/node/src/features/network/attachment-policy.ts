@@ -15,7 +15,10 @@ export function mayAttach(
   declared: Pick<ContainerSection, "networks" | "instanceNames"> | undefined,
 ): boolean {
   // During a rolling update, the running container belongs to the unit's previous file.
-  if (stored && isDeepStrictEqual({ ...stored, healthy: record.healthy }, record)) return true;
+  const anyHealth = { healthy: true, listens: true };
+  if (stored && isDeepStrictEqual({ ...stored, ...anyHealth }, { ...record, ...anyHealth })) {
+    return true;
+  }
   if (declared === undefined) return false;
   const isDeclared = ({ name, aliases, own }: Joined): boolean =>
     declared.networks.some(

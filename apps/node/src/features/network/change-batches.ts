@@ -19,12 +19,14 @@ const BURST = 3;
  * Groups the changes of the cluster's network records into batches, so that a machine's work follows
  * the duration of a deployment and not its size. In a burst, new containers wait for the next batch.
  * Withdrawn containers and changes of the tunnel are urgent, because connections fail until they apply.
+ * So are planned replacements, for which clients wait.
  */
 export class ChangeBatches implements Disposable {
   readonly #view: View;
   readonly #apply: () => Promise<unknown>;
   #revision = "";
   #topology = 0;
+  #replacements = 0;
   /** The attachments of live machines at the last change. */
   #attachments: View["records"]["attachment"] = new Map();
   /** How much of the burst was used up after the last batch. Each interval gives one batch back. */
@@ -48,7 +50,10 @@ export class ChangeBatches implements Disposable {
     this.#revision = revision;
 
     const topology = this.#view.versionOf("networkSettings", "subnet", "networkPeer", "member");
-    const isUrgent = this.#takeWithdrawal() || topology !== this.#topology;
+    const replacements = this.#view.versionOf("replacement");
+    const isUrgent =
+      this.#takeWithdrawal() || topology !== this.#topology || replacements !== this.#replacements;
+    this.#replacements = replacements;
     this.#topology = topology;
     this.request({ isUrgent });
   }

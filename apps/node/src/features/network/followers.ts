@@ -20,6 +20,9 @@ export const NETWORK_FOLLOWERS: FollowerRules = {
     return joining(name, model ? [model] : []);
   },
   rollout: (record) => joining(record.name, givenModels(record)),
+  replacement: ({ value: { networks = [] } }) => ({
+    topics: networks.map(({ name }) => networkTopic(name)),
+  }),
 };
 
 function joining(unit: string, models: readonly UnitModel[]): Audience {

@@ -69,7 +69,8 @@ export async function choosePorts(
   return chosen;
 }
 
-function collide(a: HostPorts, b: HostPorts): boolean {
+/** Tells whether two ranges have a port in common on some address. */
+export function collide(a: HostPorts, b: HostPorts): boolean {
   const isOnAll = [a.ip, b.ip].some((ip) => ip === undefined || ip === "::");
   const isSameAddress = isIpv6(a) === isIpv6(b) && (isOnAll || a.ip === b.ip);
   const overlap = a.host < b.host + b.count && b.host < a.host + a.count;

@@ -4,6 +4,7 @@ import {
   contains,
   type HostState,
   overlaps,
+  type Pause,
   type Peer,
   type Subnet,
   serviceRange,
@@ -30,6 +31,8 @@ export interface LocalFacts {
   readonly pathMtus?: ReadonlyMap<string, number>;
   /** The listeners of an external store. */
   readonly storeEndpoints: readonly Endpoint[];
+  /** Returns the pauses, given the containers of all live machines. */
+  readonly pausesOf?: (attachments: readonly Attachment[]) => readonly Pause[];
 }
 
 /** Returns the desired network of this machine, or undefined until it has a subnet. */
@@ -84,6 +87,7 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
   const services = [...servicesOf(view, attachments, unreachable).values()]
     .filter(({ address }) => contains(pool, address))
     .map(({ address, backends }) => ({ address, backends: backends.map((each) => each.address) }));
+  const pauses = local.pausesOf?.(attachments) ?? [];
   return {
     range,
     serviceRange: pool,
@@ -94,6 +98,7 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
     peers: backend === "wireguard" && own.wireguardKey === undefined ? [] : peers,
     containers,
     services: [...services, ...pooled.services],
+    ...(pauses.length > 0 && { pauses }),
     ...(pooled.subnets.length > 0 && { subnets: pooled.subnets }),
     protectedPorts: own.controlPorts,
     protectedEndpoints: [...controlEndpoints(view), ...local.storeEndpoints],

@@ -35,6 +35,7 @@ export { reachableResolvers } from "./resolvers.js";
 export { networkSettings } from "./settings.js";
 export { soleContainers } from "./sole-containers.js";
 export { namedNetworks } from "./subnets/routes.js";
+export { WaitDeadlines } from "./wait-deadlines.js";
 
 const CAPABILITY = "network";
 
@@ -99,6 +100,8 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
         parts.engine.addController("network", controller);
       }
       network?.onChange(() => advertise(context, parts, network));
+      parts.units.serving.pauseWith(async (unit) => network?.pause(unit));
+      parts.units.successorPorts.onStillUnhealthy((unit) => network?.admitClients(unit));
       network?.up({ apiPort: parts.api.address.port, isUp: (unit) => isUp(parts, unit) });
     },
     async close() {

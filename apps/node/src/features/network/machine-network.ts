@@ -184,8 +184,23 @@ export class MachineNetwork {
     await this.#sync.started.catch(() => undefined);
     const record = this.#attachments.all.get(unit);
     if (record === undefined) return;
-    if (record.healthy !== healthy) this.#set(unit, { ...record, healthy });
+    const { listens: _, ...lasting } = record;
+    if (record.healthy !== healthy) this.#set(unit, { ...lasting, healthy });
     if (!healthy) await briefly(this.#sync.flush());
+  }
+
+  /** Resolves once a withdrawn unit that is being replaced gets no connections that could wait instead. */
+  async pause(unit: string): Promise<void> {
+    if (!this.#attachments.all.has(unit)) return;
+    const { kernel } = await this.#sync.started;
+    if (this.applied?.peers.length) this.#sync.pauses.closeToOtherMachines(unit);
+    await briefly(kernel.sync());
+  }
+
+  /** Ends the pause of a unit that is not healthy yet. A member of a cluster may need its peers first. */
+  admitClients(unit: string): void {
+    const record = this.#attachments.all.get(unit);
+    if (record?.healthy === false) this.#set(unit, { ...record, listens: true });
   }
 
   /** Tells whether another container serves one of a unit's service addresses. */

@@ -15,6 +15,7 @@ import type { Config } from "../../config/options.js";
 import { NodeError } from "../../errors.js";
 import { RetryDelay } from "../../retry-delay.js";
 import type { Records } from "../../state/records.js";
+import { replacementsOf } from "../../state/replacements.js";
 import type { AttachRequest } from "./attach-request.js";
 import { ChangeBatches } from "./change-batches.js";
 import { explained } from "./explained.js";
@@ -22,6 +23,7 @@ import { hostStateOf } from "./host-state.js";
 import { HostSync } from "./host-sync.js";
 import type { LocalAttachments } from "./local-attachments.js";
 import { loadWireguard, peerRecord, storeEndpoints, type Wireguard } from "./own-peer.js";
+import { Pauses } from "./pauses.js";
 import {
   type OwnRecords,
   RecordPublisher,
@@ -61,6 +63,7 @@ export class NetworkSync {
   /** Resolves once the view is filled and the attachments are loaded. */
   readonly started: Promise<Started>;
   readonly tunnel: TunnelHealth;
+  readonly pauses: Pauses;
   /** The daemon's ports that its configuration does not name. */
   boundPorts: readonly number[] = [];
   readonly #options: NetworkSyncOptions;
@@ -83,6 +86,7 @@ export class NetworkSync {
   constructor(options: NetworkSyncOptions) {
     const { store, keys, view, machineId, log } = options;
     this.#options = options;
+    this.pauses = new Pauses(machineId, options.config["replacement-wait"] * 1_000);
     this.#publisher = new RecordPublisher({
       store,
       keys,
@@ -279,6 +283,14 @@ export class NetworkSync {
       attachments: attachments.on(machineId),
       unreachable: this.tunnel.unreachable,
       storeEndpoints: this.#storeEndpoints,
+      pausesOf: (all) =>
+        this.pauses.plan({
+          view,
+          replacements: replacementsOf(view),
+          attachments: all,
+          unreachable: this.tunnel.unreachable,
+          nowMs: Date.now(),
+        }),
     });
   }
 

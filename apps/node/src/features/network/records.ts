@@ -81,6 +81,8 @@ const attachment = fields({
   ipv6Ports: v.exactOptional(v.array(fields({ ip: v.exactOptional(v.string()), ...portRange }))),
   /** The container is active, passes its health checks and is not about to stop. */
   healthy: v.boolean(),
+  /** It has replaced another and listens, but is still not healthy. It may need its clients for that. */
+  listens: v.exactOptional(v.boolean()),
   /** The network that has its default route, if its unit has chosen one. */
   gatewayNetwork: v.exactOptional(v.string()),
   /** The networks that do not connect it with other containers. */

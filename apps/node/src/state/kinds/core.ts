@@ -241,6 +241,8 @@ const schemas = {
     failingStreak: v.exactOptional(v.number()),
     /** It is about to be stopped, so proxies must send it no more requests. */
     leaving: v.exactOptional(v.boolean()),
+    /** It replaces a run that listened on TCP ports, and does not listen yet. */
+    awaitsPorts: v.exactOptional(v.boolean()),
     /**
      * The machine has given up on the unit: it failed although Restart= wants it to run, or keeps
      * turning unhealthy.

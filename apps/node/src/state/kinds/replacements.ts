@@ -9,6 +9,12 @@ const replacement = fields({
   cause: openCode<ReplacementCause>(),
   /** The `startedAt` of the run that is replaced. Any other run is its successor. */
   startedAt: v.number(),
+  /** The TCP ports on which that run listens. */
+  ports: v.exactOptional(v.array(v.number())),
+  /** The names by which other containers reach it. */
+  networks: v.exactOptional(v.array(fields({ name: v.string(), aliases: v.array(v.string()) }))),
+  /** The pod whose address it has. */
+  pod: v.exactOptional(v.string()),
   /** The unit runs on every machine, so only a run on the same machine succeeds it. */
   global: v.exactOptional(v.boolean()),
   /** The template of which an extra instance may serve meanwhile: the unit's own, or its pod's. */

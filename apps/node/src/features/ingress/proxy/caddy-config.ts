@@ -24,6 +24,8 @@ export interface CaddyInput {
   readonly thumbprint: string | undefined;
   /** See {@link hasOnlyHttpChallenges}. */
   readonly onlyHttpChallenges: boolean;
+  /** How long a request waits at a gate. If undefined, none waits; see {@link lacksGates}. */
+  readonly waitMs: number | undefined;
   /** By route name. */
   readonly logins: ReadonlyMap<string, Login>;
   readonly settings: IngressSettings;
@@ -68,9 +70,10 @@ export function bootstrapConfig({ adminSocket }: ProxyPaths): object {
  * Hosts and paths cannot contain placeholders or wildcards: `readIngressRule` refuses them.
  */
 export function caddyConfig(input: CaddyInput): CaddyConfig {
-  const { paths, rules, certificates, thumbprint, settings, traits } = input;
+  const { paths, rules, certificates, thumbprint, settings, traits, waitMs } = input;
   const context: RouteContext = {
     backends: paths.backends,
+    gates: waitMs === undefined ? undefined : { directory: paths.gates, waitMs },
     client: clientAddress(settings, traits.knowsProxies),
     keepsStreams: traits.keepsStreams,
     guarded: rules.filter(isProtected),
@@ -132,6 +135,11 @@ export function hasOnlyHttpChallenges({ apps }: CaddyConfig): boolean {
   const { http, https } = apps?.http?.servers ?? {};
   const answers = (server: object): boolean => JSON.stringify(server).includes(CHALLENGE_TOKEN);
   return http !== undefined && https !== undefined && answers(http) && !answers(https);
+}
+
+/** Tells whether a configuration serves routes but lets no request wait, as up to 0.5.0. */
+export function lacksGates({ apps }: CaddyConfig, { gates }: ProxyPaths): boolean {
+  return apps?.http !== undefined && !JSON.stringify(apps.http).includes(gates);
 }
 
 /** Only the first matching route of a group runs. Its handlers answer, or name the backends' folder. */

@@ -10,6 +10,7 @@ export interface ProxyPaths {
   /** The configuration with which Caddy starts: the admin endpoint and nothing else. */
   readonly bootstrap: string;
   readonly backends: string;
+  readonly gates: string;
   /** Caddy's own directory, mode 0700. */
   readonly home: string;
   readonly adminSocket: string;
@@ -26,6 +27,7 @@ export function proxyPaths(machineId: string): ProxyPaths {
     program: `${shared}/caddy`,
     bootstrap: `${shared}/bootstrap.json`,
     backends: `${shared}/backends`,
+    gates: `${shared}/gates`,
     home,
     adminSocket: `${home}/admin.sock`,
     logs: `/var/log/flotilla-caddy-${machineId}`,

@@ -7,6 +7,8 @@ import type { ClientAddress } from "./client-address.js";
 export interface Forwarding {
   /** The directory of `BackendFiles`. */
   readonly backends: string;
+  /** The directory of `RequestGates`, and the longest wait. Without them, no request waits. */
+  readonly gates: { readonly directory: string; readonly waitMs: number } | undefined;
   readonly client: ClientAddress;
   /** Caddy is 2.7 or newer, and can keep WebSockets open across a reload. */
   readonly keepsStreams: boolean;
@@ -19,10 +21,13 @@ interface ProxyOptions {
   readonly remove?: readonly string[];
 }
 
+/** The most requests that wait in one proxy for the backends of all routes. */
+const WAITING_MAX = 4_096;
+
 /**
  * Older versions close the body after a failed dial, so the retry fails. This placeholder replaces it
- * with a copy in memory, here for bodies below 100 kB. After forward authentication it would destroy
- * the body, because Caddy continues with a copy of the request.
+ * with a copy in memory, here for bodies below 100 kB. After forward authentication or a wait it would
+ * destroy the body, because Caddy continues with a copy of the request.
  */
 export const BUFFER_BODY: object = {
   match: [{ header_regexp: { "Content-Length": { pattern: "^[1-9][0-9]{0,4}$" } } }],
@@ -43,12 +48,44 @@ export function redirectTo(location: string, status = 308): object {
 /** Returns routes that proxy to the backends in the folder that the variable `route` names. */
 export function forward(shared: Forwarding, rule?: IngressRule): object[] {
   const folder = "{http.vars.route}";
+  const find = rule?.affinity
+    ? stickyLookUp(shared, folder, rule)
+    : lookUp(shared, folder, "backends");
+  const send = {
+    match: [found("backends")],
+    handle: [proxy(shared, "backends", protocolOf(rule))],
+  };
+  const refuse = respond(503, "No healthy backend serves this route.\n");
   return [
-    ...(rule?.affinity ? stickyLookUp(shared, folder, rule) : lookUp(shared, folder, "backends")),
+    ...find,
     ...(rule?.forwardAuth ? [] : [BUFFER_BODY]),
-    { match: [found("backends")], handle: [proxy(shared, "backends", protocolOf(rule))] },
-    { handle: [respond(503, "No healthy backend serves this route.\n")] },
+    send,
+    { handle: [...afterWaiting(shared, folder, [...find, send]), refuse] },
   ];
+}
+
+/**
+ * Returns handlers that keep a request in Caddy while a folder has a gate, and then run `routes`.
+ *
+ * Caddy's retries cannot do this: they never look for other backends, a reload aborts them, and older
+ * versions lose a large body. So Caddy sends the gate a request without the body, as it does for
+ * forward authentication. That always ends with an error; see `RequestGates`.
+ */
+export function afterWaiting({ gates }: Forwarding, folder: string, routes: object[]): object[] {
+  if (gates === undefined) return [];
+  const wait = {
+    handler: "reverse_proxy",
+    upstreams: [{ dial: `unix/${gates.directory}/${folder}`, max_requests: WAITING_MAX }],
+    rewrite: { method: "GET", uri: "/flotilla-gate?" },
+    headers: { request: { delete: ["Authorization", "Cookie"] } },
+    transport: {
+      protocol: "http",
+      keep_alive: { enabled: false },
+      // This ends the wait if the daemon hangs.
+      response_header_timeout: `${gates.waitMs}ms`,
+    },
+  };
+  return [{ handler: "subroute", routes: [{ handle: [wait] }], errors: { routes } }];
 }
 
 /** Returns routes that find backends as `BackendFiles` describes, and store them in a variable. */

@@ -3,7 +3,7 @@ import { chmod, rm, symlink, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { INGRESS_UNIT, type IngressBackend } from "@flotilla/client";
+import { INGRESS_UNIT } from "@flotilla/client";
 import { messageOf } from "@flotilla/internal";
 import type { KeyValue } from "@flotilla/kv";
 import type { PreparationHook, Supervisor } from "@flotilla/supervisor";
@@ -13,21 +13,24 @@ import { PassLoop } from "../../../pass-loop.js";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import type { RegistryKeys } from "../../../state/keys.js";
 import { encodeRecord, type Records } from "../../../state/records.js";
+import { WaitDeadlines } from "../../network/index.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { ACCESS_LOG } from "../logs/log-files.js";
 import { loggerNames } from "../logs/serving-projects.js";
-import { covers, isProtected } from "../protection.js";
+import { isProtected } from "../protection.js";
 import { PROXY_SETTINGS } from "../records.js";
-import { isRevoked, servedRule } from "../revoked-routes.js";
+import { servedRule } from "../revoked-routes.js";
 import { type Route, routeName, rulesByHost } from "../route-table.js";
 import { routesDigest } from "../routes-digest.js";
-import { authFolder, BackendFiles, makeReadable, routeFolder } from "./backend-files.js";
+import { BackendFiles, makeReadable } from "./backend-files.js";
+import { planBackends } from "./backend-plan.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
-import { bootstrapConfig, caddyConfig, hasOnlyHttpChallenges } from "./caddy-config.js";
+import { bootstrapConfig, caddyConfig, hasOnlyHttpChallenges, lacksGates } from "./caddy-config.js";
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
 import { KeyCache } from "./key-cache.js";
-import { LoginCache, loginIdOf, withCheckedUsers, withLoadedUsers } from "./logins.js";
+import { LoginCache, loginIdOf, withCheckedUsers } from "./logins.js";
 import { type Publisher, publishedPortProblem } from "./published-ports.js";
+import { RequestGates } from "./request-gates.js";
 
 /** The parts of the daemon that {@link MachineProxy} uses. */
 export interface MachineProxyOptions {
@@ -41,6 +44,8 @@ export interface MachineProxyOptions {
   /** Listen addresses, `[IP]:PORT`. */
   readonly http: string;
   readonly https: string;
+  /** How long requests wait for a backend that is being replaced. */
+  readonly waitMs: number;
   /** Decrypts a private key or a secret, or gets it from a manager. */
   readonly fetchKey: (id: string, signal: AbortSignal) => Promise<Uint8Array>;
   /** Notices a dead machine before its lease expires. Absent if container networks are off. */
@@ -74,6 +79,8 @@ interface Session extends CaddyTraits {
    * this stays until the cluster fails to get a certificate.
    */
   onlyHttpChallenges: boolean;
+  /** For the same reason, this stays until a route changes or its backend is replaced. */
+  withoutGates: boolean;
 }
 
 const RETRY_MS = 2_000;
@@ -89,6 +96,8 @@ export class MachineProxy {
   readonly #options: MachineProxyOptions;
   readonly #paths: ProxyPaths;
   readonly #files: BackendFiles;
+  readonly #gates: RequestGates;
+  readonly #deadlines: WaitDeadlines;
   readonly #keyCache: KeyCache;
   readonly #logins: LoginCache;
   readonly #closing = new AbortController();
@@ -104,6 +113,8 @@ export class MachineProxy {
     this.#paths = proxyPaths(options.machineId);
     const offset = Number.parseInt(options.machineId.slice(0, 6), 16) || 0;
     this.#files = new BackendFiles(this.#paths.backends, offset);
+    this.#gates = new RequestGates(this.#paths.gates);
+    this.#deadlines = new WaitDeadlines(options.waitMs);
     this.#keyCache = new KeyCache((id) => options.fetchKey(id, this.#closing.signal));
     this.#logins = new LoginCache((id) => options.fetchKey(id, this.#closing.signal));
     this.hook = {
@@ -154,10 +165,12 @@ export class MachineProxy {
   async close(): Promise<void> {
     this.#closing.abort();
     await Promise.all(this.#loops.map((loop) => loop[Symbol.asyncDispose]()));
+    this.#gates.releaseAll();
   }
 
   async #prepare(): Promise<undefined> {
     const { shared, program, bootstrap } = this.#paths;
+    this.#gates.releaseAll();
     await rm(shared, { recursive: true, force: true });
     await makeReadable(shared);
     await symlink(this.#options.program, program);
@@ -169,40 +182,25 @@ export class MachineProxy {
   async #updateBackends(): Promise<void> {
     if (this.#pid === 0) return;
     const { view, routes, network } = this.#options;
-    const usable = (backends: readonly IngressBackend[]): string[] => {
-      const healthy = backends.filter((backend) => backend.healthy);
-      const reachable = healthy.filter(({ machine }) => !network?.unreachable.has(machine));
-      // If none seems reachable, the probes may be wrong.
-      return (reachable.length > 0 ? reachable : healthy).flatMap(({ address }) => address ?? []);
-    };
-    const all = routes.table().routes;
-    // While Caddy cannot be configured, it would accept replaced passwords, and give a new protected
-    // route's requests to a wider route.
-    const loaded = this.#problem && this.#session?.loaded;
-    const missing = all.filter(
-      ({ rule }) => isProtected(rule) && loaded?.includes(routeFolder(rule)) === false,
-    );
-    const served = this.#problem ? undefined : this.#session?.served;
-    const folders = new Map<string, string[]>();
-    for (const route of all) {
-      const { rule } = route;
-      const login = loginIdOf(view, withCheckedUsers(view, route, served).rule);
-      const lacksUsers = login === undefined || loaded?.includes(login) === false;
-      const isClosed =
-        isRevoked(view, rule) ||
-        (rule.basicAuth !== undefined && lacksUsers) ||
-        missing.some((other) => covers(rule, other.rule));
-      const addresses = isClosed ? [] : usable(routes.backends(route));
-      folders.set(routeFolder(rule), addresses);
-
-      // Caddy reads the folder of the earlier users until it has loaded the new ones.
-      const outgoing = withLoadedUsers(route, served);
-      if (outgoing) folders.set(routeFolder(outgoing), addresses);
-
-      const auth = rule.forwardAuth;
-      if (auth) folders.set(authFolder(auth), usable(routes.authBackends(auth)));
+    const { folders, awaited } = planBackends({
+      view,
+      routes,
+      unreachable: network?.unreachable,
+      loaded: this.#problem && this.#session?.loaded,
+      served: this.#problem ? undefined : this.#session?.served,
+    });
+    const gated = new Set(this.#deadlines.update(awaited, performance.now()).keys());
+    if (gated.size > 0 && this.#session?.withoutGates) {
+      this.#session.withoutGates = false;
+      this.#loops[1]?.wake();
     }
-    await this.#files.update(folders);
+
+    try {
+      await this.#gates.add(gated);
+    } finally {
+      await this.#files.update(folders);
+      this.#gates.keepOnly(gated);
+    }
   }
 
   async #configure(lease: () => bigint | undefined): Promise<void> {
@@ -249,6 +247,7 @@ export class MachineProxy {
     session.onlyHttpChallenges &&= secure.every(
       ([host]) => view.records.ingressCertificate.get(host)?.value.failure === undefined,
     );
+    session.withoutGates &&= digest === (session.routes ?? digest);
     const config = caddyConfig({
       paths: this.#paths,
       http,
@@ -261,6 +260,7 @@ export class MachineProxy {
       certificates: pairs,
       thumbprint,
       onlyHttpChallenges: session.onlyHttpChallenges,
+      waitMs: session.withoutGates ? undefined : this.#options.waitMs,
       logins: new Map(
         ids.flatMap(([name, id = ""]) => (logins.has(id) ? [[name, logins.get(id)!]] : [])),
       ),
@@ -301,6 +301,7 @@ export class MachineProxy {
       listening: addressesOf(running),
       loaded: JSON.stringify(running),
       onlyHttpChallenges: hasOnlyHttpChallenges(running),
+      withoutGates: lacksGates(running, this.#paths),
     };
   }
 

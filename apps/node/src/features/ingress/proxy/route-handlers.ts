@@ -3,6 +3,7 @@ import { hostCovers } from "../protection.js";
 import { routeName } from "../route-table.js";
 import { authFolder, routeFolder } from "./backend-files.js";
 import {
+  afterWaiting,
   BUFFER_BODY,
   type Forwarding,
   forward,
@@ -148,11 +149,15 @@ function askService(auth: IngressForwardAuth, context: RouteContext): object[] {
     ],
   };
   const down = respond(503, "The authentication service is not available.\n");
+  const find = lookUp(context, authFolder(auth), "auth");
+  const isMissing = [{ not: [found("auth")] }];
+  const wait = afterWaiting(context, authFolder(auth), find);
   return [
-    ...lookUp(context, authFolder(auth), "auth"),
-    { match: [{ not: [found("auth")] }], handle: [down] },
+    ...find,
+    ...(wait.length > 0 ? [BUFFER_BODY, { match: isMissing, handle: wait }] : []),
+    { match: isMissing, handle: [down] },
     ...(headers.length > 0 ? [keepAcrossProxy(headers)] : []),
-    BUFFER_BODY,
+    ...(wait.length > 0 ? [] : [BUFFER_BODY]),
     { handle: [ask] },
   ];
 }

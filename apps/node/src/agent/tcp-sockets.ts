@@ -1,0 +1,60 @@
+// Reads the TCP sockets of a process's network namespace. One that has exited has none.
+import { readFile } from "node:fs/promises";
+
+/** The local address, the local port and the state in a line of /proc/net/tcp. */
+const SOCKET = /^ *\d+: (\w+):(\w+) \S+ (\w+)/gm;
+const LISTEN = "0A";
+/** ESTABLISHED, and CLOSE_WAIT, in which the client may still wait for its response. */
+const OPEN = ["01", "08"];
+/** 127.0.0.0/8, also mapped to IPv6, and ::1. Each group of four bytes is little-endian. */
+const LOOPBACK = /^(?:0{16}FFFF0000)?\w{6}7F$|^0{24}01000000$/;
+
+interface TcpSocket {
+  readonly port: number;
+  readonly state: string;
+  readonly isLoopback: boolean;
+}
+
+/** Counts the connections that were accepted so far. */
+export async function acceptedConnections(pid: number): Promise<number> {
+  return await tcpCounter(pid, "PassiveOpens");
+}
+
+/** Tells whether a connection to a listening port is open. */
+export async function hasClients(pid: number): Promise<boolean> {
+  // The kernel walks the sockets of the whole host for a listing, so the counter is read first.
+  if ((await tcpCounter(pid, "CurrEstab")) === 0) return false;
+  const sockets = await socketsOf(pid);
+  const listening = new Set(sockets.flatMap(({ port, state }) => (state === LISTEN ? port : [])));
+  return sockets.some(({ port, state }) => OPEN.includes(state) && listening.has(port));
+}
+
+/** Returns the listening ports in ascending order. Those on loopback count only with `withLoopback`. */
+export async function listeningPorts(
+  pid: number,
+  { withLoopback = false }: { readonly withLoopback?: boolean } = {},
+): Promise<number[]> {
+  const listeners = (await socketsOf(pid)).filter(
+    ({ state, isLoopback }) => state === LISTEN && (withLoopback || !isLoopback),
+  );
+  return [...new Set(listeners.map(({ port }) => port))].sort((a, b) => a - b);
+}
+
+async function socketsOf(pid: number): Promise<TcpSocket[]> {
+  const text = `${await read(pid, "tcp")}${await read(pid, "tcp6")}`;
+  return [...text.matchAll(SOCKET)].map(([, address = "", port = "", state = ""]) => ({
+    port: Number.parseInt(port, 16),
+    state,
+    isLoopback: LOOPBACK.test(address),
+  }));
+}
+
+async function tcpCounter(pid: number, name: string): Promise<number> {
+  const lines = (await read(pid, "snmp")).match(/^Tcp:.*/gm) ?? [];
+  const [names = [], values = []] = lines.map((line) => line.split(" "));
+  return Number(values[names.indexOf(name)] ?? 0);
+}
+
+function read(pid: number, file: string): Promise<string> {
+  return readFile(`/proc/${pid}/net/${file}`, "utf8").catch(() => "");
+}
