@@ -66,8 +66,8 @@ describe("flotilla against a cluster", () => {
     expect(services).toMatch(/^SERVICE\t+ADDRESS\t+INSTANCE\nweb\t+127\.0\.0\.1:8080\t+\S+\n$/);
     writeFileSync(path, content("new"));
     const submitted = await flotilla("submit", "--replace", path);
-    expect(submitted).toMatchObject({ code: 0, stdout: "" });
-    expect(submitted.stderr).toMatch(/differs from .*; use start --replace to apply the file\n$/);
+    expect(submitted).toMatchObject({ code: 1, stdout: "" });
+    expect(submitted.stderr).toMatch(/differs from .*\n.*use start --replace to apply the file\n$/);
     expect(await flotilla("start", "--replace", path)).toMatchObject({
       code: 0,
       stderr: expect.stringMatching(

@@ -1,6 +1,7 @@
 import {
   isActiveRollout,
   type JournalLine,
+  type PutRollout,
   type RolloutInfo,
   type RolloutRevision,
 } from "@flotilla/client";
@@ -12,10 +13,15 @@ import { formatOption, withFormat } from "../output/format-option.js";
 import { machineLegends } from "../output/machine-names.js";
 import { table } from "../output/table.js";
 import { spanOption } from "../span-option.js";
+import { singleDrafts, warnOfIdleLinks } from "../units/idle-links.js";
+import { withOutcomes } from "../units/outcome.js";
 import { podPathOf } from "../units/pod-arguments.js";
+import { refuseFolderMember } from "../units/unapplied-edit.js";
 import { unitArgument } from "../units/unit-argument.js";
 import { readDeployedFile } from "../units/unit-source.js";
 import { poll, type WaitOptions } from "../units/wait.js";
+import { applyFolder } from "./folder/apply.js";
+import { folderArgument } from "./folder/argument.js";
 import { blocking, type GivenWaitOptions, waiting, waitOptions } from "./wait-options.js";
 
 interface DeployOptions extends GivenWaitOptions {
@@ -35,7 +41,7 @@ interface RollbackOptions extends GivenWaitOptions {
 /** Adds `deploy`, `promote` and `rollback`, the commands for rolling updates. */
 export function addRollouts(program: Command, context: (command: Command) => Context): void {
   blocking(program.command("deploy <file>"))
-    .description("roll out a new file to a unit or to all instances of a template")
+    .description("roll out a new file to a unit or a template's instances, or a folder's changes")
     .option("--at-once <n>", "maximum number of units to update concurrently", "1")
     .option(
       "--healthy <span>",
@@ -141,6 +147,9 @@ function historyText(revisions: readonly RolloutRevision[]): string {
 }
 
 async function deploy(context: Context, file: string, options: DeployOptions): Promise<void> {
+  const folder = await folderArgument(context.api, "deploy", [file]);
+  if (folder !== undefined) return deployFolder(context, folder, options);
+
   const unit = unitArgument(podPathOf(file) ?? file);
   const content = readDeployedFile(unit);
   if (content === undefined) {
@@ -149,15 +158,53 @@ async function deploy(context: Context, file: string, options: DeployOptions): P
       hint: "give the path of the new unit file",
     });
   }
-  const rollout = await context.api.putRollout(unit.name.name, {
-    content,
+  const strategy = strategyOf(options);
+  refuseFolderMember(await context.api.findUnit(unit.name.name));
+  await warnOfIdleLinks(context, singleDrafts(unit, content));
+  await rollOut(context, unit.name.name, { content, ...strategy }, options);
+}
+
+/** Gives each changed unit of a folder a rollout of its own, in the order of their start. */
+function deployFolder(context: Context, folder: string, options: DeployOptions): Promise<void> {
+  const strategy = strategyOf(options);
+  if (strategy.canaries !== 0 || strategy.atOnce !== 1 || strategy.surge) {
+    throw new CliError("--at-once, --canary and --start-first do not apply to a folder", {
+      hint: "a folder's units are updated one at a time",
+      exitCode: 2,
+    });
+  }
+
+  // The list of outcomes must be the only document.
+  const { output } = context;
+  const quiet = { ...context, output: output.writingBy((text) => output.say(text)) };
+  return withOutcomes(context, (own) =>
+    applyFolder(own, folder, {
+      ...waitOptions(options),
+      verb: "deploy",
+      replace: true,
+      rollOut: (name, content) => rollOut(quiet, name, { content, ...strategy }, options),
+    }),
+  );
+}
+
+function strategyOf(options: DeployOptions): Omit<PutRollout, "content"> {
+  return {
     atOnce: numberOption("--at-once", options.atOnce, 1),
     healthyMs: spanOption("--healthy", options.healthy),
     deadlineMs: spanOption("--deadline", options.deadline),
     canaries: numberOption("--canary", options.canary),
     revert: options.revert,
     ...(options.startFirst && { surge: true }),
-  });
+  };
+}
+
+async function rollOut(
+  context: Context,
+  name: string,
+  request: PutRollout,
+  options: DeployOptions,
+): Promise<void> {
+  const rollout = await context.api.putRollout(name, request);
   for (const warning of rollout.warnings ?? []) context.warn(warning);
   const { block, ...wait } = waitOptions(options);
   if (block) await follow(context, rollout, { backwards: false, ...wait });

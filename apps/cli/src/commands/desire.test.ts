@@ -69,8 +69,12 @@ it("replaces a running unit's file only on start", async () => {
   const options = { block: false, replace: true };
   await raiseState(context, [file], "inactive", { ...options, verb: "submit" });
   expect(put).toHaveBeenLastCalledWith("web.service", { desired: "launched" });
-  expect(printed).toEqual([
-    `WARNING: unit web.service in the cluster differs from ${file}; use start --replace to apply the file`,
+  expect(printed).toEqual([]);
+  expect(context.failures).toMatchObject([
+    {
+      message: `unit web.service in the cluster differs from ${file}, which was not applied`,
+      hint: "use start --replace to apply the file",
+    },
   ]);
   await raiseState(context, [file], "launched", { ...options, verb: "start" });
   expect(put.mock.lastCall?.[1].content).toContain("/bin/new");

@@ -1,17 +1,10 @@
-import { basename, dirname } from "node:path";
-import {
-  type DesiredState,
-  type PutUnit,
-  splitPins,
-  type UnitDetail,
-  type UnitInfo,
-} from "@flotilla/client";
-import { serviceNameOf } from "@flotilla/units";
+import type { DesiredState, PutUnit, UnitDetail, UnitInfo } from "@flotilla/client";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
+import type { Draft } from "../folder/draft.js";
 import { attemptAll } from "../units/attempt-all.js";
+import { singleDrafts, warnOfIdleLinks } from "../units/idle-links.js";
 import { instanceContent } from "../units/instance-content.js";
-import { dropInsOf, isIncluded } from "../units/local-drop-ins.js";
 import {
   attempt,
   placeOf,
@@ -22,13 +15,9 @@ import {
 import { podsFirst, withTheirContainers } from "../units/pod-arguments.js";
 import { podFileOf } from "../units/pod-files.js";
 import { isStartedByOther, takeOver } from "../units/take-over.js";
+import { isSameFile, unappliedEdit } from "../units/unapplied-edit.js";
 import { type UnitArgument, unitArgument } from "../units/unit-argument.js";
-import {
-  dropInOwner,
-  hasContainerSection,
-  isContainerPath,
-  readUnitFile,
-} from "../units/unit-source.js";
+import { isContainerPath, readTemplateFile, readUnitFile } from "../units/unit-source.js";
 import {
   shareBefore,
   untilEverywhere,
@@ -36,6 +25,8 @@ import {
   untilStopped,
   type WaitOptions,
 } from "../units/wait.js";
+import { companionsOf } from "./folder/companions.js";
+import { folderOf } from "./folder/deployed.js";
 import { reportStarts } from "./report-starts.js";
 
 export interface DesireOptions extends WaitOptions {
@@ -46,6 +37,12 @@ export interface DesireOptions extends WaitOptions {
   readonly verb: string;
 }
 
+interface PutOptions {
+  readonly replace: boolean;
+  /** Collects the files of the units, whose dependencies are checked once all are in the cluster. */
+  readonly files: Draft[];
+}
+
 /** `submit`, `load` and `start`: creates units that are missing, and sets their desired state. */
 export async function raiseState(
   context: UnitContext,
@@ -54,14 +51,19 @@ export async function raiseState(
   options: DesireOptions & { readonly replace: boolean },
 ): Promise<void> {
   const { first, containers } = await podsFirst(context.api, args, options.replace);
+  const putting: PutOptions = { replace: options.replace, files: [] };
   const units = await attemptAll(context, first, (own, argument) =>
     desired === "launched" && argument.name.isTemplate && isContainerPath(argument.path)
-      ? putFirstInstance(own, argument, options)
-      : put(own, argument, desired, options),
+      ? putFirstInstance(own, argument, putting)
+      : put(own, argument, desired, putting),
   );
   units.push(
-    ...(await attemptAll(context, containers, (own, one) => put(own, one, desired, options))),
+    ...(await attemptAll(context, containers, (own, one) => put(own, one, desired, putting))),
   );
+  await warnOfIdleLinks(context, putting.files, { onlyHandlers: desired === "inactive" });
+
+  const companions = desired === "launched" ? await companionsOf(context, units, "start") : [];
+  for (const name of companions) units.push((await context.api.put(name, { desired })).unit);
   await report(context, await withTheirContainers(context.api, units), desired, options);
 }
 
@@ -75,13 +77,23 @@ export async function lowerState(
   desired: DesiredState,
   options: DesireOptions,
 ): Promise<void> {
-  const units = await attemptAll(context, args, (own, { name: { name } }) =>
-    take(own, name, desired, options),
-  );
+  const units = await takeAll(context, args, desired, options);
+  const companions = desired === "loaded" ? await companionsOf(context, units, "stop") : [];
+  units.push(...(await takeAll(context, companions, desired, options)));
   const done = await report(context, units, desired, options);
   if (done.length === 0) return;
   const did = desired === "loaded" ? "stopped" : "unloaded";
   context.warn(`Successfully ${did} units [${done.join(" ")}].`);
+}
+
+/** Lowers the desired state of units, without waiting for them. */
+export function takeAll(
+  context: UnitContext,
+  args: readonly string[],
+  desired: DesiredState,
+  options: DesireOptions,
+): Promise<UnitInfo[]> {
+  return attemptAll(context, args, (own, { name: { name } }) => take(own, name, desired, options));
 }
 
 async function take(
@@ -122,13 +134,14 @@ export async function warnUnknown({ warn, outcomes }: UnitContext, name: string)
 }
 
 async function put(
-  context: Context,
+  context: UnitContext,
   unit: UnitArgument,
   desired: DesiredState,
-  options: { readonly replace: boolean },
+  options: PutOptions,
 ): Promise<UnitInfo> {
   const { name } = unit.name;
-  const { body, known } = await putRequest(context, unit, desired, options);
+  const { body, known, unapplied } = await putRequest(context, unit, desired, options);
+  if (unapplied !== undefined) context.failures.push(unapplied);
   if (options.replace && known !== undefined && known.content === body.content) {
     await context.output.say(`Found same Unit(${name}) in Registry, nothing to do\n`);
   }
@@ -136,14 +149,16 @@ async function put(
   if (known?.current === "launched" && replaces && body.desired === "launched") {
     context.warn(`unit ${name} is running and will be restarted with the new content`);
   }
-  return printWarnings(context, await context.api.put(name, body));
+  const result = await context.api.put(name, body);
+  options.files.push(...singleDrafts(unit, body.content ?? known?.content ?? ""));
+  return printWarnings(context, result);
 }
 
 /** `start web@.container` or `web@.pod` submits the template and starts its first instance. */
 async function putFirstInstance(
-  context: Context,
+  context: UnitContext,
   template: UnitArgument,
-  options: { readonly replace: boolean },
+  options: PutOptions,
 ): Promise<UnitInfo> {
   const { body } = await putRequest(context, template, "inactive", options);
   const { name, prefix } = template.name;
@@ -159,6 +174,14 @@ async function putFirstInstance(
 const VERBS = { inactive: "submit", loaded: "load", launched: "start" } as const;
 const STATES = Object.keys(VERBS);
 
+/** A request for a unit, and the cluster's version of that. */
+export interface PutRequest {
+  readonly body: PutUnit;
+  readonly known: UnitDetail | undefined;
+  /** The error to end with, because the request leaves out an edit of the local files. */
+  readonly unapplied?: CliError | undefined;
+}
+
 /**
  * Builds the request for `submit`, `load` or `start`. As in fleetctl, the content comes from the
  * local file, else the cluster's template, else a local template.
@@ -167,49 +190,48 @@ const STATES = Object.keys(VERBS);
  * the unit's desired state is not higher than the requested one. So `submit` never restarts a unit.
  */
 export async function putRequest(
-  { api, warn }: Context,
+  context: Context,
   unit: UnitArgument,
   desired: DesiredState,
   { replace }: { readonly replace: boolean },
-): Promise<{ readonly body: PutUnit; readonly known: UnitDetail | undefined }> {
-  const { name } = unit.name;
-  const known = await api.findUnit(name);
-  // Submitting an existing unit must not stop it.
-  const wanted = desired === "inactive" && known !== undefined ? known.desired : desired;
+): Promise<PutRequest> {
+  const known = await context.api.findUnit(unit.name.name);
   const file = readUnitFile(unit);
-  const isBusy = STATES.indexOf(known?.desired ?? "inactive") > STATES.indexOf(desired);
-  const isSame = known !== undefined && file !== undefined && isSameFile(known.content, file);
-  // A container in a pod is changed only through the pod's file.
-  if (known?.pod !== undefined && (isSame || replace) && podFileOf(file ?? "")) {
-    return { body: { desired: wanted }, known };
-  }
-  const takesFile = known === undefined || isSame || (replace && !isBusy);
-  if (file !== undefined && takesFile) {
-    // An unchanged file keeps its pins: only `deploy` looks for a tag that has moved.
-    return { body: { content: isSame ? known.content : file, desired: wanted, replace }, known };
-  }
   if (known === undefined) {
-    return { body: { content: await instanceContent(api, unit), desired: wanted }, known };
+    if (file === undefined) return newInstanceRequest(context, unit, desired);
+    return { body: { content: file, desired, replace }, known };
   }
-  if (file !== undefined) {
-    const how = isBusy ? `${VERBS[known.desired]} --replace` : "--replace";
-    warn(
-      `WARNING: unit ${name} in the cluster differs from ${unit.path}; use ${how} to apply the file`,
-    );
-  } else {
-    // Shared drop-ins, such as a template's, say nothing about this unit in particular.
-    const unused = dropInsOf(dropInOwner(unit, hasContainerSection(known.content))).find(
-      (path) =>
-        serviceNameOf(basename(dirname(path), ".d")) === name && !isIncluded(known.content, path),
-    );
-    if (unused !== undefined)
-      warn(`WARNING: ${unused} is not applied: no unit file lies beside it`);
+
+  // Submitting an existing unit must not stop it.
+  const wanted = desired === "inactive" ? known.desired : desired;
+  const isBusy = STATES.indexOf(known.desired) > STATES.indexOf(desired);
+  if (file !== undefined && folderOf(known) === undefined) {
+    const isSame = isSameFile(known, file);
+    // A container in a pod is changed only through the pod's file.
+    if (known.pod !== undefined && (isSame || replace) && podFileOf(file)) {
+      return { body: { desired: wanted }, known };
+    }
+    if (isSame || (replace && !isBusy)) {
+      // An unchanged file keeps its pins: only `deploy` looks for a tag that has moved.
+      return { body: { content: isSame ? known.content : file, desired: wanted, replace }, known };
+    }
   }
-  return { body: { desired: wanted }, known };
+
+  const fix = isBusy ? `${VERBS[known.desired]} --replace` : "--replace";
+  const unapplied = await unappliedEdit(context, unit, known, fix);
+  return { body: { desired: wanted }, known, unapplied };
 }
 
-function isSameFile(stored: string, local: string): boolean {
-  return stored === local || splitPins(stored).source === local;
+async function newInstanceRequest(
+  context: Context,
+  unit: UnitArgument,
+  desired: DesiredState,
+): Promise<PutRequest> {
+  const body = { content: await instanceContent(context.api, unit), desired };
+  const hasLocalTemplate = readTemplateFile(unit) !== undefined;
+  const stored = hasLocalTemplate ? await context.api.findUnit(unit.name.template!) : undefined;
+  const unapplied = stored && (await unappliedEdit(context, unit, stored));
+  return { body, known: undefined, unapplied };
 }
 
 function printWarnings(

@@ -13,9 +13,13 @@ import { numberOption } from "../number-option.js";
 import { formatOption } from "../output/format-option.js";
 import { type MachineNamer, machineNames } from "../output/machine-names.js";
 import { getMachine } from "../ssh/find-machine.js";
+import { singleDrafts, warnOfIdleLinks } from "../units/idle-links.js";
+import { refuseFolderMember } from "../units/unapplied-edit.js";
 import { unitArgument } from "../units/unit-argument.js";
 import { readDeployedFile } from "../units/unit-source.js";
 import { putRequest } from "./desire.js";
+import { folderArgument } from "./folder/argument.js";
+import { planFolder } from "./folder/plan.js";
 import { instancesToScale } from "./scale.js";
 
 const UNIT_VERBS = ["submit", "load", "start", "stop", "unload"] as const;
@@ -41,7 +45,7 @@ export function addPlan(program: Command, context: (command: Command) => Context
     .command("plan")
     .description("show what a command would change and why, without running it")
     .addArgument(new Argument("<verb>", "the command to simulate").choices(VERBS))
-    .argument("[names...]", "the command's units, files or machines")
+    .argument("[names...]", "the command's units, files, folder or machines")
     .option("--replace", "simulate --replace of submit, load or start", false)
     .option("--at-most <n>", "simulate --at-most of rebalance", "10")
     .addOption(formatOption())
@@ -60,6 +64,13 @@ async function plan(
   if (verb !== "rebalance" && names.length === 0) {
     throw new CliError(`plan ${verb} requires at least one name`, { exitCode: 2 });
   }
+  const namesUnits = verb !== "rebalance" && !MACHINE_VERBS.some((other) => other === verb);
+  const folder = namesUnits ? await folderArgument(context.api, verb, names) : undefined;
+  if (folder !== undefined) {
+    const { request, result } = await planFolder(context, verb, folder, options);
+    return context.output.show(result, () => planText(context, request, result));
+  }
+
   const request = await requestOf(context, verb, names, options);
   await context.output.show(await context.api.plan(request), (result) =>
     planText(context, request, result),
@@ -84,6 +95,7 @@ async function requestOf(
       const unit = unitArgument(only(names, verb));
       const content = readDeployedFile(unit);
       if (content === undefined) throw new CliError(`there is no file ${unit.path}`);
+      refuseFolderMember(await context.api.findUnit(unit.name.name));
       return { deploy: { name: unit.name.name, content } };
     }
     case "scale": {
@@ -108,18 +120,34 @@ async function requestOf(
     }
     default: {
       const desired = { submit: "inactive", load: "loaded", start: "launched" } as const;
-      const units = await Promise.all(
-        names.map(async (arg) => {
-          const unit = unitArgument(arg);
-          const { body } = await putRequest(context, unit, desired[verb], options);
-          const { content } = body;
-          const file = content === undefined ? {} : { content };
-          return { name: unit.name.name, desired: body.desired, ...file };
-        }),
-      );
-      return { units };
+      return raises(context, names, desired[verb], options);
     }
   }
+}
+
+/** Mirrors `submit`, `load` and `start`. */
+async function raises(
+  context: Context,
+  names: readonly string[],
+  desired: DesiredState,
+  options: PlanOptions,
+): Promise<PlanRequest> {
+  const requests = await Promise.all(
+    names
+      .map(unitArgument)
+      .map(async (unit) => ({ unit, ...(await putRequest(context, unit, desired, options)) })),
+  );
+  const edit = requests.find(({ unapplied }) => unapplied)?.unapplied;
+  if (edit !== undefined) throw edit;
+
+  const files = requests.flatMap(({ unit, body }) => singleDrafts(unit, body.content ?? ""));
+  await warnOfIdleLinks(context, files, { onlyHandlers: desired === "inactive", planned: desired });
+  const units = requests.map(({ unit, body: { content, desired: state } }) => ({
+    name: unit.name.name,
+    desired: state,
+    ...(content !== undefined && { content }),
+  }));
+  return { units };
 }
 
 /** Mirrors `restart`: loaded units are started, and inactive ones are left alone. */

@@ -6,8 +6,12 @@ import { ignored } from "../global-options.js";
 import { withFormat } from "../output/format-option.js";
 import { type UnitContext, withOutcomes } from "../units/outcome.js";
 import { withoutPatterns } from "../units/selection.js";
+import { reportUnappliedEdits } from "../units/unapplied-edit.js";
 import { lowerState, raiseState } from "./desire.js";
 import { destroy } from "./destroy.js";
+import { applyFolder } from "./folder/apply.js";
+import { folderArgument } from "./folder/argument.js";
+import { destroyFolder, stopFolder } from "./folder/stop.js";
 import { restart } from "./restart.js";
 import { scale } from "./scale.js";
 import { blocking, type GivenWaitOptions, waitOptions } from "./wait-options.js";
@@ -22,7 +26,11 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
       .action((units: string[], options: Options, command: Command) => {
         const { replace } = options;
         const wait = { ...waitOptions(options), replace, verb };
-        return withOutcomes(context(command), (own) => raiseState(own, units, state, wait));
+        return withOutcomes(context(command), async (own) => {
+          const folder = await folderArgument(own.api, verb, units);
+          if (folder === undefined) await raiseState(own, units, state, wait);
+          else await applyFolder(own, folder, wait);
+        });
       });
   };
   /**
@@ -35,9 +43,16 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
     isMeant?: (unit: UnitInfo) => boolean,
   ): void => {
     command.action((units: string[], options: GivenWaitOptions, self: Command) =>
-      withOutcomes(context(self), async (own) =>
-        run(own, await withoutPatterns(own, units, isMeant), options),
-      ),
+      withOutcomes(context(self), async (own) => {
+        const verb = self.name();
+        const folder = await folderArgument(own.api, verb, units);
+        if (folder !== undefined) {
+          const end = verb === "stop" ? stopFolder : destroyFolder;
+          return end(own, folder, { ...waitOptions(options), verb });
+        }
+        await run(own, await withoutPatterns(own, units, isMeant), options);
+        if (verb === "restart" || verb === "reload") await reportUnappliedEdits(own, units);
+      }),
     );
   };
   const take = (verb: string, what: string, state: DesiredState): void =>
@@ -48,11 +63,11 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
     );
   bring("submit", "upload unit files to the cluster", "inactive");
   bring("load", "schedule units to machines without starting them", "loaded");
-  bring("start", "schedule and start units", "launched");
-  take("stop", "stop units; they stay loaded on their machines", "loaded");
+  bring("start", "schedule and start units, or a folder of them", "launched");
+  take("stop", "stop units or a folder; they stay loaded on their machines", "loaded");
   take("unload", "stop units and unschedule them", "inactive");
   change(
-    blocking(ofUnits(program, "destroy").description("remove units from the cluster")),
+    blocking(ofUnits(program, "destroy").description("remove units or a folder from the cluster")),
     (own, units, options) => destroy(own, units, waitOptions(options)),
   );
   change(
@@ -83,6 +98,9 @@ export function addScale(program: Command, context: ContextOf): void {
   withFormat(blocking(program.command("scale <template> <count>")))
     .description("set the number of instances of a template: scale web@ 5")
     .action((template: string, count: string, options: GivenWaitOptions, command: Command) =>
-      withOutcomes(context(command), (own) => scale(own, template, count, waitOptions(options))),
+      withOutcomes(context(command), async (own) => {
+        await scale(own, template, count, waitOptions(options));
+        await reportUnappliedEdits(own, [template]);
+      }),
     );
 }

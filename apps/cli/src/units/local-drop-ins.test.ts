@@ -28,13 +28,14 @@ function folder(files: Record<string, string | null>): (name: string) => UnitArg
 }
 
 async function submitted(unit: UnitArgument, stored: Record<string, string> = {}) {
-  const { context, printed } = contextOf({
+  const { context } = contextOf({
     units: async () => [],
     findUnit: async (name: string) =>
       name in stored ? { name, content: stored[name], desired: "launched" } : undefined,
   });
-  const { content = "" } = (await putRequest(context, unit, "launched", { replace: true })).body;
-  return { content, printed, model: () => modelOf(unit.name.name, content) };
+  const { body, unapplied } = await putRequest(context, unit, "launched", { replace: true });
+  const { content = "" } = body;
+  return { content, unapplied, model: () => modelOf(unit.name.name, content) };
 }
 
 it("applies drop-ins in systemd's order, and leaves out masked and other files", async () => {
@@ -97,10 +98,10 @@ it("gives an instance the drop-ins of its template and its own", async () => {
   expect(() => readDeployedFile(unit("web@"))).toThrow("20.conf applies to only one instance");
 });
 
-it("warns about a drop-in without a unit file", async () => {
+it("reports a drop-in without a unit file", async () => {
   const unit = folder({ "a.service.d/b.conf": sets("B=2") });
-  const { printed } = await submitted(unit("a"), { "a.service": SERVICE });
-  expect(printed.join()).toContain("a.service.d/b.conf is not applied");
+  const { unapplied } = await submitted(unit("a"), { "a.service": SERVICE });
+  expect(unapplied?.message).toContain("a.service.d/b.conf is not applied");
 });
 
 it.each(["\nEnvironment=A=1\n", "[Service]\n[Broken\n"])(

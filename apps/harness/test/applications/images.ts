@@ -14,7 +14,10 @@ const hasImage = (name: string) =>
 const hasProgram = (name: string) => spawnSync("sh", ["-c", `command -v ${name}`]).status === 0;
 
 /** Whether an application's images and programs are installed. If not, it prints the reason. */
-export function isInstalled({ name, images, programs = [] }: Application, ...more: string[]) {
+export function isInstalled(
+  { name, images, programs = [] }: Pick<Application, "name" | "images" | "programs">,
+  ...more: string[]
+) {
   const missing = [
     ...images.filter((image) => !hasImage(image)).map((image) => `the image ${image}`),
     ...["docker-registry", "curl", ...programs, ...more].filter((each) => !hasProgram(each)),

@@ -26,7 +26,7 @@ export class UnitReader {
   info(name: string): UnitInfo | undefined {
     const unit = this.#view.units.get(name)?.value;
     if (unit === undefined) return undefined;
-    const { model, compose, containerName, oneOff } = this.#models.get(name, unit);
+    const { model, compose, folder, containerName, oneOff } = this.#models.get(name, unit);
     const desired = this.#view.desired.get(name)?.value.state ?? "inactive";
     const target = this.#targetOf(name);
     const unplaced = desired === "inactive" ? undefined : this.#unplaced.reason(name);
@@ -51,6 +51,7 @@ export class UnitReader {
       ...(isCompletedJob(run) && { finished: true, finishedAt: run.at }),
       ...(run.type === "succeeded" && run.as === "container" && { exited: true }),
       ...(compose && { compose }),
+      ...(folder && { folder }),
       ...(containerName && { containerName }),
       ...(oneOff && { oneOff }),
       ...(model?.container?.image && { image: model.container.image }),

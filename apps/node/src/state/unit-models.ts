@@ -37,6 +37,8 @@ export interface ParsedUnit {
   readonly containerName?: string;
   /** The Compose service that the unit is a part of. */
   readonly compose?: { readonly project: string; readonly service: string };
+  /** The name of the folder that the unit was started from. */
+  readonly folder?: string;
   /** It is a container of `flotilla run`, `compose run` or `docker run`. */
   readonly isOneOff?: boolean;
   /** Its facts, unless a program has written the file itself. */
@@ -111,6 +113,7 @@ function parseUncached(name: string, content: string): ParsedUnit {
   const labels = model?.container?.labels;
   const isOneOff = labels !== undefined && (isOfDockerRun || ONE_OFF_LABEL in labels);
   const oneOff = importOneOff(description, content);
+  const folder = file.values("X-Folder", "Name").at(-1);
 
   return {
     model,
@@ -120,6 +123,7 @@ function parseUncached(name: string, content: string): ParsedUnit {
     ...(composeSection && { composeSection }),
     ...(project && service && { compose: { project, service } }),
     ...(containerName && { containerName }),
+    ...(folder && { folder }),
     ...(isOneOff && { isOneOff }),
     ...(oneOff && { oneOff }),
   };

@@ -49,6 +49,8 @@ export interface UnitInfo {
   readonly exited?: boolean;
   /** The Compose project and service that the unit belongs to. */
   readonly compose?: { readonly project: string; readonly service: string };
+  /** The name of the folder that it was started from. Absent on older nodes. */
+  readonly folder?: string;
   /** The `container_name` of its Compose service. Absent on older nodes. */
   readonly containerName?: string;
   /** The image of a container unit, as its file names it. Absent on older nodes. */

@@ -38,11 +38,16 @@ export interface ClusterState {
   readonly copy?: CopyRequest | undefined;
   /** Services that get new containers exchange their overrides of 0.5.0 for linked volumes. */
   readonly endsOverrides?: boolean;
+  /** The deployed files by unit name, if `units` does not show them as those of the project. */
+  readonly deployed?: ReadonlyMap<string, string>;
 }
+
+/** A Compose command, or another one whose project has no profiles. */
+export type Caller = Invocation | Pick<Invocation, "context">;
 
 /** Reads the cluster and converts a project. It changes nothing. */
 export async function convertForCluster(
-  invocation: Invocation,
+  invocation: Caller,
   project: Project,
   state: ClusterState,
 ): Promise<ClusterConversion> {
@@ -61,9 +66,11 @@ export async function convertForCluster(
     recordedPaths,
   ] = await Promise.all([
     api.volumes.list(),
-    deployedFiles(api, project.name, units),
+    state.deployed ?? deployedFiles(api, project.name, units),
     hasBinds ? localMachine(context, machines, project.directory) : undefined,
-    project.disabledServices.length > 0 ? loadAllProfiles(invocation) : undefined,
+    project.disabledServices.length > 0 && "command" in invocation
+      ? loadAllProfiles(invocation)
+      : undefined,
     hasBinds ? comingVolumes(api, project.name, state.copy) : undefined,
     subnetSupport(api, project),
     externalRestrictions(api, project),

@@ -4,14 +4,13 @@ import { type Conversion, type ConvertedService, hostPathsOf } from "@flotilla/c
 import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
 import { printable } from "../../../output/printable.js";
-import type { Invocation } from "../invocation.js";
 import type { StoredFiles } from "../stored-files.js";
 import { deploymentsOf } from "../up/pods.js";
 import type { PlannedBind } from "./bind-rows.js";
 import { problemOf, splitPathWarning } from "./check.js";
 import { checkCheckoutWrites } from "./checkouts.js";
 import type { ClusterConversion } from "./cluster-conversion.js";
-import { type ClusterState, convertForCluster } from "./convert.js";
+import { type Caller, type ClusterState, convertForCluster } from "./convert.js";
 import { createVolumes } from "./create-volumes.js";
 import { fetchEligibility } from "./eligibility.js";
 import { failoverWarnings } from "./failover-warnings.js";
@@ -51,7 +50,7 @@ export class ProjectData {
 
   /** Reads the cluster's volumes and the project's stored treatments, and converts the project. */
   static async open(
-    invocation: Invocation,
+    invocation: Caller,
     project: Project,
     state: ClusterState,
   ): Promise<ProjectData> {

@@ -54,7 +54,7 @@ function pathsWrittenByOthers(project: JobSources["project"], job: string): stri
  * Leaves out the `inner` paths below a root, which are another service's data. `touchedAt` is the last
  * change of any inode, which no copying program can set back.
  */
-async function scan(
+export async function scan(
   roots: readonly string[],
   inner: readonly string[],
 ): Promise<{ readonly digest: string; readonly touchedAt: number }> {

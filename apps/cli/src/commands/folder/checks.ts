@@ -1,0 +1,91 @@
+/** The errors and warnings that a folder gets before anything changes. */
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+import type { Client } from "@flotilla/client";
+import { projectOfBindVolume } from "@flotilla/internal/compose";
+import { formatDiagnostic, isQuadletName } from "@flotilla/units";
+import type { Context } from "../../context.js";
+import { CliError } from "../../errors.js";
+import { draftsOf, type Folder } from "../../folder/folder.js";
+import type { Graph } from "../../folder/graph.js";
+import { volumesOf } from "../../folder/groups.js";
+import { printable } from "../../output/printable.js";
+import { warnOfIdleLinks } from "../../units/idle-links.js";
+import { type Deployed, folderOf, SECTION } from "./deployed.js";
+
+/** Prints the warnings about a folder's files, and throws if they have errors. */
+export function reportProblems({ warn }: Context, { directory, units, diagnostics }: Folder): void {
+  const errors = diagnostics.filter(({ severity }) => severity === "error");
+  if (errors.length > 0) {
+    throw new CliError(`cannot load the units of ${directory}`, {
+      code: "bad-unit",
+      details: errors.flatMap((error) => formatDiagnostic(error).split("\n")),
+    });
+  }
+  for (const warning of diagnostics) warn(formatDiagnostic(warning));
+
+  // Podman reads these too. But containers may write there, and must not be able to add a unit.
+  const entries = readdirSync(directory).filter(
+    (entry) => !/^\.|\.(?:wants|requires)$/.test(entry),
+  );
+  for (const path of entries.map((entry) => join(directory, entry)).filter(hasQuadletFiles)) {
+    warn(printable(`warning: the files in ${path} are not read; move them up, or start it too`));
+  }
+  if (units.length > 0) return;
+  throw new CliError(`${directory} has no unit files`, {
+    code: "unknown-unit",
+    hint: "give a directory with files such as web.container or web.service",
+  });
+}
+
+function hasQuadletFiles(path: string): boolean {
+  try {
+    return readdirSync(path).some(isQuadletName);
+  } catch {
+    // It is a file, or a container's private data.
+    return false;
+  }
+}
+
+/** Throws if the folder would take the units, uploads or volumes of another folder or of a project. */
+export async function refuseTakenNames(
+  api: Client,
+  { name, directory }: Folder,
+  namesakes: Deployed,
+): Promise<void> {
+  const projects = await api.projects.list();
+  if (projects.some((project) => project.name === name)) {
+    throw new CliError(`cannot use ${directory}: a Compose project is also named ${name}`, {
+      code: "unit-differs",
+      hint: "rename the directory",
+    });
+  }
+  for (const unit of namesakes.values()) {
+    const owner = unit.compose?.project ?? folderOf(unit);
+    if (owner === undefined) continue;
+    const kind = unit.compose ? "project" : "folder";
+    throw new CliError(`cannot use ${directory}: ${unit.name} belongs to the ${kind} ${owner}`, {
+      code: "unit-differs",
+      hint: `rename its file, or run flotilla destroy ${unit.pod ?? unit.name} first`,
+    });
+  }
+}
+
+/** Names the volumes that the folder's units will no longer mount, as after a new VolumeName=. */
+export function warnOfLeftVolumes({ warn }: Context, folder: Folder, deployed: Deployed): void {
+  const kept = new Set(folder.units.flatMap(draftsOf).flatMap(volumesOf));
+  const before = [...deployed.values()]
+    .filter(({ draft }) => !draft.value(SECTION, "Template"))
+    .flatMap(({ draft }) => volumesOf(draft));
+  for (const volume of new Set(before)) {
+    // The treatment of paths reports their volumes.
+    if (kept.has(volume) || projectOfBindVolume(volume) === folder.name) continue;
+    warn(`warning: the folder no longer mounts volume ${volume}; its data is kept`);
+  }
+}
+
+/** Units outside the folder are not started or placed with it. */
+export function warnOfOutsideLinks(context: Context, { nodes }: Graph): Promise<void> {
+  const settled = new Set(nodes.map(({ name }) => name.name));
+  return warnOfIdleLinks(context, nodes, { settled });
+}

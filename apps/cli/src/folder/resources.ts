@@ -1,0 +1,89 @@
+import { parseBoolean } from "@flotilla/units";
+import { type Draft, type Line, unquoted } from "./draft.js";
+import { type Sources, splitInstance } from "./sources.js";
+
+/** A `.network` or `.volume` file, as one unit uses it. */
+export interface Resource {
+  readonly file: Draft;
+  /** The name in the cluster. */
+  readonly name: string;
+}
+
+type Section = "Network" | "Volume";
+
+/** In Network=, these words have a meaning of their own. */
+const RESERVED = /^(?:default|bridge|host|none|private|pasta|slirp4netns|container|ns)\.network$/;
+
+/**
+ * Finds the file that defines a network or a volume. A unit may name the file, or the result as Podman
+ * calls it. `line` has that `reference`.
+ */
+export function findResource(
+  sources: Sources,
+  section: Section,
+  reference: string,
+  { draft, line }: { readonly draft: Draft; readonly line: Line },
+): Resource | undefined {
+  const suffix = `.${section.toLowerCase()}`;
+  const meant = draft.name.isTemplate ? reference : draft.expand(reference);
+  const [template, given] = splitInstance(meant);
+
+  let namesake: string | undefined;
+  for (const [fileName, file] of sources.resources) {
+    if (!fileName.endsWith(suffix)) continue;
+    const instance = file.name.instance || given || "%i";
+    const stem = fileName.slice(0, -suffix.length).replace(/@.*/, () => `-${instance}`);
+    const chosen = file
+      .value(section, `${section}Name`)
+      ?.replaceAll(/%./g, (specifier) => (specifier === "%i" ? instance : file.expand(specifier)));
+    const inPodman = chosen ?? `systemd-${stem}`;
+    // A unit that is started singly calls it by the file's stem too, and so finds the same data.
+    const name = chosen ?? (RESERVED.test(fileName) ? inPodman : stem);
+    if ([meant, template].includes(fileName) || meant === inPodman) return { file, name };
+    if (meant === name) namesake = fileName;
+  }
+
+  if (namesake !== undefined) {
+    const message = `${meant} is also the name of ${namesake}, which Podman would keep apart from it.`;
+    const hint = `Write ${namesake} to use that, or give that file a ${section}Name=.`;
+    draft.refuse(line, "conflicting-settings", message, hint);
+  }
+  return undefined;
+}
+
+/** Reports the keys of a resource's file that are not `honoured`. Only the `harmless` ones may be ignored. */
+export function checkResourceKeys(
+  file: Draft,
+  section: Section,
+  honoured: readonly string[],
+  harmless: Readonly<Record<string, string>> = {},
+): void {
+  const known = [...honoured, `${section}Name`, "ServiceName", "Label"];
+  for (const line of file.lines(section).filter(({ key }) => !known.includes(key))) {
+    const effect = harmless[line.key];
+    if (effect === undefined) refuseLine(file, line, "Remove it.");
+    else if (parseBoolean(unquoted(line.value)) !== false) ignoreLine(file, line, effect);
+  }
+  for (const line of file.lines("Service").filter(({ key }) => key.startsWith("Exec"))) {
+    refuseLine(file, line, "Move it to a .service file that the containers require.");
+  }
+}
+
+export function refuseLine(file: Draft, line: Line, hint: string): void {
+  file.refuse(line, "unsupported-key", `${line.key}=${line.value} is not supported.`, hint);
+}
+
+export function ignoreLine(file: Draft, line: Line, effect: string): void {
+  file.warn(line, "ignored-key", `${line.key}=${line.value} is ignored: ${effect}.`, "Remove it.");
+}
+
+/** Gives a unit the dependencies of a resource, such as the mount that holds a volume. */
+export function inheritDependencies(draft: Draft, { file }: Resource, sources: Sources): void {
+  for (const { key, value } of file.lines("Unit")) {
+    if (key === "RequiresMountsFor") draft.add("Unit", key, value);
+    if (!["Requires", "BindsTo", "Wants", "After"].includes(key)) continue;
+
+    const units = value.split(/\s+/).filter((word) => !sources.isResource(word));
+    for (const word of units) draft.add("Unit", key, sources.unitOf(file.expand(word)));
+  }
+}

@@ -1,0 +1,2 @@
+CREATE TABLE IF NOT EXISTS orders (item text);
+CREATE OR REPLACE VIEW release AS SELECT 'first' AS name;

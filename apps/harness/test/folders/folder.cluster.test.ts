@@ -1,0 +1,83 @@
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { waitFor } from "@flotilla/test-support";
+import { expect, it } from "vitest";
+import { OneMember } from "../units/one-member.js";
+import { edit, linesOf, writeFolder } from "./support.js";
+
+const one = OneMember.forThisFile();
+const pathOf = (name: string): string => join(one.directory, name);
+
+async function ok(...args: string[]): Promise<string> {
+  const { code, stderr } = await one.flotilla(...args);
+  expect(code, stderr).toBe(0);
+  return stderr;
+}
+
+const job = (script: string): string =>
+  `[Service]\nType=oneshot\nExecStart=/bin/sh -c '${script}'\n`;
+
+it("starts what a target wants, applies an edit only on deploy, and stops its parts", async () => {
+  const log = pathOf("shop.log");
+  const folder = writeFolder(pathOf("shop"), {
+    "shop.target": "[Unit]\nWants=worker.service\n[Install]\nWantedBy=multi-user.target\n",
+    "worker.service": `[Unit]
+PartOf=shop.target
+Requires=migrate.service
+After=migrate.service
+[Service]
+EnvironmentFile=worker.env
+ExecStart=/bin/sh -c 'echo $WORD >>${log}; exec sleep 1000'
+`,
+    "worker.env": "WORD=first\n",
+    "migrate.service": job(`echo migrated >>${log}`),
+    "manual.service": job(`echo manual >>${log}`),
+  });
+  await ok("start", folder);
+  await waitFor("the worker", () => linesOf(log).includes("first"));
+  expect(linesOf(log)).toEqual(["migrated", "first"]);
+
+  edit(`${folder}worker.env`, "first", "second");
+  rmSync(`${folder}manual.service`);
+  expect(await one.flotilla("start", folder)).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/worker.service has changed\n.*manual.service is no longer/),
+  });
+  await ok("deploy", "--healthy=0", folder);
+  await waitFor("the new value", () => linesOf(log).includes("second"));
+  expect(await one.member.api.findUnit("manual.service")).toBeUndefined();
+
+  await ok("stop", "shop.target");
+  const worker = await one.member.api.unit("worker.service");
+  expect(worker).toMatchObject({ desired: "loaded", states: [{ active: "inactive" }] });
+  expect(worker.content).not.toContain("second");
+
+  await ok("destroy", folder);
+  expect(await one.member.api.units()).toEqual([]);
+});
+
+it("runs the handler of a timed job that fails", async () => {
+  const log = pathOf("dump.log");
+  const folder = writeFolder(pathOf("backup"), {
+    "dump.timer": "[Timer]\nOnActiveSec=100ms\nAccuracySec=10ms\n",
+    "dump.service": `[Unit]\nOnFailure=notify@%n.service\n${job(`echo ran >>${log}; exit 1`)}`,
+    "notify@.service": job(`echo %i failed >>${log}`),
+  });
+  await ok("start", folder);
+  await waitFor("the handler", () => linesOf(log).length >= 2);
+  expect(linesOf(log)).toEqual(["ran", "dump.service failed"]);
+});
+
+it("warns of the lines of single units that have no effect", async () => {
+  const folder = writeFolder(pathOf("single"), {
+    "all.target": "[Unit]\nWants=part.service network-online.target\n",
+    "part.service": `[Unit]\nOnFailure=mail@%n.service\n${job("true")}`,
+    "mail@.service": job("true"),
+  });
+  expect(await ok("submit", `${folder}mail@.service`, `${folder}part.service`)).toMatch(
+    /part.service:2:\d+: warning: OnFailure=mail@part.service.service has no effect/,
+  );
+  const warnings = await ok("start", "--no-block", `${folder}all.target`);
+  expect(warnings).toMatch(/all.target:2:\d+: warning: Wants=part.service does not start/);
+  expect(warnings).not.toContain("network-online");
+});
