@@ -2,6 +2,7 @@ import type { IncomingMessage } from "node:http";
 import type { ProjectPaths } from "./api/paths.js";
 import type {
   BackupQuery,
+  DockerWriter,
   ImportDirectory,
   LocalPaths,
   LocalPathsInfo,
@@ -9,6 +10,7 @@ import type {
   MoveResult,
   OwnPaths,
   PathIdentity,
+  PostDockerWriters,
   PostImport,
   PostMove,
   PostRelocation,
@@ -81,6 +83,11 @@ export class VolumeClient {
   /** Identifies a file or directory of a machine. */
   identify(body: MachinePath, options: CallOptions = {}): Promise<PathIdentity> {
     return call(this.#connection, "POST /flotilla/v1/path-identity", { ...options, body });
+  }
+
+  /** Lists the project's containers in a machine's Docker that write to these paths. */
+  dockerWriters(body: PostDockerWriters, options: CallOptions = {}): Promise<DockerWriter[]> {
+    return call(this.#connection, "POST /flotilla/v1/docker-writers", { ...options, body });
   }
 
   /** Lists the files that containers have written to their copies of uploads on a machine. */

@@ -268,7 +268,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
 
   ...refused(`GET /metrics, GET /members, GET /alerts, GET /pools, GET /updates, GET /trust,
     POST /units/:name/move, POST /units/:name/commit, POST /path-identity, POST /volumes/:name/link,
-    POST /volumes/:name/relocate,
+    POST /volumes/:name/relocate, POST /docker-writers,
     POST /volumes/:name/move, POST /volumes/:name/promote, POST /volumes/:name/snapshots,
     GET /volume-snapshots, POST /volume-snapshots/:id/restore, DELETE /volume-snapshots/:id,
     GET /backups, POST /backups, POST /backups/verify, POST /backups/restore,

@@ -189,6 +189,23 @@ export interface LocalPathsInfo extends LocalPaths {
   readonly storedFiles: readonly string[];
 }
 
+/** The capability of machines that can ask their Docker which paths its containers write to. */
+export const DOCKER_WRITERS_CAPABILITY = "docker-writers";
+
+/** The paths of a machine that a project is about to write to. */
+export interface PostDockerWriters {
+  /** The machine's ID. */
+  readonly machine: string;
+  readonly project: string;
+  readonly paths: readonly string[];
+}
+
+/** A running container of Docker, and one of the paths that it writes to. */
+export interface DockerWriter {
+  readonly container: string;
+  readonly path: string;
+}
+
 /** The writable uploads to search on one machine. */
 export interface PostUploadWrites {
   /** The machine's ID. */
@@ -314,6 +331,12 @@ export interface VolumeRoutes {
   "GET /flotilla/v1/projects/:name/paths": { role: "deploy"; gives: ProjectPaths };
   /** Identifies a path of a machine that has the capability `volume-links`. It changes nothing. */
   "POST /flotilla/v1/path-identity": { role: "deploy"; takes: MachinePath; gives: PathIdentity };
+  /** Lists the project's containers in a machine's Docker that write to these paths. It changes nothing. */
+  "POST /flotilla/v1/docker-writers": {
+    role: "deploy";
+    takes: PostDockerWriters;
+    gives: DockerWriter[];
+  };
   /** Lists containers' writes to uploads on a machine that has the capability `local-paths`. It changes nothing. */
   "POST /flotilla/v1/upload-writes": {
     role: "deploy";

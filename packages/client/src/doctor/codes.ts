@@ -43,6 +43,8 @@ export const FINDING_CODES = {
     "path-ties-service": "A path that is used in place keeps a service on one machine.",
     "old-upload-mounted": "A container gets an old upload of a path that was used in place.",
     "writes-in-hidden-copy": "A container has written to a copy of a path that is used in place.",
+    "also-runs-in-docker":
+      "Docker runs a container of a project that Flotilla runs too, and both write data.",
     "volume-missing": "A volume's directory is gone.",
     "volume-orphaned": "No unit uses a volume.",
     "volume-move-failed": "A move was abandoned within the last hour.",

@@ -1,6 +1,7 @@
 // A path in place is a linked volume, which the feature `volumes` mounts. This feature reports a project's
 // treatments and edits to `up`, and keeps the overrides of 0.5.0 working.
 import { join } from "node:path";
+import { DOCKER_WRITERS_CAPABILITY } from "@flotilla/client";
 import { deleteOp } from "../../state/registry.js";
 import type { Feature, FeatureContext, FeatureDefinition } from "../feature.js";
 import {
@@ -10,6 +11,7 @@ import {
   projectsFeature,
 } from "../projects/index.js";
 import { TREATMENTS_CAPABILITY, volumesFeature } from "../volumes/index.js";
+import { dockerWriterFindings, dockerWriterRoutes } from "./docker-writers.js";
 import { EditTracker } from "./edits.js";
 import { hiddenWriteFindings, tieFindings } from "./findings.js";
 import { localPathsHook } from "./hook.js";
@@ -35,18 +37,20 @@ export const localPathsFeature: FeatureDefinition<Feature, Needs> = {
     const tracker = new EditTracker(join(context.directory.path, "mounted-paths"));
     return {
       contributions: [PROJECT_LEFTOVERS.contribute(leftoversOf(context))],
-      capabilities: [LOCAL_PATHS_CAPABILITY, TREATMENTS_CAPABILITY],
+      capabilities: [LOCAL_PATHS_CAPABILITY, TREATMENTS_CAPABILITY, DOCKER_WRITERS_CAPABILITY],
       hooks: [localPathsHook(context, tracker)],
       checks: {
         cluster: () => [...tieFindings(context), ...leftOverrideFindings(context)],
         machine: async (signal) => [
           ...(await hiddenWriteFindings(context, signal)),
           ...(await missingOverrideFindings(context)),
+          ...(await dockerWriterFindings(context)),
         ],
       },
       start({ router }) {
         projectPathRoutes(router, context, projects.ownership, tracker);
         overrideRoutes(router, { store, keys, view, models, ownership: projects.ownership });
+        dockerWriterRoutes(router, context);
         uploadWriteRoutes(router, context);
       },
     };

@@ -12,6 +12,7 @@ import { checkCheckoutWrites } from "./checkouts.js";
 import type { ClusterConversion } from "./cluster-conversion.js";
 import { type Caller, type ClusterState, convertForCluster } from "./convert.js";
 import { createVolumes } from "./create-volumes.js";
+import { refuseDockerWriters } from "./docker-writers.js";
 import { fetchEligibility } from "./eligibility.js";
 import { failoverWarnings } from "./failover-warnings.js";
 import { type DataFacts, isInEffect } from "./groups.js";
@@ -135,6 +136,26 @@ export class ProjectData {
     if (problems.length === 0) return;
     const details = problems.flatMap(({ message, hint }) => [message, `  hint: ${hint}`]);
     throw new CliError(`cannot run project ${facts.project} on this cluster`, { details });
+  }
+
+  /** Throws if these services would write to a path that the same project writes to under Docker. */
+  refuseDockerWriters(services: readonly string[], binds: readonly PlannedBind[]): Promise<void> {
+    const { facts, local } = this.#cluster;
+    const isWritten = (path: Pick<PlannedBind, "isWritable" | "services">): boolean =>
+      path.isWritable && path.services.some((service) => services.includes(service));
+    const hostPaths = this.conversion.hostPaths.filter(isWritten).map(({ path }) => path);
+    const written = binds.filter(isWritten);
+
+    return refuseDockerWriters(this.#context.api, facts.project, facts.machines, ({ id, name }) => {
+      const inPlace = written.flatMap(({ machine, linkedPath = [] }) =>
+        machine === name ? linkedPath : [],
+      );
+      // A new volume would get a torn copy of a local path.
+      const copied = written.flatMap(({ isNew, source }) =>
+        isNew && id === local?.id ? source : [],
+      );
+      return [...hostPaths, ...inPlace, ...copied];
+    });
   }
 
   /** Warns about local configuration that containers do not get, because they use another machine's in place. */

@@ -33,8 +33,11 @@ export async function review(
     units: snapshot.units,
     has: ({ kind, name }) => (kind === "volume" ? data.hasVolume(name) : stored.has(kind, name)),
   });
-  const changing = plan.services.filter(({ action }) => action !== "none");
-  await data.check(changing.map(({ service }) => service));
+  const changing = plan.services
+    .filter(({ action }) => action !== "none")
+    .map(({ service }) => service);
+  await data.check(changing);
+  if (options.start !== false) await data.refuseDockerWriters(changing, read.binds);
 
   await data.warnOfAnonymousVolumes(services, (image) => digestOf(image, images) !== undefined);
   await data.warnOfSplitPaths(services);

@@ -178,6 +178,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   // These reach a machine's own paths, or the data of several projects at once.
   "POST /flotilla/v1/volumes/:name/link": "refused",
   "POST /flotilla/v1/volumes/:name/relocate": "refused",
+  "POST /flotilla/v1/docker-writers": "refused",
   "POST /flotilla/v1/path-identity": "refused",
   "POST /flotilla/v1/upload-writes": "refused",
   "GET /flotilla/v1/local-paths/:name/:machine": "refused",

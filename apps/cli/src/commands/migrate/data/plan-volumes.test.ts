@@ -1,0 +1,80 @@
+import { mkdtempSync, rmdirSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { anonymousName } from "@flotilla/internal/node";
+import { afterAll, expect, it } from "vitest";
+import type { Direction, Pair, Sides } from "../sides.js";
+import { lastingPaths } from "./layer-files.js";
+import { planVolumes } from "./plan-volumes.js";
+
+const Mountpoint = mkdtempSync(`${tmpdir()}/flotilla-plan-volumes-`);
+afterAll(() => rmdirSync(Mountpoint));
+const UNIT = "shop-db@1.service";
+
+/** Plans one container, whose volumes in Docker are given by destination. */
+function plan(
+  lines: string,
+  mounts: Record<string, string>,
+  { volume = {}, users = [] as object[], copies = [] as object[], direction = "from-docker" } = {},
+) {
+  const Mounts = Object.entries(mounts).map(([Destination, Name]) => ({
+    Type: "volume",
+    Name,
+    Destination,
+  }));
+  const content = `[Container]\nImage=db\n${lines}\n`;
+  const pair = { project: "shop", unit: UNIT, content, container: { Mounts } } as unknown as Pair;
+  const docker = {
+    info: async () => ({ DockerRootDir: "/var/lib/docker" }),
+    volume: async (Name: string) => ({ Name, Driver: "local", Mountpoint, ...volume }),
+    containers: async () => users,
+  };
+  const sides = { docker, machine: "m1", api: { volumes: { list: async () => copies } } };
+  return planVolumes(sides as unknown as Sides, direction as Direction, [pair], []);
+}
+
+it("moves named volumes and those of the image, but none that binds a path", async () => {
+  const lines = "Volume=shop_db:/db/\nVolume=/mnt/films:/films\nVolume=shop.bind.conf:/conf";
+  const mounts = { "/db": "shop_db", "/cache": "f00d", "/films": "films", "/conf": "conf" };
+  const owner = { unit: UNIT, destination: "/cache" };
+  expect(await plan(lines, mounts)).toMatchObject({
+    volumes: [
+      { name: "shop_db" },
+      { dockerName: "f00d", name: anonymousName(UNIT, "/cache"), owner },
+    ],
+    remarks: [],
+  });
+});
+
+it("links an external volume that binds a directory", async () => {
+  const volume = { Options: { type: "none", o: "rw,bind", device: "/mnt/films" } };
+  const { volumes } = await plan("Volume=films:/films", { "/films": "films" }, { volume });
+  expect(volumes).toMatchObject([{ link: "/mnt/films", bytes: 0 }]);
+});
+
+const elsewhere = { name: "db", state: "ready", machine: "m2", machineName: "two" };
+
+it.each([
+  ["plugin rclone", { volume: { Driver: "rclone" } }],
+  ["nfs mount", { volume: { Options: { type: "nfs", device: ":/export" } } }],
+  ["used by backup", { users: [{ Name: "/backup", State: { Running: true }, Config: {} }] }],
+  ["is on two", { direction: "to-docker", copies: [elsewhere] }],
+])("refuses a volume: %s", async (text, world) => {
+  expect(await plan("Volume=db:/db", { "/db": "db" }, world)).toMatchObject({
+    volumes: [],
+    remarks: [{ refuses: true, message: expect.stringContaining(text) }],
+  });
+});
+
+it("does not copy back into a volume that the service no longer uses", async () => {
+  const world = { direction: "to-docker", copies: [{ ...elsewhere, machine: "m1" }] };
+  expect(await plan("Volume=db:/db", { "/db": "old" }, world)).toEqual({
+    volumes: [],
+    remarks: [],
+  });
+});
+
+it("names only the lasting files of a container's layer", () => {
+  const paths = ["/app", "/app/site.db", "/app/app.pid", "/tmp", "/tmp/x", "/tmpl", "/mnt"];
+  const changes = [...paths.map((Path) => ({ Path, Kind: 1 })), { Path: "/gone", Kind: 2 }];
+  expect(lastingPaths(changes, ["/mnt/data"])).toEqual(["/app/site.db", "/tmpl"]);
+});

@@ -1,0 +1,50 @@
+import { expect, it } from "vitest";
+import type { Pair, Sides } from "../sides.js";
+import { planImages } from "./plan-images.js";
+
+const docker = { image: async (id: string) => (id === "gone" ? undefined : { Size: 10 }) };
+const plan = (...pairs: Pair[]) => planImages({ docker } as unknown as Sides, pairs);
+
+function pair(name: string, tag: string, Image: string, Running = true): Pair {
+  const [project, service] = name.split("-");
+  const container = { Name: name, Image, Created: "", State: { Running }, Config: { Image: tag } };
+  const content = `[Container]\nImage=${tag}\n`;
+  return { project, service, unit: `${name}@1.service`, content, container } as Pair;
+}
+
+it("keeps each project's own version of a tag, and counts an image once", async () => {
+  const reference = "docker.io/library/notes:latest";
+  const pairs = [
+    pair("a-web", "notes", "v1"),
+    pair("b-web", "notes", "v2"),
+    pair("c-web", "notes", "v1"),
+  ];
+  expect(await plan(...pairs)).toMatchObject({
+    images: [
+      { project: "a", reference, dockerId: "v1", bytes: 10 },
+      { project: "b", reference, dockerId: "v2", bytes: 10 },
+      { project: "c", reference, dockerId: "v1", bytes: 0 },
+    ],
+    remarks: [],
+  });
+});
+
+it("refuses two running versions of one tag in a project", async () => {
+  const { remarks } = await plan(pair("a-web", "notes", "v1"), pair("a-job", "notes:latest", "v2"));
+  expect(remarks).toMatchObject([{ refuses: true }]);
+});
+
+it("prefers the running version to that of a stopped container, and says so", async () => {
+  expect(
+    await plan(pair("a-job", "notes", "v2", false), pair("a-web", "notes", "v1")),
+  ).toMatchObject({
+    images: [{ dockerId: "v1", services: ["web", "job"] }],
+    remarks: [{ refuses: false }],
+  });
+});
+
+it("refuses a container whose image was deleted", async () => {
+  expect(await plan(pair("a-web", "notes", "gone"))).toMatchObject({
+    remarks: [{ refuses: true }],
+  });
+});
