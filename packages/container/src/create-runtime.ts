@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
 import { mkdir, realpath } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { Cgroups } from "./cgroup/cgroups.js";
 import type { DockerEngineOptions } from "./engine/types.js";
 import { ContainerError } from "./errors.js";
@@ -9,6 +10,7 @@ import { helperScript } from "./helper/script.js";
 import { AppArmorProfile } from "./image/apparmor.js";
 import { IdRanges } from "./image/id-ranges.js";
 import { MemoryDirectory } from "./image/memory-directory.js";
+import { RUNTIME_OPTIONS } from "./known-options.js";
 import { HelperRuntime, type LocalRuntime } from "./local-runtime.js";
 import { NotifyDirectory } from "./notify-directory.js";
 import { findOciRuntime } from "./oci/detect.js";
@@ -83,6 +85,7 @@ export interface RuntimeOptions {
  * ```
  */
 export async function createRuntime(options: RuntimeOptions): Promise<LocalRuntime> {
+  warnOfUnknownOptions("createRuntime", options, RUNTIME_OPTIONS);
   await mkdir(options.directory, { recursive: true, mode: 0o755 });
   const directory = await realpath(options.directory);
   const parent = options.cgroupParent ?? defaultParent(directory);

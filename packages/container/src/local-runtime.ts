@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { Cgroups } from "./cgroup/cgroups.js";
 import type { CgroupMode } from "./cgroup/layout.js";
 import { limitsOf } from "./cgroup/limits.js";
@@ -9,6 +10,7 @@ import type { HelperHost } from "./helper/host.js";
 import type { KeptState } from "./helper/kept.js";
 import type { Listeners } from "./helper/listeners.js";
 import type { ImageHost } from "./image/host.js";
+import { SANDBOX_SPEC } from "./known-options.js";
 import type { NotifyDirectory } from "./notify-directory.js";
 import { type OciHost, OciLauncher } from "./oci/launcher.js";
 import { checkRoot } from "./oci/root.js";
@@ -129,6 +131,7 @@ export class HelperRuntime implements LocalRuntime {
   }
 
   async create(spec: SandboxSpec): Promise<HelperSandbox> {
+    warnOfUnknownOptions("HelperRuntime.create", spec, SANDBOX_SPEC);
     // Retry a deletion that failed on processes stuck in the kernel; they may have exited since.
     const former = await this.#sandboxes.get(spec.id)?.catch(() => undefined);
     if (former?.halfDeleted) await former.delete();

@@ -2,8 +2,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { dirname, join } from "node:path";
 import type { Duplex, Readable, Writable } from "node:stream";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { ContainerError } from "./errors.js";
 import { helperScript } from "./helper/script.js";
+import { PSEUDO_TERMINAL_OPTIONS } from "./known-options.js";
 import { defaultPerl } from "./programs.js";
 
 /** A terminal's size in characters. */
@@ -55,8 +57,10 @@ export interface PseudoTerminalOptions {
  */
 export async function openPseudoTerminal(
   { rows, columns }: TerminalSize,
-  { perl = defaultPerl(), containerPid = 0, onWithheld }: PseudoTerminalOptions = {},
+  options: PseudoTerminalOptions = {},
 ): Promise<PseudoTerminal> {
+  warnOfUnknownOptions("openPseudoTerminal", options, PSEUDO_TERMINAL_OPTIONS);
+  const { perl = defaultPerl(), containerPid = 0, onWithheld } = options;
   const script = join(dirname(await helperScript()), "pseudo-terminal.pl");
   const child = spawn(perl, [script, String(rows), String(columns), String(containerPid)], {
     stdio: ["pipe", "pipe", "pipe", "pipe"],

@@ -1,5 +1,7 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { DiscoveryError } from "./errors.js";
 import type { KeyValue } from "./key-value.js";
+import { RESOLVE_OPTIONS, WATCH_SERVICE_OPTIONS } from "./known-options.js";
 import type { Endpoint, ServiceConfig } from "./record.js";
 import { type ResolveOptions, resolve } from "./resolve.js";
 import { type WatchServiceOptions, watchService } from "./watch-service.js";
@@ -50,6 +52,7 @@ export async function readConfig(
   service: string,
   options?: ResolveOptions,
 ): Promise<ServiceConfig | undefined> {
+  warnOfUnknownOptions("readConfig", options, RESOLVE_OPTIONS);
   return configOf(await resolve(store, service, options));
 }
 
@@ -67,6 +70,7 @@ export function watchConfig(
   service: string,
   options?: WatchServiceOptions,
 ): AsyncIterable<ServiceConfig | undefined> {
+  warnOfUnknownOptions("watchConfig", options, WATCH_SERVICE_OPTIONS);
   const snapshots = watchService(store, service, options);
   return {
     async *[Symbol.asyncIterator]() {

@@ -37,9 +37,9 @@ export interface RegisterOptions {
   /** "flotilla.local" by default. */
   readonly domain?: string;
   /**
-   * Health check, run before the endpoint is published and at each renewal. If it rejects or takes
-   * longer than a third of the TTL, the endpoint is withdrawn (`onLost` with "unhealthy") until it
-   * passes again.
+   * Health check, run before the endpoint is published and at each renewal. If it returns `false`,
+   * rejects or takes longer than a third of the TTL, the endpoint is withdrawn (`onLost` with
+   * "unhealthy") until it passes again.
    */
   readonly check?: (signal: AbortSignal) => Promise<unknown>;
   /** Called each time the endpoint is published. Exceptions are ignored. */

@@ -249,3 +249,13 @@ describe("register", () => {
     expect(store.calls).toEqual({});
   });
 });
+
+it.each([
+  [false, false],
+  [true, true],
+  [undefined, true],
+])("given a check that returns %s, sets registered to %s", async (result, registered) => {
+  const endpoint = { service: "web", id: "a", host: "127.0.0.1", port: 80 };
+  await using web = await register(new MemoryStore(), { ...endpoint, check: async () => result });
+  expect(web.registered).toBe(registered);
+});

@@ -1,7 +1,9 @@
 import { messageOf } from "@flotilla/internal";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { DiscoveryError } from "./errors.js";
 import type { KeyValue } from "./key-value.js";
 import { instanceKey } from "./keys.js";
+import { REGISTER_OPTIONS } from "./known-options.js";
 import type { ServiceConfig } from "./record.js";
 import { DEFAULT_TTL_SECONDS, type RegisterOptions, recordOf } from "./register-options.js";
 import { Backoff } from "./store/backoff.js";
@@ -45,6 +47,7 @@ export interface Registration extends AsyncDisposable {
  * ```
  */
 export async function register(store: KeyValue, options: RegisterOptions): Promise<Registration> {
+  warnOfUnknownOptions("register", options, REGISTER_OPTIONS);
   checkStore(store);
   const registration = new LeasedRegistration(store, options);
   await registration.firstTry;
@@ -204,7 +207,8 @@ class LeasedRegistration implements Registration {
     const { check, ttlSeconds = DEFAULT_TTL_SECONDS } = this.#options;
     if (check === undefined) return;
     try {
-      await withTimeout((ttlSeconds * 1_000) / 3, this.#stop.signal, check);
+      const result = await withTimeout((ttlSeconds * 1_000) / 3, this.#stop.signal, check);
+      if (result === false) throw new Error("it returned false");
     } catch (error) {
       const { signal } = this.#stop;
       if (this.#watch && !signal.aborted) {

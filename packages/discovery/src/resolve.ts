@@ -1,5 +1,7 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { KeyValue } from "./key-value.js";
 import { DEFAULT_DOMAIN, servicePrefix } from "./keys.js";
+import { RESOLVE_OPTIONS } from "./known-options.js";
 import { type Endpoint, endpointsOf, keyOf, parseRecord, type ServiceRecord } from "./record.js";
 import { checkStore } from "./store/check-store.js";
 import { withDeadline } from "./store/deadline.js";
@@ -28,8 +30,10 @@ export interface ResolveOptions {
 export async function resolve(
   store: KeyValue,
   service: string,
-  { domain = DEFAULT_DOMAIN, signal }: ResolveOptions = {},
+  options: ResolveOptions = {},
 ): Promise<readonly Endpoint[]> {
+  warnOfUnknownOptions("resolve", options, RESOLVE_OPTIONS);
+  const { domain = DEFAULT_DOMAIN, signal } = options;
   checkStore(store);
   const prefix = servicePrefix(service, domain);
   const { kvs } = await withDeadline(TIMEOUT_MS, signal, (each) =>

@@ -1,5 +1,7 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { KeyValue } from "./key-value.js";
 import { DEFAULT_DOMAIN, servicePrefix } from "./keys.js";
+import { WATCH_SERVICE_OPTIONS } from "./known-options.js";
 import { type Endpoint, endpointsOf } from "./record.js";
 import { checkStore } from "./store/check-store.js";
 import { RecordCache } from "./store/record-cache.js";
@@ -41,8 +43,10 @@ export interface ServiceSnapshot {
 export function watchService(
   store: KeyValue,
   service: string,
-  { signal, domain = DEFAULT_DOMAIN }: WatchServiceOptions = {},
+  options: WatchServiceOptions = {},
 ): AsyncIterable<ServiceSnapshot> {
+  warnOfUnknownOptions("watchService", options, WATCH_SERVICE_OPTIONS);
+  const { signal, domain = DEFAULT_DOMAIN } = options;
   checkStore(store);
   const prefix = servicePrefix(service, domain);
   return { [Symbol.asyncIterator]: () => snapshots(store, service, prefix, signal) };

@@ -33,5 +33,14 @@ export { readPairFields, writePairFields } from "./codec/pair.js";
 export { DEPTH_MAX } from "./codec/reader.js";
 export type { Writer } from "./codec/writer.js";
 export { renameSynced } from "./files/rename-synced.js";
+export {
+  CALL_OPTIONS,
+  DELETE_OPTIONS,
+  LEASE_GRANT_OPTIONS,
+  LEASE_KEEP_ALIVE_OPTIONS,
+  PUT_OPTIONS,
+  RANGE_OPTIONS,
+  WATCH_OPTIONS,
+} from "./known-options.js";
 export { checkLimits } from "./limits/check-limits.js";
 export { limitsOf, wireLimits } from "./limits/limits-message.js";

@@ -29,20 +29,35 @@ describe("machine IDs that share eight characters", () => {
   const machines = [{ id: "worker-1" }, { id: "worker-10" }];
   const both = (rules) => ["a", "b"].map((name) => ({ name, ...rules }));
 
-  it.each([{ machine: "worker-1" }, { tie: { machine: "worker-1", reason: "data" } }])(
-    "are told apart by %j",
-    (rules) => {
-      const units = both(rules);
-      expect(placesOf(plan({ machines, units }))).toEqual(["worker-1", "worker-1"]);
-      const placements = new Map([["a", "worker-10"]]);
-      expect(plan({ machines: [machines[1]], units, placements }).waiting).toEqual(["a", "b"]);
-    },
-  );
+  it.each([
+    { machine: "worker-1" },
+    { fleet: { machineId: "worker-1" } },
+    { tie: { machine: "worker-1", reason: "data" } },
+  ])("are told apart by %j", (rules) => {
+    const units = both(rules);
+    expect(placesOf(plan({ machines, units }))).toEqual(["worker-1", "worker-1"]);
+    const placements = new Map([["a", "worker-10"]]);
+    expect(plan({ machines: [machines[1]], units, placements }).waiting).toEqual(["a", "b"]);
+  });
+
+  const longer = [{ id: "deadbeef01" }, { id: "deadbeef02" }];
+  const units = both({ fleet: { machineId: "deadbeef" } });
 
   it("all match fleet's short ID, with a warning", () => {
-    const result = plan({ machines, units: both({ fleet: { machineId: "worker-1" } }) });
-    expect(placesOf(result)).toEqual(["worker-1", "worker-10"]);
-    expect(result.warnings).toEqual([expect.stringContaining("worker-1 matches 2 machines")]);
+    const result = plan({ machines: longer, units });
+    expect(placesOf(result)).toEqual(["deadbeef01", "deadbeef02"]);
+    expect(result.warnings).toEqual([expect.stringContaining("deadbeef matches 2 machines")]);
+  });
+
+  it("do not match while a machine has exactly that ID", () => {
+    const scheduler = Scheduler.of({ machines: longer, units });
+    scheduler.applyActions(scheduler.plan().actions);
+    scheduler.apply({ machines: new Map([["deadbeef", { id: "deadbeef" }]]) });
+    const scheduled = scheduler.plan().actions.filter(({ type }) => type === "schedule");
+    expect(scheduled.map(({ machine }) => machine)).toEqual(["deadbeef", "deadbeef"]);
+
+    scheduler.apply({ machines: new Map([["deadbeef", undefined]]) });
+    expect(scheduler.plan().actions).toEqual([]);
   });
 });
 

@@ -1,6 +1,8 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { Preference } from "./cluster/preference.js";
 import { explainUnit } from "./explain/explain.js";
 import { explainUnplaced } from "./explain/unplaced.js";
+import { CHANGES_INPUT, SCHEDULER_OPTIONS, STATE_INPUT } from "./known-options.js";
 import type { UnitNode } from "./model/unit-node.js";
 import { type Assignment, assign } from "./passes/assignment.js";
 import { Candidates, type Scheduling } from "./passes/candidates.js";
@@ -47,6 +49,7 @@ export class Scheduler {
   #plan: Plan | undefined;
 
   constructor(options: { readonly strategy?: Strategy | undefined } = {}) {
+    warnOfUnknownOptions("new Scheduler", options, SCHEDULER_OPTIONS);
     this.#strategy = options.strategy || "least-units";
     this.#base = new Base(this.#strategy);
     const { cluster } = this.#base;
@@ -56,6 +59,7 @@ export class Scheduler {
 
   /** Creates a session from a complete state. */
   static of(state: StateInput): Scheduler {
+    warnOfUnknownOptions("Scheduler.of", state, STATE_INPUT);
     const scheduler = new Scheduler({ strategy: state.strategy });
     scheduler.#base.begin(state);
     return scheduler;
@@ -66,6 +70,7 @@ export class Scheduler {
    * was given before is read again. Throws a TypeError for malformed input, and then changes nothing.
    */
   apply(changes: ChangesInput): void {
+    warnOfUnknownOptions("Scheduler.apply", changes, CHANGES_INPUT);
     if (this.#base.apply(changes)) this.#plan = undefined;
   }
 

@@ -1,3 +1,5 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
+import { DOCKER_ENGINE_OPTIONS } from "../known-options.js";
 import type { DockerEngine, DockerEngineOptions } from "./types.js";
 
 /**
@@ -10,6 +12,7 @@ import type { DockerEngine, DockerEngineOptions } from "./types.js";
  * ```
  */
 export async function openDockerEngine(options: DockerEngineOptions): Promise<DockerEngine> {
+  warnOfUnknownOptions("openDockerEngine", options, DOCKER_ENGINE_OPTIONS);
   const { Engine } = await import("./engine.js");
   return new Engine(options);
 }

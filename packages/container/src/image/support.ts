@@ -1,5 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { release } from "node:os";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
+import { CHECK_CONTAINER_SUPPORT_OPTIONS } from "../known-options.js";
 import { findOciRuntime } from "../oci/detect.js";
 import { ownCapabilities } from "../process/protection.js";
 import { findProgram } from "../programs.js";
@@ -21,6 +23,7 @@ const FEDORA_INIT = "/usr/libexec/catatonit/catatonit";
 export async function checkContainerSupport(
   options: { readonly oci?: string } = {},
 ): Promise<ContainerSupport> {
+  warnOfUnknownOptions("checkContainerSupport", options, CHECK_CONTAINER_SUPPORT_OPTIONS);
   if (process.platform !== "linux") {
     return { available: false, missing: ["Linux"], limitations: [] };
   }

@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { SandboxCgroup } from "../cgroup/sandbox-cgroup.js";
 import { usageOf } from "../cgroup/usage.js";
 import { deferred } from "../deferred.js";
@@ -5,6 +6,7 @@ import { ContainerError } from "../errors.js";
 import type { Helper } from "../helper/client.js";
 import type { SandboxEvents } from "../helper/events.js";
 import type { KeptProcess } from "../helper/kept.js";
+import { PROCESS_SPEC } from "../known-options.js";
 import type {
   AdoptedProcess,
   OutputChunk,
@@ -211,6 +213,7 @@ export class HelperSandbox implements Sandbox {
   }
 
   async exec(spec: ProcessSpec): Promise<RunningProcess> {
+    warnOfUnknownOptions("exec", spec, PROCESS_SPEC);
     const { cgroup, isDelegated, launcher, oomScoreAdjust } = this.#parts;
     const helper = await this.#attached();
     if (cgroup?.limitsMemory && this.#processes === 0 && this.#used) await cgroup.resetOom();

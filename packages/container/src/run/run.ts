@@ -1,7 +1,9 @@
 import { randomUUID } from "node:crypto";
 import { finished, Readable } from "node:stream";
 import { abortable } from "@flotilla/internal";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { ContainerError } from "../errors.js";
+import { RUN_OPTIONS } from "../known-options.js";
 import type { ProcessExit, ProcessSpec, Runtime, Sandbox } from "../runtime.js";
 import { openInputPipe } from "./input-pipe.js";
 import { CollectedOutput, readerOf } from "./output.js";
@@ -26,6 +28,7 @@ const TIMED_OUT = Symbol("timed out");
  * ```
  */
 export async function run(runtime: Runtime, options: RunOptions): Promise<RunResult> {
+  warnOfUnknownOptions("run", options, RUN_OPTIONS);
   const {
     command,
     input,

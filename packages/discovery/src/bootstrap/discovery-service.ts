@@ -1,7 +1,9 @@
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { type AddressInfo, isIPv6 } from "node:net";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { DiscoveryError } from "../errors.js";
+import { DISCOVERY_SERVICE_OPTIONS } from "../known-options.js";
 import { listenRefusal } from "../listen-refusal.js";
 import { type RegistryNode, SIZE_MAX, TokenRegistry } from "./token-registry.js";
 
@@ -51,6 +53,7 @@ export interface DiscoveryService extends AsyncDisposable {
 export async function startDiscoveryService(
   options: DiscoveryServiceOptions = {},
 ): Promise<DiscoveryService> {
+  warnOfUnknownOptions("startDiscoveryService", options, DISCOVERY_SERVICE_OPTIONS);
   const { host = "127.0.0.1", port = 0, onMember } = options;
   const registry = new TokenRegistry();
   const server = createServer((request, response) => {

@@ -1,6 +1,8 @@
 import { messageOf } from "@flotilla/internal";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { experimental, Metadata, type ServiceConfig, status } from "@grpc/grpc-js";
 import type { KeyValue } from "../key-value.js";
+import { GRPC_RESOLVER_OPTIONS } from "../known-options.js";
 import type { Endpoint } from "../record.js";
 import { checkStore } from "../store/check-store.js";
 import { watchService } from "../watch-service.js";
@@ -29,6 +31,7 @@ const ROUND_ROBIN: ServiceConfig = { loadBalancingConfig: [{ round_robin: {} }],
  * ```
  */
 export function registerGrpcResolver(store: KeyValue, options: GrpcResolverOptions = {}): void {
+  warnOfUnknownOptions("registerGrpcResolver", options, GRPC_RESOLVER_OPTIONS);
   checkStore(store);
   const { scheme = "flotilla", domain } = options;
   experimental.registerResolver(

@@ -2,9 +2,11 @@ import type { RemoteInfo } from "node:dgram";
 import { once } from "node:events";
 import { isIP, type Socket } from "node:net";
 import { sleep } from "@flotilla/internal";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { DiscoveryError } from "../errors.js";
 import type { KeyValue } from "../key-value.js";
 import { DEFAULT_DOMAIN, DEFAULT_DOMAIN_ALIAS, domainPrefix, labels } from "../keys.js";
+import { DNS_SERVER_OPTIONS } from "../known-options.js";
 import { checkStore } from "../store/check-store.js";
 import { RecordCache } from "../store/record-cache.js";
 import { Forwarder } from "./forwarder.js";
@@ -73,6 +75,7 @@ export async function startDnsServer(
   store: KeyValue,
   options: DnsServerOptions = {},
 ): Promise<DnsServer> {
+  warnOfUnknownOptions("startDnsServer", options, DNS_SERVER_OPTIONS);
   checkStore(store);
   const { host = "127.0.0.1", port = 0 } = options;
   const domain = labels(options.domain ?? DEFAULT_DOMAIN, "domain").join(".");

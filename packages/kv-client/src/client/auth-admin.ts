@@ -1,6 +1,8 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { Permission, PermissionType } from "../api/types.js";
 import * as auth from "../gen/authpb/auth_pb.js";
 import * as pb from "../gen/etcdserverpb/rpc_pb.js";
+import { CALL_OPTIONS, PERMISSION_OPTIONS } from "../known-options.js";
 import type { Caller } from "./caller.js";
 import type { BytesLike, CallOptions, KeySelector } from "./key-value.js";
 import { toInterval } from "./keys.js";
@@ -86,16 +88,19 @@ export class AuthAdmin {
    * root has the role root.
    */
   async enable(options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.enable", options, CALL_OPTIONS);
     await this.#caller.write(ENABLE, {}, options);
   }
 
   /** Disables authentication. Users and roles are kept. */
   async disable(options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.disable", options, CALL_OPTIONS);
     await this.#caller.write(DISABLE, {}, options);
   }
 
   /** Reports whether authentication is enabled. etcd before 3.5 rejects with `internal`. */
   async isEnabled(options?: CallOptions): Promise<boolean> {
+    warnOfUnknownOptions("AuthAdmin.isEnabled", options, CALL_OPTIONS);
     return (await this.#caller.read(STATUS, {}, options)).enabled;
   }
 
@@ -105,6 +110,7 @@ export class AuthAdmin {
     password: PasswordOrHash | null,
     options?: CallOptions,
   ): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.addUser", options, CALL_OPTIONS);
     const noPassword = password === null;
     const request = { name, ...fieldsOf(password ?? ""), options: { noPassword } };
     await this.#caller.write(USER_ADD, request, options);
@@ -112,6 +118,7 @@ export class AuthAdmin {
 
   /** Deletes a user. Rejects with `user-not-found` if there is none. */
   async deleteUser(name: string, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.deleteUser", options, CALL_OPTIONS);
     await this.#caller.write(USER_DELETE, { name }, options);
   }
 
@@ -121,46 +128,55 @@ export class AuthAdmin {
     password: PasswordOrHash,
     options?: CallOptions,
   ): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.changePassword", options, CALL_OPTIONS);
     await this.#caller.write(USER_PASSWORD, { name, ...fieldsOf(password) }, options);
   }
 
   /** Lists all user names, sorted. */
   async users(options?: CallOptions): Promise<readonly string[]> {
+    warnOfUnknownOptions("AuthAdmin.users", options, CALL_OPTIONS);
     return (await this.#caller.read(USER_LIST, {}, options)).users;
   }
 
   /** Names of the roles that a user has. */
   async rolesOf(user: string, options?: CallOptions): Promise<readonly string[]> {
+    warnOfUnknownOptions("AuthAdmin.rolesOf", options, CALL_OPTIONS);
     return (await this.#caller.read(USER_GET, { name: user }, options)).roles;
   }
 
   /** Grants a role to a user. */
   async grantRole(user: string, role: string, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.grantRole", options, CALL_OPTIONS);
     await this.#caller.write(USER_GRANT, { user, role }, options);
   }
 
   /** Revokes a role. Rejects with `role-not-granted` if the user does not have it. */
   async revokeRole(user: string, role: string, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.revokeRole", options, CALL_OPTIONS);
     await this.#caller.write(USER_REVOKE, { name: user, role }, options);
   }
 
   /** Adds a role without permissions. The role `root` always has full access. */
   async addRole(name: string, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.addRole", options, CALL_OPTIONS);
     await this.#caller.write(ROLE_ADD, { name }, options);
   }
 
   /** Deletes a role and revokes it from all users. */
   async deleteRole(role: string, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.deleteRole", options, CALL_OPTIONS);
     await this.#caller.write(ROLE_DELETE, { role }, options);
   }
 
   /** Lists all role names, sorted. */
   async roles(options?: CallOptions): Promise<readonly string[]> {
+    warnOfUnknownOptions("AuthAdmin.roles", options, CALL_OPTIONS);
     return (await this.#caller.read(ROLE_LIST, {}, options)).roles;
   }
 
   /** Lists a role's permissions. */
   async permissionsOf(role: string, options?: CallOptions): Promise<readonly Permission[]> {
+    warnOfUnknownOptions("AuthAdmin.permissionsOf", options, CALL_OPTIONS);
     const { perm } = await this.#caller.read(ROLE_GET, { role }, options);
     return perm.map(({ permType, key, rangeEnd }) => ({
       type: PERMISSION_NAMES[permType],
@@ -176,6 +192,7 @@ export class AuthAdmin {
     key: BytesLike,
     options?: CallOptions & KeySelector,
   ): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.grantPermission", options, PERMISSION_OPTIONS);
     const perm = { permType: PERMISSION_TYPES[type], ...toInterval(key, options) };
     await this.#caller.write(ROLE_GRANT, { name: role, perm }, options);
   }
@@ -186,6 +203,7 @@ export class AuthAdmin {
     key: BytesLike,
     options?: CallOptions & KeySelector,
   ): Promise<void> {
+    warnOfUnknownOptions("AuthAdmin.revokePermission", options, PERMISSION_OPTIONS);
     await this.#caller.write(ROLE_REVOKE, { role, ...toInterval(key, options) }, options);
   }
 }

@@ -1,4 +1,5 @@
 import type { Buffer } from "node:buffer";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { KvError } from "../api/errors.js";
 import { TIMER_MS_MAX } from "../api/timer.js";
 import type {
@@ -28,6 +29,19 @@ import {
   writeTxnRequest,
 } from "../codec/index.js";
 import * as pb from "../gen/etcdserverpb/rpc_pb.js";
+import {
+  CALL_OPTIONS,
+  COMPACT_OPTIONS,
+  CONNECT_OPTIONS,
+  DELETE_OPTIONS,
+  LEASE_GRANT_OPTIONS,
+  LEASE_KEEP_ALIVE_OPTIONS,
+  LEASE_TIME_TO_LIVE_OPTIONS,
+  PUT_OPTIONS,
+  RANGE_OPTIONS,
+  RANGE_STREAM_OPTIONS,
+  WATCH_OPTIONS,
+} from "../known-options.js";
 import { AuthAdmin } from "./auth-admin.js";
 import { Caller } from "./caller.js";
 import { ClientWatch } from "./client-watch.js";
@@ -138,6 +152,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
   }
 
   async range(key: BytesLike, options?: RangeOptions): Promise<WithRevision<RangeResult>> {
+    warnOfUnknownOptions("range", options, RANGE_OPTIONS);
     const request = encode(writeRangeRequest, rangeRequest(key, options));
     const bytes = await this.#caller.unary("/etcdserverpb.KV/Range", request, {
       idempotent: true,
@@ -152,6 +167,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
    * pages at the revision of the first.
    */
   rangeStream(key: BytesLike, options: RangeStreamOptions = {}): AsyncIterable<RangePart> {
+    warnOfUnknownOptions("rangeStream", options, RANGE_STREAM_OPTIONS);
     return rangeStream(this.#caller, rangeRequest(key, options), options.signal);
   }
 
@@ -165,6 +181,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     value: BytesLike,
     options?: PutOptions,
   ): Promise<WithRevision<PutResult>> {
+    warnOfUnknownOptions("put", options, PUT_OPTIONS);
     const request = encode(writePutRequest, putRequest(key, value, options));
     const bytes = await this.#write("/etcdserverpb.KV/Put", request, options);
     const { header, result } = readPutResponse(new Reader(bytes));
@@ -175,6 +192,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     key: BytesLike,
     options?: CallOptions & KeySelector & { readonly prevKv?: boolean },
   ): Promise<WithRevision<DeleteRangeResult>> {
+    warnOfUnknownOptions("delete", options, DELETE_OPTIONS);
     const request = encode(writeDeleteRequest, deleteRequest(key, options));
     const bytes = await this.#write("/etcdserverpb.KV/DeleteRange", request, options);
     const { header, result } = readDeleteResponse(new Reader(bytes));
@@ -182,6 +200,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
   }
 
   async txn(transaction: Transaction, options?: CallOptions): Promise<WithRevision<TxnResult>> {
+    warnOfUnknownOptions("txn", options, CALL_OPTIONS);
     const request = txnRequest(transaction);
     const writes = [...request.success, ...request.failure].some(({ type }) => type !== "range");
     const bytes = await this.#caller.unary(
@@ -194,6 +213,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
   }
 
   watch(key: BytesLike, options: WatchOptions = {}): AsyncIterable<WatchBatch> {
+    warnOfUnknownOptions("watch", options, WATCH_OPTIONS);
     return { [Symbol.asyncIterator]: () => new ClientWatch(this.#caller, key, options) };
   }
 
@@ -201,6 +221,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     ttlSeconds: number,
     options?: LeaseGrantOptions,
   ): Promise<{ readonly id: LeaseId; readonly ttl: number }> {
+    warnOfUnknownOptions("leaseGrant", options, LEASE_GRANT_OPTIONS);
     const request = leaseGrantRequest(ttlSeconds, options);
     const bytes = await this.#write(
       "/etcdserverpb.Lease/LeaseGrant",
@@ -218,6 +239,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     id: LeaseId,
     options?: Parameters<KeyValue["leaseKeepAlive"]>[1],
   ): Promise<number> {
+    warnOfUnknownOptions("leaseKeepAlive", options, LEASE_KEEP_ALIVE_OPTIONS);
     const { attemptMs = KEEP_ALIVE_MS, timeoutMs, signal } = options ?? {};
     // Each server in use costs an open stream, and the pings that go with it.
     return await this.#caller.run(
@@ -227,6 +249,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
   }
 
   async leaseRevoke(id: LeaseId, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("leaseRevoke", options, CALL_OPTIONS);
     await this.#write("/etcdserverpb.Lease/LeaseRevoke", encode(writeLeaseId, id), options);
   }
 
@@ -235,6 +258,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     id: LeaseId,
     options?: CallOptions & { readonly keys?: boolean },
   ): Promise<LeaseLife> {
+    warnOfUnknownOptions("leaseTimeToLive", options, LEASE_TIME_TO_LIVE_OPTIONS);
     const request = encode(writeTimeToLiveRequest, { id, keys: options?.keys === true });
     const bytes = await this.#caller.unary("/etcdserverpb.Lease/LeaseTimeToLive", request, {
       idempotent: true,
@@ -246,6 +270,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
 
   /** The IDs of all leases. */
   async leases(options?: CallOptions): Promise<readonly LeaseId[]> {
+    warnOfUnknownOptions("leases", options, CALL_OPTIONS);
     const { leases } = await this.#protobuf.read(LEASES, {}, options);
     return leases.map(({ ID }) => ID);
   }
@@ -255,6 +280,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
     revision: number,
     options?: CallOptions & { readonly physical?: boolean },
   ): Promise<void> {
+    warnOfUnknownOptions("compact", options, COMPACT_OPTIONS);
     const request = { revision, physical: options?.physical === true };
     await this.#write("/etcdserverpb.KV/Compact", encode(writeCompactionRequest, request), options);
   }
@@ -278,6 +304,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
 
   /** Replaces the endpoints with the client URLs that the cluster's members advertise. */
   async syncMembers(options?: CallOptions): Promise<readonly string[]> {
+    warnOfUnknownOptions("syncMembers", options, CALL_OPTIONS);
     const { members } = await this.cluster.list(options);
     const urls = members.filter(({ learner }) => !learner).flatMap(({ clientUrls }) => clientUrls);
     if (urls.length > 0) this.#caller.endpoints.replace(urls);
@@ -286,11 +313,13 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
 
   /** Returns the status of one endpoint. */
   async status(endpoint: string, options?: CallOptions): Promise<EndpointStatus> {
+    warnOfUnknownOptions("status", options, CALL_OPTIONS);
     return await this.maintenance.status(endpoint, options);
   }
 
   /** Returns etcd's HashKV of one endpoint. Revision 0 is the newest. */
   async hashKv(endpoint: string, revision = 0, options?: CallOptions): Promise<EndpointHash> {
+    warnOfUnknownOptions("hashKv", options, CALL_OPTIONS);
     return await this.maintenance.hashKv(endpoint, revision, options);
   }
 
@@ -327,6 +356,7 @@ export class KeyValueClient implements KeyValue, AsyncDisposable {
  * ```
  */
 export function connect(options: ConnectOptions): KeyValueClient {
+  warnOfUnknownOptions("connect", options, CONNECT_OPTIONS);
   const { endpoints, timeoutMs = 5000, pingTimeoutMs, tls, auth, requireLeader = false } = options;
   if (!Array.isArray(endpoints) || endpoints.length === 0) {
     throw new KvError("invalid-options", "endpoints must be a list with at least one endpoint");

@@ -1,5 +1,7 @@
 import { Buffer } from "node:buffer";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import * as pb from "../gen/etcdserverpb/rpc_pb.js";
+import { CALL_OPTIONS } from "../known-options.js";
 import type { Caller } from "./caller.js";
 import type { CallOptions } from "./key-value.js";
 import { ProtobufCaller, rpcOf } from "./protobuf-caller.js";
@@ -42,6 +44,7 @@ export class MaintenanceAdmin {
 
   /** Returns the status of one endpoint. */
   async status(endpoint: string, options?: CallOptions): Promise<EndpointStatus> {
+    warnOfUnknownOptions("MaintenanceAdmin.status", options, CALL_OPTIONS);
     const status = await this.#rpc.at(endpoint, STATUS, {}, options);
     return {
       memberId: status.header?.memberId ?? 0n,
@@ -60,6 +63,7 @@ export class MaintenanceAdmin {
 
   /** Returns etcd's HashKV of one endpoint. Revision 0 is the newest. */
   async hashKv(endpoint: string, revision = 0, options?: CallOptions): Promise<EndpointHash> {
+    warnOfUnknownOptions("MaintenanceAdmin.hashKv", options, CALL_OPTIONS);
     const asked = { revision: BigInt(revision) };
     const response = await this.#rpc.at(endpoint, HASH_KV, asked, options);
     return {
@@ -71,6 +75,7 @@ export class MaintenanceAdmin {
 
   /** Lists the active alarms of all members. */
   async alarms(options?: CallOptions): Promise<readonly Alarm[]> {
+    warnOfUnknownOptions("MaintenanceAdmin.alarms", options, CALL_OPTIONS);
     const { GET } = pb.AlarmRequest_AlarmAction;
     const { alarms } = await this.#rpc.read(ALARM, { action: GET }, options);
     return alarms.map(({ memberID, alarm }) => ({ memberId: memberID, type: ALARM_NAMES[alarm] }));
@@ -78,6 +83,7 @@ export class MaintenanceAdmin {
 
   /** Disarms alarms. Fix their cause first. */
   async disarm({ memberId, type }: Alarm, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("MaintenanceAdmin.disarm", options, CALL_OPTIONS);
     const action = pb.AlarmRequest_AlarmAction.DEACTIVATE;
     const alarm = ALARM_NAMES.indexOf(type);
     await this.#rpc.write(ALARM, { action, memberID: memberId, alarm }, options);
@@ -88,6 +94,7 @@ export class MaintenanceAdmin {
    * apply.
    */
   async defragment(endpoint: string, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("MaintenanceAdmin.defragment", options, CALL_OPTIONS);
     const nothing = Buffer.alloc(0);
     const answers = this.#caller.streamAt(endpoint, DEFRAGMENT, nothing, options?.signal);
     for await (const _ of answers);
@@ -95,6 +102,7 @@ export class MaintenanceAdmin {
 
   /** Transfers leadership. Rejects with `not-leader` unless the endpoint is the leader. */
   async moveLeader(endpoint: string, to: bigint, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("MaintenanceAdmin.moveLeader", options, CALL_OPTIONS);
     await this.#rpc.at(endpoint, MOVE_LEADER, { targetID: to }, options);
   }
 
@@ -109,6 +117,7 @@ export class MaintenanceAdmin {
     file: string,
     options?: CallOptions,
   ): Promise<SavedSnapshot> {
+    warnOfUnknownOptions("MaintenanceAdmin.saveSnapshot", options, CALL_OPTIONS);
     return await saveSnapshot(this.#caller, endpoint, file, options?.signal);
   }
 }

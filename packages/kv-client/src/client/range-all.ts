@@ -1,5 +1,7 @@
 import { Buffer } from "node:buffer";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { KeyValuePair } from "../api/types.js";
+import { RANGE_ALL_OPTIONS } from "../known-options.js";
 import type { BytesLike, KeyValue, RangeOptions } from "./key-value.js";
 import { toBytes, toInterval } from "./keys.js";
 
@@ -28,12 +30,13 @@ export async function* rangeAll(
   key: BytesLike,
   options: RangeAllOptions = {},
 ): AsyncGenerator<KeyValuePair, void, undefined> {
+  warnOfUnknownOptions("rangeAll", options, RANGE_ALL_OPTIONS);
   const { pageKeys = PAGE_KEYS, prefix: _prefix, rangeEnd: _rangeEnd, ...rest } = options;
-  const interval = toInterval(key, options);
-  let from = interval.key;
+  const { key: first, ...end } = toInterval(key, options);
+  let from = first;
   let revision = options.revision ?? 0;
   for (;;) {
-    const page = await kv.range(from, { ...rest, ...interval, revision, limit: pageKeys });
+    const page = await kv.range(from, { ...rest, ...end, revision, limit: pageKeys });
     yield* page.kvs;
     const last = page.kvs.at(-1);
     if (!page.more || last === undefined) return;

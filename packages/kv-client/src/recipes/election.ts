@@ -1,5 +1,7 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { KeyValuePair } from "../api/types.js";
 import type { BytesLike, CallOptions, KeyValue } from "../client/key-value.js";
+import { CALL_OPTIONS, SESSION_OPTIONS } from "../known-options.js";
 import { Holding, obtain } from "./holding.js";
 import { firstOf, queueOf, untilCompacted } from "./queue.js";
 import type { SessionOptions } from "./session.js";
@@ -16,6 +18,7 @@ import { put, transaction } from "./transaction.js";
 export class Leadership extends Holding implements AsyncDisposable {
   /** Updates the leader's value. Resolves to false if leadership was lost. */
   async proclaim(value: BytesLike, options?: CallOptions): Promise<boolean> {
+    warnOfUnknownOptions("Leadership.proclaim", options, CALL_OPTIONS);
     const { lease } = this.session;
     const { succeeded } = await transaction(this.kv)
       .when(this.guard())
@@ -52,6 +55,7 @@ export async function campaign(
   value: BytesLike,
   options: SessionOptions = {},
 ): Promise<Leadership> {
+  warnOfUnknownOptions("campaign", options, SESSION_OPTIONS);
   return new Leadership(await obtain(kv, name, value, options));
 }
 
@@ -69,6 +73,7 @@ export async function leaderOf(
   name: string,
   options: CallOptions = {},
 ): Promise<KeyValuePair | null> {
+  warnOfUnknownOptions("leaderOf", options, CALL_OPTIONS);
   return (await firstOf(kv, name, options)).first;
 }
 
@@ -86,6 +91,7 @@ export async function* observe(
   name: string,
   options: CallOptions = {},
 ): AsyncGenerator<KeyValuePair | null, void, undefined> {
+  warnOfUnknownOptions("observe", options, CALL_OPTIONS);
   try {
     yield* leadersOf(kv, name, options);
   } catch (error) {

@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { KeyValue } from "../client/key-value.js";
+import { SESSION_OPTIONS } from "../known-options.js";
 import { Holding, obtain } from "./holding.js";
 import type { SessionOptions } from "./session.js";
 
@@ -39,5 +41,6 @@ export async function acquireLock(
   name: string,
   options: SessionOptions = {},
 ): Promise<Lock> {
+  warnOfUnknownOptions("acquireLock", options, SESSION_OPTIONS);
   return new Lock(await obtain(kv, name, "", options));
 }

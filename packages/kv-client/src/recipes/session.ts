@@ -1,7 +1,9 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { KvError } from "../api/errors.js";
 import { TIMER_MS_MAX } from "../api/timer.js";
 import type { LeaseId } from "../api/types.js";
 import type { CallOptions, KeyValue } from "../client/key-value.js";
+import { SESSION_OPTIONS } from "../known-options.js";
 
 /** With three renewals per TTL, two may fail before the lease is at risk. */
 const RENEWALS_PER_TTL = 3;
@@ -146,6 +148,7 @@ function isGone(error: unknown): boolean {
  * ```
  */
 export async function openSession(kv: KeyValue, options: SessionOptions = {}): Promise<Session> {
+  warnOfUnknownOptions("openSession", options, SESSION_OPTIONS);
   const { ttl = 10, signal } = options;
   const sentAt = performance.now();
   const granted = await kv.leaseGrant(ttl, signal ? { signal } : {});

@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { Compare, CompareResult, LeaseId, RequestOp, ResponseOp } from "../api/types.js";
 import type {
   BytesLike,
@@ -8,6 +9,12 @@ import type {
   RangeOptions,
 } from "../client/key-value.js";
 import { toBytes, toInterval } from "../client/keys.js";
+import {
+  CALL_OPTIONS,
+  PUT_OPERATION_OPTIONS,
+  RANGE_OPERATION_OPTIONS,
+  REMOVE_OPERATION_OPTIONS,
+} from "../known-options.js";
 
 /**
  * Conditions on one key, for transactions. See {@link condition}.
@@ -96,6 +103,7 @@ export function put(
   value: BytesLike,
   options: Omit<PutOptions, "signal"> = {},
 ): Operation<"put"> {
+  warnOfUnknownOptions("put", options, PUT_OPERATION_OPTIONS);
   return { op: { type: "put", request: { key: toBytes(key), value: toBytes(value), ...options } } };
 }
 
@@ -111,6 +119,7 @@ export function range(
   key: BytesLike,
   options: Omit<RangeOptions, "signal"> = {},
 ): Operation<"range"> {
+  warnOfUnknownOptions("range", options, RANGE_OPERATION_OPTIONS);
   const { prefix, rangeEnd, ...rest } = options;
   const selector = { ...(prefix ? { prefix } : {}), ...(rangeEnd ? { rangeEnd } : {}) };
   return { op: { type: "range", request: { ...rest, ...toInterval(key, selector) } } };
@@ -128,6 +137,7 @@ export function remove(
   key: BytesLike,
   options: KeySelector & { readonly prevKv?: boolean } = {},
 ): Operation<"delete"> {
+  warnOfUnknownOptions("remove", options, REMOVE_OPERATION_OPTIONS);
   const { prevKv } = options;
   const request = { ...toInterval(key, options), ...(prevKv ? { prevKv } : {}) };
   return { op: { type: "delete", request } };
@@ -205,6 +215,7 @@ export class TransactionBuilder<
    * @throws KvError as `KeyValue.txn`: `duplicate-key`, `too-many-ops`, `no-space`, …
    */
   async commit(options?: CallOptions): Promise<Outcome<Then, Else>> {
+    warnOfUnknownOptions("TransactionBuilder.commit", options, CALL_OPTIONS);
     const { succeeded, revision, responses } = await this.#kv.txn(
       {
         compare: this.#compare,

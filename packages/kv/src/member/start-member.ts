@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { Command, CommandResult } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
 import { RaftError } from "@flotilla/raft";
@@ -5,6 +6,7 @@ import { type Member, RaftGroup, type TlsOptions } from "@flotilla/raft/node";
 import { ConnectionGate } from "../access/connection-gate.js";
 import { AuditTrail } from "../audit/audit-trail.js";
 import { commandCodec } from "../codec/command.js";
+import { MEMBER_OPTIONS } from "../known-options.js";
 import { leaseClock } from "../lease/lease-clock.js";
 import { Lessor } from "../lease/lessor.js";
 import { Backend, toKvError } from "../server/backend.js";
@@ -63,6 +65,7 @@ const COMMAND_OVERHEAD_BYTES = 64 * 1024;
  * ```
  */
 export async function startMember(options: MemberOptions = {}): Promise<StoreMember> {
+  warnOfUnknownOptions("startMember", options, MEMBER_OPTIONS);
   const settings = resolveOptions(options);
   const binding = new GrpcBinding(settings.limits, settings.clientKeepAlive);
   const status = new StatusPort();

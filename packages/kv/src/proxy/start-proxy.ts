@@ -1,5 +1,6 @@
 import { X509Certificate } from "node:crypto";
 import type { DescService } from "@bufbuild/protobuf";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { KeyValueClient, KvError } from "@flotilla/kv-client";
 import {
   Caller,
@@ -11,6 +12,7 @@ import {
   readPem,
   TIMER_MS_MAX,
 } from "@flotilla/kv-client/internal";
+import { PROXY_OPTIONS } from "../known-options.js";
 import { addressOf, parseListener, resolveKeepAlive, urlOf } from "../member/options.js";
 import { DEFAULT_LIMITS } from "../server/backend.js";
 import { httpRoutes } from "../server/client-port/http-routes.js";
@@ -53,6 +55,7 @@ const TIMEOUT_MS = 10_000;
  * ```
  */
 export async function startProxy(options: ProxyOptions): Promise<StoreProxy> {
+  warnOfUnknownOptions("startProxy", options, PROXY_OPTIONS);
   const { endpoints, tls, namespace = "", resolver } = options;
   if (tls?.certFile !== undefined) checkNameless(tls.certFile);
   const limits = {

@@ -1,5 +1,7 @@
 import { mkdir, readdir, rm, symlink } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
+import { RESTORE_SNAPSHOT_OPTIONS } from "../known-options.js";
 import { decideStart } from "../member/decide-start.js";
 import { invalid, resolveOptions } from "../member/options.js";
 import type { MemberOptions } from "../member/types.js";
@@ -34,6 +36,7 @@ export interface RestoreSnapshotOptions
  * ```
  */
 export async function restoreSnapshot(options: RestoreSnapshotOptions): Promise<void> {
+  warnOfUnknownOptions("restoreSnapshot", options, RESTORE_SNAPSHOT_OPTIONS);
   const { directory, logDirectory, from, skipHashCheck, bumpRevision, ...member } = options;
   const folders = logDirectory === undefined ? [directory] : [directory, logDirectory];
   const wereThere = await Promise.all(folders.map(existsEmpty));

@@ -1,3 +1,5 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
+import { CONFIG } from "../known-options.js";
 import { type ConfChangeEntryType, encodeConfChange } from "./conf-change/codec.js";
 import { applyConfChange } from "./conf-change/membership.js";
 import { type Config, resolveConfig } from "./config.js";
@@ -74,6 +76,7 @@ export class RawNode {
 
   /** Starts from the contents of storage. Throws `invalid-config`. */
   constructor(config: Config) {
+    warnOfUnknownOptions("new RawNode", config, CONFIG);
     const raft = new Raft(resolveConfig(config));
     this.#raft = raft;
     this.#async = raft.config.asyncStorageWrites;

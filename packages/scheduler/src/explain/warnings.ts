@@ -14,7 +14,7 @@ export function warningsOf({ machines, units }: StateInput): string[] {
   }
   for (const wanted of pinned) {
     const count = machines.filter(({ id }) => names(wanted, id)).length;
-    if (count < 2) continue;
+    if (count < 2 || machines.some(({ id }) => id === wanted)) continue;
     warnings.push(
       `fleet.machineId ${wanted} matches ${count} machines: use machine for an exact ID`,
     );

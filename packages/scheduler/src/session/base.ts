@@ -1,5 +1,6 @@
 import { Cluster } from "../cluster/cluster.js";
 import { passesAll } from "../filters/index.js";
+import { SHORT_ID_LENGTH } from "../filters/machine-id.js";
 import type { MachineNode } from "../model/machine-node.js";
 import type { UnitNode } from "../model/unit-node.js";
 import { validAssignedMachine } from "../passes/eviction.js";
@@ -7,6 +8,7 @@ import { Queue, queueOrder } from "../passes/queue.js";
 import type { Job, Machine, MachineInput, StateInput, Strategy } from "../types.js";
 import { checkJob, checkMachine, checkStrategy } from "./check-input.js";
 import { sameJob, sameMachine } from "./same.js";
+import { warnOfUnknownFields } from "./unknown-fields.js";
 
 /** Pairs of a unique unit name and its machine's ID. */
 type Placements = Iterable<readonly [string, string | undefined]>;
@@ -43,6 +45,7 @@ export class Base {
   begin({ machines, units, placements = new Map() }: StateInput): void {
     for (const machine of machines) checkMachine(machine);
     for (const job of units) checkJob(job.name, job);
+    warnOfUnknownFields(machines, units);
     this.#applyMachines(new Map(machines.map((machine) => [machine.id, machine])));
     this.#applyPlacements(placements);
     this.#addUnits(units);
@@ -54,6 +57,7 @@ export class Base {
     // Check everything first, so that refused changes leave the session as it was.
     for (const machine of machines?.values() ?? []) if (machine) checkMachine(machine);
     for (const [name, job] of units ?? []) if (job) checkJob(name, job);
+    warnOfUnknownFields(machines?.values() ?? [], units?.values() ?? []);
     const changes = [
       machines !== undefined && this.#applyMachines(machines),
       placements !== undefined && this.#applyPlacements(placements),
@@ -90,8 +94,16 @@ export class Base {
     for (const node of added.length > 0 ? machines.add(added) : []) this.dirty.add(node);
     if (!changed && added.length === 0) return false;
     for (const unit of this.misplaced) if (changes.has(unit.assigned!)) touched.add(unit);
+    for (const unit of this.#namingShortId(changes)) touched.add(unit);
     for (const unit of touched) this.#settle(unit);
     return true;
+  }
+
+  /** Returns the units whose MachineID= is short for other machines only while one of these is missing. */
+  #namingShortId(changed: ReadonlyMap<string, unknown>): UnitNode[] {
+    if (![...changed.keys()].some((id) => id.length === SHORT_ID_LENGTH)) return [];
+    const units = [...this.cluster.units.byName.values()];
+    return units.filter(({ machineId }) => machineId !== undefined && changed.has(machineId));
   }
 
   /** Removes all units from the machine, and returns those that are not global. */

@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { formatCalendar } from "../calendar/format.js";
 import { nextElapse, TIMESTAMP_MAX } from "../calendar/next.js";
 import { parseCalendar } from "../calendar/parse.js";
@@ -5,6 +6,7 @@ import type { CalendarSpec } from "../calendar/spec.js";
 import { defaultTimeZones, type TimeZone, type TimeZones, UTC } from "../calendar/time-zone.js";
 import { formatRelative, formatTimestamp, parseTimestamp } from "../calendar/timestamp.js";
 import { UnitsError } from "../errors.js";
+import { ANALYZE_CALENDAR_OPTIONS } from "../known-options.js";
 import { readMicroseconds } from "../values/time-span.js";
 import { alignedRows, attempt, errnoMessage, type Outcome } from "./outcome.js";
 
@@ -32,6 +34,7 @@ export function analyzeCalendar(
   expressions: readonly string[],
   options: AnalyzeCalendarOptions = {},
 ): Outcome {
+  warnOfUnknownOptions("analyzeCalendar", options, ANALYZE_CALENDAR_OPTIONS);
   const now = options.now ?? Date.now() * 1000;
   const { zones = defaultTimeZones(), iterations = 1, baseTime = now } = options;
   const all = expressions.map((text) => analyzeOne(text, { zones, iterations, baseTime, now }));

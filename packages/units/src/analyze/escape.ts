@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { UnitsError } from "../errors.js";
+import { ESCAPE_OPTIONS } from "../known-options.js";
 import { escapeUnitName, unescapeUnitNameBytes } from "../names/escape.js";
 import { mangleUnitName } from "../names/mangle.js";
 import { parseUnitName, tryParseUnitName } from "../names/unit-name.js";
@@ -44,6 +46,7 @@ export function analyzeEscape(
   names: readonly string[],
   options: EscapeOptions = {},
 ): EscapeOutcome {
+  warnOfUnknownOptions("analyzeEscape", options, ESCAPE_OPTIONS);
   const bytes: number[] = [];
   const warnings: string[] = [];
   try {

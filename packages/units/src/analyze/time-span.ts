@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { defaultTimeZones, type TimeZones } from "../calendar/time-zone.js";
+import { ANALYZE_TIME_SPAN_OPTIONS } from "../known-options.js";
 import { formatMicroseconds, parseMicroseconds } from "../values/time-span.js";
 import { calendarHint, timestampHint } from "./calendar.js";
 import { alignedRows, errnoMessage, type Outcome } from "./outcome.js";
@@ -16,6 +18,7 @@ export function analyzeTimeSpan(
   spans: readonly string[],
   options: { now?: number; zones?: TimeZones } = {},
 ): Outcome {
+  warnOfUnknownOptions("analyzeTimeSpan", options, ANALYZE_TIME_SPAN_OPTIONS);
   let stdout = "";
   for (const [index, text] of spans.entries()) {
     try {

@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { UnitsError } from "../errors.js";
+import { TIMESTAMP_OPTIONS } from "../known-options.js";
 import { readMicroseconds } from "../values/time-span.js";
 import { type CivilTime, Clock, toCivil, weekdayOf } from "./civil.js";
 import { WEEKDAYS } from "./format.js";
@@ -25,6 +27,7 @@ export interface TimestampOptions {
  * ```
  */
 export function parseTimestamp(text: string, options: TimestampOptions = {}): number {
+  warnOfUnknownOptions("parseTimestamp", options, TIMESTAMP_OPTIONS);
   const { now = Date.now() * 1000, zones = defaultTimeZones() } = options;
   const found = readTimestamp(text, now, zones);
   if (found === undefined || !(found >= 0 && found <= TIMESTAMP_MAX)) {

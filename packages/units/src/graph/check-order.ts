@@ -1,3 +1,5 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
+import { ORDER_OPTIONS } from "../known-options.js";
 import { mountsOfPath } from "../names/mangle.js";
 import type { UnitFile } from "../syntax/tree.js";
 import type { Diagnostic, Span, UnitModel } from "../types.js";
@@ -35,6 +37,7 @@ export function checkOrder(
   units: readonly UnitWithFiles[],
   options: OrderOptions = {},
 ): readonly Diagnostic[] {
+  warnOfUnknownOptions("checkOrder", options, ORDER_OPTIONS);
   const { cycles = orderingCycles(dependencyGraph(units.map(({ unit }) => unit))) } = options;
   const { nameOf = (name) => name } = options;
   const byName = new Map(units.map((one) => [one.unit.name.name, one]));

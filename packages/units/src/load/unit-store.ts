@@ -1,3 +1,5 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
+import { UNIT_STORE_OPTIONS } from "../known-options.js";
 import { type LoadOptions, loadUnit } from "../model/load.js";
 import { isValidUnitName, parseUnitName, tryParseUnitName } from "../names/unit-name.js";
 import { parseUnitFile } from "../syntax/parse.js";
@@ -58,6 +60,7 @@ export class UnitStore {
   readonly #names: NameMap;
 
   constructor(given: UnitStoreOptions) {
+    warnOfUnknownOptions("new UnitStore", given, UNIT_STORE_OPTIONS);
     const { fileSystem, label = (path) => path, ...others } = given;
     const { paths = systemUnitPaths(fileSystem), ...options } = others;
     this.#fileSystem = fileSystem;

@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { checkContainer } from "../container/checks.js";
 import { isContainer, isPod } from "../container/detect.js";
 import { serviceNameOf } from "../container/names.js";
@@ -5,6 +6,7 @@ import { readContainer } from "../container/read.js";
 import { containerTable } from "../container/table.js";
 import { translateKeys } from "../container/translate/index.js";
 import { UnitsError } from "../errors.js";
+import { LOAD_OPTIONS } from "../known-options.js";
 import { canBeTemplate, parseUnitName } from "../names/unit-name.js";
 import { checkPod, checkPodUser } from "../pod/checks.js";
 import { loadPodContainers } from "../pod/containers.js";
@@ -58,6 +60,7 @@ export interface LoadOptions {
  * ```
  */
 export function loadUnit(name: string, file: UnitFile, options: LoadOptions = {}): LoadResult {
+  warnOfUnknownOptions("loadUnit", options, LOAD_OPTIONS);
   const checked = check(name, file, options);
   if (checked.settings === undefined) return { diagnostics: checked.diagnostics };
   const { parsed, settings, diagnostics } = checked;
@@ -105,6 +108,7 @@ export function checkUnit(
   file: UnitFile,
   options: LoadOptions = {},
 ): readonly Diagnostic[] {
+  warnOfUnknownOptions("checkUnit", options, LOAD_OPTIONS);
   return check(name, file, options).diagnostics;
 }
 
@@ -140,6 +144,7 @@ export function readSettings(
   file: UnitFile,
   options: LoadOptions = {},
 ): SettingsBySection {
+  warnOfUnknownOptions("readSettings", options, LOAD_OPTIONS);
   return check(name, file, options).settings?.all() ?? {};
 }
 

@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { UnitsError } from "../errors.js";
+import { ESCAPE_UNIT_NAME_OPTIONS } from "../known-options.js";
 import { BACKSLASH, MINUS, SLASH } from "../syntax/characters.js";
 
 /** Linux's PATH_MAX and NAME_MAX, in bytes. */
@@ -20,6 +22,7 @@ const SAFE = /[0-9A-Za-z:_.]/;
  * ```
  */
 export function escapeUnitName(text: string, options: { path?: boolean } = {}): string {
+  warnOfUnknownOptions("escapeUnitName", options, ESCAPE_UNIT_NAME_OPTIONS);
   if (options.path !== true) return escapeBytes(text);
   // Fast path: most paths have nothing to escape but slashes.
   if (text.length < COMPONENT_BYTES_MAX && /^(?:\/[0-9A-Za-z:_]+)+$/.test(text)) {
@@ -56,6 +59,7 @@ function fitsPath(sizes: readonly number[]): boolean {
  * ```
  */
 export function unescapeUnitName(name: string, options: { path?: boolean } = {}): string {
+  warnOfUnknownOptions("unescapeUnitName", options, ESCAPE_UNIT_NAME_OPTIONS);
   // Fast path: most names have nothing escaped but slashes.
   if (options.path !== true && /^[ -[\]-~]*$/.test(name)) return name.replaceAll("-", "/");
   if (options.path === true && isPlainName(name)) return `/${name.replaceAll("-", "/")}`;
@@ -86,6 +90,7 @@ function isPlainName(name: string): boolean {
  * ```
  */
 export function unescapeUnitNameBytes(name: string, options: { path?: boolean } = {}): Uint8Array {
+  warnOfUnknownOptions("unescapeUnitNameBytes", options, ESCAPE_UNIT_NAME_OPTIONS);
   if (options.path !== true) return unescapeBytes(name);
   if (name === "-") return Uint8Array.of(SLASH);
   if (name === "") throw invalidEscape(name, "It is empty.");

@@ -1,4 +1,6 @@
 import { readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
+import { NODE_FILE_SYSTEM_OPTIONS } from "../known-options.js";
 import { resolveLink, type UnitFileSystem } from "../load/file-system.js";
 import { decodeUnitFile } from "./decode.js";
 
@@ -16,6 +18,7 @@ import { decodeUnitFile } from "./decode.js";
 export function nodeFileSystem(
   options: { root?: string; beforeRead?: (path: string, bytes: number) => void } = {},
 ): UnitFileSystem {
+  warnOfUnknownOptions("nodeFileSystem", options, NODE_FILE_SYSTEM_OPTIONS);
   const root = (options.root ?? "").replace(/\/+$/, "");
   const resolve = (path: string): string => (root === "" ? path : resolveBelow(root, path));
   const sizeOf = (path: string): number | undefined => {

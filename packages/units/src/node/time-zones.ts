@@ -1,6 +1,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { type TimeZone, type TimeZones, UTC } from "../calendar/time-zone.js";
+import { SYSTEM_TIME_ZONES_OPTIONS } from "../known-options.js";
 import { ZoneFile } from "./zone-file.js";
 import { zoneOfRule } from "./zone-rule.js";
 
@@ -21,6 +23,7 @@ const ZONEINFO = "/usr/share/zoneinfo";
 export function systemTimeZones(
   options: { local?: string | undefined; folder?: string; localFile?: string } = {},
 ): TimeZones {
+  warnOfUnknownOptions("systemTimeZones", options, SYSTEM_TIME_ZONES_OPTIONS);
   const { folder = ZONEINFO, local, localFile = "/etc/localtime" } = options;
   const zones = new Map<string, TimeZone | undefined>([["UTC", UTC]]);
   const find = (name: string): TimeZone | undefined => {

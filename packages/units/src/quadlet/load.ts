@@ -1,3 +1,5 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
+import { QUADLET_OPTIONS } from "../known-options.js";
 import { Settings, type SettingsBySection } from "../model/settings.js";
 import { tryParseUnitName } from "../names/unit-name.js";
 import type { UnitFile } from "../syntax/tree.js";
@@ -67,8 +69,10 @@ export function isQuadletName(name: string): boolean {
 export function loadQuadlet(
   name: string,
   file: UnitFile,
-  { exists, dropIns = [] }: QuadletOptions = {},
+  options: QuadletOptions = {},
 ): QuadletResult {
+  warnOfUnknownOptions("loadQuadlet", options, QUADLET_OPTIONS);
+  const { exists, dropIns = [] } = options;
   const kind = kindOf(name);
   const service = kind && tryParseUnitName(serviceOf(name, kind));
   if (kind === undefined || service === undefined) {
@@ -111,6 +115,7 @@ export function checkQuadlet(
   file: UnitFile,
   options: QuadletOptions = {},
 ): readonly Diagnostic[] {
+  warnOfUnknownOptions("checkQuadlet", options, QUADLET_OPTIONS);
   return loadQuadlet(name, file, options).diagnostics;
 }
 

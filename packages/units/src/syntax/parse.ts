@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { KNOWN_NAMES } from "../keys/known-names.js";
+import { PARSE_UNIT_FILE_OPTIONS } from "../known-options.js";
 import type { Diagnostic, Position } from "../types.js";
 import {
   BEYOND,
@@ -59,6 +61,7 @@ const BYTE_ORDER_MARK = 0xfeff;
  * ```
  */
 export function parseUnitFile(text: string, options: { file?: string } = {}): UnitFile {
+  warnOfUnknownOptions("parseUnitFile", options, PARSE_UNIT_FILE_OPTIONS);
   return new Parser(text, options.file ?? "").parse();
 }
 

@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { UnitsError } from "../errors.js";
+import { QUOTE_VARIABLE_OPTIONS } from "../known-options.js";
 import { isEnvironmentAssignment, isEnvironmentName } from "./environment.js";
 import { parseExecLine } from "./exec.js";
 
@@ -87,6 +89,7 @@ export function quoteVariable(
   value: string,
   options: { readonly quadlet?: boolean } = {},
 ): string {
+  warnOfUnknownOptions("quoteVariable", options, QUOTE_VARIABLE_OPTIONS);
   if (!isEnvironmentName(name)) {
     throw new UnitsError("invalid-value", `${JSON.stringify(name)} is not a variable's name.`, {
       hint: "A name has letters, digits and _, and does not start with a digit.",

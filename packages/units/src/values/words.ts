@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { UnitsError } from "../errors.js";
+import { WORD_OPTIONS } from "../known-options.js";
 
 /** Options for splitting words. systemd's settings use different combinations. */
 export interface WordOptions {
@@ -118,6 +120,7 @@ function literalEnd(text: string, from: number, quoted: boolean): number {
  * ```
  */
 export function splitWords(text: string, options: WordOptions = {}): string[] {
+  warnOfUnknownOptions("splitWords", options, WORD_OPTIONS);
   const words: string[] = [];
   for (let at = 0; ; ) {
     const word = nextWord(text, at, options);

@@ -126,10 +126,10 @@ export function timespan(
 /** `units escape`: the equivalent of `systemd-escape`. */
 export function escapeNames(
   names: readonly string[],
-  options: EscapeOptions & AnalyzeOptions,
+  { output, ...options }: EscapeOptions & AnalyzeOptions,
 ): Promise<void> {
-  if (isDataFormat(options.output) && names.length > 0) {
-    return sayData(options.output, "name", names, (name) => answerEscape(name, options));
+  if (isDataFormat(output) && names.length > 0) {
+    return sayData(output, "name", names, (name) => answerEscape(name, options));
   }
   return say(analyzeEscape(names, options));
 }

@@ -22,7 +22,8 @@ async function listen(first: ProxySettings): Promise<void> {
   }
   for (const deadline = performance.now() + TAKEOVER_MS; ; await sleep(CHECK_MS / 2)) {
     try {
-      proxy = await startTenantProxy(settings ?? first);
+      const { pidFile: _pidFile, pids: _pids, ...options } = settings ?? first;
+      proxy = await startTenantProxy(options);
       return;
     } catch (error) {
       if (!KvError.is(error) || error.code !== "unavailable" || performance.now() > deadline)

@@ -1,3 +1,4 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type {
   BytesLike,
   CallOptions,
@@ -18,12 +19,19 @@ import type {
 } from "@flotilla/kv-client";
 import { KvError } from "@flotilla/kv-client";
 import {
+  CALL_OPTIONS,
+  DELETE_OPTIONS,
   deleteRequest,
+  LEASE_GRANT_OPTIONS,
+  LEASE_KEEP_ALIVE_OPTIONS,
   leaseGrantRequest,
+  PUT_OPTIONS,
   putRequest,
+  RANGE_OPTIONS,
   rangeRequest,
   toInterval,
   txnRequest,
+  WATCH_OPTIONS,
 } from "@flotilla/kv-client/internal";
 import { allowUnmasked } from "../../access/checks.js";
 import type { Caller } from "../../auth/auth-guard.js";
@@ -51,6 +59,7 @@ export class LocalKeyValue implements KeyValue {
   }
 
   async range(key: BytesLike, options?: RangeOptions): Promise<WithRevision<RangeResult>> {
+    warnOfUnknownOptions("range", options, RANGE_OPTIONS);
     const { result, revision } = await cancellable(options, (signal) =>
       this.#kv.range(rangeRequest(key, options), { signal, caller: this.#caller }),
     );
@@ -67,6 +76,7 @@ export class LocalKeyValue implements KeyValue {
     value: BytesLike,
     options?: PutOptions,
   ): Promise<WithRevision<PutResult>> {
+    warnOfUnknownOptions("put", options, PUT_OPTIONS);
     const { result, revision } = await cancellable(options, (signal) =>
       this.#kv.put(putRequest(key, value, options), { signal, caller: this.#caller }),
     );
@@ -77,6 +87,7 @@ export class LocalKeyValue implements KeyValue {
     key: BytesLike,
     options?: CallOptions & KeySelector & { readonly prevKv?: boolean },
   ): Promise<WithRevision<DeleteRangeResult>> {
+    warnOfUnknownOptions("delete", options, DELETE_OPTIONS);
     const { result, revision } = await cancellable(options, (signal) =>
       this.#kv.deleteRange(deleteRequest(key, options), { signal, caller: this.#caller }),
     );
@@ -84,6 +95,7 @@ export class LocalKeyValue implements KeyValue {
   }
 
   async txn(transaction: Transaction, options?: CallOptions): Promise<WithRevision<TxnResult>> {
+    warnOfUnknownOptions("txn", options, CALL_OPTIONS);
     const { result, revision } = await cancellable(options, (signal) =>
       this.#kv.txn(txnRequest(transaction), { signal, caller: this.#caller }),
     );
@@ -91,6 +103,7 @@ export class LocalKeyValue implements KeyValue {
   }
 
   watch(key: BytesLike, options: WatchOptions = {}): AsyncIterable<WatchBatch> {
+    warnOfUnknownOptions("watch", options, WATCH_OPTIONS);
     if (this.#caller?.policy !== undefined) {
       const interval = toInterval(key, options);
       allowUnmasked(this.#caller.policy, interval.key, interval.rangeEnd);
@@ -104,6 +117,7 @@ export class LocalKeyValue implements KeyValue {
     ttlSeconds: number,
     options?: LeaseGrantOptions,
   ): Promise<{ readonly id: LeaseId; readonly ttl: number }> {
+    warnOfUnknownOptions("leaseGrant", options, LEASE_GRANT_OPTIONS);
     const { id, ttl } = await cancellable(options, (signal) =>
       this.#lease.grant(leaseGrantRequest(ttlSeconds, options), { signal, caller: this.#caller }),
     );
@@ -111,12 +125,14 @@ export class LocalKeyValue implements KeyValue {
   }
 
   async leaseKeepAlive(id: LeaseId, options?: CallOptions): Promise<number> {
+    warnOfUnknownOptions("leaseKeepAlive", options, LEASE_KEEP_ALIVE_OPTIONS);
     return await cancellable(options, (signal) =>
       this.#lease.keepAlive(id, { signal, caller: this.#caller }),
     );
   }
 
   async leaseRevoke(id: LeaseId, options?: CallOptions): Promise<void> {
+    warnOfUnknownOptions("leaseRevoke", options, CALL_OPTIONS);
     await cancellable(options, (signal) =>
       this.#lease.revoke(id, { signal, caller: this.#caller }),
     );

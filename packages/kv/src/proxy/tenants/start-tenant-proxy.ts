@@ -1,8 +1,10 @@
 import type { Socket } from "node:net";
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { KeyValueClient, KvError } from "@flotilla/kv-client";
 import { Caller, rpcPb as pb } from "@flotilla/kv-client/internal";
 import { ConnectionGate } from "../../access/connection-gate.js";
 import { API_VERSION, clusterVersion } from "../../api/version.js";
+import { TENANT_PROXY_OPTIONS } from "../../known-options.js";
 import { parseListener, urlOf } from "../../member/options.js";
 import { DEFAULT_LIMITS } from "../../server/backend.js";
 import { httpRoutes } from "../../server/client-port/http-routes.js";
@@ -37,6 +39,7 @@ const LIMITS = { ...DEFAULT_LIMITS, maxRequestBytes: REQUEST_BYTES_MAX, maxConcu
  * ```
  */
 export async function startTenantProxy(options: TenantProxyOptions): Promise<TenantProxy> {
+  warnOfUnknownOptions("startTenantProxy", options, TENANT_PROXY_OPTIONS);
   const { endpoints, tls, prefix, secret, listenUrl = "http://127.0.0.1:0" } = options;
   const listener = parseListener(listenUrl);
   const caller = new Caller(endpoints, { timeoutMs: TIMEOUT_MS, tls, requireLeader: false });

@@ -1,4 +1,12 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { NONE, type NodeId, RaftError } from "../../index.js";
+import {
+  MEMBER_OPTIONS,
+  MEMBERSHIP_OPTIONS,
+  PROPOSE_OPTIONS,
+  RAFT_GROUP_OPTIONS,
+  WAIT_OPTIONS,
+} from "../../known-options.js";
 import { NodeDisk } from "../disk/node-disk.js";
 import { measuredDisk } from "../metrics/measured-disk.js";
 import type {
@@ -60,6 +68,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
   static async open<Command, Result>(
     options: RaftGroupOptions<Command, Result>,
   ): Promise<RaftGroup<Command, Result>> {
+    warnOfUnknownOptions("RaftGroup.open", options, RAFT_GROUP_OPTIONS);
     const settings = resolveSettings(options);
     const random = options.random ?? Math.random;
     const diskState: { runtime: MemberRuntime<Command, Result> | null; full: boolean } = {
@@ -109,6 +118,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * ```
    */
   propose(command: Command, options: ProposeOptions = {}): Promise<Result> {
+    warnOfUnknownOptions("RaftGroup.propose", options, PROPOSE_OPTIONS);
     // Deliberately not async: this runs for every write, and an await costs three microtasks.
     try {
       return this.#propose(command, options);
@@ -142,6 +152,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * @throws RaftError `read-unavailable`, `stopped`; the signal's reason
    */
   readBarrier(options: WaitOptions = {}): Promise<number> {
+    warnOfUnknownOptions("RaftGroup.readBarrier", options, WAIT_OPTIONS);
     try {
       this.#runtime.checkRunning();
       options.signal?.throwIfAborted();
@@ -160,6 +171,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * @throws RaftError `stopped` or a fatal error if this member stops; the signal's reason
    */
   async waitForLeader(options: WaitOptions = {}): Promise<NodeId> {
+    warnOfUnknownOptions("RaftGroup.waitForLeader", options, WAIT_OPTIONS);
     this.#runtime.checkRunning();
     await this.#runtime.waits.until(() => this.#runtime.leader !== NONE, {
       deadline: Number.POSITIVE_INFINITY,
@@ -180,6 +192,8 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
     member: Omit<MemberOptions, "learner">,
     options: MembershipOptions = {},
   ): Promise<void> {
+    warnOfUnknownOptions("RaftGroup.addMember", options, MEMBERSHIP_OPTIONS);
+    warnOfUnknownOptions("RaftGroup.addMember", member, MEMBER_OPTIONS);
     await this.#membership.change([{ type: "add", member }], options);
   }
 
@@ -192,6 +206,8 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
     member: Omit<MemberOptions, "learner">,
     options: MembershipOptions = {},
   ): Promise<void> {
+    warnOfUnknownOptions("RaftGroup.addLearner", options, MEMBERSHIP_OPTIONS);
+    warnOfUnknownOptions("RaftGroup.addLearner", member, MEMBER_OPTIONS);
     await this.#membership.change([{ type: "add-learner", member }], options);
   }
 
@@ -201,6 +217,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * @throws RaftError as `addMember` does; `invalid-config` for an unknown member
    */
   async promote(id: NodeId, options: MembershipOptions = {}): Promise<void> {
+    warnOfUnknownOptions("RaftGroup.promote", options, MEMBERSHIP_OPTIONS);
     await this.#membership.change([{ type: "promote", id }], options);
   }
 
@@ -210,6 +227,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * @throws RaftError as `promote` does
    */
   async demote(id: NodeId, options: MembershipOptions = {}): Promise<void> {
+    warnOfUnknownOptions("RaftGroup.demote", options, MEMBERSHIP_OPTIONS);
     await this.#membership.change([{ type: "demote", id }], options);
   }
 
@@ -219,6 +237,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * @throws RaftError as `promote` does
    */
   async removeMember(id: NodeId, options: MembershipOptions = {}): Promise<void> {
+    warnOfUnknownOptions("RaftGroup.removeMember", options, MEMBERSHIP_OPTIONS);
     await this.#membership.change([{ type: "remove", id }], options);
   }
 
@@ -227,6 +246,8 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
     member: Omit<MemberOptions, "learner">,
     options: MembershipOptions = {},
   ): Promise<void> {
+    warnOfUnknownOptions("RaftGroup.updateMember", options, MEMBERSHIP_OPTIONS);
+    warnOfUnknownOptions("RaftGroup.updateMember", member, MEMBER_OPTIONS);
     await this.#membership.update(member, options);
   }
 
@@ -251,6 +272,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
     changes: readonly MemberChange[],
     options: MembershipOptions = {},
   ): Promise<void> {
+    warnOfUnknownOptions("RaftGroup.changeMembers", options, MEMBERSHIP_OPTIONS);
     await this.#membership.change(changes, options);
   }
 
@@ -295,6 +317,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * ```
    */
   async waitForMember(id: NodeId, options: WaitOptions = {}): Promise<void> {
+    warnOfUnknownOptions("RaftGroup.waitForMember", options, WAIT_OPTIONS);
     const { driver, waits } = this.#runtime;
     this.#runtime.checkRunning();
     const { lastIndex } = driver.raw.status();
@@ -345,6 +368,7 @@ export class RaftGroup<Command, Result> implements AsyncDisposable {
    * `status().snapshotError`; `stopped`; the signal's reason
    */
   async takeSnapshot(options: WaitOptions = {}): Promise<number> {
+    warnOfUnknownOptions("RaftGroup.takeSnapshot", options, WAIT_OPTIONS);
     const { driver, waits } = this.#runtime;
     this.#runtime.checkRunning();
     const { applied, snapshotter } = driver;

@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { type Entry, EntryType, RaftError } from "../../index.js";
+import { INSPECT_OPTIONS } from "../../known-options.js";
 import { type Disk, namesIn } from "../disk/disk.js";
 import { NodeDisk } from "../disk/node-disk.js";
 import { isReplacing } from "../recovery/replacement.js";
@@ -30,6 +32,7 @@ export async function inspectFolder(
   directory: string,
   options: InspectOptions = {},
 ): Promise<FolderReport> {
+  warnOfUnknownOptions("inspectFolder", options, INSPECT_OPTIONS);
   const disk = options.disk ?? new NodeDisk();
   const folder = await findFolder(disk, directory);
   const unlock = await tryLockFolder(disk, folder);

@@ -1,3 +1,5 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
+import { INSPECT_OPTIONS } from "../../known-options.js";
 import { NodeDisk } from "../disk/node-disk.js";
 import { lockFolder } from "../storage/lock.js";
 import { findFolder } from "./find-folder.js";
@@ -21,6 +23,7 @@ export async function verifyFolder(
   directory: string,
   options: InspectOptions = {},
 ): Promise<FolderReport> {
+  warnOfUnknownOptions("verifyFolder", options, INSPECT_OPTIONS);
   const disk = options.disk ?? new NodeDisk();
   const folder = await findFolder(disk, directory);
   const unlock = await lockFolder(disk, folder);

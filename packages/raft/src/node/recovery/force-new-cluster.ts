@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { type Entry, type NodeId, RaftError, type Snapshot } from "../../index.js";
+import { FORCE_NEW_CLUSTER_OPTIONS } from "../../known-options.js";
 import type { Disk } from "../disk/disk.js";
 import { NodeDisk } from "../disk/node-disk.js";
 import type { Membership } from "../group/membership.js";
@@ -72,6 +74,7 @@ export interface ForcedCluster {
  * ```
  */
 export async function forceNewCluster(options: ForceNewClusterOptions): Promise<ForcedCluster> {
+  warnOfUnknownOptions("forceNewCluster", options, FORCE_NEW_CLUSTER_OPTIONS);
   const { directory, clusterId, newClusterId } = options;
   const disk = options.disk ?? new NodeDisk();
   if (clusterId === newClusterId || newClusterId === "") {

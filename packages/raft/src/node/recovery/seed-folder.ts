@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { type NodeId, RaftError } from "../../index.js";
+import { SEED_FOLDER_OPTIONS } from "../../known-options.js";
 import type { Disk } from "../disk/disk.js";
 import { namesIn } from "../disk/disk.js";
 import { NodeDisk } from "../disk/node-disk.js";
@@ -40,6 +42,7 @@ export interface SeedFolderOptions {
  * ```
  */
 export async function seedFolder(options: SeedFolderOptions): Promise<void> {
+  warnOfUnknownOptions("seedFolder", options, SEED_FOLDER_OPTIONS);
   const { directory } = options;
   const disk = options.disk ?? new NodeDisk();
   await disk.makeDirectory(directory);

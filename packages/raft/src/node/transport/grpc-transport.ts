@@ -1,4 +1,6 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import { type Message, type NodeId, RaftError } from "../../index.js";
+import { GRPC_TRANSPORT_OPTIONS } from "../../known-options.js";
 import type { RaftMetrics } from "../metrics/types.js";
 import type { Member, Transport, TransportHandlers } from "../types.js";
 import type { ConnectionSource, ListenAddress } from "./connection-source.js";
@@ -57,6 +59,7 @@ export class GrpcTransport implements Transport {
   readonly #own: GroupPort;
 
   constructor(options: GrpcTransportOptions) {
+    warnOfUnknownOptions("new GrpcTransport", options, GRPC_TRANSPORT_OPTIONS);
     const { clusterId, id, listen, tls, metrics } = options;
     this.#hub = new GrpcHub({
       clusterId,

@@ -1,5 +1,7 @@
+import { warnOfUnknownOptions } from "@flotilla/internal/options";
 import type { Entry, HardState } from "../../index.js";
 import { RaftError } from "../../index.js";
+import { WAL_OPTIONS } from "../../known-options.js";
 import { isDiskFull, writeAllNow } from "../disk/disk.js";
 import { EntryPlaces } from "./entry-places.js";
 import {
@@ -120,6 +122,7 @@ export class Wal implements DurableLog {
    * `storage-failed`
    */
   static async open(given: WalOptions): Promise<{ wal: Wal; content: WalContent }> {
+    warnOfUnknownOptions("Wal.open", given, WAL_OPTIONS);
     const { onDiskFull, ...rest } = given;
     const options = {
       segmentBytes: SEGMENT_BYTES,
