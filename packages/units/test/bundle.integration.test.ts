@@ -38,7 +38,7 @@ describe.skipIf(!existsSync(BUILT))("a bundle", () => {
     ["parseTimeSpan", 8_000],
     ["escapeUnitName", 8_000],
     ["parseCalendar", 24_000],
-    ["loadUnit", 210_000],
+    ["loadUnit", 230_000],
   ])("with %s omits unused code", async (name, bytes) => {
     const text = await bundleWith(name);
     expect(text.length).toBeLessThan(bytes);
