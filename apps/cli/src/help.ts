@@ -5,7 +5,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   "Everyday commands:":
     "compose machine docker dashboard doctor backup alert volume image secret run update context",
   "Access:": "project token audit trust",
-  "Cluster:": "cluster ingress top ssh",
+  "Cluster:": "cluster ingress migrate top ssh",
   "Help:": "help version completion",
 };
 

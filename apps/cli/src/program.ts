@@ -24,6 +24,7 @@ import { addLists } from "./commands/lists.js";
 import { addAvailability, addRebalance } from "./commands/machines.js";
 import { addMember } from "./commands/member.js";
 import { addMembership } from "./commands/membership/index.js";
+import { addMigrate } from "./commands/migrate/index.js";
 import { addNetwork } from "./commands/network.js";
 import { addPlan } from "./commands/plan.js";
 import { addPools } from "./commands/pool/index.js";
@@ -65,6 +66,7 @@ function addCommands(program: Command, context: ContextOf, environment: Environm
   addDashboard(program, context, environment);
   addCompose(program, context, environment);
   addDocker(program, context, environment);
+  addMigrate(program, context, environment);
   addProjects(program, context);
   addImages(program, context, environment);
   addTrust(program, context, environment);

@@ -3,6 +3,7 @@ import type { Command } from "commander";
 import { CliError } from "../../errors.js";
 import type { Environment } from "../../global-options.js";
 import { printable } from "../../output/printable.js";
+import { envFilesOf, filesOf, findRemembered } from "./remembered.js";
 
 /** The options of `flotilla compose`, which precede the verb. */
 export interface ComposeOptions {
@@ -37,6 +38,9 @@ export async function loadComposeProject(
       projectDirectory: options.projectDirectory,
       // Opens standard input only if a file is `-`.
       stdin: readStdin(),
+      ...(overrides.files || overrides.projectDirectory
+        ? {}
+        : rememberedOptions(options, environment)),
       ...overrides,
     }),
   );
@@ -45,6 +49,27 @@ export async function loadComposeProject(
     process.stderr.write(`WARNING: ${printable(place + message)}\n`);
   }
   return project;
+}
+
+/** Returns the options that a move from Docker has remembered, as far as the command gives none. */
+function rememberedOptions(
+  options: ComposeOptions,
+  environment: Environment,
+): Partial<LoadOptions> {
+  if (options.projectDirectory || environment["COMPOSE_FILE"]) return {};
+  const name = options.projectName || environment["COMPOSE_PROJECT_NAME"];
+  const moved = findRemembered(environment, process.cwd(), { files: options.file ?? [], name });
+  if (moved === undefined) return {};
+
+  const needsFiles = !moved.hasDefaultFiles || moved.overrideFile !== undefined;
+  const envFiles = options.envFile ?? environment["COMPOSE_ENV_FILES"]?.split(",");
+  return {
+    projectDirectory: moved.directory,
+    environment: { ...environment, ...moved.identity },
+    envFiles: envFilesOf(moved, envFiles),
+    ...(needsFiles && { files: filesOf(moved) }),
+    ...(!name && !moved.hasDefaultName && { name: moved.name }),
+  };
 }
 
 const stdinChunks: Uint8Array[] = [];

@@ -94,7 +94,7 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
     },
     start(parts) {
       networkRoutes(parts.router, context, projects.ownership, network?.unreachable ?? new Set());
-      subnetRoutes(parts.router, context);
+      subnetRoutes(parts.router, context, network);
       if (parts.engine) {
         const controller = new NetworkController({ store, keys, view, models, planner, log });
         parts.engine.addController("network", controller);

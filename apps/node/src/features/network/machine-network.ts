@@ -209,6 +209,13 @@ export class MachineNetwork {
     return hasOtherReplica(this.#options.view, own);
   }
 
+  /** Reads the host's routes now, and resolves once the store has them. */
+  async publishRoutes(): Promise<void> {
+    await this.#sync.started;
+    await this.#observe({ repair: false });
+    await this.#sync.flush();
+  }
+
   /** Leaves the kernel's state in place for running containers and for the next daemon. */
   async close(): Promise<void> {
     const closed = this.#sync.close();

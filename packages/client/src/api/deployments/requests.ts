@@ -168,6 +168,16 @@ export interface LifecycleRequest extends ServiceSelection {
    * and no schedule changes. The managers need the capability `selection`.
    */
   readonly units?: readonly string[];
+  /**
+   * For `start`: the containers have run under another engine. As after a reboot, they wait for their
+   * dependencies, unless those are stopped. The `completed` units are recorded as such, and do not run.
+   * The managers need the capability `sources`.
+   */
+  readonly resume?: {
+    readonly completed: readonly string[];
+    /** The time of their completion, in milliseconds since the epoch. */
+    readonly at: number;
+  };
   /** The time before SIGKILL, in milliseconds. */
   readonly stopTimeoutMs?: number;
 }

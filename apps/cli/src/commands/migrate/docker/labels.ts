@@ -9,3 +9,9 @@ export function composeLabel(container: DockerContainer, key: string): string | 
 export function nameOf(container: DockerContainer): string {
   return container.Name.replace(/^\//, "");
 }
+
+/** Returns the project that has created a container. One of `docker run` may have that label from its image. */
+export function projectOf(container: DockerContainer): string | undefined {
+  const isOfCompose = composeLabel(container, "oneoff") !== undefined;
+  return isOfCompose ? composeLabel(container, "project") : undefined;
+}

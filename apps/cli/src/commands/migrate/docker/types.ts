@@ -86,6 +86,10 @@ export interface DockerContainer {
     readonly Privileged: boolean;
     readonly ReadonlyRootfs: boolean;
     readonly CapAdd: readonly string[] | null;
+    readonly Dns?: readonly string[] | null;
+    readonly ExtraHosts?: readonly string[] | null;
+    readonly Sysctls?: Labels | null;
+    readonly Devices?: readonly { readonly PathOnHost: string }[] | null;
     readonly CapDrop: readonly string[] | null;
     readonly UsernsMode: string;
   };

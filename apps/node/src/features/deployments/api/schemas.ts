@@ -163,6 +163,7 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     action: v.picklist(["start", "stop", "restart"]),
     ...selection,
     units: optional(names),
+    resume: optional(v.strictObject({ completed: names, at: v.pipe(v.number(), v.safeInteger()) })),
     stopTimeoutMs,
   }),
   v.strictObject({

@@ -15,6 +15,8 @@ export interface Service {
   readonly needs: Service[];
   /** As in Docker, it does not wait for dependencies, because the command does not start them. */
   readonly skipsWaits: boolean;
+  /** It has run under another engine, so it waits only for dependencies that are not stopped. */
+  readonly resumes?: boolean;
 }
 
 /** Returns the selected services. `start` adds their dependencies, and `restart` those that follow them. */
@@ -48,6 +50,7 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
   const units = state.units.filter(
     ({ name, role }) => role !== "one-off" && (request.units?.includes(name) ?? true),
   );
+  const resumes = request.action === "start" && request.resume !== undefined;
   const services = [...new Set(units.map(({ service }) => service))].map((name): Service => {
     const own = units.filter(({ service }) => service === name);
     const isAlone = request.units !== undefined || isRestartedAlone(own, request, state);
@@ -57,7 +60,8 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
       timer: own.find(({ role }) => role === "timer"),
       isNamed: request.units !== undefined || request.services?.includes(name) === true,
       needs: [],
-      skipsWaits: isAlone && !awaitsUnfinishedJob(own, state),
+      skipsWaits: isAlone && !resumes && !awaitsUnfinishedJob(own, state),
+      resumes,
     };
   });
 

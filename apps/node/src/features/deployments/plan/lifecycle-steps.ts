@@ -1,3 +1,4 @@
+import type { LifecycleRequest } from "@flotilla/client";
 import { hasPostStart } from "./hooks.js";
 import type { Service } from "./lifecycle-services.js";
 import { namesOf, templateOf } from "./names.js";
@@ -43,6 +44,29 @@ export function startSteps(builder: ProgramBuilder, service: Service, state: Pro
     hasStatus(unit, "stopping", "pending", "unplaced") ||
     (isNamed && isCompleted(unit));
   return launchSteps(builder, service, containers.filter(isDue), state);
+}
+
+/** Returns the steps that record stopped containers as completed at a time, without running them. */
+export function completionSteps(
+  builder: ProgramBuilder,
+  { completed, at }: NonNullable<LifecycleRequest["resume"]>,
+  { units }: ProjectState,
+): Step[] {
+  const due = units.filter(
+    (unit) => unit.role === "container" && completed.includes(unit.name) && isDown(unit),
+  );
+  const alone = due.filter(({ pod }) => pod === undefined);
+  const pods = units.filter(({ name }) => due.some(({ pod }) => pod === name));
+  builder.runs.push(...[...pods, ...due].map(({ name, content }) => ({ name, content })));
+
+  const steps = pods.map(({ name }): Step => {
+    const members = units.filter(({ pod }) => pod === name);
+    const exited = namesOf(members.filter((member) => due.includes(member)));
+    const keeps = namesOf(members.filter((member) => !due.includes(member)));
+    return { type: "put", units: [name], desired: "launched", exited, keeps };
+  });
+  if (alone.length === 0) return steps;
+  return [{ type: "put", units: namesOf(alone), desired: "launched", completedAt: at }, ...steps];
 }
 
 /** Returns the step that starts a stopped timer. */
@@ -96,7 +120,7 @@ export function restartSteps(
  */
 export function launchSteps(
   builder: ProgramBuilder,
-  { skipsWaits }: Pick<Service, "skipsWaits">,
+  { skipsWaits, resumes }: Pick<Service, "skipsWaits" | "resumes">,
   stopped: readonly ProjectUnit[],
   state: ProjectState,
 ): Step[] {
@@ -115,7 +139,7 @@ export function launchSteps(
   const hasWaits = launched.some(({ model }) => conditionsOf(model).length > 0);
   const atOnce = skipsWaits && hasWaits && { again: true, hasRun: true, skipsWaits };
   return [
-    { ...put, ...atOnce },
+    { ...put, ...atOnce, ...(resumes && hasWaits && { hasRun: true }) },
     { type: "await", until: "started", units: namesOf(stopped), mayVanish: true },
   ];
 }

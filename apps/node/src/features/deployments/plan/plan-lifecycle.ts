@@ -1,7 +1,14 @@
 import type { LifecycleRequest, ServicePlan } from "@flotilla/client";
 import { HOOK_DEADLINE_MS, hasPostStart } from "./hooks.js";
 import { oneOffsOf, type Service, selectServices } from "./lifecycle-services.js";
-import { isRunning, launchSteps, restartSteps, startSteps, stopSteps } from "./lifecycle-steps.js";
+import {
+  completionSteps,
+  isRunning,
+  launchSteps,
+  restartSteps,
+  startSteps,
+  stopSteps,
+} from "./lifecycle-steps.js";
 import { namesOf } from "./names.js";
 import type { Gate, Program, Step } from "./program.js";
 import { ProgramBuilder } from "./program-builder.js";
@@ -20,7 +27,8 @@ export function planLifecycle(request: LifecycleRequest, state: ProjectState): P
   const builder = new ProgramBuilder(request);
   const services = [...selectServices(request, state)];
 
-  // One-off containers come first.
+  // The results from another engine and one-off containers come first.
+  if (action === "start" && request.resume) addCompletions(builder, request.resume, state);
   const oneOffs = oneOffsOf(request, state);
   for (const unit of oneOffs) addOneOff(builder, action, unit, state);
   const afterOneOffs = builder.afterAll();
@@ -46,6 +54,18 @@ export function planLifecycle(request: LifecycleRequest, state: ProjectState): P
   const reached = [...services.flatMap(({ containers }) => containers), ...oneOffs];
   const warnings = action === "stop" ? omittedWarnings(request, state) : [];
   return builder.build({ warnings, ...reachOf(request, reached) });
+}
+
+function addCompletions(
+  builder: ProgramBuilder,
+  resume: NonNullable<LifecycleRequest["resume"]>,
+  state: ProjectState,
+): void {
+  const steps = completionSteps(builder, resume, state);
+  const first = state.units.find(({ name }) => resume.completed.includes(name));
+  if (first === undefined || steps.length === 0) return;
+  const { deadlineMs } = DEFAULT_UPDATE;
+  builder.add({ service: first.service, action: "start", deadlineMs, after: [], steps });
 }
 
 /** Adds a service's row and, if it has steps, its task. Returns the gates for those that follow it. */

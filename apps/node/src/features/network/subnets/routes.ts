@@ -7,6 +7,7 @@ import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
+import type { MachineNetwork } from "../machine-network.js";
 import { networkRestrictions } from "../restrictions.js";
 import { findClash, findOlderManager, type Problem } from "./clashes.js";
 import { type PoolSource, poolsOf, storedUses } from "./known-pools.js";
@@ -22,12 +23,21 @@ const Body = v.strictObject({
 });
 
 /** Adds the routes that create and remove networks with a subnet. */
-export function subnetRoutes(router: Router, context: FeatureContext): void {
+export function subnetRoutes(
+  router: Router,
+  context: FeatureContext,
+  network?: Pick<MachineNetwork, "publishRoutes">,
+): void {
   const { store, keys, view } = context;
   router
     .on("PUT /flotilla/v1/networks/:name", async ({ request, response, parameters }) => {
       const name = parameters["name"] ?? "";
-      const text = formatPool(checked(Body, await readJson(request)));
+      const body = checked(Body, await readJson(request));
+      const text = formatPool(body);
+      // Docker's network of this subnet may have been removed since the last periodic check.
+      const own = view.records.networkPeer.get(context.machineId)?.value;
+      if (body.driver === undefined && own?.routes.includes(body.subnet))
+        await network?.publishRoutes();
       await view.refresh();
       const record = encodeRecord("networkPool", {
         pool: formatPool(newPool(name, text, context)),

@@ -1,0 +1,26 @@
+/** Runs `work` for all items at once. It rejects only after all have ended, so that none races with an undo. */
+export async function allSettled<T>(
+  items: readonly T[],
+  work: (item: T) => Promise<unknown>,
+): Promise<void> {
+  const results = await Promise.allSettled(items.map((item) => work(item)));
+  for (const result of results) if (result.status === "rejected") throw result.reason;
+}
+
+/** Like {@link allSettled}, but each item waits for the end of its predecessors. A cycle is cut. */
+export function inOrder<T>(
+  items: readonly T[],
+  predecessorsOf: (item: T) => readonly T[],
+  work: (item: T) => Promise<void>,
+): Promise<void> {
+  const tasks = new Map<T, Promise<void>>();
+  function taskOf(item: T): Promise<void> {
+    const known = tasks.get(item);
+    if (known) return known;
+    tasks.set(item, Promise.resolve());
+    const task = Promise.allSettled(predecessorsOf(item).map(taskOf)).then(() => work(item));
+    tasks.set(item, task);
+    return task;
+  }
+  return allSettled(items, taskOf);
+}

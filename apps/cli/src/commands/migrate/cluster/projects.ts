@@ -1,0 +1,171 @@
+// Applies the operations of `flotilla compose` to a project, without their output.
+import { createHash } from "node:crypto";
+import { type Client, isActiveDeployment, oneOffOf, type UnitInfo } from "@flotilla/client";
+import type { Service } from "@flotilla/compose";
+import { Command } from "commander";
+import type { Context } from "../../../context.js";
+import type { Environment } from "../../../global-options.js";
+import { deployedFiles } from "../../compose/conversion.js";
+import { deploy } from "../../compose/deployment/submit.js";
+import { type Invocation, loadWithSelection } from "../../compose/invocation.js";
+import { ifAbsent } from "../../compose/ownership.js";
+import { loadComposeProject, withComposeErrors } from "../../compose/project.js";
+import { requireStopped, track } from "../../compose/unreachable.js";
+import { up } from "../../compose/up/index.js";
+import type { UpOptions } from "../../compose/up/options.js";
+import { type ReadProject, readProject } from "../../compose/up/read-project.js";
+import type { ProjectOptions } from "../journal/records.js";
+
+/** A project's files, and the number of containers of each service that has any. */
+export interface Deployable {
+  readonly options: ProjectOptions;
+  readonly environment: Environment;
+  readonly replicas: Readonly<Record<string, number>>;
+}
+
+/** The options of an `up` that only creates containers, from the images that the cluster has. */
+export const CREATE_ONLY: UpOptions = {
+  deps: false,
+  start: false,
+  pull: "never",
+  build: false,
+  checkpoint: false,
+};
+
+/** Converts a project for the cluster. It changes nothing. */
+export function convert(context: Context, project: Deployable): Promise<ReadProject> {
+  return withComposeErrors(async () => {
+    const invocation = invocationOf(context, project);
+    const { names, options } = await argumentsOf(invocation, project);
+    const loaded = await loadWithSelection(invocation, names);
+    return readProject(invocation, { ...loaded, names }, options);
+  });
+}
+
+/** Throws if a project's services write to a copy of a local path, which Docker would not see. */
+export function requireInPlace({ binds }: ReadProject): void {
+  const copied = binds.find(
+    ({ inPlace, action, isWritable }) => isWritable && !inPlace && action !== "host",
+  );
+  if (copied === undefined) return;
+  throw new CliError(`Flotilla uses a copy of ${copied.shown}, which Docker cannot take back`, {
+    hint: `set x-flotilla.binds: { ${copied.shown}: in-place }; a deployed project then needs an up`,
+  });
+}
+
+/** Creates a project's containers, and starts none. With `dryRun`, it only throws if it could not. */
+export function createProject(
+  context: Context,
+  project: Deployable,
+  { dryRun = false }: Pick<UpOptions, "dryRun"> = {},
+): Promise<void> {
+  return withComposeErrors(async () => {
+    const invocation = invocationOf(context, project);
+    const { names, options } = await argumentsOf(invocation, project);
+    await up(invocation, names, { ...options, dryRun });
+  });
+}
+
+/** Starts these units, and records the `completed` ones as such. All others stay stopped. */
+export async function startProject(
+  context: Context,
+  project: string,
+  units: readonly string[],
+  completed: readonly string[] = [],
+): Promise<void> {
+  if (units.length + completed.length === 0) return;
+  const resume = { completed, at: Date.now() };
+  await deploy(silent(context), project, { action: "start", units, resume });
+}
+
+/** Stops all containers and schedules of a project. Throws if a machine has not confirmed that. */
+export async function stopProject(context: Context, project: string): Promise<void> {
+  const { api } = context;
+  await cancelDeployments(api, project);
+  const units = (await unitsOf(api, project)).map(({ name }) => name);
+  if (units.length === 0) return;
+
+  // The named units include those of inactive profiles.
+  const { plan } = await deploy(silent(context), project, { action: "stop", units, scope: {} });
+  requireStopped(await track(api, plan.reaches)());
+}
+
+/** Removes a project's containers. Its volumes, images and history stay. */
+export async function removeProject(context: Context, project: string): Promise<void> {
+  if ((await unitsOf(context.api, project)).length === 0) return;
+  await deploy(silent(context), project, { action: "down" });
+}
+
+/** Lists a project's units, with its one-off containers. */
+export async function unitsOf(api: Client, project: string): Promise<UnitInfo[]> {
+  return (await api.units()).filter((unit) => projectOfUnit(unit) === project);
+}
+
+/** Returns the Compose project of a unit, or of a container of `compose run`. */
+export function projectOfUnit(unit: UnitInfo): string | undefined {
+  const oneOff = oneOffOf(unit);
+  return oneOff?.command === "compose" ? oneOff.project : unit.compose?.project;
+}
+
+/** Returns a digest that changes with a project's settings, images and replicas. */
+export async function signatureOf(api: Client, project: string): Promise<string> {
+  const units = (await unitsOf(api, project)).filter(({ compose, pod }) => compose && !pod);
+  const hashes = units.map(({ name, hash }) => `${name} ${hash}`);
+  // A change in place keeps a unit's hash.
+  const files = await deployedFiles(api, project, units);
+  return createHash("sha256")
+    .update([...hashes, ...files.values()].sort().join("\n"))
+    .digest("hex");
+}
+
+/** Cancels the deployment that an interrupted command has left, so that the next need not wait for it. */
+async function cancelDeployments(api: Client, project: string): Promise<void> {
+  const deployments = (await api.deployments.list(project).catch(ifAbsent)) ?? [];
+  for (const { id } of deployments.filter(isActiveDeployment))
+    await api.deployments.cancel(project, id);
+}
+
+/** Returns the services to name and to scale, as far as the containers differ from the files. */
+async function argumentsOf(
+  { command, environment }: Invocation,
+  { replicas }: Deployable,
+): Promise<{ names: string[]; options: UpOptions }> {
+  const { services } = await loadComposeProject(command, environment, { quiet: true });
+  const differing = Object.entries(services).filter(
+    ([name, service]) => replicasOf(service) !== (replicas[name] ?? 0),
+  );
+  const isPartial = differing.some(([name]) => !replicas[name]);
+  const scale = differing.flatMap(([name]) => (replicas[name] ? `${name}=${replicas[name]}` : []));
+  const options = { ...CREATE_ONLY, ...(scale.length > 0 && { scale }) };
+  return { names: isPartial ? Object.keys(replicas) : [], options };
+}
+
+/** Returns the number of containers that a service's definition asks for. */
+export function replicasOf({ scale, deploy }: Service): number {
+  return scale ?? deploy?.replicas ?? 1;
+}
+
+/** Returns the replicas of a project, given the service of each container. */
+export function countByService(services: readonly string[]): Deployable["replicas"] {
+  const countOf = (service: string): number => services.filter((other) => other === service).length;
+  return Object.fromEntries(services.map((service) => [service, countOf(service)]));
+}
+
+function invocationOf(context: Context, { options, environment }: Deployable): Invocation {
+  const compose = new Command("compose")
+    .setOptionValue("projectName", options.name)
+    .setOptionValue("projectDirectory", options.directory)
+    .setOptionValue("file", options.files)
+    .setOptionValue("envFile", options.envFiles)
+    .setOptionValue("profile", options.profiles);
+  const inFolder = { ...environment, PWD: options.directory };
+  return { context: silent(context), command: compose.command("up"), environment: inFolder };
+}
+
+function silent(context: Context): Context {
+  return {
+    ...context,
+    output: context.output.writingBy(async () => undefined),
+    warn: () => undefined,
+  };
+}

@@ -1,0 +1,167 @@
+/**
+ * The switch from Docker. Its order keeps the two sides from running at once, wherever it is interrupted:
+ *
+ * 1. Docker's containers lose their restart policies, and stop. No boot starts them after that.
+ * 2. The data is copied, and Flotilla's containers are created but not started.
+ * 3. The journal records the step `start`. Before it, Docker has the present data; after it, Flotilla.
+ */
+import { CliError } from "../../../errors.js";
+import { allSettled } from "../all-settled.js";
+import { createNetworks, releaseSubnets } from "../cluster/networks.js";
+import { createProject, signatureOf, startProject, stopProject } from "../cluster/projects.js";
+import type { VolumeTransfer } from "../data/index.js";
+import { nameOf } from "../docker/labels.js";
+import { containersOfProjects, existingContainers, retire } from "../docker/lifecycle.js";
+import { removeNetworks } from "../docker/networks.js";
+import type { DockerContainer } from "../docker/types.js";
+import { remember } from "../journal/folders.js";
+import { type Arrival, hasReached, isSwitching, type MovedProject } from "../journal/records.js";
+import { isOneOff } from "../plan/inventory.js";
+import { isManager } from "../plan/roles.js";
+import { beginStep, type Session } from "../session.js";
+import { verifyMove } from "../verify/index.js";
+import { deployableOf } from "./examine.js";
+import { withSocketAccess } from "./socket-access.js";
+
+/** Switches to Flotilla, or continues that. Each step can be repeated. Throws if the result differs. */
+export async function switchToFlotilla(
+  session: Session,
+  move: Arrival,
+  transfer: VolumeTransfer,
+): Promise<void> {
+  const { api, context, docker } = session;
+  if (!hasReached(move, "start")) {
+    await stopDocker(session, move);
+
+    await beginStep(session, move, "copy-changes", "Copying the last changes");
+    move.kept = [...new Set([...move.kept, ...(await transfer.finish())])];
+
+    move.hasCreated = true;
+    await beginStep(session, move, "networks", "Moving the networks' subnets");
+    await removeNetworks(
+      docker,
+      move.networks.map(({ network }) => network.Name),
+    );
+    await createNetworks(api, move.networks);
+
+    await beginStep(session, move, "create", "Creating Flotilla's containers");
+    await createProjects(session, move);
+    const restarted = await restartedContainers(session, move);
+    if (restarted.length > 0)
+      throw new CliError(
+        `something has started ${restarted.map(nameOf).join(", ")} during the move`,
+      );
+  }
+
+  await beginStep(session, move, "start", "Starting the projects");
+  await allSettled(move.projects, ({ name, running, completed }) =>
+    startProject(context, name, running, completed),
+  );
+
+  await beginStep(session, move, "verify", "Comparing the services with the record");
+  const images = move.projects.flatMap((project) => project.images);
+  const details = move.baseline
+    ? await verifyMove(session, move.baseline, { images, volumes: move.volumes })
+    : [];
+  if (details.length > 0)
+    throw new CliError("the services differ from what Docker ran", { details });
+}
+
+/** Returns the projects' containers that Docker has started or created since the move stopped them. */
+export async function restartedContainers(
+  { docker }: Session,
+  { projects, lastStarts }: Arrival,
+): Promise<DockerContainer[]> {
+  const containers = await containersOfProjects(docker, projects);
+  return containers.filter(
+    ({ Id, State }) => State.Running || State.StartedAt !== lastStarts?.[Id],
+  );
+}
+
+/** Splits projects into two rounds, because one that joins a network takes its settings from the owner. */
+export function creationRounds<
+  P extends Pick<MovedProject, "definedNetworks" | "externalNetworks">,
+>(projects: readonly P[]): P[][] {
+  const joins = (project: P, owner: P): boolean =>
+    project.externalNetworks.some((name) => owner.definedNetworks.includes(name));
+  const isOwner = (owner: P): boolean => projects.some((project) => joins(project, owner));
+  const joining = projects.filter((project) => projects.some((owner) => joins(project, owner)));
+  return [projects.filter((project) => isOwner(project) || !joining.includes(project)), joining];
+}
+
+async function stopDocker(session: Session, move: Arrival): Promise<void> {
+  const {
+    docker,
+    journal: { state },
+  } = session;
+  const isResumed = isSwitching(move);
+  const containers = await plannedContainers(session, move);
+  if (!isResumed) {
+    const names = move.networks.map(({ network }) => network.Name);
+    state.projects = [...state.projects, ...move.projects];
+    state.networks = [
+      ...state.networks.filter(({ network }) => !names.includes(network.Name)),
+      ...move.networks,
+    ];
+    state.managers = [...state.managers, ...move.managers];
+  }
+
+  await beginStep(session, move, "stop-docker", "Stopping Docker's containers");
+  // Someone may have started the containers that an interrupted move had created.
+  if (move.hasCreated)
+    await allSettled(move.projects, ({ name }) => stopProject(session.context, name));
+  await retire(session, [
+    ...(await existingContainers(docker, move.managers)),
+    ...containers.filter(isManager),
+  ]);
+  await retire(
+    session,
+    containers.filter((container) => !isManager(container)),
+  );
+
+  const stopped = await containersOfProjects(docker, move.projects);
+  move.lastStarts = Object.fromEntries(stopped.map(({ Id, State }) => [Id, State.StartedAt]));
+}
+
+/** Returns the projects' containers. Throws if one is new, because the plan's images and volumes may not fit it. */
+async function plannedContainers(
+  { docker }: Session,
+  { projects }: Arrival,
+): Promise<DockerContainer[]> {
+  const planned = projects.flatMap(({ containers }) => containers.map(({ id }) => id));
+  const containers = await containersOfProjects(docker, projects);
+  const added = containers.find(
+    (container) =>
+      !planned.includes(container.Id) && (container.State.Running || !isOneOff(container)),
+  );
+  if (added === undefined) return containers;
+  throw new CliError(`Docker has created ${nameOf(added)} since the plan was made`, {
+    hint: "run the command again",
+  });
+}
+
+async function createProjects(
+  { api, context, environment, journal }: Session,
+  move: Arrival,
+): Promise<void> {
+  await withSocketAccess(api, move, async () => {
+    for (const round of creationRounds(move.projects)) {
+      await allSettled(round, (project) => createProject(context, deployableOf(project)));
+    }
+  });
+
+  // The units now have the subnets that their files define, and a later edit must be able to change those.
+  const declared = move.networks.filter(({ isDeclared }) => isDeclared);
+  await releaseSubnets(
+    api,
+    declared.map(({ network }) => network.Name),
+  );
+
+  const arriving = journal.state.projects.filter(({ name }) =>
+    move.projects.some((project) => project.name === name),
+  );
+  for (const project of arriving) await remember(environment, project.remembered);
+  await allSettled(arriving, async (project) => {
+    project.signature = await signatureOf(api, project.name);
+  });
+}

@@ -1,0 +1,176 @@
+import { CliError } from "../../../errors.js";
+import { bytes } from "../../../output/times.js";
+import { isStopped } from "../../compose/containers.js";
+import { type Detailed, withDetails } from "../../docker/details.js";
+import { listContainers } from "../../docker/names.js";
+import { projectOfUnit } from "../cluster/projects.js";
+import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
+import type { LeavingProject } from "../journal/records.js";
+import {
+  assignments,
+  loneOwner,
+  type Member,
+  refuseCompanions,
+  tiesOf,
+  withCompanions,
+} from "../plan/groups.js";
+import { overlaps, subnetOf } from "../plan/networks.js";
+import {
+  counted,
+  type Plan,
+  type Row,
+  refusal,
+  refusalOfError,
+  refusedIn,
+  rowOfRemark,
+  spaceRow,
+} from "../plan/rows.js";
+import type { Session } from "../session.js";
+import { type Pair, pairDeployed } from "../sides.js";
+import { examine } from "./examine.js";
+
+/** A move to Docker that has not begun. */
+export interface DeparturePlan extends Plan {
+  readonly leaving: readonly LeavingProject[];
+  readonly volumes: readonly VolumeMove[];
+}
+
+/** Plans the way back of the named projects, or of all that have moved. It changes nothing. */
+export async function planDeparture(
+  session: Session,
+  names: readonly string[],
+): Promise<DeparturePlan> {
+  const { api } = session;
+  const containers = await withDetails(api, await listContainers(api));
+  const containersOf = (name: string): Detailed[] =>
+    containers.filter(({ unit }) => projectOfUnit(unit) === name);
+  const ties = tiesOf(
+    containers
+      .filter((container) => projectOfUnit(container.unit) || !isStopped(container))
+      .map(memberOf),
+  );
+  const selection = withCompanions(selectProjects(session, names), ties);
+
+  const findings = [...selection.rows];
+  const examined: LeavingProject[] = [];
+  for (const name of selection.projects) {
+    try {
+      const { project, rows } = await examine(session, name, containersOf(name));
+      examined.push(project);
+      findings.push(...rows, ...(await subnetRefusals(session, project)));
+    } catch (error) {
+      findings.push(refusalOfError(name, error));
+    }
+  }
+  const data = await planLeavingVolumes(session, examined);
+  findings.push(...data.remarks.map(rowOfRemark));
+  findings.push(...refuseCompanions(selection.projects, refusedIn(findings), ties));
+
+  // Keep the projects that nothing has refused.
+  const refused = refusedIn(findings);
+  const leaving = examined.filter(({ name }) => !refused.has(name));
+  const volumes = data.volumes.filter(({ project }) => !refused.has(project));
+  const newDigests = leaving.flatMap(({ name, images }) =>
+    containersOf(name)
+      .map(({ digest }) => digest)
+      .filter((digest) => !images.some((image) => image.digest === digest)),
+  );
+  const newImages = (await api.images.list()).filter(({ digest }) => newDigests.includes(digest));
+  const space = await planSpace(
+    session,
+    "to-docker",
+    volumes,
+    newImages.map(({ size }) => ({ bytes: size })),
+  );
+
+  const rows = findings.filter(
+    ({ action, subject }) => action === "refuse" || !refused.has(subject),
+  );
+  rows.push(...leaving.map((project) => moveRow(project, volumes)));
+  if (leaving.length > 0) rows.push(spaceRow(space));
+  return { projects: leaving.map(({ name }) => name), rows, space, leaving, volumes };
+}
+
+/** Pairs the containers that Docker has now with the projects' units. */
+export async function pairsOf(
+  session: Session,
+  projects: readonly LeavingProject[],
+): Promise<Pair[]> {
+  return (await Promise.all(projects.map(({ name }) => pairDeployed(session, name)))).flat();
+}
+
+/** Plans the volumes of the containers that Docker has now, and those that the projects' files declare. */
+export async function planLeavingVolumes(
+  session: Session,
+  projects: readonly LeavingProject[],
+): ReturnType<typeof planVolumes> {
+  const declared = projects.map(({ name, recreation }) => ({
+    name,
+    volumes: recreation?.volumes ?? {},
+  }));
+  return planVolumes(session, "to-docker", await pairsOf(session, projects), declared);
+}
+
+function selectProjects({ journal }: Session, names: readonly string[]): readonly string[] {
+  const moved = journal.state.projects.map(({ name }) => name);
+  const unknown = names.find((name) => !moved.includes(name));
+  if (unknown === undefined) return names.length > 0 ? names : moved;
+  throw new CliError(
+    `project ${unknown} has not moved from this server's Docker, or is back already`,
+    {
+      code: "not-found",
+      hint:
+        moved.length > 0
+          ? `the moved projects are ${moved.join(", ")}`
+          : "docker compose ls lists Docker's projects",
+    },
+  );
+}
+
+/** Refuses a project whose subnet Docker has given to another network meanwhile. */
+async function subnetRefusals(
+  { docker, journal }: Session,
+  { name, networks }: LeavingProject,
+): Promise<Row[]> {
+  const present = await docker.networks();
+  const missing = journal.state.networks.filter(
+    ({ network }) =>
+      networks.includes(network.Name) && !present.some(({ Name }) => Name === network.Name),
+  );
+  return missing.flatMap(({ network, pool }) => {
+    const rival = present.find((other) => {
+      const subnet = subnetOf(other);
+      return pool && subnet && overlaps(pool.subnet, subnet);
+    });
+    return rival
+      ? refusal(
+          name,
+          `Docker's network ${rival.Name} has taken the subnet of ${network.Name}`,
+          `run docker network rm ${rival.Name}`,
+        )
+      : [];
+  });
+}
+
+function moveRow({ name, recreation }: LeavingProject, volumes: readonly VolumeMove[]): Row {
+  const own = volumes.filter(({ project }) => project === name);
+  const size = bytes(own.reduce((sum, volume) => sum + volume.bytes, 0));
+  const target = recreation
+    ? `containers that docker compose updates from ${recreation.options.directory}`
+    : "its old containers";
+  return {
+    action: "move",
+    subject: name,
+    text: `${counted(own.length, "volume")} (${size}), to ${target}`,
+  };
+}
+
+function memberOf({ unit, name, imageName, networks, mounts, labels, section }: Detailed): Member {
+  return {
+    owner: projectOfUnit(unit) ?? loneOwner(name),
+    image: imageName,
+    networks,
+    volumes: mounts.flatMap(({ kind, source }) => (kind === "volume" && source ? source : [])),
+    settings: [...assignments(labels), ...assignments(section.environment)],
+  };
+}
