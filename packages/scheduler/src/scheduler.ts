@@ -164,11 +164,18 @@ export class Scheduler {
   /**
    * Returns moves off `draining` machines, so that at most `atOnce` are in progress, including the
    * `underWay` that already are. Each move is an unschedule and a schedule action. A MachineOf=
-   * group moves together regardless of its size. A unit that fits nowhere else stays. Empty while
-   * `plan()` has actions. A plan never contains such moves.
+   * group moves together regardless of its size. A unit that fits nowhere else stays, and so does
+   * the group of one that `mayMove` refuses. Empty while `plan()` has actions. A plan
+   * never contains such moves.
    */
-  drain(atOnce: number, underWay = 0): readonly Action[] {
-    return this.#moves("the machine is drained", () => drain(atOnce, underWay, this.#scheduling));
+  drain(
+    atOnce: number,
+    underWay = 0,
+    mayMove: (unit: string) => boolean = () => true,
+  ): readonly Action[] {
+    return this.#moves("the machine is drained", () =>
+      drain(atOnce, underWay, this.#scheduling, mayMove),
+    );
   }
 
   /** Returns the plan that would follow these unschedule actions. */

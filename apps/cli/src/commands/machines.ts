@@ -12,6 +12,7 @@ import { numberOption } from "../number-option.js";
 import { withFormat } from "../output/format-option.js";
 import { machineLegend, machineNames, nameText } from "../output/machine-names.js";
 import { getMachine } from "../ssh/find-machine.js";
+import { untilArrived } from "../units/replaced.js";
 import { poll, type WaitOptions } from "../units/wait.js";
 import { blocking, type GivenWaitOptions, waitOptions } from "./wait-options.js";
 
@@ -168,7 +169,7 @@ async function drainOne(
   const unhealthy = await poll(context, `${machine.name} to be empty`, options, async (report) => {
     // Read first: if a move fails in between, its units are back on the machine.
     const copying = await unitsWithMovingData(context, machine.id);
-    const { present, arriving } = await unitsOf(context, machine.id);
+    const { present, arriving, jobs } = await unitsOf(context, machine.id);
     const here = [...new Set([...copying, ...present])];
     const gone = before.filter((unit) => !here.includes(unit));
     const left = here.filter((unit) => !staying.has(unit));
@@ -177,11 +178,16 @@ async function drainOne(
     most = Math.max(most, left.length);
     const share = 1 - left.length / Math.max(1, most);
     const awaited = arriving.find(
-      ({ name, arrival }) => arrival?.isAwaited && !here.includes(name),
+      ({ name, arrival, replacing }) => arrival?.isAwaited && (replacing || !here.includes(name)),
     );
     if (awaited !== undefined) return { waiting: whyNotUp(awaited), share, isBounded: true };
     const [first] = left;
     if (first === undefined) return { value: arriving };
+    const job = jobs.find((unit) => left.includes(unit));
+    if (job !== undefined) {
+      const waiting = `the job ${job} is still running; flotilla stop ${job} ends it`;
+      return { waiting, share, isBounded: true };
+    }
     const number = left.length === 1 ? "" : `${left.length} units remain: `;
     const reason = copying.includes(first)
       ? `the data of ${first} is being copied`
@@ -255,6 +261,8 @@ interface DrainUnits {
   readonly present: string[];
   /** Those that it has moved, and that are not healthy yet. An older node reports none. */
   readonly arriving: UnitInfo[];
+  /** The running jobs that it lets finish. */
+  readonly jobs: string[];
 }
 
 async function unitsOf({ api }: Context, machine: string): Promise<DrainUnits> {
@@ -267,7 +275,9 @@ async function unitsOf({ api }: Context, machine: string): Promise<DrainUnits> {
     .filter(({ name }) => !name.endsWith(".timer"))
     .filter(({ name, target }) => target === machine || here.has(name))
     .map(({ name }) => name);
-  return { present, arriving: units.filter(({ arrival }) => arrival?.from === machine) };
+  const arriving = units.filter(({ arrival }) => arrival?.from === machine);
+  const jobs = units.filter(({ delaysDrain }) => delaysDrain).map(({ name }) => name);
+  return { present, arriving, jobs };
 }
 
 /** Tells whether a unit has ended, and would not run on another machine. An older node reports no `run`. */
@@ -312,7 +322,7 @@ async function whyHere({ api }: Context, unit: string, machine: string): Promise
 
 /**
  * `rebalance`: moves healthy units to spread or pack them, following the cluster's strategy, and
- * waits until they run again.
+ * waits until they are healthy again.
  */
 async function rebalance(
   context: Context,
@@ -332,7 +342,7 @@ async function rebalance(
   }
 }
 
-/** Waits until each unit runs on another machine, or is no longer meant to run. */
+/** Waits until each unit is healthy on another machine, has failed, or is no longer meant to run. */
 async function untilMoved(
   context: Context,
   { moves }: Rebalancing,
@@ -350,10 +360,12 @@ async function untilMoved(
     });
     const [first] = left;
     if (first === undefined) return { value: undefined };
-    const reason =
-      units.find(({ name }) => name === first.unit)?.unplaced ?? "the move is in progress";
-    return { waiting: `${first.unit}: ${reason}`, share: 1 - left.length / moves.length };
+    const { unplaced, replacing = false } = units.find(({ name }) => name === first.unit) ?? {};
+    const waiting = `${first.unit}: ${unplaced ?? "the move is in progress"}`;
+    return { waiting, share: 1 - left.length / moves.length, isBounded: replacing };
   });
+  const moved = moves.map(({ unit }) => unit);
+  await untilArrived(context, moved, options);
 }
 
 function legend({ output }: Context, { id, name, ip }: MachineInfo): string {

@@ -2,6 +2,7 @@ import type { Client, RestartResult, UnitInfo } from "@flotilla/client";
 import { CliError } from "../errors.js";
 import { Progress } from "../output/terminal.js";
 import { addressOf, attempt, placeText, type UnitContext } from "../units/outcome.js";
+import { untilReplaced } from "../units/replaced.js";
 import { beginRestart } from "../units/rolling-restart.js";
 import { isStartedByOther, takeOver } from "../units/take-over.js";
 import { poll, shareBefore, timedOut, untilReached, type WaitOptions } from "../units/wait.js";
@@ -103,6 +104,7 @@ async function restartOne(
       hint: `see flotilla status ${name} for details`,
     });
   }
+  await untilReplaced(context, [name], options);
   const unit = await api.unit(name);
   if (unit.target !== undefined) return unit;
   const where = addressOf(await api.machines(), machine);

@@ -57,7 +57,7 @@ export function shareBefore(index: number, units: readonly unknown[]): number | 
 interface Waiting {
   readonly waiting: string;
   readonly share?: number;
-  /** The cluster has its own time limit for this, so it does not count as a lack of progress. */
+  /** The cluster has its own time limit for this, or a job is at work, so it is no lack of progress. */
   readonly isBounded?: boolean;
 }
 

@@ -4,7 +4,9 @@ import { arrivalOf } from "../state/arrivals.js";
 import type { ClusterView } from "../state/cluster-view.js";
 import { hashOfLaunch, launchOf } from "../state/launch.js";
 import { mayRunOn } from "../state/may-run-on.js";
+import { isBeingReplaced } from "../state/replacements.js";
 import { holdsNothing, isCompletedJob, runOf, type UnitRun } from "../state/run.js";
+import { delaysDrain } from "../state/running-jobs.js";
 import type { UnitModels } from "../state/unit-models.js";
 
 /** Builds the API's unit information from the view. */
@@ -47,6 +49,8 @@ export class UnitReader {
       ...(arrival && {
         arrival: { from: arrival.from, isAwaited: Date.now() < arrival.awaitedUntil },
       }),
+      ...(isBeingReplaced(this.#view, name) && { replacing: true }),
+      ...(delaysDrain(name, this.#view, this.#models) && { delaysDrain: true }),
       run,
       ...(isCompletedJob(run) && { finished: true, finishedAt: run.at }),
       ...(run.type === "succeeded" && run.as === "container" && { exited: true }),

@@ -21,6 +21,15 @@ export function departuresOf(view: ClusterView, unit: string): Departure[] {
   }));
 }
 
+/** Returns the name of the absent machine that a unit is placed on, or has left for no other. */
+export function lostMachineOf(view: ClusterView, unit: string): string | undefined {
+  const [last] = storedDepartures(view, unit);
+  const wasLost = last?.cause === "machine-down" || last?.cause === "machine-shutdown";
+  const machine = view.schedule.get(unit)?.value.machine ?? (wasLost ? last.machine : undefined);
+  if (machine === undefined || view.machines.has(machine)) return undefined;
+  return nameOfMachine(view, machine);
+}
+
 /**
  * Returns the write that records why a unit leaves its machine. It belongs in the transaction that
  * changes the unit's schedule. Without a `cause`, it is derived from the view.

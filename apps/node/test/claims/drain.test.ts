@@ -30,3 +30,25 @@ it("moves a standby volume off a drained machine only after a deployment, and sa
   await put("deployment", "shop/1", { ...deployment, phase: "done" });
   expect(await moves()).toBe(1);
 });
+
+it("moves a standby volume off a drained machine only after its running job", async () => {
+  const world = await startLostDataWorld();
+  const { view, put } = world;
+  const job = "dump@1.service";
+  await world.reset("m1", "m2");
+  const policy = "VolumePolicy=data standby=yes max-loss=10s";
+  await world.unit(job, ["data"], [policy, "[Service]", "Type=oneshot"]);
+  await world.volume("data", "m1");
+  await world.standby("data", "m2", 0);
+  await put("schedule", job, { machine: "m1", reason: "" });
+  await put("machine", "m1", { ...view.machines.get("m1").value, availability: "draining" });
+  const movesIf = async (state: object) => {
+    const loaded = { hash: "", launched: true, load: "loaded", restarts: 0, changedAt: 0 };
+    await put("state", `${job}/m1`, { ...loaded, ...state });
+    await new StandbyController(world).run(view.engine.createRevision);
+    return view.records.volumeMove.size;
+  };
+
+  expect(await movesIf({ active: "activating", sub: "start", mainPid: 7 })).toBe(0);
+  expect(await movesIf({ active: "inactive", sub: "dead", mainPid: 0 })).toBe(1);
+});

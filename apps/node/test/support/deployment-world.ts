@@ -152,7 +152,7 @@ export async function startWorld() {
       const launch = launchOf(view, name);
       if (runs.has(name) && runs.get(name).launch !== launch) {
         runs.delete(name);
-        if (view.states.get(name).get("m1").value.mainPid) events.push(`stop ${short(name)}`);
+        if (view.states.get(name)?.get("m1").value.mainPid) events.push(`stop ${short(name)}`);
       }
       if (name.endsWith(".timer")) continue;
       if (!file || view.desired.get(name)?.value.state === "inactive") {

@@ -39,6 +39,10 @@ export interface UnitInfo {
     /** The drain still waits for it. False if it is failing, or has taken more than five minutes. */
     readonly isAwaited: boolean;
   };
+  /** Present while it is updated, restarted or moved, until it is healthy again or has failed. Absent on older nodes. */
+  readonly replacing?: boolean;
+  /** Present if it is a running job, whose end the drain of its machine waits for. Absent on older nodes. */
+  readonly delaysDrain?: boolean;
   /** Whether the unit runs, and why not. Absent on older nodes. */
   readonly run?: UnitRun;
   /** Present if a batch unit has completed and will not run again. */

@@ -11,6 +11,7 @@ import type { Context, ContextOf } from "../../context.js";
 import { formatOption } from "../../output/format-option.js";
 import { type Columns, rowsText } from "../../output/rows.js";
 import { bytes } from "../../output/times.js";
+import { untilArrived } from "../../units/replaced.js";
 import { unitArgument } from "../../units/unit-argument.js";
 import { addSnapshots } from "./snapshots.js";
 import { lossText, standbyText } from "./standby-text.js";
@@ -127,7 +128,8 @@ function addMove(command: Command, context: ContextOf): void {
     .option("--force", "also if a unit cannot run there, or has data outside volumes")
     .addOption(formatOption())
     .action(async (given: string, machine: string, options: MoveOptions) => {
-      const { api, output } = context(command);
+      const moving = context(command);
+      const { api, output } = moving;
       const { copy = true, force, unit } = options;
       const method = unit ? "moveUnit" : "move";
       const name = method === "move" ? given : unitArgument(given).name.name;
@@ -137,6 +139,7 @@ function addMove(command: Command, context: ContextOf): void {
         result,
         (moved) => moveText(name, moved, copy) + unlinkedText(before, moved.volumes),
       );
+      await untilArrived(moving, result.units);
     });
 }
 

@@ -2,6 +2,7 @@ import type { Action } from "@flotilla/scheduler";
 import { isStarting, START_TIMEOUT_MS, stateOnTarget } from "../../state/arrivals.js";
 import type { ClusterPlanner } from "../../state/cluster-planner.js";
 import type { ClusterView } from "../../state/cluster-view.js";
+import { delaysDrain } from "../../state/running-jobs.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import type { Controller } from "../engine.js";
 
@@ -26,7 +27,7 @@ export class DrainController implements Controller {
   }
 
   async run(leadership: number): Promise<undefined> {
-    const { view, planner, carryOut } = this.#options;
+    const { view, planner, models, carryOut } = this.#options;
     const draining = [...view.machines].filter(
       ([, { value }]) => value.availability === "draining",
     );
@@ -36,7 +37,9 @@ export class DrainController implements Controller {
       this.#seen = new Map();
       return;
     }
-    await carryOut(planner.current().drain(Math.min(...limits), this.#inProgress()), leadership);
+    const mayMove = (unit: string): boolean => !delaysDrain(unit, view, models);
+    const actions = planner.current().drain(Math.min(...limits), this.#inProgress(), mayMove);
+    await carryOut(actions, leadership);
   }
 
   /** Counts the launched units that are not up yet, except those that have timed out. */

@@ -82,7 +82,8 @@ export class FailoverBrake {
     const model = pod === undefined ? own : modelOf(pod, view, models);
     // Such a unit has stopped already, so waiting would only prolong its outage.
     if (model === undefined || needsQuorum(model) !== undefined) return undefined;
-    return { machine, reason: `it waits for ${loss.record.name}, which may only be overloaded` };
+    // The scheduler appends ", which is down".
+    return { machine, reason: `its failover waits to rule out an overload of ${loss.record.name}` };
   }
 
   /** Runs on the leader before each plan. Returns in how many milliseconds it has to run again. */

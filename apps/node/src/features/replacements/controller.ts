@@ -15,6 +15,7 @@ import {
   successorOf,
 } from "../../state/replacements.js";
 import { type ExtraMark, markedInstance, startsFirst } from "../../state/surge.js";
+import { modelOf, tieOf } from "../../state/ties.js";
 import { withTemplate } from "../../state/topics.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
 import type { FeatureContext } from "../feature.js";
@@ -22,7 +23,7 @@ import { isOver, nextExtraStep, type Observed } from "./next-step.js";
 
 /** The parts of the daemon that {@link ReplacementController} uses. */
 export interface ReplacementControllerOptions
-  extends Pick<FeatureContext, "store" | "keys" | "view" | "log"> {
+  extends Pick<FeatureContext, "store" | "keys" | "view" | "models" | "log"> {
   /** A monotonic clock in milliseconds. */
   readonly now: () => number;
 }
@@ -59,12 +60,24 @@ export class ReplacementController implements Controller {
   #endIfOver(replacement: Replacement): GuardedWrite[] {
     const { keys, view, log } = this.#options;
     const { name, unit, record, revision } = replacement;
+    // A copy may take hours, so the clock starts when the unit can be placed again.
+    if (this.#awaitsData(unit)) return [];
+
     const successor = this.#observe(`${name} ${revision}`, successorOf(view, replacement));
     if (!isOver(successor)) return [];
 
     log.info({ unit, cause: record.cause, successor: successor.condition }, "replacement ended");
     const key = keys.of("replacement", name);
     return [{ compare: [unchanged(key, revision)], success: [deleteOp(key)] }];
+  }
+
+  /** Tells whether a launched unit is stopped for a move of its data. */
+  #awaitsData(unit: string): boolean {
+    const { view, models } = this.#options;
+    const model = launchOf(view, unit) === undefined ? undefined : modelOf(unit, view, models);
+    const tie = model && tieOf(model, view);
+    if (tie === undefined || tie.machine !== undefined) return false;
+    return view.constraints.some((rule) => [...(rule.tiedUnits?.(view) ?? [])].includes(unit));
   }
 
   async #advanceExtra(template: string, leadership: number): Promise<void> {

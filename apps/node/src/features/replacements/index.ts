@@ -14,7 +14,7 @@ export const replacementsFeature: FeatureDefinition = {
       [...records.extraInstance.values()].map(({ value }) => `the extra instance ${value.unit}`),
   },
   constraint: { startsFirst: declaresStartFirst },
-  async open({ member, store, keys, view, log }) {
+  async open({ member, store, keys, view, models, log }) {
     return {
       capabilities: member.isWorker ? [] : [REPLACEMENTS_CAPABILITY],
       start({ engine }) {
@@ -22,6 +22,7 @@ export const replacementsFeature: FeatureDefinition = {
           store,
           keys,
           view,
+          models,
           now: () => performance.now(),
           log: log.child({ part: "replacements" }),
         });

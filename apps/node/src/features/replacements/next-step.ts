@@ -14,7 +14,7 @@ const PLACEMENT_MS = 3_000;
 
 /** How long a replacement lasts while its successor is in each condition. */
 const LASTS_MS: Readonly<Record<Condition, number>> = {
-  // Long enough for a reboot, or for the last transfer of a volume.
+  // Long enough for a reboot.
   absent: 60_000,
   starting: START_TIMEOUT_MS,
   healthy: SETTLE_MS,

@@ -1,3 +1,4 @@
+import { lostMachineOf } from "../../../state/departures.js";
 import { type CopyRecord, declarationOf, settingsOf } from "../../projects/index.js";
 import { dataIdOf } from "../../volumes/index.js";
 import { readInPlaceFacts } from "../plan/in-place.js";
@@ -28,6 +29,7 @@ export async function readState(
       const home = view.records.volume.get(volume)?.value;
       return home && { name: home.machineName, isUp: view.machines.has(home.machine) };
     },
+    lostMachineOf: (unit) => lostMachineOf(view, unit),
     boundsOf: (template) => view.records.autoscaler.get(template)?.value.policy,
     settings: () => settingsOf(declarationOf(project, parts).applied).services,
     incomingFile(unit) {

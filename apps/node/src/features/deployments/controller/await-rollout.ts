@@ -1,5 +1,6 @@
 import type { DeploymentFailure, RolloutFailure } from "@flotilla/client";
 import { unitHash } from "../../../state/registry.js";
+import { isBeingReplaced } from "../../../state/replacements.js";
 import { containerName, templateOf } from "../plan/names.js";
 import type { Step } from "../plan/program.js";
 import { isMoving } from "../plan/rollout-phase.js";
@@ -32,11 +33,7 @@ export function awaitRollout(
   if (isBrief && rollout.phase === "running" && replicas.some(runsNewFile)) return { type: "next" };
   if (isMoving(rollout)) return { type: "wait" };
 
-  // The extra replica of a start-first update may still be stopping.
-  const isLeaving = [...view.states.keys()].some(
-    (name) => !view.units.has(name) && templateOf(name) === unit,
-  );
-  if (isLeaving && inTime(run, unit, {}).type === "wait") return { type: "wait" };
+  if (hasExtraReplica(unit, run) && inTime(run, unit, {}).type === "wait") return { type: "wait" };
 
   // A rollback that undoes another rollout has succeeded once that one is reverted.
   const { phase, reason, failure } = rollout;
@@ -58,9 +55,23 @@ export function awaitRollout(
 }
 
 /** Waits until the task's rolling restart has ended, and fails if it has. */
-export function awaitRestart(unit: string, { view, project, task: { service } }: StepRun): Outcome {
-  const { phase = "done", reason = "", failure } = view.records.restart.get(unit)?.value ?? {};
-  if (phase !== "failed") return { type: phase === "done" ? "next" : "wait" };
+export function awaitRestart(
+  { unit, isBrief }: Extract<Step, { type: "await-restart" }>,
+  run: StepRun,
+): Outcome {
+  const { view, project } = run;
+  const { service } = run.task;
+  const restart = view.records.restart.get(unit)?.value;
+  if (restart === undefined) return { type: "next" };
+
+  const { phase, reason, failure, parts } = restart;
+  if (phase === "running") return { type: "wait" };
+  if (phase === "done") {
+    // As in Docker, the last replica may fail without failing the command.
+    const isStarting = parts.some((part) => isBeingReplaced(view, part.unit));
+    const isAwaited = !isBrief && (isStarting || hasExtraReplica(unit, run));
+    return { type: isAwaited ? "wait" : "next" };
+  }
   return {
     type: "fail",
     failure: {
@@ -70,6 +81,13 @@ export function awaitRestart(unit: string, { view, project, task: { service } }:
       ...placeOf(failure),
     },
   };
+}
+
+/** Tells whether the extra replica of a `start-first` service is still running or stopping. */
+function hasExtraReplica(template: string, { view }: StepRun): boolean {
+  const isLeaving = (name: string): boolean =>
+    !view.units.has(name) && templateOf(name) === template;
+  return view.records.extraInstance.has(template) || [...view.states.keys()].some(isLeaving);
 }
 
 /** Returns the end of a failure's message for a service that has its previous version again. */

@@ -51,7 +51,10 @@ export function dependencyFailure(
     const hasNoMachine = launched.every(({ containers }) => containers[0]?.status === "unplaced");
     const isOverdue = nowMs - memory.sinceMs > UNPLACED_MS;
     if (hasNoMachine && launched[0] && isOverdue && run.planner.slowMachines().length === 0) {
-      return fail("has no machine", `flotilla explain ${launched[0].name} shows why`);
+      return fail(
+        "has no machine",
+        `flotilla explain ${launched[0].name} shows why; to deploy without ${service}, remove it from depends_on`,
+      );
     }
   }
   return undefined;

@@ -51,7 +51,7 @@ function waitStep(step: Exclude<Step, Parameters<typeof writeStep>[0]>, run: Ste
     case "await-reconfigured":
       return awaitReconfigured(step.unit, run);
     case "await-restart":
-      return awaitRestart(step.unit, run);
+      return awaitRestart(step, run);
     case "clean-up":
       return awaitEffect(() => effects.cleanUp(project, step, origin.deployment));
     case "stop-timeout":

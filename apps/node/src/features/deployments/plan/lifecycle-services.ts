@@ -11,6 +11,8 @@ export interface Service {
   readonly timer: ProjectUnit | undefined;
   /** The request names it, or some of its containers. */
   readonly isNamed: boolean;
+  /** The request names containers, as `docker restart` does, which returns once they have started. */
+  readonly isBrief: boolean;
   /** The services that it waits for. */
   readonly needs: Service[];
   /** As in Docker, it does not wait for dependencies, because the command does not start them. */
@@ -59,6 +61,7 @@ function servicesOf(request: LifecycleRequest, state: ProjectState): Service[] {
       containers: own.filter(({ role }) => role === "container"),
       timer: own.find(({ role }) => role === "timer"),
       isNamed: request.units !== undefined || request.services?.includes(name) === true,
+      isBrief: request.units !== undefined,
       needs: [],
       skipsWaits: isAlone && !resumes && !awaitsUnfinishedJob(own, state),
       resumes,

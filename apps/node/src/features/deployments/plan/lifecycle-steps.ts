@@ -84,7 +84,7 @@ export function isRunning({ containers }: ProjectUnit): boolean {
 /**
  * Returns the steps that restart a service's running containers and, as in Docker, start the
  * others. A scheduled job runs outside its schedule only if it is named. With `awaitLast`, the
- * restart also waits for its last replica, because dependants follow.
+ * restart also fails if its last replica does, because dependants follow.
  */
 export function restartSteps(
   builder: ProgramBuilder,
@@ -109,7 +109,7 @@ export function restartSteps(
     ...steps,
     ...builder.stopTimeout(live),
     { type: "restart", unit, units: namesOf(live), awaitLast },
-    { type: "await-restart", unit },
+    { type: "await-restart", unit, isBrief: service.isBrief },
     ...(hasPostStart(first) ? [hooks] : []),
   ];
 }

@@ -19,6 +19,7 @@ import {
   type UpOptions,
 } from "./service-change.js";
 import { ServiceTasks } from "./service-tasks.js";
+import { findStranded } from "./stranded.js";
 import {
   dependenciesOf,
   isJob,
@@ -50,7 +51,7 @@ export interface Target extends Omit<UpRequest, "action"> {
  * each service once its dependencies allow it, and finally deletes unused secrets and config files.
  */
 export function planUp(target: Target, state: ProjectState): Program {
-  const { unselected = [], inactive = unselected, restores, warnings = [] } = target;
+  const { unselected = [], inactive = unselected, restores } = target;
 
   // Choose the services to deploy, in dependency order.
   const selected = selectWithPodMembers(readAll(target, state), unselected, state);
@@ -67,6 +68,8 @@ export function planUp(target: Target, state: ProjectState): Program {
 
   // Decide what happens to each service.
   const changes = compareServices(services, { ...target, inactive }, state, destroyed);
+  const stranded = findStranded(changes, state);
+  const strandedUnits = stranded.map(({ unit }) => unit);
 
   // Add the removals first, because all later tasks wait for them.
   const builder = new ProgramBuilder(target);
@@ -78,7 +81,7 @@ export function planUp(target: Target, state: ProjectState): Program {
   const tasks = new ServiceTasks(builder, regrouping, withoutUnits(state, destroyed));
   for (const change of changes) {
     describeChange(builder, change, state, destroyed);
-    tasks.add(change);
+    tasks.add(change, strandedUnits);
   }
   if (target.until !== "created") regrouping.addReverts(builder);
   if (builder.services.some(({ action }) => action !== "none")) builder.cleanUp();
@@ -89,6 +92,7 @@ export function planUp(target: Target, state: ProjectState): Program {
   }
 
   const settled = !hasRemovals && changes.every((change) => isSettled(change, state));
+  const warnings = [...(target.warnings ?? []), ...stranded.map(({ warning }) => warning)];
   const program = builder.build({ settled, restores, warnings });
   refuseLostPodMembers(program.plan.containers, names, target, state);
   return program;

@@ -115,7 +115,12 @@ export type Step =
   /** Fails if a user has stopped one of these containers. */
   | { readonly type: "refuse-stopped"; readonly units: readonly string[] }
   /** Each follows the step that began it. */
-  | { readonly type: "await-restart"; readonly unit: string }
+  | {
+      readonly type: "await-restart";
+      readonly unit: string;
+      /** It does not wait for the last replica's health. */
+      readonly isBrief?: boolean;
+    }
   | { readonly type: "await-reconfigured"; readonly unit: string }
   | {
       readonly type: "await-rollout";

@@ -19,6 +19,8 @@ export interface ProjectState {
   dataIdOf(volume: string): string;
   /** Returns the machine that has a volume, if any does yet. */
   homeOf(volume: string): { readonly name: string; readonly isUp: boolean } | undefined;
+  /** Returns the name of the machine that went down with a unit, unless that runs elsewhere. */
+  lostMachineOf(unit: string): string | undefined;
   /** Returns the bounds that were set for a template through the API. */
   boundsOf(template: string): { readonly min: number; readonly max: number } | undefined;
   /** Returns the declared settings of the services, by template or global unit. */

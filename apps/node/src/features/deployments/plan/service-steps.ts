@@ -176,7 +176,8 @@ function restartSteps({ wanted, plan }: ServiceChange): Step[] {
   if (isJob(wanted)) return [{ type: "put", units, desired: "launched", again: true }];
   return [
     { type: "restart", unit, units, awaitLast: false },
-    { type: "await-restart", unit },
+    // The service's readiness task follows.
+    { type: "await-restart", unit, isBrief: true },
   ];
 }
 

@@ -35,8 +35,8 @@ export class ServiceTasks {
     this.#earlierTasks = builder.afterAll();
   }
 
-  /** Adds the tasks of a service. Its dependencies must have been added. */
-  add(change: ServiceChange): void {
+  /** Adds the tasks of a service. Its dependencies must have been added. No task waits for the `stranded` units. */
+  add(change: ServiceChange, stranded: readonly string[] = []): void {
     const builder = this.#builder;
     const { wanted } = change;
     const { service, unit } = wanted;
@@ -59,7 +59,7 @@ export class ServiceTasks {
     }
     steps.push(...launchSteps(change, machines, this.#state));
     const launched = builder.add({ ...commonFields(change), service, unit, after, steps });
-    this.#addReadinessTasks(change, launched);
+    this.#addReadinessTasks(change, launched, stranded);
   }
 
   /** Returns the step that applies the request's stop timeout to the containers that the change stops. */
@@ -82,7 +82,7 @@ export class ServiceTasks {
     });
   }
 
-  #addReadinessTasks(change: ServiceChange, launched: number): void {
+  #addReadinessTasks(change: ServiceChange, launched: number, stranded: readonly string[]): void {
     const { wanted, inactive } = change;
     const members = wanted.members.filter(({ service }) => !inactive.includes(service));
 
@@ -94,12 +94,14 @@ export class ServiceTasks {
     const memberTasks = members.map((_member, index) => nextTask + index);
 
     for (const member of members) {
+      const step = readinessStep(member, change, this.#state);
+      const units = step.units.filter((unit) => !stranded.includes(unit));
       const ready = this.#builder.add({
         ...commonFields(change),
         service: member.service,
         after: [{ task: launched, required: true }],
         unless: [...dependencyTasks, ...memberTasks],
-        steps: [readinessStep(member, change, this.#state)],
+        steps: [{ ...step, units }],
       });
       this.#milestones.set(member.unit, { launched, ready });
     }

@@ -28,6 +28,8 @@ export interface GroupFacts {
   /** Returns the best machine for a new standby. */
   candidate(): string | undefined;
   readonly move: MoveFacts | undefined;
+  /** The primary is being drained, and one of the units is a job that must finish first. */
+  readonly awaitsJob?: boolean;
   /** A failover or a planned move has just failed, and is not repeated yet. */
   readonly backoff: "failover" | "move" | undefined;
 }
@@ -52,12 +54,12 @@ export type StandbyStep =
 /** Decides the next step for a group of standby volumes. */
 export function nextStep(facts: GroupFacts): StandbyStep {
   const { primary, move, standby } = facts;
-  if (move !== undefined) return moveStep(move, standby?.machine);
+  if (move !== undefined) return moveStep(move, facts);
   if (primary === "down") return failoverStep(facts);
   const needsStandby = standby === undefined || standby.unfitMs >= REPLACE_AFTER_MS;
   const candidate = needsStandby && primary !== "leaving" ? facts.candidate() : undefined;
   if (candidate !== undefined) return { type: "assign", machine: candidate };
-  if (primary === "up" || standby === undefined || facts.backoff === "move") {
+  if (primary === "up" || standby === undefined || facts.backoff === "move" || facts.awaitsJob) {
     return { type: "none" };
   }
   const { machine } = standby;
@@ -66,10 +68,11 @@ export function nextStep(facts: GroupFacts): StandbyStep {
   return isInTime && !facts.obstacleOn(machine) ? { type: "move", machine } : { type: "none" };
 }
 
-function moveStep(move: MoveFacts, standby: string | undefined): StandbyStep {
+function moveStep(move: MoveFacts, { standby, awaitsJob }: GroupFacts): StandbyStep {
   if (move.phase === "other") return { type: "none" };
-  if (standby !== move.to) return { type: "assign", machine: move.to };
+  if (standby?.machine !== move.to) return { type: "assign", machine: move.to };
   if (move.failures >= FAILURES_MAX) return { type: "abandon-move" };
+  if (awaitsJob) return { type: "none" };
   return { type: move.phase === "warming" && move.rounds >= WARM_ROUNDS ? "stop-units" : "none" };
 }
 

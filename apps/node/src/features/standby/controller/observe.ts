@@ -1,6 +1,7 @@
 import { messageOf } from "@flotilla/internal";
 import type { ClusterView } from "../../../state/cluster-view.js";
 import { nameOfMachine, wasRemoved } from "../../../state/roster.js";
+import { delaysDrain } from "../../../state/running-jobs.js";
 import { isRestoredBetween } from "../../../store/restore-store.js";
 import { checkTarget, SNAPSHOT_CAPABILITY, timeOfId } from "../../volumes/index.js";
 import type { StandbyContext } from "../context.js";
@@ -42,6 +43,7 @@ export function observe(
         (machine) => machine !== group.primary && obstacleOn(machine) === undefined,
       ),
     move: moveOf(view, group, states),
+    awaitsJob: group.units.some((unit) => delaysDrain(unit, view, context.models)),
     backoff: backoffOf(view, group, now),
   };
 }

@@ -38,14 +38,19 @@ export function covering(part: Part, names: readonly string[]): Part {
 }
 
 /** Throws NodeError unless the machines of these parts can work on them now. */
-export function requireMachines(parts: readonly Part[], verb: string, { view }: PlanOptions): void {
+export function requireMachines(
+  parts: readonly Part[],
+  verb: string,
+  { view }: PlanOptions,
+  remedy = "start that machine first",
+): void {
   requireUpdated(view, verb);
   const unreachable = parts.find((part) => !view.machines.has(part.machine));
   if (unreachable === undefined) return;
 
   const { name, machine } = unreachable;
   const message = `cannot ${verb}: ${name} is on ${nameOfMachine(view, machine)}, which is down`;
-  const hint = "nothing was changed; start that machine first";
+  const hint = `nothing was changed; ${remedy}`;
   throw new NodeError("project-conflict", message, { hint });
 }
 

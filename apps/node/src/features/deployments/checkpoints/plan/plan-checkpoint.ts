@@ -63,7 +63,7 @@ export async function withCheckpoint(
   // Refuse a checkpoint that could not be taken, or not be restored.
   const verb = `take a checkpoint of project ${project}`;
   const existing = checkpointsOf(options.view, project);
-  requireMachines(parts, verb, options);
+  requireMachines(parts, verb, options, "start that machine first, or deploy with --no-checkpoint");
   requireBelowLimit(existing, verb);
   requireRestorable(current, verb, state, options);
 
