@@ -15,11 +15,7 @@ const WEB = "shop-web@1.service";
 const SLOW = {
   image: BUSYBOX,
   restart: "always",
-  command: [
-    "sh",
-    "-c",
-    "trap exit TERM; sleep 4; echo hi >/tmp/index.html; httpd -f -h /tmp & wait",
-  ],
+  command: ["sh", "-c", "trap exit TERM; sleep 4; echo hi >/index.html; httpd -f -h / & wait"],
   healthcheck: { test: "wget -qO- http://127.0.0.1/", start_period: "1m", start_interval: "1s" },
 };
 const START_FIRST = {

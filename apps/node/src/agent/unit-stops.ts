@@ -2,6 +2,7 @@ import type { JobResult } from "@flotilla/supervisor";
 import { fileOn } from "../state/file-on.js";
 import { launchOf } from "../state/launch.js";
 import { hasHome } from "../state/ties.js";
+import { DependantsFirst } from "./dependants-first.js";
 import type { PodMonitor } from "./pod-monitor.js";
 import { type PlannedStop, Replacements, type ReplacementsOptions } from "./replacements.js";
 import { finishRequests } from "./requests-in-progress.js";
@@ -26,11 +27,13 @@ export interface UnitStopsOptions extends ReplacementsOptions {
  *
  * 1. If the unit will run again, the cluster is told, so that clients wait for it.
  * 2. A `start-first` service gets an extra instance.
- * 3. The unit is taken out of traffic, and requests in progress finish.
+ * 3. Dependants that leave the machine with it go first.
+ * 4. The unit is taken out of traffic, and requests in progress finish.
  */
 export class UnitStops implements Disposable {
   readonly #options: UnitStopsOptions;
   readonly #replacements: Replacements;
+  readonly #order = new DependantsFirst();
   /** The restarts that have not stopped their unit yet. */
   readonly #restarts = new Map<string, Promise<JobResult>>();
   /** The units that each stop in preparation has taken out of traffic. */
@@ -89,14 +92,27 @@ export class UnitStops implements Disposable {
     return supervisor.restart(name);
   }
 
+  /** Takes the steps before a stop. */
+  #prepare(name: string, stop: PlannedStop | undefined): Promise<void> {
+    if (stop === undefined) return this.#leaveTraffic(name, stop);
+
+    const { pods, files } = this.#options;
+    const isLeaving = stop.cause === "move" || stop.cause === "shutdown";
+    const leaving = isLeaving ? files.loaded(pods.podOf(name) ?? name)?.model : undefined;
+    const takeSteps = async (): Promise<void> => {
+      const units = [name, ...pods.containersOf(name)];
+      await Promise.all(units.map((unit) => this.#replacements.begin(unit, stop)));
+      if (leaving) await this.#order.untilUnneeded(leaving);
+      await this.#leaveTraffic(name, stop);
+    };
+    return leaving ? this.#order.track(leaving, takeSteps()) : takeSteps();
+  }
+
   /** A pod and its containers share an address, so they leave traffic together. */
-  async #prepare(name: string, stop: PlannedStop | undefined): Promise<void> {
+  async #leaveTraffic(name: string, stop: PlannedStop | undefined): Promise<void> {
     const { pods, withdraw } = this.#options;
     const pod = pods.podOf(name);
     const containers = pods.containersOf(name);
-    if (stop !== undefined) {
-      await Promise.all([name, ...containers].map((unit) => this.#replacements.begin(unit, stop)));
-    }
     const related = pod === undefined ? containers : [pod];
     const units = [name, ...related];
     const withdrawals = units.map(withdraw);

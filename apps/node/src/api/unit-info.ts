@@ -77,6 +77,7 @@ export class UnitReader {
         unprepared: _unprepared,
         hookFailure: _hookFailure,
         failingStreak: _failingStreak,
+        awaitsPorts: _awaitsPorts,
         done: _done,
         ended: _ended,
         run: _run,

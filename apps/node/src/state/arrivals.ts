@@ -71,7 +71,7 @@ export function stateOnTarget(unit: string, view: ClusterView): StateRecord | un
 
 /** Whether a unit is still starting. Crash loops and running batch jobs do not count. */
 function starts(
-  { launched, active, sub, ended, notStarted, health }: StateRecord,
+  { launched, active, sub, ended, notStarted, health, awaitsPorts }: StateRecord,
   model: UnitModel | undefined,
 ): boolean {
   if (active === "inactive" && notStarted !== undefined) return false;
@@ -80,7 +80,7 @@ function starts(
   if (active === "activating") {
     return sub !== "auto-restart" && !(model !== undefined && isBatch(model));
   }
-  return active === "active" && health === "starting";
+  return active === "active" && (health === "starting" || awaitsPorts === true);
 }
 
 /**

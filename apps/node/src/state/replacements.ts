@@ -32,6 +32,17 @@ export function replacementsOf(view: ClusterView): Replacement[] {
   });
 }
 
+/** Tells whether a unit's successor is expected, but not healthy yet. */
+export function isBeingReplaced(view: ClusterView, unit: string): boolean {
+  // A listing asks for every unit, and few of them have a record.
+  const prefix = `${unit}/`;
+  if (![...view.records.replacement.keys()].some((name) => name.startsWith(prefix))) return false;
+  return replacementsOf(view)
+    .filter((replacement) => replacement.unit === unit)
+    .map((replacement) => successorOf(view, replacement))
+    .some((successor) => successor === "absent" || successor === "starting");
+}
+
 /** Returns the ports of the run that a unit succeeds, or for which it is the extra instance. */
 export function formerPortsOf(view: ClusterView, unit: string): readonly number[] {
   const names = withTemplate(unit);

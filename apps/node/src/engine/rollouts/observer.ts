@@ -201,6 +201,7 @@ export class Observer {
 
   #isHealthy(unit: string, file: UnitRecord, state: StateRecord): boolean {
     const { active, health = "healthy", notStarted } = state;
+    if (state.awaitsPorts) return false;
     if (active !== "inactive") return active === "active" && health === "healthy";
     if (notStarted !== undefined) return false;
     // An inactive oneshot unit has completed. Any other unit has yet to start.
@@ -220,7 +221,7 @@ export class Observer {
     const known = seen?.hash === hash ? seen : undefined;
     const record = typeof state === "object" ? state : undefined;
     const words = record
-      ? [record.active, record.sub, record.mainPid, record.health].join()
+      ? [record.active, record.sub, record.mainPid, record.health, record.awaitsPorts].join()
       : `${state}`;
     const entry: Observation = {
       hash,
