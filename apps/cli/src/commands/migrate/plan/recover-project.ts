@@ -15,6 +15,7 @@ import { recoverVariables } from "./variables.js";
 type Values = Readonly<Record<string, string>>;
 
 const IDENTITY = ["HOME", "USER", "LOGNAME"];
+const SET_BY_LOADER = ["PWD", "COMPOSE_PROJECT_NAME"];
 
 /** The sources of {@link recoverProject}. */
 export interface Evidence {
@@ -44,8 +45,7 @@ export async function recoverProject(evidence: Evidence): Promise<Recovered> {
   const present = observed.map(({ container }) => serviceOf(container));
 
   // Only a loaded project names its included files and its secrets, so there are two rounds.
-  const paths = [...files, ...(envFiles.length > 0 ? envFiles : [`${directory}/.env`])];
-  const texts = await Promise.all(paths.map((path) => readFile(path, "utf8").catch(() => "")));
+  const texts = await readAll([...files, ...envPathsOf(location)]);
   const first = await loadWithProfiles(
     { ...base, environment: await findVariables(evidence, base, texts) },
     present,
@@ -76,7 +76,7 @@ export async function recoverProject(evidence: Evidence): Promise<Recovered> {
 
 /** Returns the variables that the files use and do not set. */
 async function findVariables(
-  { observed, shell }: Evidence,
+  { location, observed, shell }: Evidence,
   base: LoadOptions,
   texts: readonly string[],
 ): Promise<Values> {
@@ -88,10 +88,21 @@ async function findVariables(
     ...(text.includes("~/") ? ["HOME"] : []),
   ]);
 
-  const stdin = Readable.from(["services: {}"]);
-  const { environment: ofFiles } = await loadProject({ ...base, files: ["-"], stdin });
-  const unset = used.filter((name) => !Object.hasOwn(ofFiles, name) && guesses[name] !== undefined);
+  // The env files may use the shell's variables too, but a guess must not override them.
+  const envText = (await readAll(envPathsOf(location))).join("\n");
+  const assigned = [...envText.matchAll(/^\s*(?:export\s+)?(\w+)\s*[=:]/gm)].map(
+    ([, name]) => name,
+  );
+  const unset = used.filter(
+    (name) => ![...assigned, ...SET_BY_LOADER].includes(name) && guesses[name] !== undefined,
+  );
   const guessed = Object.fromEntries(unset.map((name) => [name, guesses[name] ?? ""]));
+  const stdin = Readable.from(["services: {}"]);
+  const { environment } = await loadProject({ ...base, environment: guessed, files: ["-"], stdin });
+  const ofFiles = Object.fromEntries(
+    Object.entries(environment).filter(([name]) => !unset.includes(name)),
+  );
+
   const { values, defaulted } = recoverVariables(texts, observed, ofFiles);
   for (const name of defaulted) delete guessed[name];
   return { ...guessed, ...values };
@@ -135,4 +146,13 @@ export async function loadWithProfiles(
   );
   const profiles = new Set([...(usual.inputs?.().profiles ?? []), ...needed]);
   return loadProject({ ...options, profiles: [...profiles] });
+}
+
+function envPathsOf({ directory, envFiles }: Location): readonly string[] {
+  return envFiles.length > 0 ? envFiles : [`${directory}/.env`];
+}
+
+/** The loader reports a file that cannot be read. */
+function readAll(paths: readonly string[]): Promise<string[]> {
+  return Promise.all(paths.map((path) => readFile(path, "utf8").catch(() => "")));
 }
