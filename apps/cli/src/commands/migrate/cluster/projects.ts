@@ -1,7 +1,7 @@
 // Applies the operations of `flotilla compose` to a project, without their output.
 import { createHash } from "node:crypto";
 import { type Client, isActiveDeployment, oneOffOf, type UnitInfo } from "@flotilla/client";
-import type { Service } from "@flotilla/compose";
+import type { Project, Service } from "@flotilla/compose";
 import { Command } from "commander";
 import type { Context } from "../../../context.js";
 import type { Environment } from "../../../global-options.js";
@@ -40,6 +40,11 @@ export function convert(context: Context, project: Deployable): Promise<ReadProj
     const loaded = await loadWithSelection(invocation, names);
     return readProject(invocation, { ...loaded, names }, options);
   });
+}
+
+/** Returns a project's volumes. A service without a container may have data too. */
+export function declaredVolumesOf({ project, data }: ReadProject): Project["volumes"] {
+  return { ...data.wholeProject?.volumes, ...project.volumes };
 }
 
 /** Throws if a project's services write to a copy of a local path, which Docker would not see. */

@@ -10,6 +10,7 @@ import {
   convert,
   countByService,
   type Deployable,
+  declaredVolumesOf,
   requireInPlace,
   unitsOf,
 } from "../cluster/projects.js";
@@ -104,6 +105,7 @@ export async function examine(session: Session, name: string, survey: Survey): P
     replicas,
     containers: all.map(savedContainer),
     ...unitStates(pairs, read.services),
+    volumes: declaredVolumesOf(read),
     definedNetworks: networks.filter(({ external }) => !external).map((network) => network.name),
     externalNetworks: networks.filter(({ external }) => external).map((network) => network.name),
     ...planSocketAccess(read.project, containers, (await api.dockerSocket.get()).grants ?? []),

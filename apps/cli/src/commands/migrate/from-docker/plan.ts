@@ -53,7 +53,12 @@ export async function planArrival(
     containers: inventory.all,
     cluster: await api.network(),
   };
-  const data = await planVolumes(session, "from-docker", pairs, projectsOf(examined.candidates));
+  const data = await planVolumes(
+    session,
+    "from-docker",
+    pairs,
+    examined.candidates.map((candidate) => candidate.moved),
+  );
   const software = await planImages(session, pairs);
   const findings = [
     ...selection.rows,

@@ -78,6 +78,7 @@ export async function undoArrival(
     projects.push({
       name,
       running: [],
+      volumes: {},
       networks: [...definedNetworks, ...externalNetworks],
       images,
       containers,

@@ -82,6 +82,8 @@ export interface MovedProject {
   readonly running: readonly string[];
   /** The units of the jobs that have done their work. */
   readonly completed: readonly string[];
+  /** The volumes that its files declare, also those of inactive profiles. */
+  readonly volumes: Project["volumes"];
   readonly definedNetworks: readonly string[];
   readonly externalNetworks: readonly string[];
   /** Some of its services use Docker's socket, and get Flotilla's. */
@@ -99,12 +101,13 @@ export interface LeavingProject {
   /** The units that ran before the move. */
   readonly running: readonly string[];
   readonly networks: readonly string[];
+  /** The volumes that its files declare, also those of inactive profiles. */
+  readonly volumes: Project["volumes"];
   /** Present if Docker needs new containers. */
   readonly recreation?: {
     readonly options: ProjectOptions;
     /** The variables that its files use and do not set. */
     readonly environment: Readonly<Record<string, string>>;
-    readonly volumes: Project["volumes"];
     readonly replicas: Readonly<Record<string, number>>;
   };
   images: readonly MovedImage[];

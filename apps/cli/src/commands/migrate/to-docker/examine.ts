@@ -14,6 +14,7 @@ import {
   CREATE_ONLY,
   convert,
   countByService,
+  declaredVolumesOf,
   requireInPlace,
   signatureOf,
   unitsOf,
@@ -56,12 +57,16 @@ export async function examine(
       ...new Set([...earlierNetworks, ...regular.flatMap(({ networks }) => networks)]),
     ].filter((network) => !isPredefined(network)),
     images: moved?.images ?? [],
+    volumes: moved?.volumes ?? {},
     containers: [],
   };
   if (moved && (await isCurrent(session, moved))) return { project, rows: [] };
 
   const { recreation, read } = await planRecreation(session, name, regular, moved);
-  return { project: { ...project, recreation }, rows: extensionNotes(read) };
+  return {
+    project: { ...project, recreation, volumes: declaredVolumesOf(read) },
+    rows: extensionNotes(read),
+  };
 }
 
 /** Tells whether Docker still has containers with a project's present images and settings. */
@@ -142,7 +147,6 @@ async function planRecreation(
       options,
       environment: Object.fromEntries(used),
       replicas,
-      volumes: read.project.volumes,
     },
     read,
   };

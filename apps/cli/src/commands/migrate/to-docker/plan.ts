@@ -17,6 +17,7 @@ import {
 import { overlaps, subnetOf } from "../plan/networks.js";
 import {
   counted,
+  note,
   type Plan,
   type Row,
   refusal,
@@ -28,6 +29,12 @@ import {
 import type { Session } from "../session.js";
 import { type Pair, pairDeployed } from "../sides.js";
 import { examine } from "./examine.js";
+
+const LAYER_NOTE = note(
+  "all",
+  "Flotilla's containers are removed, with the files that they have written outside their mounts",
+  "flotilla compose cp copies such files first",
+);
 
 /** A move to Docker that has not begun. */
 export interface DeparturePlan extends Plan {
@@ -87,7 +94,7 @@ export async function planDeparture(
     ({ action, subject }) => action === "refuse" || !refused.has(subject),
   );
   rows.push(...leaving.map((project) => moveRow(project, volumes)));
-  if (leaving.length > 0) rows.push(spaceRow(space));
+  if (leaving.length > 0) rows.push(LAYER_NOTE, spaceRow(space));
   return { projects: leaving.map(({ name }) => name), rows, space, leaving, volumes };
 }
 
@@ -104,11 +111,7 @@ export async function planLeavingVolumes(
   session: Session,
   projects: readonly LeavingProject[],
 ): ReturnType<typeof planVolumes> {
-  const declared = projects.map(({ name, recreation }) => ({
-    name,
-    volumes: recreation?.volumes ?? {},
-  }));
-  return planVolumes(session, "to-docker", await pairsOf(session, projects), declared);
+  return planVolumes(session, "to-docker", await pairsOf(session, projects), projects);
 }
 
 function selectProjects({ journal }: Session, names: readonly string[]): readonly string[] {
