@@ -104,8 +104,8 @@ async function restartOne(
       hint: `see flotilla status ${name} for details`,
     });
   }
-  await untilReplaced(context, [name], options);
   const unit = await api.unit(name);
+  if (unit.replacing) await untilReplaced(context, [name], options);
   if (unit.target !== undefined) return unit;
   const where = addressOf(await api.machines(), machine);
   const text = `Unit ${name} launched${await placeText(context, where)}\n`;

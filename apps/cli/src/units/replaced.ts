@@ -1,3 +1,4 @@
+import type { UnitStateInfo } from "@flotilla/client";
 import type { Context } from "../context.js";
 import { poll, type WaitOptions } from "./wait.js";
 
@@ -8,7 +9,7 @@ import { poll, type WaitOptions } from "./wait.js";
 export async function untilReplaced(
   context: Context,
   names: readonly string[],
-  options: WaitOptions = {},
+  options: WaitOptions,
 ): Promise<void> {
   for (const name of names) {
     await poll(context, `${name} to be healthy`, options, async () => {
@@ -26,10 +27,14 @@ export async function untilArrived(
   options: WaitOptions = {},
 ): Promise<void> {
   await untilReplaced(context, names, options);
-  for (const { name, active, sub, health } of await context.api.states()) {
-    const isFailing = active === "failed" || sub === "auto-restart" || health === "unhealthy";
-    if (isFailing && names.includes(name)) {
+  for (const name of names) {
+    const { states = [] } = (await context.api.findUnit(name)) ?? {};
+    if (states.some(isFailing)) {
       context.warn(`warning: ${name} has moved, but is not healthy; see flotilla status ${name}`);
     }
   }
+}
+
+function isFailing({ active, sub, health }: UnitStateInfo): boolean {
+  return active === "failed" || sub === "auto-restart" || health === "unhealthy";
 }
