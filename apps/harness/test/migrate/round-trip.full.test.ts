@@ -1,7 +1,7 @@
-import { waitFor } from "@flotilla/test-support";
 import { describe, expect, it } from "vitest";
 import { untilFinished } from "../support.js";
 import { canRunLightServer, IMAGE_STORES, LightServer } from "./light-server.js";
+import { startRegistry } from "./registry.js";
 import { NOTES, type Server } from "./server.js";
 import { DIRECTIONS, dockerState, LONG, migrate, notes, runningNotes } from "./sides.js";
 import { startSmallProjects } from "./small-projects.js";
@@ -22,13 +22,6 @@ stat -c %s sparse; du -m sparse; tail -c 4 sparse; cat hard caf*`;
 /** Describes the files as the running container has them, whichever side runs it. */
 const oddFiles = (server: Server) =>
   server.sh(`cd /proc/$(pgrep -xf '/bin/sh /bin/serve shop')/root/named; ${DESCRIBE_ODD_FILES}`);
-
-async function startRegistry(server: Server): Promise<void> {
-  const storage = { filesystem: { rootdirectory: "/srv/registry" } };
-  server.write({ "registry.yml": { version: "0.1", storage, http: { addr: "127.0.0.1:5000" } } });
-  const registry = server.launch("exec docker-registry serve registry.yml");
-  await waitFor("the image registry", () => registry.output().includes("listening on"));
-}
 
 describe.runIf(canRunLightServer).each(["classic", "containerd"])(
   "the %s image store",

@@ -18,6 +18,7 @@ import { NETWORK_KINDS } from "./records.js";
 import { loopbackResolver } from "./resolvers.js";
 import { networkRoutes } from "./routes.js";
 import { leasedNetworks } from "./subnets/endpoints.js";
+import { refreshRoute, routeRefresher } from "./subnets/fresh-routes.js";
 import { PARENT_CAPABILITY } from "./subnets/parents.js";
 import { ADDRESSES_CAPABILITY } from "./subnets/pins.js";
 import { addressResolver } from "./subnets/resolver.js";
@@ -77,12 +78,13 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
   const stateDirectory = join(directory.path, "network");
   const network =
     lock && new MachineNetwork({ config, store, keys, view, machineId, stateDirectory, log });
+  const refreshRoutes = routeRefresher(context, network);
   const tables = network && new FullTables(commandRunner());
 
   return {
     machine: network,
     capabilities: [ADDRESSES_CAPABILITY, ...(network ? [CAPABILITY, ...network.parents] : [])],
-    resolver: addressResolver(context),
+    resolver: addressResolver(context, refreshRoutes),
     hooks: network === undefined ? [] : [networkHook(network, context), podAddressHook(network)],
     checks: {
       cluster: () => clusterFindings(view),
@@ -94,7 +96,8 @@ async function openNetwork(context: FeatureContext, { projects }: Needs): Promis
     },
     start(parts) {
       networkRoutes(parts.router, context, projects.ownership, network?.unreachable ?? new Set());
-      subnetRoutes(parts.router, context, network);
+      subnetRoutes(parts.router, context, refreshRoutes);
+      refreshRoute(parts.router, network);
       if (parts.engine) {
         const controller = new NetworkController({ store, keys, view, models, planner, log });
         parts.engine.addController("network", controller);

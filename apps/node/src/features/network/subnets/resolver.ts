@@ -13,6 +13,7 @@ import { parseUnit } from "../../../state/unit-models.js";
 import type { ResolveRequest, UnitResolver } from "../../../state/unit-resolver.js";
 import { isNetworkGranted } from "../../projects/index.js";
 import { findClash, findOlderManager, type Problem } from "./clashes.js";
+import type { RefreshRoutes } from "./fresh-routes.js";
 import {
   definedBy,
   familyOf,
@@ -32,10 +33,13 @@ interface Submission extends PoolSource {
 }
 
 /** Pins the pools of a unit's networks, and refuses addresses that it cannot or may not have. */
-export function addressResolver(source: PoolSource): UnitResolver {
+export function addressResolver(source: PoolSource, refreshRoutes?: RefreshRoutes): UnitResolver {
   return async (request) => {
     const attachment = attachmentOf(request.model);
     if (attachment === undefined || attachment.networks.length === 0) return {};
+    for (const { pool } of isStored(request) ? [] : attachment.networks) {
+      if (pool !== undefined) await refreshRoutes?.(pool);
+    }
     const others = otherUses(source, request);
     const submission = { ...source, request, others, pools: poolsOf(source.view, others) };
     const pins: Record<string, string> = {};

@@ -7,9 +7,9 @@ import { NodeError } from "../../../errors.js";
 import { encodeRecord } from "../../../state/records.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
-import type { MachineNetwork } from "../machine-network.js";
 import { networkRestrictions } from "../restrictions.js";
 import { findClash, findOlderManager, type Problem } from "./clashes.js";
+import type { RefreshRoutes } from "./fresh-routes.js";
 import { type PoolSource, poolsOf, storedUses } from "./known-pools.js";
 
 const Body = v.strictObject({
@@ -26,7 +26,7 @@ const Body = v.strictObject({
 export function subnetRoutes(
   router: Router,
   context: FeatureContext,
-  network?: Pick<MachineNetwork, "publishRoutes">,
+  refreshRoutes: RefreshRoutes,
 ): void {
   const { store, keys, view } = context;
   router
@@ -34,13 +34,9 @@ export function subnetRoutes(
       const name = parameters["name"] ?? "";
       const body = checked(Body, await readJson(request));
       const text = formatPool(body);
-      // Docker's network of this subnet may have been removed since the last periodic check.
-      const own = view.records.networkPeer.get(context.machineId)?.value;
-      if (body.driver === undefined && own?.routes.includes(body.subnet))
-        await network?.publishRoutes();
       await view.refresh();
       const record = encodeRecord("networkPool", {
-        pool: formatPool(newPool(name, text, context)),
+        pool: formatPool(await newPool(name, text, context, refreshRoutes)),
       });
       await view.reaches((await store.put(keys.of("networkPool", name), record)).revision);
       response.writeHead(204).end();
@@ -58,7 +54,12 @@ export function subnetRoutes(
     });
 }
 
-function newPool(name: string, text: string, source: PoolSource): NetworkPool {
+async function newPool(
+  name: string,
+  text: string,
+  source: PoolSource,
+  refreshRoutes: RefreshRoutes,
+): Promise<NetworkPool> {
   const refusal = ([reason, hint]: Problem): NodeError =>
     new NodeError("bad-request", `cannot create the network ${name}: ${reason}`, { hint });
   if (!/^\w[\w.-]{0,127}$/.test(name)) {
@@ -70,6 +71,7 @@ function newPool(name: string, text: string, source: PoolSource): NetworkPool {
   } catch (error) {
     throw UnitsError.is(error) ? refusal([error.message, error.hint ?? ""]) : error;
   }
+  await refreshRoutes(pool);
   const { view } = source;
   const pools = poolsOf(view, storedUses(source));
   const known = pools.get(name);

@@ -1,0 +1,98 @@
+import { describe, expect, it } from "vitest";
+import { untilFinished } from "../support.js";
+import { canRunLightServer, IMAGE_STORES, LightServer } from "./light-server.js";
+import { startRegistry } from "./registry.js";
+import { NOTES, type Server } from "./server.js";
+import { DIRECTIONS, LONG, migrate, notes, runningNotes } from "./sides.js";
+
+/** Returns the root of a running service's container, on whichever side. */
+const rootOf = (name: string) => `/proc/$(pgrep -xf '/bin/sh /bin/serve ${name}')/root`;
+
+const versions = (server: Server, names: string[]) =>
+  server.sh(`echo ${names.map((name) => `$(cat ${rootOf(name)}/version)`).join(" ")}`);
+
+describe.runIf(canRunLightServer)("a move", LONG, () => {
+  it.each(["classic", "containerd"])(
+    "keeps digests and each project's version of a tag: %s",
+    async (store) => {
+      const server = untilFinished(await LightServer.start({ docker: IMAGE_STORES[store] }));
+      const registry = await startRegistry(server);
+      const [digest] = /sha256:\w{64}/.exec(await server.sh(`docker push ${NOTES}`));
+      const image = `${NOTES}@${digest}`;
+      await server.sh(`docker pull ${image}`);
+      await server.dockerUp("old", {
+        services: { web: notes("old"), pinned: notes("pinned", { image }) },
+      });
+      await server.buildNotes(2);
+      const build = { context: "../image", args: { VERSION: "3" } };
+      await server.dockerUp("new", {
+        services: { web: notes("new"), built: notes("built", { image: undefined, build }) },
+      });
+      const requests = registry.output();
+
+      const names = ["old", "pinned", "new", "built"];
+      await server.sh(migrate("from-docker"));
+      for (const project of ["old", "new"]) {
+        expect(await server.sh(`cd ${project}; flotilla compose up`)).not.toMatch(
+          /Pulling|Building/,
+        );
+      }
+      expect(await versions(server, names)).toBe("1 1 2 3");
+
+      // Docker must load one image again, and has the others.
+      await server.sh("docker rm new-built-1; docker rmi new-built");
+      await server.sh(migrate("to-docker"));
+      expect(await versions(server, names)).toBe("1 1 2 3");
+      expect(registry.output()).toBe(requests);
+    },
+  );
+
+  it("keeps volumes with driver options, and one that no container mounts", async () => {
+    const server = untilFinished(await LightServer.start());
+    await server.sh(
+      "mkdir bound outside; docker volume create -o type=none -o o=bind -o device=/srv/outside outside",
+    );
+    await server.dockerUp("shop", {
+      services: {
+        web: notes("shop", { volumes: ["bound:/bound", "outside:/outside", "memory:/memory"] }),
+        tool: notes("tool", { profiles: ["tools"], volumes: ["idle:/idle"] }),
+      },
+      volumes: {
+        bound: { driver_opts: { type: "none", o: "bind", device: "/srv/bound" } },
+        memory: { driver_opts: { type: "tmpfs", device: "tmpfs" } },
+        outside: { external: true },
+        idle: {},
+      },
+    });
+    await server.sh("cd shop; docker compose run --rm tool touch /idle/kept");
+
+    for (const direction of DIRECTIONS) {
+      await server.sh(migrate(direction));
+      await server.sh(`cd ${rootOf("shop")}; touch bound/${direction} outside/${direction}`);
+      await server.sh(`ls bound/${direction} outside/${direction}`);
+      const engine = direction === "from-docker" ? "flotilla" : "docker";
+      expect(await server.sh(`cd shop; ${engine} compose run --rm tool ls /idle`)).toMatch(
+        /^kept$/m,
+      );
+    }
+  });
+});
+
+it.runIf(canRunLightServer)("takes a subnet as soon as Docker has given it up", LONG, async () => {
+  const server = untilFinished(await LightServer.start());
+  const networks = { default: { ipam: { config: [{ subnet: "172.29.0.0/24" }] } } };
+  await server.dockerUp("shop", { services: { web: notes("shop") }, networks });
+  await server.sh(`docker save -o notes.tar ${NOTES}; flotilla image load -i notes.tar`);
+  // Wait until flotillad has seen Docker's route.
+  const trySubnet =
+    "flotilla docker network create --subnet 172.29.0.0/24 x; flotilla docker network rm x";
+  await expect
+    .poll(async () => (await server.attempt(trySubnet)).output, {
+      timeout: LONG.timeout,
+      interval: 2_000,
+    })
+    .toContain("overlaps");
+
+  await server.sh("cd shop; docker compose down; flotilla compose up");
+  expect(runningNotes(server)).toEqual(["shop"]);
+});
