@@ -89,12 +89,23 @@ export class CatalogWriter {
 
   /** Marks a recorded image as used just now, and optionally tags it. Throws `not-found`. */
   async use(digest: string, tag?: string, project?: string, isStaged = false): Promise<void> {
-    const key = this.#options.keys.of("image", digest);
-    // A name with a digest can stand for another image only within one project.
-    const isShared = tag !== undefined && !tag.includes("@");
-    const tags = isShared ? [this.#tag(tag, digest, false, project)] : [];
+    const tags = tag === undefined ? [] : [this.#tag(tag, digest, false, project)];
     if (tag && project && !isStaged)
       tags.push(...setProjectTags(this.#options.keys, project, { [tag]: digest }));
+    await this.#touch(digest, tags);
+  }
+
+  /** Makes a name stand for an image in one project, which need not exist yet. Throws `not-found`. */
+  async tagInProject(digest: string, name: string, project: string): Promise<void> {
+    const key = this.#options.keys.of("projectTag", `${project}/${name}`);
+    const own = putOp(key, encodeRecord("projectTag", { digest, kept: true }));
+    // A name with a digest can stand for another image only within the project.
+    const shared = name.includes("@") ? [] : [this.#tag(name, digest, false, project)];
+    await this.#touch(digest, [...shared, own]);
+  }
+
+  async #touch(digest: string, tags: readonly RequestOp[]): Promise<void> {
+    const key = this.#options.keys.of("image", digest);
     if (await this.#write([isThere(key)], [touchOp(key), ...tags])) return;
     throw new NodeError("not-found", `image ${displayName(digest)} has just been removed`);
   }

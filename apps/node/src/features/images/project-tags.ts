@@ -112,9 +112,10 @@ export function tagsOfProject(view: ClusterView, project: string): Map<string, s
 /** Returns the digests that the next `up` of some project would deploy. They count as tagged. */
 export function digestsOfProjects(view: ClusterView): Set<string> {
   const digests = new Set<string>();
-  for (const key of view.records.projectTag.keys()) {
+  for (const [key, { value }] of view.records.projectTag) {
     const [project = "", tag = ""] = key.split(/\/(.*)/s);
-    const digest = view.records.project.has(project) && digestInProject(view, { project }, tag);
+    const isWanted = value.kept || view.records.project.has(project);
+    const digest = isWanted && digestInProject(view, { project }, tag);
     if (digest) digests.add(digest);
   }
   return digests;

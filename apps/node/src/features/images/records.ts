@@ -34,7 +34,11 @@ const imageTag = fields({
   explicit: v.exactOptional(fields({ digest: v.string(), revision: v.number() })),
 });
 
-const projectTag = fields({ digest: v.string() });
+const projectTag = fields({
+  digest: v.string(),
+  /** It keeps its image even before the project is first deployed. */
+  kept: v.exactOptional(v.boolean()),
+});
 
 const imageCopy = fields({
   /** Why the machine could not fetch the image. Absent if it holds the image. */

@@ -165,7 +165,9 @@ export function imageWriteRoutes(
       const own = imagesOf(caller);
       const { digest } = (own ?? catalog).find(source);
       await own?.reserve([tag]);
-      await (own ? own.tag(digest, [tag]) : writer.use(digest, tag, project));
+      if (own) await own.tag(digest, [tag]);
+      else if (project !== undefined) await writer.tagInProject(digest, tag, project);
+      else await writer.use(digest, tag);
       sendJson(response, 200, (own ?? catalog).info(digest));
     })
     .on("DELETE /flotilla/v1/images/:reference", (call) =>
