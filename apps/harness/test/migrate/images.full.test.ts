@@ -68,9 +68,11 @@ describe.runIf(canRunLightServer)("a move", LONG, () => {
 
     for (const direction of DIRECTIONS) {
       await server.sh(migrate(direction));
-      await server.sh(`cd ${rootOf("shop")}; touch bound/${direction} outside/${direction}`);
-      await server.sh(`ls bound/${direction} outside/${direction}`);
       const engine = direction === "from-docker" ? "flotilla" : "docker";
+      await server.sh(
+        `cd shop; ${engine} compose exec -T web touch /bound/${direction} /outside/${direction}`,
+      );
+      await server.sh(`ls bound/${direction} outside/${direction}`);
       expect(await server.sh(`cd shop; ${engine} compose run --rm tool ls /idle`)).toMatch(
         /^kept$/m,
       );

@@ -105,3 +105,11 @@ it("refuses a foreign platform, a silent registry and a name that depends on the
   await expect(resolve(file("", "localhost/web"))).rejects.toThrow(/does not have it$/);
   expect(catalog.list()).toEqual([]);
 });
+
+it("keeps the image of a project that is not deployed yet, after another has taken its tag", async () => {
+  const { writer } = await setUp(down);
+  for (const digest of [OLD, NEW]) await writer.add(image(digest), []);
+  await writer.tagInProject(OLD, WEB, "old");
+  await writer.tagInProject(NEW, WEB, "new");
+  expect(await writer.removeUnused(OLD)).toBe(false);
+});

@@ -26,6 +26,7 @@ function plan(
   const docker = {
     info: async () => ({ DockerRootDir: "/var/lib/docker" }),
     volume: async (Name: string) => ({ Name, Driver: "local", Mountpoint, ...volume }),
+    volumes: async () => [],
     containers: async () => users,
   };
   const sides = { docker, machine: "m1", api: { volumes: { list: async () => copies } } };

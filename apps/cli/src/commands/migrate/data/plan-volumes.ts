@@ -6,7 +6,7 @@ import type { DockerVolume } from "../docker/types.js";
 import type { Direction, Pair, Remark, Sides } from "../sides.js";
 import { copyInEffect } from "./places.js";
 import { diskUsage } from "./space.js";
-import { declaredVolumes, mountedVolumes, type VolumeUse } from "./volume-uses.js";
+import { declaredVolumes, labelledVolumes, mountedVolumes, type VolumeUse } from "./volume-uses.js";
 
 /** A volume whose data moves. */
 export interface VolumeMove extends VolumeUse {
@@ -30,11 +30,13 @@ export async function planVolumes(
   const mounted = pairs
     .flatMap(mountedVolumes)
     .filter((use) => direction === "from-docker" || !isOutdated(use));
-  const uses = [...mounted, ...projects.flatMap(declaredVolumes)];
   const moving = new Set([
     ...pairs.map(({ project }) => project),
     ...projects.map(({ name }) => name),
   ]);
+  const dockerVolumes = await sides.docker.volumes();
+  const labelled = [...moving].flatMap((project) => labelledVolumes(project, dockerVolumes));
+  const uses = [...mounted, ...projects.flatMap(declaredVolumes), ...labelled];
   const copies = await sides.api.volumes.list();
   const volumes: VolumeMove[] = [];
   const remarks = direction === "from-docker" ? await bindsOfVolumes(sides, pairs) : [];

@@ -3,6 +3,7 @@ import type { PostImport } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { projectOfBindVolume } from "@flotilla/internal/compose";
 import { anonymousName } from "@flotilla/internal/node";
+import type { DockerVolume } from "../docker/types.js";
 import { type Pair, sectionOf } from "../sides.js";
 
 /** A volume of Docker, and the volume that has its place in Flotilla. */
@@ -44,4 +45,12 @@ export function declaredVolumes(project: Pick<Project, "name" | "volumes">): Vol
   return Object.entries(project.volumes).flatMap(([key, { name, driver_opts: options }]) =>
     options?.["device"] ? [] : { project: project.name, dockerName: name, name, key },
   );
+}
+
+/** Returns the ordinary volumes that Docker has created for a project, also for its inactive profiles. */
+export function labelledVolumes(project: string, volumes: readonly DockerVolume[]): VolumeUse[] {
+  return volumes
+    .filter(({ Labels }) => Labels?.["com.docker.compose.project"] === project)
+    .filter(({ Driver, Options }) => Driver === "local" && !Options?.["device"])
+    .map(({ Name }) => ({ project, dockerName: Name, name: Name }));
 }
