@@ -1,9 +1,11 @@
 // Applies the operations of `flotilla compose` to a project, without their output.
+
 import { createHash } from "node:crypto";
 import { type Client, isActiveDeployment, oneOffOf, type UnitInfo } from "@flotilla/client";
 import type { Project, Service } from "@flotilla/compose";
 import { Command } from "commander";
 import type { Context } from "../../../context.js";
+import { CliError } from "../../../errors.js";
 import type { Environment } from "../../../global-options.js";
 import { deployedFiles } from "../../compose/conversion.js";
 import { deploy } from "../../compose/deployment/submit.js";
