@@ -12,7 +12,7 @@ const GROUPS: Readonly<Record<string, string>> = {
 /** The commands of `flotilla help units`. */
 const UNIT_GROUPS: Readonly<Record<string, string>> = {
   "Units:":
-    "start stop restart destroy deploy rollout promote rollback history scale autoscale plan " +
+    "start stop restart reload destroy deploy rollout promote rollback history scale autoscale plan " +
     "list-units status journal exec explain",
   "Unit files:": "submit load unload cat list-unit-files service-config config",
 };

@@ -216,6 +216,15 @@ export class Client {
     await this.#call("DELETE /flotilla/v1/units/:name", { ...options, parameters: { name } });
   }
 
+  /** Runs a unit's `ExecReload=`. Each machine's result is `done` if it has succeeded. */
+  reload(name: string, options?: CallOptions): Promise<RestartResult[]> {
+    return this.#call("POST /flotilla/v1/units/:name/reload", {
+      timeoutMs: RESTART_MS,
+      ...options,
+      parameters: { name },
+    });
+  }
+
   /** Restarts a unit in place. */
   restart(
     name: string,

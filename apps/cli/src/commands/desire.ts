@@ -14,7 +14,6 @@ import {
 } from "../units/outcome.js";
 import { podsFirst, withTheirContainers } from "../units/pod-arguments.js";
 import { podFileOf } from "../units/pod-files.js";
-import { isStartedByOther, takeOver } from "../units/take-over.js";
 import { isSameFile, unappliedEdit } from "../units/unapplied-edit.js";
 import { type UnitArgument, unitArgument } from "../units/unit-argument.js";
 import { isContainerPath, readTemplateFile, readUnitFile } from "../units/unit-source.js";
@@ -77,9 +76,9 @@ export async function lowerState(
   desired: DesiredState,
   options: DesireOptions,
 ): Promise<void> {
-  const units = await takeAll(context, args, desired, options);
+  const units = await takeAll(context, args, desired);
   const companions = desired === "loaded" ? await companionsOf(context, units, "stop") : [];
-  units.push(...(await takeAll(context, companions, desired, options)));
+  units.push(...(await takeAll(context, companions, desired)));
   const done = await report(context, units, desired, options);
   if (done.length === 0) return;
   const did = desired === "loaded" ? "stopped" : "unloaded";
@@ -91,16 +90,14 @@ export function takeAll(
   context: UnitContext,
   args: readonly string[],
   desired: DesiredState,
-  options: DesireOptions,
 ): Promise<UnitInfo[]> {
-  return attemptAll(context, args, (own, { name: { name } }) => take(own, name, desired, options));
+  return attemptAll(context, args, (own, { name: { name } }) => take(own, name, desired));
 }
 
 async function take(
   context: UnitContext,
   name: string,
   desired: DesiredState,
-  options: DesireOptions,
 ): Promise<UnitInfo | undefined> {
   const known = await context.api.findUnit(name);
   if (known === undefined) {
@@ -114,8 +111,7 @@ async function take(
       hint: instancesHint("stop", name),
     });
   }
-  if (desired === "loaded" && isStartedByOther(known)) await takeOver(context, name, options);
-  return (await context.api.put(name, { desired })).unit;
+  return printWarnings(context, await context.api.put(name, { desired }));
 }
 
 /**

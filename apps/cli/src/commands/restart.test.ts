@@ -62,7 +62,7 @@ it("restarts a loaded unit that its socket has started", async () => {
     machines: async () => [],
   });
   await restart(context, ["a"], {});
-  expect(asked).toEqual(["restart while launched"]);
+  expect(asked).toEqual(["restart while loaded"]);
 });
 
 it("restarts the other units if one is missing, then fails", async () => {

@@ -1,10 +1,9 @@
-import type { Client, RestartResult, UnitInfo } from "@flotilla/client";
+import type { Client, RestartResult, UnitDetail, UnitInfo } from "@flotilla/client";
 import { CliError } from "../errors.js";
 import { Progress } from "../output/terminal.js";
 import { addressOf, attempt, placeText, type UnitContext } from "../units/outcome.js";
 import { untilReplaced } from "../units/replaced.js";
 import { beginRestart } from "../units/rolling-restart.js";
-import { isStartedByOther, takeOver } from "../units/take-over.js";
 import { poll, shareBefore, timedOut, untilReached, type WaitOptions } from "../units/wait.js";
 import { reportStarts } from "./report-starts.js";
 
@@ -82,7 +81,6 @@ async function restartOne(
 ): Promise<UnitInfo | undefined> {
   const { api, warn, outcomes } = context;
   const known = await api.unit(name);
-  if (isStartedByOther(known)) await takeOver(context, name, options);
   const desired = isStartedByOther(known) ? "launched" : known.desired;
   if (desired === "inactive") {
     warn(`WARNING: unit ${name} is inactive and was not restarted; start it with flotilla start`);
@@ -106,11 +104,17 @@ async function restartOne(
   }
   const unit = await api.unit(name);
   if (unit.replacing) await untilReplaced(context, [name], options);
-  if (unit.target !== undefined) return unit;
+  if (unit.target !== undefined && !isStartedByOther(known)) return unit;
   const where = addressOf(await api.machines(), machine);
   const text = `Unit ${name} launched${await placeText(context, where)}\n`;
   await outcomes.add({ unit: name, result: "launched", ...where }, text);
   return undefined;
+}
+
+/** Tells whether a unit is only loaded, but a socket or a dependency has started it. */
+function isStartedByOther({ desired, current, states }: UnitDetail): boolean {
+  const isLoaded = desired === "loaded" && current === "loaded";
+  return isLoaded && states.some(({ active }) => active === "active");
 }
 
 /** The longest delay that a Node timer supports: about 24 days. */

@@ -12,11 +12,12 @@ import { destroy } from "./destroy.js";
 import { applyFolder } from "./folder/apply.js";
 import { folderArgument } from "./folder/argument.js";
 import { destroyFolder, stopFolder } from "./folder/stop.js";
+import { reload } from "./reload.js";
 import { restart } from "./restart.js";
 import { scale } from "./scale.js";
 import { blocking, type GivenWaitOptions, waitOptions } from "./wait-options.js";
 
-/** Adds `submit`, `load`, `start`, `stop`, `unload`, `destroy`, `restart` and `scale`. */
+/** Adds `submit`, `load`, `start`, `stop`, `unload`, `destroy`, `restart`, `reload` and `scale`. */
 export function addUnitVerbs(program: Command, context: ContextOf): void {
   type Options = GivenWaitOptions & { readonly replace: boolean };
   const bring = (verb: string, what: string, state: DesiredState): void => {
@@ -76,6 +77,13 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
     ),
     (own, units, options) => restart(own, units, waitOptions(options)),
     ({ desired }) => desired !== "inactive",
+  );
+  change(
+    ofUnits(program, "reload").description(
+      "run the ExecReload= of units, or of a template's instances in turn",
+    ),
+    reload,
+    ({ desired }) => desired === "launched",
   );
   program.command("verify [units...]", { hidden: true }).action(() => {
     throw new CliError("accepted for fleetctl compatibility; units are not signed", {

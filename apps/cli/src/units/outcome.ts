@@ -14,7 +14,14 @@ export interface UnitOutcome {
    * the change was requested but not awaited. `unchanged`: there was nothing to do. `unknown`: the
    * unit is not in the cluster. `failed`: see `reason`.
    */
-  readonly result: DesiredState | "destroyed" | "triggered" | "unchanged" | "unknown" | "failed";
+  readonly result:
+    | DesiredState
+    | "destroyed"
+    | "reloaded"
+    | "triggered"
+    | "unchanged"
+    | "unknown"
+    | "failed";
   /** The ID of the unit's machine. `ip` is that machine's address. */
   readonly machine?: string;
   readonly ip?: string;

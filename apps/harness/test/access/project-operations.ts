@@ -187,6 +187,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "POST /units/:name/port": web({ query: "port=80", fails: "bad-request" }),
   "POST /units/:name/signal": web({ body: { signal: "SIGCONT" } }),
   "PUT /units/:name/stop-timeout": web({ body: { timeoutMs: 1_000 } }),
+  "POST /units/:name/reload": web({ fails: "bad-request" }),
   "POST /units/:name/restart": web(),
   "PUT /restarts/:name": web({ body: { healthyMs: 0 } }),
   "GET /restarts/:name": web(),

@@ -199,6 +199,21 @@ export class MachineUnits {
     }
   }
 
+  /** Stops a unit that the cluster has not launched, such as one that its socket has started. */
+  async stopActivated(name: string): Promise<void> {
+    const { view, log } = this.#options;
+    const isOnlyLoaded = (): boolean => view.desired.get(name)?.value.state === "loaded";
+    const { active = "inactive" } = unitStatus(this.supervisor, name) ?? {};
+    if (!isOnlyLoaded() || active === "inactive" || active === "failed") return;
+    try {
+      await this.#stops.beforeStop(name);
+      if (isOnlyLoaded()) await this.supervisor.stop(name);
+    } catch (error) {
+      log.warn({ unit: name, reason: messageOf(error) }, "stop failed");
+    }
+    this.#reportWithPod(name);
+  }
+
   /** Returns the times and the last exit of a loaded container, also if they cannot be published. */
   containerOf(name: string): StateRecord["container"] {
     return this.#observeContainer(unitStatus(this.supervisor, name));

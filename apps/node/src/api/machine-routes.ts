@@ -16,6 +16,7 @@ import { fileOn } from "../state/file-on.js";
 import { notLaunched } from "../state/registry.js";
 import { describeConditions, holdingConditions } from "../state/start-conditions.js";
 import type { UnitModels } from "../state/unit-models.js";
+import { isActivated } from "./activated-units.js";
 import { clusterTimerStatus, refuseClusterTimer } from "./cluster-timer.js";
 import { earlierMachines, lastLines } from "./earlier-journal.js";
 import { awaitedBy } from "./explain-state.js";
@@ -32,6 +33,8 @@ export interface MachineRoutesOptions extends MachinesOfUnit {
   readonly supervisor: Supervisor;
   /** Gracefully restarts a unit on this machine. */
   readonly restart: (unit: string) => Promise<JobResult>;
+  /** Gracefully stops a unit that is up although it is only loaded. Never rejects. */
+  readonly stopActivated: (unit: string) => Promise<void>;
   /** Returns the time in which a container with this file existed on this machine. */
   readonly lifetimeOf: (unit: string, hash: string) => Lifetime | undefined;
   readonly machineId: string;
@@ -61,6 +64,7 @@ export function machineRoutes(router: Router, options: MachineRoutesOptions): vo
     .on("GET /flotilla/v1/local/units/:name/status", (call) => localStatus(call, options))
     .on("GET /flotilla/v1/local/units/:name/journal", (call) => localJournal(call, options))
     .on("POST /flotilla/v1/local/units/:name/restart", (call) => localRestart(call, options))
+    .on("POST /flotilla/v1/local/units/:name/stop", (call) => localStop(call, options))
     .on("GET /flotilla/v1/units/:name/status", async (call) => {
       const timer = clusterTimerStatus(unitName(call.parameters).name, options);
       if (timer !== undefined) return sendJson(call.response, 200, [timer]);
@@ -151,9 +155,8 @@ async function localStatus(call: CallOf<PeerRoute>, options: MachineRoutesOption
 
 async function localRestart(call: CallOf<PeerRoute>, options: MachineRoutesOptions): Promise<void> {
   const { name } = unitName(call.parameters);
-  if (options.view.desired.get(name)?.value.state !== "launched") {
-    throw notLaunched(name);
-  }
+  const isLaunched = options.view.desired.get(name)?.value.state === "launched";
+  if (!isLaunched && !(await isActivated(name, options))) throw notLaunched(name);
   if ((await options.supervisor.status(name)) === undefined) throw notHereYet(name);
   refuseWaiting(name, options);
   const restarting = options.restart(name);
@@ -161,6 +164,12 @@ async function localRestart(call: CallOf<PeerRoute>, options: MachineRoutesOptio
   restarting.catch(() => undefined);
   const result = isAwaited(call) ? await restarting : "triggered";
   sendJson(call.response, 200, { machine: options.machineId, result } satisfies RestartResult);
+}
+
+/** Like a change of the desired state, it answers before the unit has stopped. */
+function localStop(call: CallOf<PeerRoute>, options: MachineRoutesOptions): void {
+  void options.stopActivated(unitName(call.parameters).name);
+  call.response.writeHead(204).end();
 }
 
 /** The supervisor knows no WaitFor=, so it would start a container whose migration has failed. */

@@ -29,6 +29,7 @@ import { lazyMetrics } from "./metrics/lazy-metrics.js";
 import type { Peers } from "./peers.js";
 import { planRoutes } from "./plan-routes.js";
 import { rebalanceRoute } from "./rebalance-route.js";
+import { reloadRoutes } from "./reload-routes.js";
 import { reportRoutes } from "./report-routes.js";
 import { rolloutRoutes } from "./rollout-routes.js";
 import { Router } from "./router.js";
@@ -63,7 +64,7 @@ export interface NodeRoutesOptions {
 
 /** The components that are available once the node is up. */
 export interface UpNode {
-  readonly units: Pick<MachineUnits, "lifetimeOf" | "supervisor" | "restart">;
+  readonly units: Pick<MachineUnits, "lifetimeOf" | "supervisor" | "restart" | "stopActivated">;
   readonly engine: Engine | undefined;
   readonly cluster: () => ClusterInfo;
 }
@@ -88,6 +89,7 @@ export class NodeRoutes {
       view,
       registry,
       reader: this.#reader,
+      peers: options.peers,
       resolvers: options.resolvers ?? [],
       pageSize: config["token-limit"],
       unavailable: () => health().reason,
@@ -129,7 +131,7 @@ export class NodeRoutes {
       storeConnected: () => health().store,
       storeRevision: () => view.revision,
     });
-    unitRoutes(router, { view, models, registry, planner, reader, resolvers, extensions });
+    unitRoutes(router, { view, models, registry, planner, reader, peers, resolvers, extensions });
     planRoutes(router, { view, models, strategy: config.strategy });
     rolloutRoutes(router, { view, registry, resolvers });
     dashboardRoutes(router);
@@ -147,11 +149,13 @@ export class NodeRoutes {
       models,
       supervisor,
       restart: (name) => units.restart(name, { mayStartFirst: true }),
+      stopActivated: (name) => units.stopActivated(name),
       reader,
       machineId,
       publicIp: config["public-ip"],
       peers,
     });
+    reloadRoutes(router, { view, reader, supervisor, machineId, peers });
     execRoutes(router, { view, reader, supervisor, machineId, peers, directory: commands });
     clusterRoutes(router, {
       store,

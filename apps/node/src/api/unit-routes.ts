@@ -23,9 +23,11 @@ import { type Registry, unknownUnit } from "../state/registry.js";
 import { staysPut, whyItStays } from "../state/ties.js";
 import { parseUnit, type UnitModels } from "../state/unit-models.js";
 import { fenceFor, resolveUnit, type UnitResolver } from "../state/unit-resolver.js";
+import { stopIfActivated } from "./activated-units.js";
 import { checked } from "./checked.js";
 import { awaitedBy, explainState } from "./explain-state.js";
 import { sendJson } from "./http-errors.js";
+import type { Peers } from "./peers.js";
 import { type CallOf, type Router, readJson } from "./router.js";
 import type { UnitExtension } from "./unit-extension.js";
 import type { UnitReader } from "./unit-info.js";
@@ -44,6 +46,7 @@ export interface UnitRoutesOptions {
   readonly extensions?: readonly UnitExtension[];
   readonly planner: ClusterPlanner;
   readonly reader: UnitReader;
+  readonly peers: Peers;
 }
 
 /** Registers the routes that list, read, write, remove and explain units. */
@@ -112,6 +115,7 @@ async function putUnit(
   const warnings: string[] = [];
   if (content === undefined) {
     for (const one of extensions) await one.beforeDesired?.(name.name, desired);
+    warnings.push(...(await stopIfActivated(name.name, desired, options)));
     await registry.setDesired(name.name, desired);
   } else {
     warnings.push(...checkUnit(name, content));

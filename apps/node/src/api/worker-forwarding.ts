@@ -20,10 +20,10 @@ const CONNECT_MS = 3_000;
 /** These describe the machine that is asked. */
 const ALWAYS_LOCAL = /^\/(metrics|flotilla\/v1\/cluster)$/;
 /** These change no cluster state, although they are not GET requests. */
-const WITHOUT_WRITES = /^\/flotilla\/v1\/(plan|units\/[^/]+\/(exec|restart|port))$/;
+const WITHOUT_WRITES = /^\/flotilla\/v1\/(plan|units\/[^/]+\/(exec|reload|restart|port))$/;
 /** Only a unit's own machine answers these. */
 const OF_ONE_UNIT =
-  /^\/flotilla\/v1\/units\/[^/]+\/(status|journal|exec|restart|archive|processes|port)$/;
+  /^\/flotilla\/v1\/units\/[^/]+\/(status|journal|exec|reload|restart|archive|processes|port)$/;
 
 /** Options of {@link workerForwarding}. */
 export interface WorkerForwardingOptions {

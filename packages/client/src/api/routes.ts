@@ -171,10 +171,18 @@ export interface Routes
   "GET /flotilla/v1/units": { role: "read"; gives: UnitInfo[] };
   /** Returns a unit with its file and states. */
   "GET /flotilla/v1/units/:name": { role: "read"; gives: UnitDetail };
-  /** Creates a unit (201), replaces its file, or changes its desired state. */
+  /**
+   * Creates a unit (201), replaces its file, or changes its desired state. Without `content`, `loaded`
+   * also stops a unit that a socket or another unit has started.
+   */
   "PUT /flotilla/v1/units/:name": { role: "deploy"; takes: PutUnit; gives: PutUnitResult };
   /** Removes a unit from the cluster; its machine stops it. */
   "DELETE /flotilla/v1/units/:name": { role: "deploy"; gives: null };
+  /**
+   * Runs an active unit's `ExecReload=`, and returns each machine's result. A global unit reloads on
+   * one machine at a time, up to the first result other than `done`.
+   */
+  "POST /flotilla/v1/units/:name/reload": { role: "deploy"; gives: RestartResult[] };
   /** Restarts a unit in place. A global unit restarts on one machine at a time. */
   "POST /flotilla/v1/units/:name/restart": {
     role: "deploy";

@@ -53,7 +53,7 @@ export async function stopInOrder(
     (draft) => TRIGGER.test(draft.name.name) || draft.lines("Unit", "Upholds").length > 0,
   );
   for (const { name } of new Set([...starters, ...ordered])) {
-    const stopping = await takeAll(context, [name.name], "loaded", options);
+    const stopping = await takeAll(context, [name.name], "loaded");
     await report(context, stopping, "loaded", { ...options, verb: "stop" });
   }
 }

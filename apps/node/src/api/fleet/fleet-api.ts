@@ -4,9 +4,11 @@ import * as v from "valibot";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { type Registry, unitHash } from "../../state/registry.js";
 import { fenceFor, resolveUnit, type UnitResolver } from "../../state/unit-resolver.js";
+import { stopIfActivated } from "../activated-units.js";
 import type { Access } from "../auth/authenticator.js";
 import { visibleContent } from "../auth/credentials.js";
 import { describeError } from "../http-errors.js";
+import type { Peers } from "../peers.js";
 import { type Call, type MountHandler, readBody } from "../router.js";
 import type { UnitReader } from "../unit-info.js";
 import { checkUnit, refuseRunningTemplate, unitName } from "../unit-routes.js";
@@ -23,6 +25,7 @@ export interface FleetApiOptions {
   readonly view: ClusterView;
   readonly registry: Registry;
   readonly reader: UnitReader;
+  readonly peers: Peers;
   /** Entries per page (fleet's token_limit). */
   readonly pageSize: number;
   /** Pin the images and secrets that a new unit refers to. */
@@ -260,7 +263,10 @@ class FleetCall {
       const pinned = await resolveUnit(resolvers, item, content);
       const fencing = fenceFor(resolvers, [{ name: item, content: pinned }]);
       await registry.putUnit(item, pinned, desired, { replace: true, fencing });
-    } else await registry.setDesired(item, desired);
+    } else {
+      if (options.length === 0) await stopIfActivated(item, desired, this.#options);
+      await registry.setDesired(item, desired);
+    }
     this.#send(isNew ? 201 : 204);
   }
 
