@@ -20,6 +20,11 @@ const INSTALLERS = {
     needs: "apt-get",
     install: ({ packageName, prefix }) => script("unpack-debian-package.sh", packageName, prefix),
   },
+  "Debian 13": {
+    needs: "apt-get",
+    install: ({ packageName, prefix }) =>
+      script("unpack-debian-package.sh", packageName, prefix, "trixie"),
+  },
   npm: {
     needs: "npm",
     install({ packageName, version, prefix }) {

@@ -6,7 +6,7 @@ import { root } from "./run.mjs";
 
 // Each build has a `source`. Those with a `tier` are installed below .cache for that tier of tests.
 const debian12 = (version) => ({ version, source: "Debian 12" });
-const debian13 = (version) => ({ version, source: "Debian 13" });
+const debian13 = (version, tier) => ({ version, source: "Debian 13", tier });
 const forky = (version, tier) => ({ version, source: "Debian forky", tier });
 const conda = (version, tier) => ({ version, source: "conda-forge", tier });
 const fromNpm = (version) => ({ version, source: "npm", tier: "full" });
@@ -14,7 +14,7 @@ const fromNpm = (version) => ({ version, source: "npm", tier: "full" });
 const IN_SET_UP = "The newest runs on the server of the tests of the set-up over SSH.";
 const COMPARED = "Only tests use it.";
 
-/** By command. `builds` are ordered oldest first. `packageName` defaults to the command. */
+/** By command. `builds` are ordered oldest first. `packageName` defaults to the command, and its `folder` to `bin`. */
 export const PROGRAMS = {
   node: {
     packageName: "nodejs",
@@ -56,6 +56,12 @@ export const PROGRAMS = {
   "oauth2-proxy": { builds: [conda("7.15.1", "full")], note: COMPARED },
   rclone: { builds: [conda("1.73.3", "full")], note: COMPARED },
   traefik: { builds: [conda("3.7.1", "full")], note: COMPARED },
+  quadlet: {
+    packageName: "podman",
+    folder: "usr/libexec/podman",
+    builds: [debian13("5.4.2", "full")],
+    note: COMPARED,
+  },
   dockerode: { builds: [fromNpm("5.0.1")], isLibrary: true, note: COMPARED },
   "kube-apiserver": {
     packageName: "kubernetes-server",
@@ -70,10 +76,10 @@ export const PROGRAMS = {
  * undefined for a build that runs only inside a system of its own.
  */
 export function buildsOf(command) {
-  const { packageName = command, builds, isLibrary } = PROGRAMS[command];
+  const { packageName = command, folder = "bin", builds, isLibrary } = PROGRAMS[command];
   return builds.map((build) => {
     const prefix = build.tier && join(root, ".cache", `${packageName}-${build.version}`);
-    const directory = prefix ? join(prefix, "bin") : build.source === "Debian 12" && "/usr/bin";
+    const directory = prefix ? join(prefix, folder) : build.source === "Debian 12" && "/usr/bin";
     const program = directory ? join(directory, command) : undefined;
     const path = isLibrary ? join(prefix, "node_modules", command) : program;
     return { ...build, command, packageName, prefix, path };

@@ -1,7 +1,14 @@
 import { RESOURCE_LIMITS } from "../keys/resource-limit.js";
 import { checkPodName } from "../pod/membership.js";
-import type { ContainerSettings, DeviceMapping, Mount, VolumeMount } from "../quadlet/types.js";
+import type {
+  ContainerSettings,
+  DeviceMapping,
+  Mount,
+  SecretUse,
+  VolumeMount,
+} from "../quadlet/types.js";
 import { parseBoolean } from "../values/scalars.js";
+import { readSecretReference } from "../values/secret-reference.js";
 import { isJsonArray, parseJsonWords } from "./commands.js";
 import {
   checkAlias,
@@ -131,6 +138,11 @@ function device({ host, rights = "r" }: DeviceMapping): Refusal | undefined {
   return ["a device must be readable", "Write it as in /dev/fuse:rw."];
 }
 
+function secret(use: SecretUse): Refusal | undefined {
+  const read = readSecretReference("secret", use, true);
+  return "message" in read ? [read.message.replace(/\.$/, ""), read.hint] : undefined;
+}
+
 function timeZone(name: string): Refusal | undefined {
   if (/^[\w+-]+(?:\/[\w+-]+)*$/.test(name)) return undefined;
   return ["this is not a time zone", "Write it as in Europe/Berlin, or local for the machine's."];
@@ -208,7 +220,7 @@ export const SUPPORTED: Checks = {
   ReloadSignal: any,
   RunInit: any,
   SeccompProfile: only(["unconfined"], "Remove it for the default filter, or use unconfined."),
-  Secret: any,
+  Secret: each(secret),
   SecurityLabelDisable: any,
   ServiceName: any,
   ShmSize: any,

@@ -116,6 +116,6 @@ function unique(diagnostics: readonly Diagnostic[]): readonly Diagnostic[] {
 }
 
 /** Returns a source's name in diagnostics. */
-function labelOf({ path, name }: Source): string {
+export function labelOf({ path, name }: Source): string {
   return path === "-" ? name : path;
 }

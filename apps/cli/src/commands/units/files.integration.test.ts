@@ -82,6 +82,34 @@ describe("units lint", () => {
     expect(refused.out).toContain("Rootfs=/a\n  ^^^^^^");
   });
 
+  it.each(["UIDMap=0:1:1", "PodmanArgs=--privileged", "Memory=lots", "Secret=key,mode=9"])(
+    "refuses %s once, as a cluster does",
+    async (line) => {
+      const file = await put("web.container", `[Container]\nImage=quay.io/a/b\n${line}\n`);
+      for (const path of [file, folder]) {
+        const { out, code } = await run("lint", "-o", "json", path);
+        const error = { severity: "error", file, span: { start: { line: 3 } } };
+        expect([code, JSON.parse(out)]).toMatchObject([1, [error]]);
+      }
+    },
+  );
+
+  it("accepts a relative path only as part of its folder", async () => {
+    const text = "[Container]\nImage=quay.io/a/b\nVolume=./site:/site\n[X-Health]\nTCP=80\n";
+    expect((await run("lint", await put("web.container", text))).code).toBe(1);
+    expect(await run("lint", folder)).toEqual({ out: "", err: "", code: 0 });
+  });
+
+  it("checks a pod together with its containers", async () => {
+    const pod = await put("web.pod", "[Pod]\n");
+    expect((await run("lint", pod)).out).toContain("The pod has no containers");
+    const text = "[Container]\nImage=quay.io/a/b\nPod=web.pod\n[X-Fleet]\nConflicts=a.service\n";
+    const app = await put("app.container", text);
+    for (const path of [pod, folder]) {
+      expect((await run("lint", path)).out).toContain(`${app}:5:1: error: Conflicts=`);
+    }
+  });
+
   it("reports a cycle among the named units, including drop-ins", async () => {
     await put("a.service", "[Unit]\nAfter=b.service\n[Service]\nExecStart=/bin/true\n");
     await put("b.service", "[Service]\nExecStart=/bin/true\n");

@@ -2,6 +2,7 @@ import { formatDiagnostic } from "@flotilla/units";
 import { CliError, Exit } from "../../errors.js";
 import { isDataFormat, showData } from "../../output/output.js";
 import { checkSources } from "./check-sources.js";
+import { withRefusals } from "./refusals.js";
 import { readSources } from "./sources.js";
 import { printOut } from "./terminal.js";
 
@@ -22,7 +23,8 @@ export interface LintOptions {
 export async function lint(paths: readonly string[], options: LintOptions): Promise<void> {
   const failOn = levelOf(options.failOn);
   const sources = await readSources(paths, options.name);
-  const { diagnostics: all, texts } = checkSources(sources);
+  const { diagnostics, texts } = checkSources(sources);
+  const all = withRefusals(diagnostics, sources, paths);
   if (isDataFormat(options.output)) {
     await printOut(await showData(all, options.output));
   } else {

@@ -1,0 +1,1 @@
+export const KNOWN_DIFFERENCES: readonly string[] = [];
