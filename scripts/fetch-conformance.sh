@@ -54,3 +54,25 @@ fetch entrypoints/wordpress docker-library/wordpress bf223d1c2087b0b2c3b86eefa83
 # BSD-2-Clause
 fetch entrypoints/nginx nginx/docker-nginx 0d7f4380c735af5009aa364e27fafecd958fd4fa stable/debian \
   docker-entrypoint.sh '10-*' '15-*' '30-*'
+
+# Applications for the comparison with Podman's generator. Tests only read them, and several state no licence.
+# A personal repository may disappear, which must not fail the other tests. As a job, `fetch` keeps `set -e`.
+export GIT_TERMINAL_PROMPT=0
+quadlet() {
+  fetch "quadlet/${1%/*}" "$1" "$2" "" &
+  wait $! || echo "could not fetch $1" >&2
+}
+quadlet albandiguer/homelab-quadlets 48d49f723a7186e68e7b34ab4c06e01f4ab9d56e
+quadlet containers/appstore eb33c3bc5ba76673c2cd99f8178330af4f3c72cb # Apache-2.0
+quadlet cryinkfly/podman-rootless-quadlets c2ad911b26b59ac72bc1c7e1c17043ca3c886218 # Apache-2.0
+quadlet dwedia/podmanQuadlets 697ff246855fbc47cd1b956bb66c975a61f86a23
+quadlet fpatrick/podman-quadlet 128cec82911e5217b32dce177ace8c1ce4d0a628
+quadlet herzenschein/herz-quadlet c114bece33261845d1fcb1cbb649312383f8e74c # GPL-3.0
+quadlet kafkatel/quadlet-catalog c328c74b829f34fa961428d271d36f54e1798625
+quadlet linux-universe/immich-podman-quadlets 7ea8a1e1f36bd5d5a2f32c1e7fe9ec58c5482b0f # GPL-3.0
+quadlet mikejovyan/quadlets 091dbe955ba6246cc8d9e8483da772d6d7512242 # GPL-3.0
+quadlet nmasse-itix/podman-quadlet-cookbook d2eb6a16fb23ffbe1a6b0072785dd1749101dd28
+quadlet pierrecnalb/quadlets 7649088e56088ae8c57bd9a641126843b3786d89
+quadlet tygoee/quadlets 0711a026c768eee96148a500987102299a03ed3b
+quadlet upmcplanetracker/rootless-podman-quadlets 531ee830f48e0a7936c5d52b9eceb15a8d6e07a2 # MIT
+quadlet wallacepnts/quadlet-homelab b6144c2799a6db7f092fcfc871099f4fb5270bff # MIT

@@ -22,6 +22,7 @@ import {
   unpackToContainer,
 } from "@flotilla/container";
 import { isAlive } from "@flotilla/test-support";
+import { withPodContainers } from "@flotilla/units";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import {
   createSupervisor,
@@ -386,6 +387,14 @@ HealthCmd=touch /data/probed; test -e /data/ready`);
     expect(await output()).toContain("quit");
     expect(isAlive(mainPid)).toBe(false);
   });
+});
+
+it.skipIf(!canRun)("lets the containers of a pod find each other by name", async () => {
+  const { supervisor, run } = await open({ Cmd: ["sh", "-c", "grep -w db /etc/hosts"] });
+  const content = "[Container]\nImage=localhost/web\nPod=shop.pod\nContainerName=db\n";
+  const pod = withPodContainers("[Pod]\nNetwork=none\n", [{ file: "sql.container", content }]);
+  await supervisor.load("shop-pod.service", pod);
+  expect(await run("Pod=shop.pod")).toEqual(["127.0.0.1\tdb"]);
 });
 
 it.skipIf(!canRun)("runs no command in a pod, which would be on the host", async () => {

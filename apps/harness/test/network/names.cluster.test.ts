@@ -84,7 +84,7 @@ describe.skipIf(!canRunNetworkCluster)("containers on two machines", () => {
     await Promise.all([
       ...["web@1", "web@2"].map((unit) => launch(unit, web("v1"))),
       onFirst("client", `${IDLE}\nNetwork=shop\nNetworkLink=web:www\nAddHost=me:host-gateway`),
-      onFirst("blog", `${IDLE}\nNetwork=blog:alias=web`),
+      onFirst("blog", `${IDLE}\nPodmanArgs=--network blog:alias=web`),
       onFirst("sealed", `${IDLE}\nNetwork=vault:internal=true`),
     ]);
     await waitFor("all containers to be healthy", async () => {
@@ -116,6 +116,13 @@ describe.skipIf(!canRunNetworkCluster)("containers on two machines", () => {
       return text.includes("v1 web-1") && text.includes("v1 web-2");
     });
     expect(await shell("client", "grep me$ /etc/hosts")).toMatch(/^[\d.]+\.1\tme$/);
+  });
+
+  it("resolve Podman's names for a container and its machine", async () => {
+    expect(await lookUp("web@2", "systemd-client")).toEqual([await addressOf("client")]);
+    expect(await lookUp("blog", "systemd-client")).toBe("NXDOMAIN");
+    const machine = await shell("blog", "grep host.containers.internal /etc/hosts");
+    expect(machine).toMatch(/^(?!127)[\d.]+\.1\s/);
   });
 
   it("resolve cluster names, and other names unless their network is internal", async () => {

@@ -47,6 +47,7 @@ export function checkContainer(
   checkImage(settings, own, dependsOnInstance(name, files, "Image"));
   checkCombinations(settings, own);
   checkKeptUser(settings, own);
+  checkRepeatedExec(settings, files);
   checkMembership(settings, own, files);
   checkVolumes(settings, own);
   checkComposeKeys(settings, files);
@@ -120,6 +121,14 @@ function checkServiceName(
   };
 }
 
+/** Stored units may rely on the joined command, so it stays. */
+function checkRepeatedExec(settings: Settings, files: readonly UnitFile[]): void {
+  if (effectiveLines(files, "Container", "Exec").length < 2) return;
+  const message = "This Exec= is appended to the earlier one, whereas Podman would replace that.";
+  const hint = "Put an empty Exec= before it, or write one line.";
+  settings.reportProblem({ code: "conflicting-settings", message, hint }, ["Container.Exec"]);
+}
+
 /** The author of a file for rootless Podman expects their own user. */
 function checkKeptUser(settings: Settings, { UserNS, User }: ContainerSettings): void {
   if (!UserNS?.startsWith("keep-id") || User || keptUser(UserNS)) return;
@@ -138,7 +147,7 @@ function unreadFile({ key, value }: AssignmentNode): ValueProblem | undefined {
     code: "unread-file",
     severity: "warning",
     message: `${file} is not read, so its settings do not apply.`,
-    hint: `Write ${name} instead, and give any settings in this unit${example}.`,
+    hint: `Start the whole folder, or write ${name} and give any settings in this unit${example}.`,
   };
 }
 

@@ -57,11 +57,15 @@ function command(text: string): Refusal | undefined {
   return ["this is not a JSON array of strings", 'Write it as in ["/bin/server", "--quiet"].'];
 }
 
+const RELATIVE_PATH = "a relative path works only in a folder of units";
+
 function hostPath(source: string | undefined): Refusal | undefined {
   if (source !== undefined && isAbsolute(source)) return undefined;
+  if (!source?.startsWith("."))
+    return ["the source must be an absolute path", "Begin it with a slash, or with %h for ~."];
   return [
-    "relative paths are not supported",
-    "Mount an absolute path of the host, as in /srv/data:/data, or a volume, as in data:/data.",
+    RELATIVE_PATH,
+    "Start the whole folder, or mount an absolute path or a volume, as in data:/data.",
   ];
 }
 
@@ -182,7 +186,11 @@ export const SUPPORTED: Checks = {
   Entrypoint: command,
   Environment: (pairs) =>
     Object.hasOwn(pairs, "") ? ["a name is missing", "Write NAME=VALUE."] : undefined,
-  EnvironmentFile: each(absolute),
+  EnvironmentFile: each((path) =>
+    isAbsolute(path)
+      ? undefined
+      : [RELATIVE_PATH, "Start the whole folder, or give an absolute path of the machine."],
+  ),
   EnvironmentHost: off,
   Exec: any,
   Group: any,

@@ -16,11 +16,13 @@ export interface Facts {
   networks: string[];
 }
 
-/** Sorts the lists whose order has no meaning. */
+/** Sorts the lists whose order has no meaning, and drops the variables that have no value. */
 export function sorted(facts: Facts): Facts {
   const { mounts, ports, networks } = facts;
+  const set = Object.entries(facts.variables).filter(([, value]) => value !== undefined);
   return {
     ...facts,
+    variables: Object.fromEntries(set),
     mounts: mounts.toSorted(),
     ports: ports.toSorted(),
     networks: [...new Set(networks)].sort(),

@@ -1,8 +1,9 @@
+import { basename } from "node:path";
 import { draftsOf } from "../../../../cli/src/folder/folder.js";
 import { loadFolder } from "../../../../cli/src/folder/load-folder.js";
 import { type Facts, mountFact, networkFact, sorted } from "./facts.js";
 
-/** Returns the facts of a folder's containers and pods, by the names of their services. */
+/** Returns the facts of a folder's containers and pods, by the names of their files. */
 export function flotillaFacts(directory: string): Map<string, Facts> {
   const folder = loadFolder(directory);
   const facts = new Map<string, Facts>();
@@ -25,7 +26,7 @@ export function flotillaFacts(directory: string): Map<string, Facts> {
       groups: [...(container?.groups ?? [])],
       networks: container?.pod ? ["pod"] : networksOf(section),
     };
-    facts.set(draft.name.name, sorted(own));
+    facts.set(basename(draft.path), sorted(own));
   }
   return facts;
 }

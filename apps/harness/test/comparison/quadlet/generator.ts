@@ -1,9 +1,14 @@
 import { spawnSync } from "node:child_process";
-import { dirname } from "node:path";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { basename, dirname, join } from "node:path";
 import { expandEnvironment, loadUnit, parseUnitFile } from "@flotilla/units";
 import { newestPath } from "../../../../../scripts/tested-programs.mjs";
 
 export const GENERATOR: string = newestPath("quadlet");
+
+/** The generator names one missing network of a container at a time. */
+const NETWORKS_MAX = 8;
 
 /** The options of Podman that take no separate value. */
 const FLAG =
@@ -11,7 +16,7 @@ const FLAG =
 
 /** A command line that the generator has written. */
 export interface PodmanCommand {
-  readonly unit: string;
+  readonly file: string;
   readonly kind: "run" | "pod" | "network" | "volume";
   /** The image, or the name of the network or volume. */
   readonly operand: string;
@@ -19,18 +24,34 @@ export interface PodmanCommand {
   readonly all: (...names: string[]) => string[];
 }
 
-/** Runs Podman's generator, which only prints services. Returns the commands for a directory's own files. */
-export function generate(directory: string): PodmanCommand[] {
-  const { stdout, error } = spawnSync(GENERATOR, ["-dryrun", "-no-kmsg-log"], {
-    env: { QUADLET_UNIT_DIRS: directory },
-    encoding: "utf8",
-  });
-  if (error) throw error;
+/**
+ * Runs Podman's generator, which only prints services. A network that applications share has its file
+ * in another directory, so an empty one stands in for it.
+ */
+function runGenerator(directory: string): string {
+  const others = mkdtempSync(join(tmpdir(), "flotilla-quadlet-"));
+  const env = { QUADLET_UNIT_DIRS: `${directory}:${others}` };
+  try {
+    for (let attempt = 1; ; attempt++) {
+      const run = spawnSync(GENERATOR, ["-dryrun", "-no-kmsg-log"], { env, encoding: "utf8" });
+      if (run.error) throw run.error;
+      const missing = run.stderr.match(/[\w.-]+\.network(?= was not found)/g);
+      if (missing === null || attempt === NETWORKS_MAX) return run.stdout;
+      for (const name of missing) writeFileSync(join(others, name), "[Network]\n");
+    }
+  } finally {
+    rmSync(others, { recursive: true });
+  }
+}
 
-  return stdout.split(/^(?=---\S+---$)/m).flatMap((part) => {
+/** Returns the generator's commands for a directory's own files. */
+export function generate(directory: string): PodmanCommand[] {
+  const services = runGenerator(directory).split(/^(?=---\S+---$)/m);
+  return services.flatMap((part) => {
     const [, unit, text = ""] = /^---(\S+)---\n(.*)/s.exec(part) ?? [];
     const file = parseUnitFile(text);
-    if (dirname(file.values("Unit", "SourcePath")[0] ?? "") !== directory) return [];
+    const [source = ""] = file.values("Unit", "SourcePath");
+    if (dirname(source) !== directory) return [];
     const {
       execStart = [],
       execStartPre = [],
@@ -40,11 +61,14 @@ export function generate(directory: string): PodmanCommand[] {
     const command = (isPod ? execStartPre : execStart).at(-1);
     if (command === undefined) return [];
     const ofUser = { HOME: "%h", USER: "%u", XDG_RUNTIME_DIR: "%t" };
-    return parseCommand(unit, expandEnvironment(command, { ...ofUser, ...environment }));
+    return parseCommand(
+      basename(source),
+      expandEnvironment(command, { ...ofUser, ...environment }),
+    );
   });
 }
 
-function parseCommand(unit: string, argv: string[]): PodmanCommand {
+function parseCommand(file: string, argv: string[]): PodmanCommand {
   const words = argv.slice(argv.findIndex((word) => /^(?:run|pod|network|volume)$/.test(word)));
   const kind = words.shift();
   if (kind !== "run") words.shift();
@@ -56,5 +80,5 @@ function parseCommand(unit: string, argv: string[]): PodmanCommand {
   }
   const all = (...names) =>
     options.flatMap(([name, value]) => (names.includes(name) ? [value] : []));
-  return { unit, kind, operand: words[0] ?? "", all };
+  return { file, kind, operand: words[0] ?? "", all };
 }

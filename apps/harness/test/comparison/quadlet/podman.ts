@@ -1,4 +1,4 @@
-import { readFileSync } from "node:fs";
+import { readFileSync, realpathSync } from "node:fs";
 import { CONFORMANCE } from "@flotilla/test-support/conformance";
 import { type Facts, mountFact, networkFact, sorted } from "./facts.js";
 import { generate, type PodmanCommand } from "./generator.js";
@@ -11,12 +11,12 @@ export function podmanFacts(directory: string): Map<string, Facts> {
   const find: Find = (kind, name) =>
     commands.find((command) => command.kind === kind && command.operand === name);
   const units = commands.filter(({ kind }) => kind === "run" || kind === "pod");
-  return new Map(units.map((command) => [command.unit, sorted(factsOf(command, find))]));
+  return new Map(units.map((command) => [command.file, sorted(factsOf(command, find))]));
 }
 
 function factsOf(command: PodmanCommand, find: Find): Facts {
   const { operand, all } = command;
-  const isLocal = (path: string) => path.startsWith(CONFORMANCE);
+  const isLocal = (path: string) => path.startsWith(realpathSync(CONFORMANCE));
   const assignments = [
     ...all("--env-file").filter(isLocal).flatMap(linesOf),
     ...all("--env", "-e"),
@@ -40,9 +40,9 @@ function linesOf(path: string): string[] {
   return lines.map((line) => line.trimStart()).filter((line) => /^[^#]/.test(line));
 }
 
-/** Flotilla names the network or volume of `web.network` or `web.volume` without this prefix. */
-function withoutPrefix(name: string): string {
-  return name.replace(/^systemd-/, "");
+/** Flotilla says `web` for the networks and volumes that Podman calls `systemd-web` or `web.network`. */
+function shortName(name: string): string {
+  return name.replace(/^systemd-|\.network$/g, "");
 }
 
 function fieldsOf(entries: string[]): Record<string, string> {
@@ -54,7 +54,7 @@ function mountsOf({ all }: PodmanCommand, find: Find): string[] {
   const fact = (source: string, target: string, readOnly: boolean): string => {
     const { device = source } = fieldsOf(find("volume", source)?.all("--opt") ?? []);
     const kind = /^[/%]/.test(device) ? "bind" : "volume";
-    return mountFact(kind, withoutPrefix(device), target, readOnly);
+    return mountFact(kind, shortName(device), target, readOnly);
   };
   const volumes = all("-v", "--volume").map((value) => {
     const [source, target, options = ""] = value.includes(":") ? value.split(":") : ["", value];
@@ -94,7 +94,7 @@ function networksOf({ kind, all }: PodmanCommand, find: Find): string[] {
   return (names.length > 0 ? names : ["bridge"]).map((name) => {
     const created = find("network", name);
     const isInternal = created?.all("--internal").includes("true") ?? false;
-    const own = name === "bridge" ? "default" : withoutPrefix(name);
+    const own = name === "bridge" ? "default" : shortName(name);
     return networkFact(own, isInternal, created?.all("--subnet")[0]);
   });
 }

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync } from "node:fs";
+import { existsSync, readdirSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { CONFORMANCE } from "@flotilla/test-support/conformance";
@@ -12,7 +12,8 @@ import { podmanFacts } from "./podman.js";
 
 // Public applications are only planned: nothing of them is pulled or run.
 
-const ROOT = join(CONFORMANCE, "quadlet");
+// The generator resolves symbolic links.
+const ROOT = join(existsSync(CONFORMANCE) ? realpathSync(CONFORMANCE) : CONFORMANCE, "quadlet");
 const canRun = existsSync(ROOT) && existsSync(GENERATOR);
 if (!canRun) {
   console.warn(

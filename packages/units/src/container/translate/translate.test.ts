@@ -86,6 +86,7 @@ describe("other keys of Podman", () => {
   it.each([
     ["UserNS=keep-id:uid=7,gid=8", "User=7:8"],
     ["UserNS=keep-id:uid=7\nUser=web", "User=web"],
+    ["ReloadCmd=a b\nReloadCmd=c", "ReloadCmd=c"],
     ["UserNS=auto:size=1024", "UserNS=auto"],
     ["ServiceName=web\nHttpProxy=false", ""],
     ["Mount=type=volume,src=a,dst=/a,rw=false,U=true", "Volume=a:/a:ro,U,idmap"],
@@ -94,6 +95,7 @@ describe("other keys of Podman", () => {
 
   it.each([
     ["AutoUpdate=registry", "3 warning ignored-key"],
+    ["Exec=a\nExec=b", "4 warning conflicting-settings"],
     ["ServiceName=other", "3 warning ignored-key"],
     ["PodmanArgs=--log-opt max-size=1m", "3 warning ignored-key"],
     ["UserNS=keep-id", "3 warning no-kept-user"],
