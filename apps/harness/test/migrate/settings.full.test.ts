@@ -20,7 +20,11 @@ const PROJECT = {
       command: "sleep infinity",
       init: true,
       secrets: ["key"],
-      depends_on: { setup: COMPLETED, routes: COMPLETED, vpn: { condition: "service_healthy" } },
+      depends_on: {
+        setup: COMPLETED,
+        routes: { condition: "service_started" },
+        vpn: { condition: "service_healthy" },
+      },
     }),
     tool: notes("tool", { profiles: ["tools"], volumes: ["reports:/reports"] }),
   },
@@ -49,8 +53,15 @@ it.runIf(canRunLightServer)(
 
     await server.sh(migrate("from-docker"));
     await expectKept("flotilla compose");
+    // As in Docker, up starts an exited container unless another waits for its completion.
     const plan = await server.sh("cd app; flotilla compose up --dry-run -o json 2>/dev/null");
-    expect.soft(JSON.parse(plan)).toMatchObject({ project: "shop", containers: [], images: [] });
+    expect
+      .soft(JSON.parse(plan))
+      .toMatchObject({
+        project: "shop",
+        containers: [{ unit: "shop-routes@1.service", action: "start" }],
+        images: [],
+      });
 
     await server.sh(migrate("to-docker"));
     await expectKept("docker compose -p shop");

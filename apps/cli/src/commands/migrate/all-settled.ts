@@ -1,3 +1,7 @@
+import { someOf } from "./plan/rows.js";
+import type { Sides } from "./sides.js";
+import { whileReporting } from "./while-reporting.js";
+
 /** Runs `work` for all items at once. It rejects only after all have ended, so that none races with an undo. */
 export async function allSettled<T>(
   items: readonly T[],
@@ -23,4 +27,26 @@ export function inOrder<T>(
     return task;
   }
   return allSettled(items, taskOf);
+}
+
+/** Like `Promise.all`, but it rejects only after both have ended. */
+export async function bothSettled<A, B>(a: Promise<A>, b: Promise<B>): Promise<[A, B]> {
+  await Promise.allSettled([a, b]);
+  return [await a, await b];
+}
+
+/** Like {@link allSettled}, and names the unfinished projects every few seconds. */
+export function forProjects<P extends { readonly name: string }>(
+  sides: Pick<Sides, "progress">,
+  projects: readonly P[],
+  work: (project: P) => Promise<void>,
+): Promise<void> {
+  const pending = new Set(projects.map(({ name }) => name));
+  const tracked = (project: P): Promise<void> =>
+    work(project).finally(() => pending.delete(project.name));
+  return whileReporting(
+    sides,
+    () => `Waiting for ${someOf([...pending])}`,
+    () => allSettled(projects, tracked),
+  );
 }

@@ -1,6 +1,7 @@
 // The course of both commands: continue an interrupted switch, or else plan, confirm and run a move.
 import { VOLUME_IMPORT_CAPABILITY } from "@flotilla/client";
 import { CliError } from "../../errors.js";
+import { onInterrupt } from "../../on-interrupt.js";
 import { confirm } from "../compose/confirm.js";
 import type { Invocation } from "../compose/invocation.js";
 import { migrateDirectory } from "../compose/remembered.js";
@@ -77,6 +78,11 @@ async function migrate<P extends Plan>(
     ? undefined
     : await lockDirectory(migrateDirectory(invocation.environment));
   const session = await openSession(invocation);
+  using _interruption = onInterrupt(() => {
+    const { move } = session.journal.state;
+    if (move && isSwitching(move))
+      invocation.context.warn("Interrupted. Services may be down until you run the command again.");
+  });
 
   const unfinished = await unfinishedSwitch(session, dryRun);
   const { projects, rows } = unfinished

@@ -59,7 +59,8 @@ export async function beginStep<M extends Move>(
 /** From now on, a lost SSH connection does not end the command, which would leave the sites down. */
 export function outlastTerminal(): void {
   const ignore = (): void => undefined;
-  process.on("SIGHUP", ignore);
+  // The deployment of each project listens for signals too.
+  process.setMaxListeners(0).on("SIGHUP", ignore);
   process.stdout.removeAllListeners("error").on("error", ignore);
   process.stderr.on("error", ignore);
 }

@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Client, ClientError, type NetworkSubnet } from "@flotilla/client";
 import { ifAbsent } from "../../compose/ownership.js";
+import { allSettled } from "../all-settled.js";
 import type { SavedNetwork } from "../journal/records.js";
 
 /** A worker reports within 15 s that Docker's route is gone. A manager looks at once. */
@@ -9,7 +10,11 @@ const RETRY_MS = 250;
 
 /** Gives the cluster's networks the subnets that they had in Docker. */
 export async function createNetworks(api: Client, saved: readonly SavedNetwork[]): Promise<void> {
-  for (const { network, pool } of saved) if (pool) await createNetwork(api, network.Name, pool);
+  const create = async ({ network, pool }: SavedNetwork): Promise<void> =>
+    pool && createNetwork(api, network.Name, pool);
+  // The first request makes the machine read its routes again, which the others then need not.
+  await allSettled(saved.slice(0, 1), create);
+  await allSettled(saved.slice(1), create);
 }
 
 /** Makes the cluster notice that Docker's routes to its present subnets are gone. */
@@ -24,7 +29,7 @@ export async function reclaimSubnets(api: Client, saved: readonly SavedNetwork[]
 
 /** Forgets the subnets that networks were created with. Units keep those that they have. */
 export async function releaseSubnets(api: Client, names: readonly string[]): Promise<void> {
-  for (const name of names) await api.removeNetwork(name).catch(ifAbsent);
+  await allSettled(names, (name) => api.removeNetwork(name).catch(ifAbsent));
 }
 
 async function createNetwork(api: Client, name: string, pool: NetworkSubnet): Promise<void> {

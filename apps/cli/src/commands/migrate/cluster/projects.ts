@@ -8,14 +8,18 @@ import type { Context } from "../../../context.js";
 import { CliError } from "../../../errors.js";
 import type { Environment } from "../../../global-options.js";
 import { deployedFiles } from "../../compose/conversion.js";
+import { follow } from "../../compose/deployment/follow.js";
+import { QueueTicket } from "../../compose/deployment/queue-ticket.js";
 import { deploy } from "../../compose/deployment/submit.js";
 import { type Invocation, loadWithSelection } from "../../compose/invocation.js";
 import { ifAbsent } from "../../compose/ownership.js";
 import { loadComposeProject, withComposeErrors } from "../../compose/project.js";
 import { requireStopped, track } from "../../compose/unreachable.js";
-import { up } from "../../compose/up/index.js";
 import type { UpOptions } from "../../compose/up/options.js";
+import { type PlannedUp, planUp } from "../../compose/up/plan.js";
 import { type ReadProject, readProject } from "../../compose/up/read-project.js";
+import { review } from "../../compose/up/review.js";
+import { submitUp } from "../../compose/up/submit.js";
 import type { ProjectOptions } from "../journal/records.js";
 
 /** A project's files, and the number of containers of each service that has any. */
@@ -60,17 +64,23 @@ export function requireInPlace({ binds }: ReadProject): void {
   });
 }
 
-/** Creates a project's containers, and starts none. With `dryRun`, it only throws if it could not. */
-export function createProject(
+/** Plans the creation of a project's containers. It changes nothing, and throws if they could not run. */
+export async function planCreation(context: Context, project: Deployable): Promise<PlannedUp> {
+  const planned = await planUp(silent(context), await convert(context, project), CREATE_ONLY);
+  await review(silent(context), planned.read, planned.plan, CREATE_ONLY);
+  return planned;
+}
+
+/** Creates a project's containers, and starts none. A plan that was made earlier shortens the downtime. */
+export async function createProject(
   context: Context,
   project: Deployable,
-  { dryRun = false }: Pick<UpOptions, "dryRun"> = {},
+  earlier?: PlannedUp,
 ): Promise<void> {
-  return withComposeErrors(async () => {
-    const invocation = invocationOf(context, project);
-    const { names, options } = await argumentsOf(invocation, project);
-    await up(invocation, names, { ...options, dryRun });
-  });
+  const planned = earlier ?? (await planCreation(context, project));
+  const invocation = invocationOf(context, project);
+  await using ticket = new QueueTicket(invocation.context, project.options.name);
+  await follow(invocation.context, await submitUp(invocation, planned, ticket, CREATE_ONLY));
 }
 
 /** Starts these units, and records the `completed` ones as such. All others stay stopped. */

@@ -33,6 +33,7 @@ async function createEngine() {
     }
     return {
       docker: { call, container },
+      progress: () => undefined,
       info: { DockerRootDir: directory },
       journal: await Journal.read(directory),
     };

@@ -6,7 +6,9 @@ import { syncPath } from "@flotilla/internal/node";
 import { CliError } from "../../../errors.js";
 import { allSettled, inOrder } from "../all-settled.js";
 import type { SavedContainer } from "../journal/records.js";
+import { someOf } from "../plan/rows.js";
 import type { Session } from "../session.js";
+import { whileReporting } from "../while-reporting.js";
 import type { DockerClient } from "./client.js";
 import { composeLabel, nameOf, projectOf } from "./labels.js";
 import type { DockerContainer, RestartPolicy } from "./types.js";
@@ -52,7 +54,7 @@ export async function retire(
 
   const dependantsOf = (container: DockerContainer): DockerContainer[] =>
     containers.filter((other) => conditionOn(container, other) !== undefined);
-  await inOrder(containers, dependantsOf, async ({ Id }) => {
+  await forContainers(session, containers, dependantsOf, async ({ Id }) => {
     await docker.call("POST", `/containers/${Id}/stop`);
     await syncContainer(session, Id);
   });
@@ -78,7 +80,7 @@ function startContainers(session: Session, containers: readonly DockerContainer[
   const dependenciesOf = (container: DockerContainer): DockerContainer[] =>
     containers.filter((other) => conditionOn(other, container) !== undefined);
 
-  return inOrder(containers, dependenciesOf, async (container) => {
+  return forContainers(session, containers, dependenciesOf, async (container) => {
     for (const dependency of dependenciesOf(container)) {
       await awaitCondition(docker, dependency.Id, conditionOn(dependency, container));
     }
@@ -87,6 +89,20 @@ function startContainers(session: Session, containers: readonly DockerContainer[
     });
     await syncContainer(session, container.Id);
   });
+}
+
+/** Like `inOrder`, and names the unfinished containers every few seconds. */
+function forContainers(
+  session: Session,
+  containers: readonly DockerContainer[],
+  predecessorsOf: (container: DockerContainer) => DockerContainer[],
+  work: (container: DockerContainer) => Promise<void>,
+): Promise<void> {
+  const pending = new Set(containers);
+  const tracked = (container: DockerContainer): Promise<void> =>
+    work(container).finally(() => pending.delete(container));
+  const describe = (): string => `Waiting for ${someOf([...pending].map(nameOf))}`;
+  return whileReporting(session, describe, () => inOrder(containers, predecessorsOf, tracked));
 }
 
 /** Returns the condition of `depends_on` by which `dependant` waits for `dependency`, if it does. */

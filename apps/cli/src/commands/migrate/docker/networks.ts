@@ -18,20 +18,24 @@ export async function restoreNetworks(
   docker: DockerClient,
   saved: readonly SavedNetwork[],
 ): Promise<void> {
-  const present = await docker.networks();
-  for (const { network, members } of saved) {
-    const { Id } =
-      present.find(({ Name }) => Name === network.Name) ?? (await create(docker, network));
-    await allSettled(Object.entries(members), ([container, endpoint]) =>
-      reconnect(docker, { Id, Name: network.Name }, container, endpoint),
-    );
-  }
+  const present = (await docker.networks()).map(({ Name }) => Name);
+  const missing = saved.filter(({ network }) => !present.includes(network.Name));
+  await allSettled(missing, ({ network }) => create(docker, network));
+
+  const networks = await docker.networks();
+  const containers = new Set(saved.flatMap(({ members }) => Object.keys(members)));
+  await allSettled([...containers], async (id) => {
+    for (const current of networks) {
+      const endpoint = saved.find(({ network }) => network.Name === current.Name)?.members[id];
+      if (endpoint) await reconnect(docker, current, id, endpoint);
+    }
+  });
 }
 
-function create(docker: DockerClient, network: DockerNetwork): Promise<{ Id: string }> {
+function create(docker: DockerClient, network: DockerNetwork): Promise<void> {
   const { Name, Driver, Internal, Attachable, EnableIPv6, IPAM, Options, Labels } = network;
   const body = { Name, Driver, Internal, Attachable, EnableIPv6, IPAM, Options, Labels };
-  return docker.json("POST", "/networks/create", { body });
+  return docker.call("POST", "/networks/create", { body });
 }
 
 /** A stopped container refers to its network by ID, and a new network has another. */

@@ -19,7 +19,9 @@ export async function describe(
   const own = volumes.filter(({ project }) => project === name);
   const size = bytes(own.reduce((sum, volume) => sum + volume.bytes, 0));
   const text = `${counted(pairs.length, "container")} and ${counted(own.length, "volume")} (${size}), from ${location.directory}`;
-  const warnings = read.data.conversion.notices.filter(({ kind }) => kind === "warning");
+  const warnings = read.data.conversion.notices.filter(
+    ({ kind, message }) => kind === "warning" && !message.includes("as in Docker"),
+  );
   const rows: Row[] = [
     { action: "move", subject: name, text },
     ...optionNotes(candidate),

@@ -1,15 +1,20 @@
 import { migrateDirectory } from "../../compose/remembered.js";
-import { createProject } from "../cluster/projects.js";
+import type { PlannedUp } from "../../compose/up/plan.js";
+import { planCreation } from "../cluster/projects.js";
 import type { VolumeTransfer } from "../data/index.js";
 import { importImages } from "../images/index.js";
 import { writeAdditions } from "../journal/folders.js";
 import { type Arrival, type MovedProject, newMoveId, savedContainer } from "../journal/records.js";
+import { isRestricted } from "../plan/networks.js";
 import { isManager } from "../plan/roles.js";
 import { beginStep, type Session } from "../session.js";
 import { recordBaseline } from "../verify/index.js";
 import { type Candidate, deployableOf } from "./examine.js";
 import type { ArrivalPlan } from "./plan.js";
 import { reliesOnAutomaticSocket } from "./socket-access.js";
+
+/** The deployments that were planned before the switch, by project. */
+export type EarlyPlans = Map<string, PlannedUp>;
 
 /** Returns the record of a planned move, and writes the files that it refers to. */
 export async function newArrival(
@@ -47,14 +52,17 @@ export async function prepareArrival(
   plan: ArrivalPlan,
   move: Arrival,
   transfer: VolumeTransfer,
-): Promise<void> {
+): Promise<EarlyPlans> {
   await beginStep(session, move, "images", "Importing the images that Docker runs");
   const images = await importImages(session, plan.images);
-  const triable = plan.candidates.filter(canBeTried).map(({ moved }) => moved.name);
+  const plannable = plan.candidates
+    .filter((candidate) => canPlanEarly(candidate, move))
+    .map(({ moved }) => moved.name);
+  const plans: EarlyPlans = new Map();
   for (const project of move.projects) {
     project.images = images.filter((image) => image.project === project.name);
-    if (triable.includes(project.name))
-      await createProject(session.context, deployableOf(project), { dryRun: true });
+    if (plannable.includes(project.name))
+      plans.set(project.name, await planCreation(session.context, deployableOf(project)));
   }
 
   await beginStep(session, move, "copy", "Copying the volumes while Docker serves");
@@ -65,14 +73,19 @@ export async function prepareArrival(
     .flatMap(({ pairs }) => pairs)
     .filter(({ container }) => !isManager(container));
   move.baseline = await recordBaseline(session, "from-docker", pairs);
+  return plans;
 }
 
-/** Tells whether the cluster can plan a project while Docker still has its subnets and volumes. */
-function canBeTried({ read: { project } }: Candidate): boolean {
+/** Tells whether the cluster can plan a project while Docker still has its networks and volumes. */
+function canPlanEarly({ moved, read: { project } }: Candidate, move: Arrival): boolean {
+  const joined = move.networks.filter(({ network }) =>
+    moved.externalNetworks.includes(network.Name),
+  );
   const attachments = Object.values(project.services).flatMap(({ networks = {} }) =>
     Object.values(networks),
   );
   return (
+    !joined.some(({ network }) => isRestricted(network)) &&
     !attachments.some((attachment) => attachment?.ipv4_address) &&
     !Object.values(project.networks).some(({ ipam }) => ipam.config?.length) &&
     !Object.values(project.volumes).some(({ external }) => external)

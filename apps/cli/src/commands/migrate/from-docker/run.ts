@@ -16,7 +16,7 @@ import {
 import { outlastTerminal, type Session } from "../session.js";
 import { resumeDeparture } from "../to-docker/run.js";
 import type { ArrivalPlan } from "./plan.js";
-import { newArrival, prepareArrival } from "./prepare.js";
+import { type EarlyPlans, newArrival, prepareArrival } from "./prepare.js";
 import { restartedContainers, switchToFlotilla } from "./switch.js";
 
 /** Carries out a plan. If the switch fails, the projects return to Docker. */
@@ -44,7 +44,7 @@ export async function resumeArrival(session: Session, move: Arrival): Promise<vo
     await retire(session, restarted);
   } else if (restarted.length > 0) move.id = newMoveId();
 
-  await complete(session, move, async () => undefined);
+  await complete(session, move, async () => new Map());
 }
 
 /** Tells whether the user has deployed a project since its unfinished move started it. */
@@ -100,14 +100,14 @@ export async function undoArrival(
 async function complete(
   session: Session,
   move: Arrival,
-  prepare: (transfer: VolumeTransfer) => Promise<void>,
+  prepare: (transfer: VolumeTransfer) => Promise<EarlyPlans>,
 ): Promise<void> {
   const { journal, say } = session;
   try {
     await using transfer = new VolumeTransfer(session, "from-docker", move.volumes, move.id);
-    await prepare(transfer);
+    const plans = await prepare(transfer);
     outlastTerminal();
-    await switchToFlotilla(session, move, transfer);
+    await switchToFlotilla(session, move, transfer, plans);
   } catch (error) {
     if (!isSwitching(move)) {
       await journal.endMove();

@@ -6,7 +6,7 @@
  * 3. The journal records the step `start`. Before it, Docker has the present data; after it, Flotilla.
  */
 import { CliError } from "../../../errors.js";
-import { allSettled } from "../all-settled.js";
+import { allSettled, bothSettled, forProjects } from "../all-settled.js";
 import { createNetworks, releaseSubnets } from "../cluster/networks.js";
 import { createProject, signatureOf, startProject, stopProject } from "../cluster/projects.js";
 import type { VolumeTransfer } from "../data/index.js";
@@ -21,6 +21,7 @@ import { isManager } from "../plan/roles.js";
 import { beginStep, type Session } from "../session.js";
 import { verifyMove } from "../verify/index.js";
 import { deployableOf } from "./examine.js";
+import type { EarlyPlans } from "./prepare.js";
 import { withSocketAccess } from "./socket-access.js";
 
 /** Switches to Flotilla, or continues that. Each step can be repeated. Throws if the result differs. */
@@ -28,24 +29,23 @@ export async function switchToFlotilla(
   session: Session,
   move: Arrival,
   transfer: VolumeTransfer,
+  plans: EarlyPlans,
 ): Promise<void> {
   const { api, context, docker } = session;
   if (!hasReached(move, "start")) {
     await stopDocker(session, move);
 
     await beginStep(session, move, "copy-changes", "Copying the last changes");
-    move.kept = [...new Set([...move.kept, ...(await transfer.finish())])];
+    const networks = move.networks.map(({ network }) => network.Name);
+    const [kept] = await bothSettled(transfer.finish(), removeNetworks(docker, networks));
+    move.kept = [...new Set([...move.kept, ...kept])];
 
     move.hasCreated = true;
     await beginStep(session, move, "networks", "Moving the networks' subnets");
-    await removeNetworks(
-      docker,
-      move.networks.map(({ network }) => network.Name),
-    );
     await createNetworks(api, move.networks);
 
     await beginStep(session, move, "create", "Creating Flotilla's containers");
-    await createProjects(session, move);
+    await createProjects(session, move, plans);
     const restarted = await restartedContainers(session, move);
     if (restarted.length > 0)
       throw new CliError(
@@ -54,7 +54,7 @@ export async function switchToFlotilla(
   }
 
   await beginStep(session, move, "start", "Starting the projects");
-  await allSettled(move.projects, ({ name, running, completed }) =>
+  await forProjects(session, move.projects, ({ name, running, completed }) =>
     startProject(context, name, running, completed),
   );
 
@@ -140,13 +140,14 @@ async function plannedContainers(
   });
 }
 
-async function createProjects(
-  { api, context, environment, journal }: Session,
-  move: Arrival,
-): Promise<void> {
+async function createProjects(session: Session, move: Arrival, plans: EarlyPlans): Promise<void> {
+  const { api, context, environment, journal } = session;
   await withSocketAccess(api, move, async () => {
     for (const round of creationRounds(move.projects)) {
-      await allSettled(round, (project) => createProject(context, deployableOf(project)));
+      await forProjects(session, round, async (project) => {
+        await createProject(context, deployableOf(project), plans.get(project.name));
+        plans.delete(project.name);
+      });
     }
   });
 

@@ -80,6 +80,13 @@ export function overlaps(a: string, b: string): boolean {
   return contains(a, b) || contains(b, a);
 }
 
+/** Tells whether a network has settings that the projects which join it must repeat. */
+export function isRestricted({ Internal, EnableIPv6, Options }: DockerNetwork): boolean {
+  return (
+    Internal || EnableIPv6 || assignments(Options).some((option) => RESTRICTING_OPTION.test(option))
+  );
+}
+
 export function subnetOf({ IPAM }: DockerNetwork): string | undefined {
   return IPAM.Config?.find(isIpv4)?.Subnet;
 }

@@ -7,7 +7,7 @@
  */
 import { CliError } from "../../../errors.js";
 import { ifAbsent } from "../../compose/ownership.js";
-import { allSettled } from "../all-settled.js";
+import { forProjects } from "../all-settled.js";
 import { releaseSubnets } from "../cluster/networks.js";
 import { removeProject, stopProject, unitsOf } from "../cluster/projects.js";
 import { VolumeTransfer } from "../data/index.js";
@@ -102,7 +102,7 @@ export function involvesFlotilla({ undoes }: Departure): boolean {
 async function stopBothSides(session: Session, move: Departure): Promise<void> {
   const { context, docker } = session;
   if (involvesFlotilla(move)) {
-    await allSettled(move.projects, ({ name }) => stopProject(context, name));
+    await forProjects(session, move.projects, ({ name }) => stopProject(context, name));
     move.knownStarts = await startsOf(session, move);
   }
 
@@ -133,7 +133,7 @@ async function copyChanges(
 
 async function removeFromFlotilla(session: Session, move: Departure): Promise<void> {
   const { api, context, journal } = session;
-  await allSettled(move.projects, async ({ name }) => {
+  await forProjects(session, move.projects, async ({ name }) => {
     await removeProject(context, name);
     const grants = journal.state.projects.find((project) => project.name === name)?.grants;
     for (const grant of grants ?? []) await api.dockerSocket.revoke(grant).catch(ifAbsent);

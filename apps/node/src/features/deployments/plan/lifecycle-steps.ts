@@ -52,21 +52,12 @@ export function completionSteps(
   { completed, at }: NonNullable<LifecycleRequest["resume"]>,
   { units }: ProjectState,
 ): Step[] {
-  const due = units.filter(
-    (unit) => unit.role === "container" && completed.includes(unit.name) && isDown(unit),
-  );
-  const alone = due.filter(({ pod }) => pod === undefined);
-  const pods = units.filter(({ name }) => due.some(({ pod }) => pod === name));
-  builder.runs.push(...[...pods, ...due].map(({ name, content }) => ({ name, content })));
-
-  const steps = pods.map(({ name }): Step => {
-    const members = units.filter(({ pod }) => pod === name);
-    const exited = namesOf(members.filter((member) => due.includes(member)));
-    const keeps = namesOf(members.filter((member) => !due.includes(member)));
-    return { type: "put", units: [name], desired: "launched", exited, keeps };
-  });
-  if (alone.length === 0) return steps;
-  return [{ type: "put", units: namesOf(alone), desired: "launched", completedAt: at }, ...steps];
+  // No job is in a pod.
+  const containers = units.filter(({ role, pod }) => role === "container" && pod === undefined);
+  const due = containers.filter((unit) => completed.includes(unit.name) && isDown(unit));
+  if (due.length === 0) return [];
+  builder.runs.push(...due.map(({ name, content }) => ({ name, content })));
+  return [{ type: "put", units: namesOf(due), desired: "launched", completedAt: at }];
 }
 
 /** Returns the step that starts a stopped timer. */
