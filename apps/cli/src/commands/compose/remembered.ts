@@ -62,9 +62,11 @@ export function findRemembered(
   const candidates = projectsAround(environment, start).filter(
     (project) => files.length === 0 || project.files.map(realPathOf).join() === files.join(),
   );
+  // Another project in this folder must not get the moved one's secrets and data paths.
+  if (given.name) return candidates.find(({ name }) => name === given.name);
   if (candidates.length === 1) return candidates[0];
-  return candidates.find(({ name, hasDefaultName, hasDefaultFiles }) =>
-    given.name ? name === given.name : hasDefaultName && hasDefaultFiles,
+  return candidates.find(
+    ({ hasDefaultName, hasDefaultFiles }) => hasDefaultName && hasDefaultFiles,
   );
 }
 

@@ -2,6 +2,7 @@ import { mkdtempSync, rmdirSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { anonymousName } from "@flotilla/internal/node";
 import { afterAll, expect, it } from "vitest";
+import { bind } from "../../../../test/docker-container.js";
 import type { Direction, Pair, Sides } from "../sides.js";
 import { lastingPaths } from "./layer-files.js";
 import { planVolumes } from "./plan-volumes.js";
@@ -29,7 +30,8 @@ function plan(
     volumes: async () => [],
     containers: async () => users,
   };
-  const sides = { docker, machine: "m1", api: { volumes: { list: async () => copies } } };
+  const findUnit = async () => ({ compose: { project: "blog" }, states: [] });
+  const sides = { docker, machine: "m1", api: { findUnit, volumes: { list: async () => copies } } };
   return planVolumes(sides as unknown as Sides, direction as Direction, [pair], []);
 }
 
@@ -58,12 +60,22 @@ it.each([
   ["plugin rclone", { volume: { Driver: "rclone" } }],
   ["nfs mount", { volume: { Options: { type: "nfs", device: ":/export" } } }],
   ["used by backup", { users: [{ Name: "/backup", State: { Running: true }, Config: {} }] }],
+  ["used by stopped.service", { copies: [{ ...elsewhere, units: ["stopped.service"] }] }],
+  [
+    "by its path",
+    { users: [{ Name: "/ftp", State: {}, Mounts: [bind(`${Mountpoint}/a`, "/a")] }] },
+  ],
   ["is on two", { direction: "to-docker", copies: [elsewhere] }],
 ])("refuses a volume: %s", async (text, world) => {
   expect(await plan("Volume=db:/db", { "/db": "db" }, world)).toMatchObject({
     volumes: [],
     remarks: [{ refuses: true, message: expect.stringContaining(text) }],
   });
+});
+
+it("says that it replaces a volume of Flotilla", async () => {
+  const { remarks } = await plan("Volume=db:/db", { "/db": "db" }, { copies: [elsewhere] });
+  expect(remarks).toMatchObject([{ refuses: false, message: expect.stringContaining("replaces") }]);
 });
 
 it("does not copy back into a volume that the service no longer uses", async () => {

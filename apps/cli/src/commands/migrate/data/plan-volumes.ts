@@ -1,8 +1,9 @@
 import { join } from "node:path";
 import type { VolumeInfo } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
+import { isWithin } from "../../compose/data/linked-paths.js";
 import { composeLabel, nameOf } from "../docker/labels.js";
-import type { DockerVolume } from "../docker/types.js";
+import type { DockerContainer, DockerVolume } from "../docker/types.js";
 import type { Direction, Pair, Remark, Sides } from "../sides.js";
 import { copyInEffect } from "./places.js";
 import { diskUsage } from "./space.js";
@@ -38,6 +39,7 @@ export async function planVolumes(
   const labelled = [...moving].flatMap((project) => labelledVolumes(project, dockerVolumes));
   const uses = [...mounted, ...projects.flatMap(declaredVolumes), ...labelled];
   const copies = await sides.api.volumes.list();
+  const containers = await sides.docker.containers();
   const volumes: VolumeMove[] = [];
   const remarks = direction === "from-docker" ? await bindsOfVolumes(sides, pairs) : [];
 
@@ -55,10 +57,19 @@ export async function planVolumes(
     if ("message" in source) refuse(source);
     else if ("link" in source) volumes.push({ ...use, ...source, bytes: 0 });
     else {
-      const refusal = splitVolume(use, uses) ?? (await otherUsers(sides, use, copies, moving));
+      const refusal =
+        splitVolume(use, uses) ??
+        (await otherUsers(sides, use, copies, moving)) ??
+        writerByPath(use, source.directory, containers);
       if (refusal) refuse(refusal);
       else volumes.push({ ...use, bytes: await diskUsage(source.directory) });
     }
+  }
+  if (direction === "from-docker") {
+    const replacing = volumes.filter(
+      ({ name, link }) => !link && copyInEffect(copies, name, sides.machine),
+    );
+    remarks.push(...replacing.map(replacementRemark));
   }
   const distinct = new Map(
     remarks.map((remark) => [`${remark.project} ${remark.message}`, remark]),
@@ -141,13 +152,40 @@ async function otherUsers(
   const users = containers.map(nameOf);
   for (const user of copies.find((copy) => copy.name === name)?.units ?? []) {
     const unit = await api.findUnit(user);
-    const isRunning = unit?.states.some(({ mainPid }) => mainPid > 0);
-    if (isRunning && !moving.has(unit?.compose?.project)) users.push(user);
+    const project = unit?.compose?.project;
+    // A project that is stopped, or runs on a schedule, needs its data too.
+    const isUser = project !== undefined || unit?.states.some(({ mainPid }) => mainPid > 0);
+    if (isUser && !moving.has(project)) users.push(user);
   }
   if (users.length === 0) return undefined;
   return {
     message: `volume ${dockerName} is also used by ${users.join(", ")}, which would not move`,
-    hint: "move them together, or stop that container",
+    hint: "move them together, or remove that container",
+  };
+}
+
+/** Refuses a volume that a container writes to through a bind mount, which would keep the old directory. */
+function writerByPath(
+  { dockerName }: VolumeUse,
+  directory: string,
+  containers: readonly DockerContainer[],
+): Refusal | undefined {
+  const writer = containers.find(({ Mounts }) =>
+    Mounts.some(({ Type, Source, RW }) => Type === "bind" && RW && isWithin(directory, Source)),
+  );
+  if (writer === undefined) return undefined;
+  return {
+    message: `${nameOf(writer)} writes to volume ${dockerName} by its path, which would not move`,
+    hint: "mount the volume by name instead",
+  };
+}
+
+function replacementRemark({ project, name }: VolumeUse): Remark {
+  return {
+    project,
+    message: `Docker's data replaces that of Flotilla's volume ${name}`,
+    hint: "the replaced data is kept, and flotilla volume ls lists it",
+    refuses: false,
   };
 }
 

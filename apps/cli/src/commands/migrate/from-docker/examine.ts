@@ -22,6 +22,7 @@ import { type MovedProject, savedContainer } from "../journal/records.js";
 import { findDrift, type Observed } from "../plan/drift.js";
 import { type Inventory, isOneOff, serviceOf } from "../plan/inventory.js";
 import { type Location, locateFiles } from "../plan/locate.js";
+import { refuseHiddenAddresses } from "../plan/port-addresses.js";
 import { recoverProject } from "../plan/recover-project.js";
 import { isManager } from "../plan/roles.js";
 import { someOf } from "../plan/rows.js";
@@ -93,6 +94,7 @@ export async function examine(session: Session, name: string, survey: Survey): P
   const trial = await writeAdditions(scratch, remembered, additions);
   const read = await convert(context, deployableOf({ remembered: trial, profiles, replicas }));
   refuseDrift(read.project, observed);
+  for (const container of containers) refuseHiddenAddresses(container);
   requireInPlace(read);
   await checkOwners({ api, warn: () => undefined }, read.project, read.services);
 

@@ -3,8 +3,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Project } from "@flotilla/compose";
 import { CliError } from "../../../errors.js";
+import { projectOfUnit } from "../cluster/projects.js";
 import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
-import { nameOf } from "../docker/labels.js";
+import { nameOf, projectOf } from "../docker/labels.js";
 import type { DockerContainer } from "../docker/types.js";
 import { type ImageMove, planImages } from "../images/index.js";
 import type { SavedNetwork } from "../journal/records.js";
@@ -39,8 +40,9 @@ export async function planArrival(
   names: readonly string[],
 ): Promise<ArrivalPlan> {
   const { api, docker } = session;
-  const moved = session.journal.state.projects.map(({ name }) => name);
-  const inventory = takeInventory(await docker.containers(), moved);
+  const containers = await docker.containers();
+  const moved = await movedProjects(session, containers);
+  const inventory = takeInventory(containers, moved);
   const selection = withCompanions(selectProjects(names, inventory, moved), inventory.ties);
 
   // Examine each project, and then the resources that they share.
@@ -89,6 +91,18 @@ export async function planArrival(
 
   const projects = candidates.map(({ moved }) => moved.name);
   return { projects, rows, space, candidates, networks, volumes, images, managers };
+}
+
+/** Returns the projects that have moved, without those that the user has taken back to Docker by hand. */
+export async function movedProjects(
+  { api, journal }: Session,
+  containers: readonly DockerContainer[],
+): Promise<string[]> {
+  const inFlotilla = (await api.units()).map(projectOfUnit);
+  const inDocker = containers.filter(({ State }) => State.Running).map(projectOf);
+  return journal.state.projects
+    .map(({ name }) => name)
+    .filter((name) => inFlotilla.includes(name) || !inDocker.includes(name));
 }
 
 function selectProjects(

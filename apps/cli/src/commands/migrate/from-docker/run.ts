@@ -18,6 +18,7 @@ import { resumeDeparture } from "../to-docker/run.js";
 import type { ArrivalPlan } from "./plan.js";
 import { type EarlyPlans, newArrival, prepareArrival } from "./prepare.js";
 import { restartedContainers, switchToFlotilla } from "./switch.js";
+import { requireRoomToUndo } from "./way-back.js";
 
 /** Carries out a plan. If the switch fails, the projects return to Docker. */
 export async function runArrival(session: Session, plan: ArrivalPlan): Promise<void> {
@@ -63,6 +64,7 @@ export async function undoArrival(
   move: Arrival,
   failure?: readonly string[],
 ): Promise<void> {
+  await requireRoomToUndo(session, move, failure);
   const projects: LeavingProject[] = [];
   for (const {
     name,
@@ -122,7 +124,7 @@ async function complete(
   printResult(session, move);
 }
 
-function printResult({ say }: Session, { projects, kept }: Arrival): void {
+function printResult({ say }: Session, { projects, volumes, kept }: Arrival): void {
   say(
     `Flotilla now runs ${projects.map(({ name }) => name).join(", ")}. Use flotilla compose in their folders.`,
   );
@@ -133,4 +135,13 @@ function printResult({ say }: Session, { projects, kept }: Arrival): void {
   );
   say("To free that space later, run this for each project:");
   say("  docker compose -p PROJECT down --volumes --rmi all");
+
+  // A manager such as Portainer keeps the files of its stacks in a volume.
+  for (const { project, dockerName } of volumes) {
+    const hasFiles = projects.some(({ remembered }) =>
+      remembered.directory.includes(`/volumes/${dockerName}/`),
+    );
+    if (hasFiles)
+      say(`Leave out --volumes for ${project}: ${dockerName} has Compose files that are in use.`);
+  }
 }

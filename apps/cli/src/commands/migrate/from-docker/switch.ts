@@ -97,8 +97,12 @@ async function stopDocker(session: Session, move: Arrival): Promise<void> {
   const isResumed = isSwitching(move);
   const containers = await plannedContainers(session, move);
   if (!isResumed) {
+    refuseChangedStates(move, containers);
     const names = move.networks.map(({ network }) => network.Name);
-    state.projects = [...state.projects, ...move.projects];
+    const others = state.projects.filter(
+      ({ name }) => !move.projects.some((one) => one.name === name),
+    );
+    state.projects = [...others, ...move.projects];
     state.networks = [
       ...state.networks.filter(({ network }) => !names.includes(network.Name)),
       ...move.networks,
@@ -121,6 +125,22 @@ async function stopDocker(session: Session, move: Arrival): Promise<void> {
 
   const stopped = await containersOfProjects(docker, move.projects);
   move.lastStarts = Object.fromEntries(stopped.map(({ Id, State }) => [Id, State.StartedAt]));
+}
+
+/** Throws if the plan would run a job again that has finished since, or leave out a container that has started. */
+export function refuseChangedStates(
+  { projects }: Arrival,
+  containers: readonly DockerContainer[],
+): void {
+  const planned = projects.flatMap((project) => project.containers);
+  const changed = containers.find(({ Id, State }) =>
+    planned.some(({ id, wasRunning }) => id === Id && wasRunning !== State.Running),
+  );
+  if (changed === undefined) return;
+  const event = changed.State.Running ? "started" : "stopped";
+  throw new CliError(`${nameOf(changed)} has ${event} since the plan was made`, {
+    hint: "Docker still serves; run the command again",
+  });
 }
 
 /** Returns the projects' containers. Throws if one is new, because the plan's images and volumes may not fit it. */

@@ -40,6 +40,11 @@ it("makes plain compose commands load a project as Docker ran it", async () => {
   expect(await load(["live.yaml"])).toMatchObject({ name: "shop", services: { web } });
   expect(await load(["compose.yaml"])).toMatchObject({ name: "plain" });
 
+  const named = (COMPOSE_PROJECT_NAME: string) =>
+    loadComposeProject(new Command().command("up"), { ...environment, COMPOSE_PROJECT_NAME });
+  expect((await named("shop")).services.web).toMatchObject(web);
+  expect((await named("staging")).services.web.image).toBe("plain");
+
   writeFileSync(`${directory}/.env`, "A=edited");
   expect((await load()).services.web.environment).toEqual({ A: "edited" });
 

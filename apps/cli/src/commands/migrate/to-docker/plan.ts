@@ -5,6 +5,8 @@ import { type Detailed, withDetails } from "../../docker/details.js";
 import { listContainers } from "../../docker/names.js";
 import { projectOfUnit } from "../cluster/projects.js";
 import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
+import { nameOf } from "../docker/labels.js";
+import { containersOfProjects } from "../docker/lifecycle.js";
 import type { LeavingProject } from "../journal/records.js";
 import {
   assignments,
@@ -65,6 +67,7 @@ export async function planDeparture(
       const { project, rows } = await examine(session, name, containersOf(name));
       examined.push(project);
       findings.push(...rows, ...(await subnetRefusals(session, project)));
+      findings.push(...(await restartNotes(session, project)));
     } catch (error) {
       findings.push(refusalOfError(name, error));
     }
@@ -153,6 +156,16 @@ async function subnetRefusals(
         )
       : [];
   });
+}
+
+/** Warns of containers that someone has started in Docker, whose volumes may have the newer data. */
+async function restartNotes({ docker }: Session, project: LeavingProject): Promise<Row[]> {
+  const containers = await containersOfProjects(docker, [project]);
+  const running = containers.filter(({ State }) => State.Running).map(nameOf);
+  if (running.length === 0) return [];
+  const text = `Docker already runs ${running.join(", ")}, whose volumes get Flotilla's data`;
+  const hint = `to keep Docker's data instead, run only flotilla compose -p ${project.name} down`;
+  return [note(project.name, text, hint)];
 }
 
 function moveRow({ name, recreation }: LeavingProject, volumes: readonly VolumeMove[]): Row {

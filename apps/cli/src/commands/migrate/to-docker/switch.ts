@@ -34,6 +34,8 @@ export async function switchToDocker(
 
     await beginStep(session, move, "create", "Updating Docker's containers");
     for (const project of move.undoes ? [] : move.projects) {
+      // An interrupted move may have removed its units. Its containers are then recorded already.
+      if ((await unitsOf(session.api, project.name)).length === 0) continue;
       await updateContainers(session, project);
       project.containers = await successorsOf(session, project);
     }

@@ -11,6 +11,8 @@ export interface RecordedContainer extends Pick<Pair, "project" | "service" | "u
   readonly name: string;
   /** Its position among the service's containers, from 0. */
   readonly replica: number;
+  /** Its restart policy keeps it running, so even an exit with status 0 is a failure. */
+  readonly mustRun: boolean;
   readonly before: Observation;
   readonly mounts: readonly DataMount[];
 }
@@ -49,7 +51,9 @@ export async function recordBaseline(
     const replica = pairs
       .filter((one) => one.project === project && one.service === service)
       .indexOf(pair);
-    containers.push({ project, service, unit, replica, name: nameOf(container), before, mounts });
+    const name = nameOf(container);
+    const mustRun = ["always", "unless-stopped"].includes(container.HostConfig.RestartPolicy.Name);
+    containers.push({ project, service, unit, replica, name, mustRun, before, mounts });
   }
   return { direction, containers, answers };
 }

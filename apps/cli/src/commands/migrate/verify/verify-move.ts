@@ -8,8 +8,9 @@ import { whileReporting } from "../while-reporting.js";
 import type { RecordedAnswer } from "./answers.js";
 import type { Baseline, RecordedContainer } from "./baseline.js";
 import { expectedDirectory, hasMounted } from "./mounts.js";
-import { observeFlotilla, observeReplica } from "./observe.js";
+import { type Observation, observeFlotilla, observeReplica } from "./observe.js";
 import { type Answer, ask, describeProbe, isSameAnswer } from "./probe.js";
+import { Uptime } from "./uptime.js";
 import { differingVariables } from "./variables.js";
 
 /** The results of the earlier steps of a move. */
@@ -34,13 +35,7 @@ export function verifyMove(
 ): Promise<string[]> {
   const { direction, containers, answers } = baseline;
   const deadline = performance.now() + (options.timeoutMs ?? TIMEOUT_MS);
-  const containerChecks = containers.map(
-    (container): Check =>
-      async () => {
-        const problem = await checkContainer(sides, direction, container, options).catch(messageOf);
-        return problem && `${container.name}: ${problem}`;
-      },
-  );
+  const containerChecks = containers.map((one) => containerCheck(sides, direction, one, options));
   const answerChecks = answers.map(
     (recorded): Check =>
       () =>
@@ -63,25 +58,45 @@ export function verifyMove(
   const describe = (): string => ["Verifying", ...failing.values()].slice(0, 2).join(": ");
   return whileReporting(sides, describe, async () => {
     await untilPassed([...containerChecks, ...answerChecks]);
-    // A container may have exited soon after its start.
-    await delay(RETRY_MS);
+    // A container may have exited while others were still starting.
     await untilPassed(containerChecks);
     return [...failing.values()].sort();
   });
 }
 
-async function checkContainer(
+function containerCheck(
   sides: Sides,
   direction: Direction,
-  { project, service, unit, replica, before, mounts }: RecordedContainer,
+  recorded: RecordedContainer,
+  options: VerifyOptions,
+): Check {
+  const { project, service, unit, replica, name, mustRun } = recorded;
+  const uptime = new Uptime(mustRun);
+  async function findProblem(): Promise<string | undefined> {
+    const after = await (direction === "to-docker"
+      ? observeReplica(sides, project, service, replica)
+      : observeFlotilla(sides, unit));
+    if (after === undefined) return "it does not exist";
+    return (
+      uptime.check(after, performance.now()) ??
+      compareContainer(sides, direction, recorded, after, options)
+    );
+  }
+
+  return async () => {
+    const problem = await findProblem().catch(messageOf);
+    return problem && `${name}: ${problem}`;
+  };
+}
+
+async function compareContainer(
+  sides: Sides,
+  direction: Direction,
+  { project, service, before, mounts }: RecordedContainer,
+  after: Observation,
   { images, volumes }: VerifyOptions,
 ): Promise<string | undefined> {
   const isInDocker = direction === "to-docker";
-  const after = await (isInDocker
-    ? observeReplica(sides, project, service, replica)
-    : observeFlotilla(sides, unit));
-  if (after === undefined || !(after.isRunning || after.hasSucceeded)) return "it does not run";
-
   const image = images.find((one) => one.project === project && one.services.includes(service));
   const wanted = isInDocker ? image?.dockerId : image?.digest;
   if (after.image !== wanted) return `it has the image ${after.image} instead of ${wanted}`;
