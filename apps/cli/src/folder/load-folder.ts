@@ -97,6 +97,10 @@ function withPods(drafts: readonly Draft[]): FolderUnit[] {
       const containers = drafts.filter(
         (draft) => podOf(draft) === own.name.name && draft.name.isTemplate === own.name.isTemplate,
       );
+      if (own.quadletSection === "Pod" && containers.length === 0) {
+        const hint = `Add Pod=${basename(own.path)} to its containers, or remove this file.`;
+        own.refuse(undefined, "bad-pod", "The pod has no containers.", hint);
+      }
       return { name: own.name, own, containers };
     });
 }
