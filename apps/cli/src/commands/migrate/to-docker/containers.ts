@@ -1,10 +1,12 @@
-// Gives Docker stopped containers with a project's present images and settings.
+// Gives Docker containers with a project's present images and settings.
 
 import { layerFiles } from "../data/index.js";
 import { dockerCompose } from "../docker/compose.js";
 import { nameOf } from "../docker/labels.js";
+import { existingContainers, revive } from "../docker/lifecycle.js";
 import { exportImages } from "../images/index.js";
 import type { LeavingProject, SavedContainer } from "../journal/records.js";
+import { serviceOf } from "../plan/inventory.js";
 import { isManager } from "../plan/roles.js";
 import type { Session } from "../session.js";
 import { pairDeployed } from "../sides.js";
@@ -39,19 +41,25 @@ export async function updateContainers(session: Session, project: LeavingProject
 
   // Another project may have moved a shared tag.
   project.images = await exportImages(session, name, project.images);
-  const { options, replicas, environment } = recreation;
-  const scales = Object.entries(replicas).map(([service, count]) => `--scale=${service}=${count}`);
-  const args = [
-    "up",
-    "--no-start",
-    "--no-deps",
-    "--no-build",
-    "--pull=never",
-    ...scales,
-    "--",
-    ...Object.keys(replicas),
-  ];
-  await dockerCompose(session.docker, options, { ...session.environment, ...environment }, args);
+  await composeUp(session, recreation, ["--no-start"], Object.keys(recreation.replicas));
+}
+
+/** Starts a project in Docker. Only Compose's own start gives new containers their inline configs and secrets. */
+export async function startSuccessors(
+  session: Session,
+  { containers, recreation }: LeavingProject,
+): Promise<void> {
+  if (recreation !== undefined) {
+    const idle = await existingContainers(
+      session.docker,
+      containers.filter(({ wasRunning }) => !wasRunning),
+    );
+    const services = Object.keys(recreation.replicas).filter(
+      (service) => !idle.map(serviceOf).includes(service),
+    );
+    await composeUp(session, recreation, ["--detach", "--no-recreate"], services);
+  }
+  await revive(session, containers);
 }
 
 /** Returns the containers that take over. Those of services that are gone stay stopped for good. */
@@ -69,4 +77,26 @@ export async function successorsOf(
       isManager(container) && earlier?.find(({ id }) => id === container.Id)?.wasRunning !== false;
     return { id: container.Id, wasRunning: resumes || running.includes(unit) };
   });
+}
+
+/** Runs `docker compose up` for exactly these services, with the images that Docker has. */
+async function composeUp(
+  session: Session,
+  { options, replicas, environment }: NonNullable<LeavingProject["recreation"]>,
+  flags: readonly string[],
+  services: readonly string[],
+): Promise<void> {
+  if (services.length === 0) return;
+  const scales = services.map((service) => `--scale=${service}=${replicas[service]}`);
+  const args = [
+    "up",
+    ...flags,
+    "--no-deps",
+    "--no-build",
+    "--pull=never",
+    ...scales,
+    "--",
+    ...services,
+  ];
+  await dockerCompose(session.docker, options, { ...session.environment, ...environment }, args);
 }

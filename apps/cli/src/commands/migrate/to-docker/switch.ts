@@ -16,7 +16,7 @@ import { restoreNetworks } from "../docker/networks.js";
 import { forget } from "../journal/folders.js";
 import { type Departure, hasReached, type SavedNetwork } from "../journal/records.js";
 import { beginStep, type Session } from "../session.js";
-import { successorsOf, updateContainers } from "./containers.js";
+import { startSuccessors, successorsOf, updateContainers } from "./containers.js";
 import { planLeavingVolumes } from "./plan.js";
 
 /** Switches to Docker, or continues that. Each step can be repeated. */
@@ -50,10 +50,7 @@ export async function switchToDocker(
   }
 
   await beginStep(session, move, "start", "Starting Docker's containers");
-  await revive(
-    session,
-    move.projects.flatMap(({ containers }) => containers),
-  );
+  await forProjects(session, move.projects, (project) => startSuccessors(session, project));
 }
 
 /** Removes the projects from the journal, and starts the managers once no project is left. */
