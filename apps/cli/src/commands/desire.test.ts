@@ -101,3 +101,15 @@ it("hints at stopping the instances when given a template", async () => {
   await lowerState(context, ["web@"], "loaded", { block: false, verb: "stop" });
   expect(context.failures).toMatchObject([{ hint: expect.stringContaining("stop 'web@*'") }]);
 });
+
+it.each([
+  ["submit", "inactive"],
+  ["load", "loaded"],
+] as const)("%s does not stop a unit that its socket has started", async (verb, desired) => {
+  const put = vi.fn();
+  const unit = { name: "web.service", desired: "loaded", content: "[Service]\n" };
+  const { context } = contextOf({ findUnit: async () => unit, units: async () => [unit], put });
+  await raiseState(context, ["web"], desired, { block: false, replace: false, verb });
+  expect(put).not.toHaveBeenCalled();
+  expect(context.failures).toEqual([]);
+});

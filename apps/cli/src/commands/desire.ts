@@ -14,7 +14,8 @@ import {
 } from "../units/outcome.js";
 import { podsFirst, withTheirContainers } from "../units/pod-arguments.js";
 import { podFileOf } from "../units/pod-files.js";
-import { isSameFile, unappliedEdit } from "../units/unapplied-edit.js";
+import { isSameFile } from "../units/same-file.js";
+import { unappliedEdit } from "../units/unapplied-edit.js";
 import { type UnitArgument, unitArgument } from "../units/unit-argument.js";
 import { isContainerPath, readTemplateFile, readUnitFile } from "../units/unit-source.js";
 import {
@@ -145,7 +146,11 @@ async function put(
   if (known?.current === "launched" && replaces && body.desired === "launched") {
     context.warn(`unit ${name} is running and will be restarted with the new content`);
   }
-  const result = await context.api.put(name, body);
+
+  // Without a file, a second request for `loaded` stops a unit that a socket or a dependency has started.
+  const staysLoaded =
+    known?.desired === "loaded" && body.desired === "loaded" && body.content === undefined;
+  const result = staysLoaded ? { unit: known, warnings: [] } : await context.api.put(name, body);
   options.files.push(...singleDrafts(unit, body.content ?? known?.content ?? ""));
   return printWarnings(context, result);
 }

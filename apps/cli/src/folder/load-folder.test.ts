@@ -117,9 +117,20 @@ it.each([
   ["Volume=v.volume:/v", { "v.volume": "[Volume]\nDevice=:/a\nType=nfs\n" }, "v.volume:2 A volume"],
   ["Volume=v:/v", { "v.volume": "[Volume]\n" }, "a.container:3 v is also the name of v.volume"],
   ["", { "a.service": service() }, "a.service:1 a.container also defines a.service"],
+  ["PodmanArgs=--net=systemd-n", { "n.network": "" }, "a.container:3 PodmanArgs= cannot use"],
+  ["PodmanArgs=-v systemd-v:/v", { "v.volume": "" }, "a.container:3 PodmanArgs= cannot use"],
   ["", { "b.kube": "[Kube]\n" }, "b.kube:1 .kube files are not supported"],
   ["", { "container.d/x.conf": "# x\n[Container]\nPul=never\n" }, "container.d/x.conf:3 "],
 ])("refuses %j with %j at its line", (lines, others, error) => {
   const { errors } = load({ "a.container": container(lines), ...others });
   expect(errors.join("\n")).toContain(error);
+});
+
+it.each([
+  ["rw=false", true],
+  ["ro", true],
+  ["rw", false],
+])("reads whether a local path with %s is read-only", (option, readOnly) => {
+  const file = container(`Mount=type=bind,source=./data,target=/data,${option}`);
+  expect(load({ "a.container": file }).mounts).toMatchObject([{ readOnly }]);
 });

@@ -8,6 +8,7 @@ import { podOf } from "./links.js";
 import { folderNameOf } from "./listing.js";
 import { type PathMount, readMounts } from "./mounts.js";
 import { applyNetworkFiles } from "./networks.js";
+import { refuseResourceArguments } from "./resources.js";
 import { Sources } from "./sources.js";
 import { applyVariables } from "./variables.js";
 
@@ -67,6 +68,7 @@ function applyQuadletFiles(draft: Draft, sources: Sources): PathMount[] {
   draft.removeResetLines(section);
   draft.remove(...draft.lines(section, "ServiceName"));
   applyNetworkFiles(draft, section, sources);
+  refuseResourceArguments(draft, section, sources);
   useSecretModeOfPodman(draft);
   return readMounts(draft, section, sources);
 }

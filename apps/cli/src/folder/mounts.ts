@@ -96,10 +96,8 @@ function parseMount({ key, value }: Line): MountLine | undefined {
     flag !== undefined && parseBoolean(flag || "true") === true;
   const source = field("source|src");
   const target = field("destination|dst|target");
-  const options = [
-    ...(isSet(field("ro|readonly")) ? ["ro"] : []),
-    ...(isSet(field("U|chown")) ? ["U"] : []),
-  ];
+  const isReadOnly = isSet(field("ro|readonly")) || !isSet(field("rw") ?? "true");
+  const options = [...(isReadOnly ? ["ro"] : []), ...(isSet(field("U|chown")) ? ["U"] : [])];
   return source && target ? { source, target, options } : undefined;
 }
 

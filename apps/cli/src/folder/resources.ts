@@ -51,6 +51,25 @@ export function findResource(
   return undefined;
 }
 
+/** The options of `podman run` that name a network or a volume. */
+const REFERENCES: readonly (readonly [Section, RegExp])[] = [
+  ["Network", /--net(?:work)?[=\s"']+([^:,\s"']+)/g],
+  ["Volume", /(?:(?<!\S)-v|--volume|\b(?:source|src)=)[=\s"']*([^:,\s"']+)/g],
+];
+
+/** Refuses a PodmanArgs= that names a resource of the folder. It would get neither its name nor its settings. */
+export function refuseResourceArguments(draft: Draft, section: string, sources: Sources): void {
+  for (const line of draft.lines(section, "PodmanArgs")) {
+    for (const [key, pattern] of REFERENCES) {
+      for (const [, reference = ""] of line.value.matchAll(pattern)) {
+        if (findResource(sources, key, reference, { draft, line }) === undefined) continue;
+        const message = `PodmanArgs= cannot use ${reference}, which the folder defines.`;
+        draft.refuse(line, "unsupported-value", message, `Name it in ${key}= instead.`);
+      }
+    }
+  }
+}
+
 /** Reports the keys of a resource's file that are not `honoured`. Only the `harmless` ones may be ignored. */
 export function checkResourceKeys(
   file: Draft,

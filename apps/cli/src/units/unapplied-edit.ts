@@ -2,7 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { basename, dirname } from "node:path";
-import { splitPins, type UnitDetail } from "@flotilla/client";
+import type { UnitDetail } from "@flotilla/client";
 import { serviceNameOf } from "@flotilla/units";
 import { folderOf } from "../commands/folder/deployed.js";
 import { prepareFolder } from "../commands/folder/prepare.js";
@@ -11,6 +11,7 @@ import { CliError } from "../errors.js";
 import { folderNameOf, isDirectory } from "../folder/listing.js";
 import { dropInsOf, isIncluded } from "./local-drop-ins.js";
 import type { UnitContext } from "./outcome.js";
+import { isSameFile } from "./same-file.js";
 import { type UnitArgument, unitArgument } from "./unit-argument.js";
 import { dropInOwner, hasContainerSection, readTemplateFile, readUnitFile } from "./unit-source.js";
 
@@ -73,22 +74,6 @@ export function refuseFolderMember(known: UnitDetail | undefined): void {
     code: "unit-differs",
     hint: folderHint(known),
   });
-}
-
-/** Tells whether a local file is the one that the cluster has. */
-export function isSameFile({ content, pod }: UnitDetail, local: string): boolean {
-  const { source } = splitPins(content);
-  if (content === local || source === local) return true;
-
-  // A pod trims the files of its containers, and may add its own WhenCutOff= to them.
-  const withoutFencing = source.replace(/\n\[X-Flotilla\]\nWhenCutOff=stop\n$/, "");
-  const stored = pod === undefined ? [source] : [source, withoutFencing];
-  return stored.some((text) => normalized(text) === normalized(local));
-}
-
-/** trim() also removes a byte order mark. */
-function normalized(text: string): string {
-  return text.replaceAll("\r\n", "\n").trim();
 }
 
 function folderHint(known: UnitDetail): string {

@@ -6,7 +6,7 @@ import { CURRENT_AUTHORITY } from "../state/kinds/membership.js";
 import type { Guard } from "./router.js";
 
 /** These concern only one machine, although they are not GET requests. */
-const LOCAL_ACTIONS = /^\/flotilla\/v1\/(local\/.*|units\/[^/]+\/(exec|restart))$/;
+const LOCAL_ACTIONS = /^\/flotilla\/v1\/(local\/.*|units\/[^/]+\/(exec|reload|restart))$/;
 
 /** The streams that follow the cluster. Clients resume them on any node. */
 const STREAMS =

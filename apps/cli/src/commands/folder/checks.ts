@@ -11,7 +11,10 @@ import type { Graph } from "../../folder/graph.js";
 import { volumesOf } from "../../folder/groups.js";
 import { printable } from "../../output/printable.js";
 import { warnOfIdleLinks } from "../../units/idle-links.js";
-import { type Deployed, folderOf, SECTION } from "./deployed.js";
+import { isSameFile } from "../../units/same-file.js";
+import { unitArgument } from "../../units/unit-argument.js";
+import { readTemplateFile, readUnitFile } from "../../units/unit-source.js";
+import { type Deployed, type DeployedUnit, folderOf, SECTION } from "./deployed.js";
 
 /** Prints the warnings about a folder's files, and throws if they have errors. */
 export function reportProblems({ warn }: Context, { directory, units, diagnostics }: Folder): void {
@@ -47,7 +50,7 @@ function hasQuadletFiles(path: string): boolean {
   }
 }
 
-/** Throws if the folder would take the units, uploads or volumes of another folder or of a project. */
+/** Throws if the folder would take the units, uploads or volumes of another application. */
 export async function refuseTakenNames(
   api: Client,
   { name, directory }: Folder,
@@ -62,13 +65,30 @@ export async function refuseTakenNames(
   }
   for (const unit of namesakes.values()) {
     const owner = unit.compose?.project ?? folderOf(unit);
-    if (owner === undefined) continue;
+    if (owner === undefined) {
+      refuseUnrelatedUnit(directory, unit);
+      continue;
+    }
     const kind = unit.compose ? "project" : "folder";
     throw new CliError(`cannot use ${directory}: ${unit.name} belongs to the ${kind} ${owner}`, {
       code: "unit-differs",
       hint: `rename its file, or run flotilla destroy ${unit.pod ?? unit.name} first`,
     });
   }
+}
+
+/** A unit that was started singly joins a folder only if it has that folder's file. */
+function refuseUnrelatedUnit(directory: string, unit: DeployedUnit): void {
+  const argument = unitArgument(join(directory, unit.name));
+  const local = readUnitFile(argument) ?? readTemplateFile(argument);
+  if (local !== undefined && isSameFile(unit, local)) return;
+  throw new CliError(
+    `cannot use ${directory}: ${unit.name} was started singly, from another file`,
+    {
+      code: "unit-differs",
+      hint: `rename the folder's file; if it is the same service, deploy the folder once with the file that flotilla cat ${unit.name} shows`,
+    },
+  );
 }
 
 /** Names the volumes that the folder's units will no longer mount, as after a new VolumeName=. */

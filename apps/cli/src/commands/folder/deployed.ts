@@ -1,4 +1,5 @@
 /** Finds a folder's units in the cluster. Each has an [X-Folder] section, and there is no other record. */
+import { resolve } from "node:path";
 import { type Client, splitPins, type UnitDetail } from "@flotilla/client";
 import { parseUnitFile, parseUnitName } from "@flotilla/units";
 import { CliError } from "../../errors.js";
@@ -52,19 +53,51 @@ export async function readMembers(api: Client, folder: string): Promise<Deployed
   return new Map([...read].filter(([, unit]) => folderOf(unit) === folder));
 }
 
-/** Reads a directory's units. Throws if they have come from another directory of the same name. */
+/**
+ * Returns the directory that a folder was first started from, in a form that fits a unit's line. It never
+ * changes, so another checkout restarts nothing.
+ */
+export function originOf(directory: string, deployed: Deployed): string {
+  const [recorded] = [...deployed.values()].flatMap(
+    ({ draft }) => draft.value(SECTION, "Origin") ?? [],
+  );
+  return recorded ?? pathOf(directory);
+}
+
+/** Tells whether a directory is another checkout of a folder, or only has the same name. */
+export function isElsewhere(directory: string, deployed: Deployed): boolean {
+  return originOf(directory, deployed) !== pathOf(directory);
+}
+
+function pathOf(directory: string): string {
+  return encodeURI(resolve(directory));
+}
+
+/** Reads a directory's units. Throws if they may belong to another application's directory of the same name. */
 export async function readDeployed(api: Client, directory: string): Promise<Deployed> {
   const name = folderNameOf(directory);
   const deployed = await readMembers(api, name);
   const files = unitFilesIn(directory);
-  const members = [...deployed.values()];
-  const sharesFile = members.some(({ draft }) =>
-    files.includes(draft.value(SECTION, "File") ?? ""),
+  const withoutFile = [...deployed.values()].filter(
+    ({ draft }) => !files.includes(draft.value(SECTION, "File") ?? ""),
   );
-  if (sharesFile || members.length === 0) return deployed;
+  if (withoutFile.length === 0) return deployed;
 
-  throw new CliError(`the cluster's folder ${name} has no file in common with ${directory}`, {
-    code: "unit-differs",
-    hint: `rename the directory, or remove the other folder with flotilla destroy ${[...deployed.keys()].join(" ")}`,
-  });
+  const units = [...new Set(withoutFile.map((unit) => unit.pod ?? unit.name))].join(" ");
+  if (withoutFile.length === deployed.size) {
+    throw new CliError(`the cluster's folder ${name} has no file in common with ${directory}`, {
+      code: "unit-differs",
+      hint: `rename the directory, or remove the other folder with flotilla destroy ${units}`,
+    });
+  }
+  if (!isElsewhere(directory, deployed)) return deployed;
+
+  const origin = originOf(directory, deployed);
+  throw new CliError(
+    `the cluster's folder ${name} is from ${origin}, and has units that ${directory} lacks`,
+    {
+      code: "unit-differs",
+      hint: `rename the directory; if it is the same application, run flotilla destroy ${units} first`,
+    },
+  );
 }

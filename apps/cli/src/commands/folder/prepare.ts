@@ -16,6 +16,7 @@ import {
 import { Graph } from "../../folder/graph.js";
 import { findGroups, type Group, modelOf, tieGroup } from "../../folder/groups.js";
 import { loadFolder } from "../../folder/load-folder.js";
+import { printable } from "../../output/printable.js";
 import { StoredFiles } from "../compose/stored-files.js";
 import {
   refuseTakenNames,
@@ -23,7 +24,15 @@ import {
   warnOfLeftVolumes,
   warnOfOutsideLinks,
 } from "./checks.js";
-import { type Deployed, type DeployedUnit, readDeployed, readUnits, SECTION } from "./deployed.js";
+import {
+  type Deployed,
+  type DeployedUnit,
+  isElsewhere,
+  originOf,
+  readDeployed,
+  readUnits,
+  SECTION,
+} from "./deployed.js";
 import { planPaths } from "./paths.js";
 
 /** A unit as the folder wants it. */
@@ -62,6 +71,13 @@ export async function prepareFolder(context: Context, directory: string): Promis
 
   const drafts = folder.units.flatMap(draftsOf);
   const deployed = await readDeployed(api, directory);
+  const origin = originOf(directory, deployed);
+  if (isElsewhere(directory, deployed)) {
+    context.warn(
+      printable(`warning: ${directory} is taken for a copy of ${origin}, which has the same name`),
+    );
+  }
+
   const newNames = drafts.map(({ name }) => name.name).filter((name) => !deployed.has(name));
   const namesakes = await readUnits(api, newNames);
   await refuseTakenNames(api, folder, namesakes);
@@ -74,7 +90,7 @@ export async function prepareFolder(context: Context, directory: string): Promis
 
   // The paths come before the leaders, because a treatment can tie a unit to a machine.
   const stored = await StoredFiles.open(api, folder.name);
-  for (const draft of drafts) mark(draft, folder);
+  for (const draft of drafts) mark(draft, folder, origin);
   const secrets = folder.variables.flatMap((variables) => asSecret(variables, folder, stored));
   const paths = await planPaths(context, { folder, groups, deployed: known, stored });
   const earlier = new Map([...known].map(([name, { draft }]) => [name, draft]));
@@ -117,8 +133,9 @@ function launchedUnits(folder: Folder, graph: Graph, groups: readonly Group[]): 
   return new Set([...started].filter((draft) => !isRunByMachine(draft)));
 }
 
-function mark(draft: Draft, folder: Folder): void {
+function mark(draft: Draft, folder: Folder, origin: string): void {
   draft.add(SECTION, "Name", folder.name);
+  draft.add(SECTION, "Origin", origin);
   draft.add(SECTION, "File", basename(draft.path));
   // The instances that `scale` makes inherit this line.
   if (draft.name.isTemplate) draft.add(SECTION, "Template", "yes");

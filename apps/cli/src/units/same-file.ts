@@ -1,0 +1,17 @@
+import { splitPins, type UnitDetail } from "@flotilla/client";
+
+/** Tells whether a local file is the one that the cluster has. */
+export function isSameFile({ content, pod }: UnitDetail, local: string): boolean {
+  const { source } = splitPins(content);
+  if (content === local || source === local) return true;
+
+  // A pod trims the files of its containers, and may add its own WhenCutOff= to them.
+  const withoutFencing = source.replace(/\n\[X-Flotilla\]\nWhenCutOff=stop\n$/, "");
+  const stored = pod === undefined ? [source] : [source, withoutFencing];
+  return stored.some((text) => normalized(text) === normalized(local));
+}
+
+/** trim() also removes a byte order mark. */
+function normalized(text: string): string {
+  return text.replaceAll("\r\n", "\n").trim();
+}
