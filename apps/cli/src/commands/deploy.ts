@@ -20,7 +20,6 @@ import { refuseFolderMember } from "../units/unapplied-edit.js";
 import { unitArgument } from "../units/unit-argument.js";
 import { readDeployedFile } from "../units/unit-source.js";
 import { poll, type WaitOptions } from "../units/wait.js";
-import { applyFolder } from "./folder/apply.js";
 import { folderArgument } from "./folder/argument.js";
 import { blocking, type GivenWaitOptions, waiting, waitOptions } from "./wait-options.js";
 
@@ -165,7 +164,11 @@ async function deploy(context: Context, file: string, options: DeployOptions): P
 }
 
 /** Gives each changed unit of a folder a rollout of its own, in the order of their start. */
-function deployFolder(context: Context, folder: string, options: DeployOptions): Promise<void> {
+async function deployFolder(
+  context: Context,
+  folder: string,
+  options: DeployOptions,
+): Promise<void> {
   const strategy = strategyOf(options);
   if (strategy.canaries !== 0 || strategy.atOnce !== 1 || strategy.surge) {
     throw new CliError("--at-once, --canary and --start-first do not apply to a folder", {
@@ -177,6 +180,7 @@ function deployFolder(context: Context, folder: string, options: DeployOptions):
   // The list of outcomes must be the only document.
   const { output } = context;
   const quiet = { ...context, output: output.writingBy((text) => output.say(text)) };
+  const { applyFolder } = await import("./folder/apply.js");
   return withOutcomes(context, (own) =>
     applyFolder(own, folder, {
       ...waitOptions(options),

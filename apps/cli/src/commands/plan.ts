@@ -19,7 +19,6 @@ import { unitArgument } from "../units/unit-argument.js";
 import { readDeployedFile } from "../units/unit-source.js";
 import { putRequest } from "./desire.js";
 import { folderArgument } from "./folder/argument.js";
-import { planFolder } from "./folder/plan.js";
 import { instancesToScale } from "./scale.js";
 
 const UNIT_VERBS = ["submit", "load", "start", "stop", "unload"] as const;
@@ -67,6 +66,7 @@ async function plan(
   const namesUnits = verb !== "rebalance" && !MACHINE_VERBS.some((other) => other === verb);
   const folder = namesUnits ? await folderArgument(context.api, verb, names) : undefined;
   if (folder !== undefined) {
+    const { planFolder } = await import("./folder/plan.js");
     const { request, result } = await planFolder(context, verb, folder, options);
     return context.output.show(result, () => planText(context, request, result));
   }

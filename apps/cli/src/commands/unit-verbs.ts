@@ -9,7 +9,6 @@ import { withoutPatterns } from "../units/selection.js";
 import { reportUnappliedEdits } from "../units/unapplied-edit.js";
 import { lowerState, raiseState } from "./desire.js";
 import { destroy } from "./destroy.js";
-import { applyFolder } from "./folder/apply.js";
 import { folderArgument } from "./folder/argument.js";
 import { destroyFolder, stopFolder } from "./folder/stop.js";
 import { reload } from "./reload.js";
@@ -29,8 +28,10 @@ export function addUnitVerbs(program: Command, context: ContextOf): void {
         const wait = { ...waitOptions(options), replace, verb };
         return withOutcomes(context(command), async (own) => {
           const folder = await folderArgument(own.api, verb, units);
-          if (folder === undefined) await raiseState(own, units, state, wait);
-          else await applyFolder(own, folder, wait);
+          if (folder === undefined) return raiseState(own, units, state, wait);
+          // Imported lazily, because it loads the Compose converter.
+          const { applyFolder } = await import("./folder/apply.js");
+          await applyFolder(own, folder, wait);
         });
       });
   };

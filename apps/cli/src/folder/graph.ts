@@ -59,6 +59,12 @@ export class Graph {
     return isJob(draft) && this.#naming(draft, PULLS).some(others);
   }
 
+  /** Returns the jobs that a unit's start runs, directly or through other jobs. */
+  jobsOf(draft: Draft): Draft[] {
+    const pulledJobs = (unit: Draft): Draft[] => this.#namedBy(unit, PULLS).filter(isJob);
+    return [...closure(pulledJobs(draft), pulledJobs)];
+  }
+
   /** Sorts the units as After= and Before= demand. A cycle is left to the machine to report. */
   inStartOrder(): Draft[] {
     const ordered: Draft[] = [];

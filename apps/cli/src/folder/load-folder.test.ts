@@ -58,6 +58,14 @@ it("renames a container by ServiceName=, in references and drop-ins too", () => 
   expect(model("db.service")?.service?.restart).toBe("always");
 });
 
+it("lets a drop-in replace a container's command", () => {
+  const { model } = load({
+    "a.container": container("Exec=serve --fast"),
+    "a.container.d/debug.conf": "[Container]\nExec=debug\n",
+  });
+  expect(model("a.service")?.container?.command).toEqual(["debug"]);
+});
+
 it("makes the instances of a pod's containers, and of a handler for all services", () => {
   const { names, errors } = load({
     "web@.pod": "[Pod]\n[Install]\nDefaultInstance=1\n",

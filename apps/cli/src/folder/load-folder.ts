@@ -67,6 +67,8 @@ function applyQuadletFiles(draft: Draft, sources: Sources): PathMount[] {
 
   draft.removeResetLines(section);
   draft.remove(...draft.lines(section, "ServiceName"));
+  // Podman takes the last command, so that a drop-in can replace it. The cluster would join them.
+  draft.remove(...draft.lines(section, "Exec").slice(0, -1));
   applyNetworkFiles(draft, section, sources);
   refuseResourceArguments(draft, section, sources);
   useSecretModeOfPodman(draft);

@@ -5,7 +5,6 @@ import { basename, dirname } from "node:path";
 import type { UnitDetail } from "@flotilla/client";
 import { serviceNameOf } from "@flotilla/units";
 import { folderOf } from "../commands/folder/deployed.js";
-import { prepareFolder } from "../commands/folder/prepare.js";
 import type { Context } from "../context.js";
 import { CliError } from "../errors.js";
 import { folderNameOf, isDirectory } from "../folder/listing.js";
@@ -50,6 +49,7 @@ async function isEditedInFolder(
   const directory = dirname(path);
   if (folderNameOf(directory) !== folderOf(known)) return true;
 
+  const { prepareFolder } = await import("../commands/folder/prepare.js");
   const { units } = await prepareFolder({ ...context, warn: () => undefined }, directory);
   return units.find(({ name }) => name === (known.pod ?? known.name))?.isEdited ?? true;
 }

@@ -61,8 +61,12 @@ export async function applyFolder(
   await reportStates(context, units, options);
 }
 
-/** Throws if the cluster has other files than the folder. */
+/** Throws if the cluster uses other files than the folder. */
 export function refuseEdits(directory: string, { units, removed }: PreparedFolder): void {
+  // A first start that has failed may have left some files, of which none is in use.
+  const deployed = [...units.flatMap(({ known }) => known ?? []), ...removed];
+  if (deployed.every(({ desired }) => desired === "inactive")) return;
+
   const details = [
     ...units.filter(({ isEdited }) => isEdited).map(({ name }) => `${name} has changed`),
     ...removed.map(({ name }) => `${name} is no longer in the folder`),

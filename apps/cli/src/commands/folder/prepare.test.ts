@@ -53,6 +53,19 @@ it("ties a group to its unit with data, and keeps that leader when another joins
   expect(units.filter(({ isEdited }) => isEdited)).toEqual([]);
 });
 
+it("updates the unit that pulls in an edited job, so that the job runs", async () => {
+  const files = {
+    "all.target": "[Unit]\nWants=app.service\n",
+    "app.service": service("[Unit]\nRequires=seed.service"),
+    "seed.service": service("Type=oneshot\n[Unit]\nWants=schema.service"),
+    "schema.service": service("Type=oneshot"),
+  };
+  const first = await prepare(files);
+  const next = { ...files, "schema.service": service("Type=oneshot\nNice=1") };
+  const edited = (await prepare(next, first.units)).units.filter(({ isEdited }) => isEdited);
+  expect(edited.map(({ name }) => name)).toEqual(["app.service", "schema.service"]);
+});
+
 it("leaves jobs and handlers to their triggers if nothing is enabled", async () => {
   const { plan } = await prepare({
     "dump.timer": "[Timer]\nOnCalendar=daily\n",

@@ -1,4 +1,5 @@
 /** Turns a directory into ordinary units and their desired states. The cluster knows nothing else of it. */
+import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import type { DesiredState } from "@flotilla/client";
 import { type StoredFile, storedFilePrefix } from "@flotilla/compose/convert";
@@ -93,6 +94,7 @@ export async function prepareFolder(context: Context, directory: string): Promis
   for (const draft of drafts) mark(draft, folder, origin);
   const secrets = folder.variables.flatMap((variables) => asSecret(variables, folder, stored));
   const paths = await planPaths(context, { folder, groups, deployed: known, stored });
+  markJobs(graph, launched);
   const earlier = new Map([...known].map(([name, { draft }]) => [name, draft]));
   for (const group of groups) tieGroup(group, { graph, started: launched, deployed: earlier });
 
@@ -139,6 +141,16 @@ function mark(draft: Draft, folder: Folder, origin: string): void {
   draft.add(SECTION, "File", basename(draft.path));
   // The instances that `scale` makes inherit this line.
   if (draft.name.isTemplate) draft.add(SECTION, "Template", "yes");
+}
+
+/** A job that is not launched runs only when another unit starts. Its edit must therefore change that unit. */
+function markJobs(graph: Graph, launched: ReadonlySet<Draft>): void {
+  for (const draft of launched) {
+    for (const job of graph.jobsOf(draft).filter((other) => !launched.has(other))) {
+      const digest = createHash("sha256").update(job.text()).digest("hex").slice(0, 16);
+      draft.add(SECTION, "Job", `${job.name.name} ${digest}`);
+    }
+  }
 }
 
 /** Replaces a unit's local env files with a secret. Its name depends on the values, so an edit is a new version. */
