@@ -200,6 +200,7 @@ describe("routes", () => {
       "deployments turn delete",
       "deployments turn set",
       "docker-socket plan",
+      "docker-writers create",
       "own-paths check",
       "path-identity",
       "plan",
