@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type KeyValue, startStore } from "@flotilla/kv";
 import { pino } from "pino";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { openDataDirectory } from "../config/data-directory.js";
 import { loadConfig } from "../config/load-config.js";
 import { ClusterPlanner } from "../state/cluster-planner.js";
@@ -68,7 +68,7 @@ async function startMachine(reach = (store: KeyValue) => store) {
     await presence.leave();
   });
   const endpoints = async () => (await store.range("/skydns/", { prefix: true })).kvs.length;
-  return { units, endpoints, id };
+  return { units, endpoints, id, store, view };
 }
 
 it("takes a unit out of discovery before it restarts it, and back in afterwards", async () => {
@@ -136,4 +136,17 @@ it("also delays a unit started by another unit until it is claimed", async () =>
   expect(await state("rescue.service")).toBe("inactive");
   goOn();
   await expect.poll(() => state("rescue.service")).toBe("active");
+});
+
+it("drops a restart if the unit is moved while the restart is being prepared", async () => {
+  const { units, endpoints, store, view } = await startMachine();
+  await expect.poll(endpoints).toBeGreaterThan(0);
+  units.serving.withdraw = async () => {
+    const elsewhere = encodeRecord("schedule", { machine: "other", reason: "" });
+    const { revision } = await store.put(keys.schedule(UNIT), elsewhere);
+    await view.reaches(revision, new AbortController().signal);
+  };
+  const restart = vi.spyOn(units.supervisor, "restart");
+  expect(await units.restart(UNIT)).toBe("canceled");
+  expect(restart).not.toHaveBeenCalled();
 });

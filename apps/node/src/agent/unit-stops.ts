@@ -77,19 +77,26 @@ export class UnitStops implements Disposable {
   }
 
   async #restart(name: string, mayStartFirst: boolean): Promise<JobResult> {
-    const { supervisor, view } = this.#options;
-    const launch = launchOf(view, name);
+    const { supervisor } = this.#options;
+    const assignment = this.#assignmentOf(name);
     try {
       await this.#prepare(name, { cause: "restart", mayStartFirst });
     } finally {
       this.#restarts.delete(name);
     }
-    // A restart must not undo a stop that was requested during the wait.
-    if (launch !== undefined && launchOf(view, name) === undefined) return "canceled";
+    // A restart must not undo a stop, a move or an update that began during the wait.
+    if (assignment !== undefined && this.#assignmentOf(name) !== assignment) return "canceled";
 
     // As in Docker, a requested restart does not count against the start limit.
     supervisor.resetFailed(name);
     return supervisor.restart(name);
+  }
+
+  /** Identifies the machine and the file with which a unit should run. Undefined if it is not launched. */
+  #assignmentOf(name: string): string | undefined {
+    const { view, machineId } = this.#options;
+    if (launchOf(view, name) === undefined) return undefined;
+    return `${view.schedule.get(name)?.value.machine}/${fileOn(view, name, machineId)?.hash}`;
   }
 
   /** Takes the steps before a stop. */

@@ -2,6 +2,7 @@ import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
+import { connect } from "node:net";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
 import { INGRESS_UNIT } from "@flotilla/client";
@@ -210,7 +211,8 @@ async function startProxy(state, { beforeLoad, adopted = "null", ...more } = {})
     return existsSync(folder) && readdirSync(folder).length > 0;
   };
   const hasGate = (rule) => existsSync(join(paths.gates, routeFolder(rule)));
-  return { port, record, hasBackends, hasGate, config: () => config };
+  const waitAtGate = (rule) => connect(join(paths.gates, routeFolder(rule))).resume();
+  return { port, record, hasBackends, hasGate, waitAtGate, config: () => config };
 }
 
 describe.runIf(canWriteToRun)("a route whose users move to another secret", () => {
@@ -358,3 +360,22 @@ it.runIf(canWriteToRun)(
     await waitFor("the time limit", () => !proxy.hasGate(rule));
   },
 );
+
+it.runIf(canWriteToRun)("refuses waiting requests that a new route may protect", async () => {
+  const state = await cluster();
+  const deploy = (...rules) =>
+    state.put("unit", "a.service", { content: file(...rules), hash: `${rules}` });
+  const lines = ["a.test 1", "b.test 1", "b.test/admin 1 allow=::1"];
+  await deploy(...lines);
+  await state.put("replacement", "a.service/m1", { cause: "update", startedAt: 1 });
+  const rules = state.routes.table().routes.map(({ rule }) => rule);
+  const wide = rules.filter(({ path }) => path === "/");
+  const proxy = await startProxy(state, { waitMs: 600_000 });
+  await waitFor("the gates", () => proxy.record() && rules.every(proxy.hasGate));
+  const [covering, other] = wide.map(proxy.waitAtGate);
+
+  await deploy(...lines, "a.test/admin 1 allow=::1", "b.test/open 1");
+  await waitFor("the end of the wait", () => covering.closed);
+  expect(other.closed).toBe(false);
+  expect(rules.every(proxy.hasGate)).toBe(true);
+});

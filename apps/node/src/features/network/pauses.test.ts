@@ -80,3 +80,13 @@ it("closes a pod to other machines when one of its containers is about to stop",
   pauses.closeToOtherMachines(pod);
   expect(plan([], { replacements })).toMatchObject([{ containers: ["10.210.0.2"] }]);
 });
+
+it("leaves addresses to the unit that has taken them over", () => {
+  const { pauses, plan } = on("m1");
+  const own = { address: "192.0.2.9" };
+  plan([container({ networks: [{ ...networks[0], own }] })]);
+  pauses.closeToOtherMachines(replacement.unit);
+  const joined = [{ name: "shop", aliases: [], own }];
+  const other = container({ unit: "other.service", networks: joined, healthy: true });
+  expect(plan([other])).toMatchObject([{ addresses: [SERVICE], containers: [] }]);
+});

@@ -94,23 +94,26 @@ export class Pauses {
     const services = (former ?? replaced).networks.flatMap(({ name, aliases }) =>
       aliases.flatMap((alias) => unserved.get(`${name}/${alias}`) ?? []),
     );
-    const servedInSubnets = present.filter(isOpen).flatMap(subnetAddresses);
+
+    // Another unit may have taken over an address or a port of the old container.
+    const open = attachments.filter(isOpen);
+    const servedInSubnets = open.flatMap(subnetAddresses);
     const inSubnets = containers
       .flatMap(subnetAddresses)
       .filter((address) => !servedInSubnets.includes(address));
 
-    // Another unit may have taken over a port of the old container.
-    const servedPorts = attachments.filter(isLocal).filter(isOpen).flatMap(portsOf);
+    const servedPorts = open.filter(isLocal).flatMap(portsOf);
     const ports = containers
       .filter(isLocal)
       .flatMap(portsOf)
       .filter((port) => !servedPorts.some((served) => collide(port, served)));
 
     const isClosed = former !== undefined && this.#closed.has(former) && services.length > 0;
+    const isTakenOver = open.some(({ address }) => address === former?.address);
     return {
       addresses: [...services, ...inSubnets],
       ports,
-      containers: isClosed ? [former.address] : [],
+      containers: isClosed && !isTakenOver ? [former.address] : [],
     };
   }
 }

@@ -10,7 +10,7 @@ const WEB = "shop-web@1.service";
 const EXTRA = "shop-web@2.service";
 
 /** A deployed service whose machine has announced a move. The test plays the machines. */
-async function startMove({ surge = false, extraOf = TEMPLATE } = {}) {
+async function startMove({ surge = false, extraOf = TEMPLATE, newLines = "" } = {}) {
   const world = await startWorld();
   const { view, put, clock } = world;
   const update = { ...DEFAULT_UPDATE, surge };
@@ -21,6 +21,9 @@ async function startMove({ surge = false, extraOf = TEMPLATE } = {}) {
     await put("state", `${unit}/m1`, { ...healthy, startedAt: 2, ...state });
   };
   await report(WEB, { startedAt: 1 });
+  if (newLines) {
+    await put("unit", WEB, { content: service("web", { lines: newLines }).content, hash: "new" });
+  }
   await put("replacement", `${WEB}/m1`, {
     cause: "move",
     startedAt: 1,
@@ -73,6 +76,7 @@ it.each([
 
 it.each([
   ["a stop-first service", {}],
+  ["a file that has just got a volume", { surge: true, newLines: "Volume=data:/data" }],
   ["another unit's template", { surge: true, extraOf: "shop-api@.service" }],
 ])("starts no extra instance of %s", async (_, options) => {
   const { view, record } = await startMove(options);

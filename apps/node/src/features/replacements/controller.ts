@@ -14,7 +14,7 @@ import {
   replacementsOf,
   successorOf,
 } from "../../state/replacements.js";
-import { type ExtraMark, markedInstance, startsFirst } from "../../state/surge.js";
+import { type ExtraMark, markedInstance, startsFirst, surgeObstacle } from "../../state/surge.js";
 import { modelOf, tieOf } from "../../state/ties.js";
 import { withTemplate } from "../../state/topics.js";
 import { txnOpsMax } from "../../store/txn-limit.js";
@@ -103,11 +103,14 @@ export class ReplacementController implements Controller {
 
   /** Returns the file of an instance, or of its pod, if an extra instance is to start with it. */
   #fileOfExtra(template: string, unit: string): UnitRecord | undefined {
-    const { view } = this.#options;
+    const { view, models } = this.#options;
     const whole = podOf(view.units.get(unit)?.value.content)?.unit ?? unit;
     // The template's name comes from a worker, which must not start a file under another name.
     if (!withTemplate(whole).includes(template, 1) || !startsFirst(template, view))
       return undefined;
+
+    // The machine has checked only the file that it runs, which may be an earlier one.
+    if (surgeObstacle(modelOf(whole, view, models)) !== undefined) return undefined;
 
     const hasMachine = [...view.machines.values()].some(
       ({ value }) => value.schedulable && (value.availability ?? "active") === "active",

@@ -3,7 +3,7 @@ import type { ClusterView } from "../../../state/cluster-view.js";
 import type { ClusterRoutes } from "../cluster-routes.js";
 import { covers, isProtected } from "../protection.js";
 import { isRevoked } from "../revoked-routes.js";
-import type { Route } from "../route-table.js";
+import { type Route, routeName } from "../route-table.js";
 import { authFolder, routeFolder } from "./backend-files.js";
 import { loginIdOf, withCheckedUsers, withLoadedUsers } from "./logins.js";
 
@@ -63,6 +63,15 @@ export function planBackends(facts: BackendFacts): BackendPlan {
       add(authFolder(auth), usable(routes.authBackends(auth), facts), routes.authUnits(auth));
   }
   return plan;
+}
+
+/** Returns the folders of the routes that lose some of their requests to a new protected route. */
+export function narrowedFolders(before: readonly Route[], after: readonly Route[]): string[] {
+  const known = new Set(before.map(({ rule }) => routeName(rule)));
+  const added = after.filter(({ rule }) => isProtected(rule) && !known.has(routeName(rule)));
+  return before
+    .filter(({ rule }) => added.some((other) => covers(rule, other.rule)))
+    .map(({ rule }) => routeFolder(rule));
 }
 
 function usable(backends: readonly IngressBackend[], { unreachable }: BackendFacts): string[] {

@@ -23,7 +23,7 @@ import { servedRule } from "../revoked-routes.js";
 import { type Route, routeName, rulesByHost } from "../route-table.js";
 import { routesDigest } from "../routes-digest.js";
 import { BackendFiles, makeReadable } from "./backend-files.js";
-import { planBackends } from "./backend-plan.js";
+import { narrowedFolders, planBackends } from "./backend-plan.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
 import { bootstrapConfig, caddyConfig, hasOnlyHttpChallenges, lacksGates } from "./caddy-config.js";
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
@@ -278,6 +278,10 @@ export class MachineProxy {
       }
       await loadConfig(this.#paths.adminSocket, json, this.#closing.signal);
       Object.assign(session, { loaded: json, listening, thumbprint });
+
+      // A waiting request keeps its configuration, and would reach the successor without the new check.
+      const narrowed = narrowedFolders([...(served?.values() ?? [])], all);
+      for (const folder of narrowed) this.#gates.refuseWaiting(folder);
     }
     session.routes = digest;
     session.served = new Map(all.map((route) => [routeName(route.rule), route]));

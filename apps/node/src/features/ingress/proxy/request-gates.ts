@@ -43,6 +43,11 @@ export class RequestGates {
     }
   }
 
+  /** Ends the wait of a folder's present requests, which then find no backend. Later ones still wait. */
+  refuseWaiting(folder: string): void {
+    for (const socket of this.#gates.get(folder)?.waiting ?? []) socket.destroy();
+  }
+
   /** Releases all requests. */
   releaseAll(): void {
     this.keepOnly(new Set());
