@@ -24,7 +24,8 @@ if (!canRun) {
 /** Every directory with a `.container` file counts, also a draft or a template with placeholders. */
 function findApplications(): string[] {
   const files = readdirSync(ROOT, { recursive: true }).filter((one) => one.endsWith(".container"));
-  return [...new Set(files.map((file) => dirname(file)))].sort();
+  const isLink = (name: string) => realpathSync(join(ROOT, name)) !== join(ROOT, name);
+  return [...new Set(files.map((file) => dirname(file)))].filter((name) => !isLink(name)).sort();
 }
 
 /** Runs the command in this process, which saves minutes over hundreds of folders. */
