@@ -41,6 +41,12 @@ async function moveThroughInterruptions(
   expect(new Set([...reached.values()].map(({ step }) => step))).toEqual(announced);
 }
 
+/** Makes the way back recreate the containers of one project, while the other gets its old ones. */
+async function updateBlog(server: LightServer): Promise<void> {
+  await server.sh(`cd blog; sed -i 's/"STORES"/"MODE": "new", &/' compose.yaml
+    flotilla compose up; sync -f .`);
+}
+
 describe.runIf(canRunLightServer)("an interrupted move", LONG, () => {
   it.each([
     { cause: "a kill", cutsPower: false },
@@ -56,6 +62,7 @@ describe.runIf(canRunLightServer)("an interrupted move", LONG, () => {
       });
       if (cutsPower) await server.cutPower();
       await expectMoved(direction);
+      if (direction === "from-docker") await updateBlog(server);
     }
   });
 
