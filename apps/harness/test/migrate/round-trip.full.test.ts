@@ -16,7 +16,7 @@ echo name >"$(printf 'caf\\351 two\\nlines')"
 truncate -s 1G sparse; echo end >>sparse`;
 
 const DESCRIBE_ODD_FILES = `cd odd
-stat -c '%N %F %a %u:%g %h %Y' . *; getfattr -d owned
+stat -c '%N %F %a %h %Y' . *; getfattr -d owned
 stat -c %s sparse; du -m sparse; tail -c 4 sparse; cat hard caf*`;
 
 /** Describes the files as the running container has them, whichever side runs it. */
@@ -54,7 +54,10 @@ describe.runIf(canRunLightServer).each(["classic", "containerd"])(
 
         const compose = `${direction === "from-docker" ? "flotilla" : "docker"} compose`;
         expect(await server.sh(`cd shop; ${compose} exec -T web ip route`)).toContain(subnet);
-        const processes = "pgrep -f '^/bin/sh /bin/serve'";
+        // Only the container's own user namespace shows the owners that it sees.
+      const owners = `cd shop; ${compose} exec -T web stat -c %u:%g /named/odd /named/odd/owned`;
+      expect(await server.sh(owners)).toBe("0:0\n70:71");
+      const processes = "pgrep -f '^/bin/sh /bin/serve'";
         const running = await server.sh(processes);
         await server.sh(`for name in shop blog; do (cd $name; ${compose} up -d); done`);
         expect(await server.sh(processes)).toBe(running);
