@@ -76,7 +76,9 @@ export class VolumeTransfer implements AsyncDisposable {
       if (volume.link !== undefined || this.#copies.has(volume)) continue;
       const places = await placesOf(this.#sides, this.#direction, volume);
       const copy = new VolumeCopy(volume.name, places, this.#moveId);
-      await copy.open();
+      await copy.open().catch((cause: unknown) => {
+        throw copyError(volume, places.workDirectory, cause);
+      });
       this.#copies.set(volume, copy);
     }
   }
@@ -93,19 +95,23 @@ export class VolumeTransfer implements AsyncDisposable {
       return await whileReporting(this.#sides, describe, step);
     } catch (cause) {
       await copy[Symbol.asyncDispose]();
-      if (cause instanceof CliError) throw cause;
-      const failure = `cannot copy ${labelOf(volume)}`;
-      if (!/no space left|quota exceeded/i.test(messageOf(cause))) {
-        throw new CliError(`${failure}: ${messageOf(cause)}`, { cause });
-      }
-      const hint = "free some space there, and run the command again";
-      throw new CliError(`${failure}: no space left in ${workDirectory}`, {
-        code: "no-space",
-        hint,
-        cause,
-      });
+      throw copyError(volume, workDirectory, cause);
     }
   }
+}
+
+function copyError(volume: VolumeMove, workDirectory: string, cause: unknown): CliError {
+  if (cause instanceof CliError) return cause;
+  const failure = `cannot copy ${labelOf(volume)}`;
+  if (!/no space left|quota exceeded/i.test(messageOf(cause))) {
+    return new CliError(`${failure}: ${messageOf(cause)}`, { cause });
+  }
+  const hint = "free some space there, and run the command again";
+  return new CliError(`${failure}: no space left in ${workDirectory}`, {
+    code: "no-space",
+    hint,
+    cause,
+  });
 }
 
 function labelOf({ name, owner }: VolumeMove): string {

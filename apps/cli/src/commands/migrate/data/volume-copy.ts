@@ -1,5 +1,6 @@
 import { createHash } from "node:crypto";
-import { mkdir, mkdtemp, readdir, readFile, writeFile } from "node:fs/promises";
+import { mkdirSync } from "node:fs";
+import { mkdtemp, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { syncPath } from "@flotilla/internal/node";
 import { canCopyLive, catchUp, run, scan, TreeCopier } from "@flotilla/internal/tree-copy";
@@ -41,7 +42,8 @@ export class VolumeCopy implements AsyncDisposable {
 
   /** Creates the work directory, and deletes the copies that an interrupted command has left there. */
   async open(): Promise<void> {
-    await mkdir(this.places.workDirectory, { recursive: true, mode: 0o700 });
+    // The asynchronous function reports a full disk as ENOENT.
+    mkdirSync(this.places.workDirectory, { recursive: true, mode: 0o700 });
     await this.#deleteDrafts();
   }
 
