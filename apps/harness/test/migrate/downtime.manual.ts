@@ -17,7 +17,7 @@ async function fillVolumes(server: Server, megabytes: number): Promise<void> {
   const mediaFiles = Math.ceil((megabytes * 0.8) / MEDIA_FILE_MB);
   await server.sh(`docker exec postgres-app-1 psql -c 'ALTER TABLE orders ADD note text' \\
       -c "INSERT INTO orders (note) SELECT repeat(md5(n::text), 30) FROM generate_series(1, ${tableRows}) n" \\
-      -c 'CREATE INDEX ON orders (item)' -c 'VACUUM ANALYZE' -c CHECKPOINT
+      -c 'CREATE INDEX ON orders (item)' -c 'VACUUM (ANALYZE, PARALLEL 0)' -c CHECKPOINT
     cd /var/lib/docker/volumes/library/_data
     head -c ${MEDIA_FILE_MB}MB /dev/urandom >film.1
     for n in $(seq 2 ${mediaFiles}); do cp --reflink=never film.1 film.$n; done

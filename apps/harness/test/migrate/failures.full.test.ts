@@ -7,7 +7,7 @@ import { startSmallProjects } from "./small-projects.js";
 import { siteAt, Writers } from "./writers.js";
 
 const MIB = 2 ** 20;
-const NO_SPACE = /space|disk is full/i;
+const NO_SPACE = /no space left|not enough disk space|disk is full/i;
 
 const fillDisk = (leftBytes: number) =>
   `fallocate -l $(($(df -B1 --output=avail /srv | tail -1) - ${leftBytes})) /srv/filler`;
@@ -35,9 +35,11 @@ describe.runIf(canRunLightServer)("a full disk", LONG, () => {
     const { overlaps, expectMoved } = await startSmallProjects(server);
 
     for (const direction of DIRECTIONS) {
+      // The last copy to Docker makes no request, so the disk fills up in the step before it.
+      const fillAt = direction === "to-docker" && step === "copy-changes" ? "create" : step;
       let isFull = false;
       const { code, output } = await observeMove(server, direction, async (point) => {
-        if (isFull || point.step !== step) return;
+        if (isFull || point.step !== fillAt) return;
         isFull = true;
         await server.sh(FILL_COMPLETELY);
       });

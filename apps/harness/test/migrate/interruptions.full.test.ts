@@ -14,17 +14,18 @@ const MAX_INTERRUPTIONS = 80;
 async function moveThroughInterruptions(
   server: LightServer,
   direction: Direction,
-  afterEach: (point: string) => Promise<void>,
+  afterEach: (point: Point) => Promise<void>,
 ): Promise<void> {
   const reached = new Map<string, Point>();
   const announced = new Set(["plan"]);
   while (reached.size < MAX_INTERRUPTIONS) {
-    let interruptedAt: string | undefined;
+    let interruptedAt: Point | undefined;
     const { code, output } = await observeMove(server, direction, async (point, kill) => {
-      const name = `${point.step}: ${point.request}`;
+      // The same request for another project or volume is no new point.
+      const name = `${point.step}: ${point.request.replace(/(shop|blog)[^/]*/, "NAME")}`;
       if (reached.has(name)) return;
       reached.set(name, point);
-      interruptedAt = name;
+      interruptedAt = point;
       await kill("SIGKILL");
     });
     for (const step of stepsIn(output)) announced.add(step);
@@ -56,9 +57,9 @@ describe.runIf(canRunLightServer)("an interrupted move", LONG, () => {
     const { overlaps, expectMoved } = await startSmallProjects(server);
 
     for (const direction of DIRECTIONS) {
-      await moveThroughInterruptions(server, direction, async (point) => {
+      await moveThroughInterruptions(server, direction, async ({ step, request }) => {
         if (cutsPower) await server.cutPower();
-        overlaps.expectNone(`after ${direction}, ${point}`);
+        overlaps.expectNone(`after ${direction}, ${step}: ${request}`);
       });
       if (cutsPower) await server.cutPower();
       await expectMoved(direction);

@@ -55,9 +55,9 @@ describe.runIf(canRunLightServer).each(["classic", "containerd"])(
         const compose = `${direction === "from-docker" ? "flotilla" : "docker"} compose`;
         expect(await server.sh(`cd shop; ${compose} exec -T web ip route`)).toContain(subnet);
         // Only the container's own user namespace shows the owners that it sees.
-      const owners = `cd shop; ${compose} exec -T web stat -c %u:%g /named/odd /named/odd/owned`;
-      expect(await server.sh(owners)).toBe("0:0\n70:71");
-      const processes = "pgrep -f '^/bin/sh /bin/serve'";
+        const owners = `cd shop; ${compose} exec -T web stat -c %u:%g /named/odd /named/odd/owned`;
+        expect(await server.sh(owners)).toBe("0:0\n70:71");
+        const processes = "pgrep -f '^/bin/sh /bin/serve'";
         const running = await server.sh(processes);
         await server.sh(`for name in shop blog; do (cd $name; ${compose} up -d); done`);
         expect(await server.sh(processes)).toBe(running);
