@@ -6,6 +6,3 @@ printf 'icmp 1\ntcp 6\nudp 17\n' >/etc/protocols
 echo "$1" >/etc/registry.crt
 printf '[Manager]\nDefaultEnvironment=NODE_EXTRA_CA_CERTS=/etc/registry.crt\n' >/etc/systemd/system.conf
 systemctl daemon-reload
-mkdir -p /var/log/journal
-systemctl restart systemd-journald
-journalctl --flush
