@@ -186,30 +186,36 @@ describe.runIf(canRunNetworkCluster)("Docker's socket, on a manager and a worker
     expect((await reader.names()).filter((name) => name.startsWith("trial"))).toEqual([]);
   });
 
-  it("announces a container as gone before an update stops it", async () => {
-    const app = testProject(cluster, "app");
-    const version = (name: string) => ({
-      web: script(`echo ${name}; exec sleep 1000`, {
-        labels: ROUTE,
-        ...on("n1"),
-        deploy: { replicas: 2, update_config: { monitor: "0s" } },
-      }),
-    });
-    app.write(version("one"));
-    await app.ok("up");
-    const filters = encodeURIComponent('{"event":["die"],"container":["app-web"]}');
-    const events = await reader.open(`GET /events?filters=${filters}`);
-    onTestFinished(() => void events.destroy());
-    app.write(version("two"));
-    const updating = app.ok("up");
-    const [line] = await once(createInterface(events), "line");
-    const { Actor, timeNano } = JSON.parse(line);
-    await updating;
-    const unit = `${Actor.Attributes.name.replace(/-(\d)$/, "@$1")}.service`;
-    const lines = await Readable.from(cluster.api.journal(unit)).toArray();
-    const stopping = lines.find(({ event }) => event === "stopping");
-    expect(timeNano / 1e6).toBeLessThan(stopping.timestamp);
-  });
+  it.each([
+    { replicas: 2, when: "before" },
+    { replicas: 1, when: "after" },
+  ])(
+    "announces one of $replicas replicas as gone $when an update stops it",
+    async ({ replicas, when }) => {
+      const app = testProject(cluster, when);
+      const version = (name: string) => ({
+        web: script(`echo ${name}; exec sleep 1000`, {
+          labels: ROUTE,
+          ...on("n1"),
+          deploy: { replicas, update_config: { monitor: "0s" } },
+        }),
+      });
+      app.write(version("one"));
+      await app.ok("up");
+      const filters = encodeURIComponent(`{"event":["die"],"container":["${when}-web"]}`);
+      const events = await reader.open(`GET /events?filters=${filters}`);
+      onTestFinished(() => void events.destroy());
+      app.write(version("two"));
+      const updating = app.ok("up");
+      const [line] = await once(createInterface(events), "line");
+      const { Actor, timeNano } = JSON.parse(line);
+      await updating;
+      const unit = `${Actor.Attributes.name.replace(/-(\d)$/, "@$1")}.service`;
+      const lines = await Readable.from(cluster.api.journal(unit)).toArray();
+      const stopping = lines.find(({ event }) => event === "stopping");
+      expect(timeNano / 1e6 < stopping.timestamp ? "before" : "after").toBe(when);
+    },
+  );
 
   it("holds a request while flotillad restarts, and answers it afterwards", async () => {
     const before = await reader.names();

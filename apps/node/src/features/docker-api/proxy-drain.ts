@@ -2,7 +2,6 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { LocalSupervisor } from "@flotilla/supervisor";
 import type { ProxyDrain } from "../../agent/leaving-units.js";
 import { unitStatus } from "../../agent/unit-status.js";
-import { fileOn } from "../../state/file-on.js";
 import { withContainers } from "../../state/pods.js";
 import { parseUnit } from "../../state/unit-models.js";
 import type { FeatureContext } from "../feature.js";
@@ -16,8 +15,8 @@ const STEP_MS = 100;
 type Parts = Pick<FeatureContext, "view" | "models" | "machineId">;
 
 /**
- * Announces a container as gone before it stops, if the socket has users and the container is being
- * replaced or has other replicas. The stop waits only while such a replica can take a proxy's requests.
+ * Announces a container as gone before it stops, if the socket has users and another replica can
+ * take a proxy's requests. The only replica stays listed, so that it serves until its stop.
  */
 export function proxyDrain(parts: Parts, supervisor: LocalSupervisor): ProxyDrain {
   const { view, machineId: machine } = parts;
@@ -31,8 +30,7 @@ export function proxyDrain(parts: Parts, supervisor: LocalSupervisor): ProxyDrai
     if (unitStatus(supervisor, unit)?.active !== "active") return undefined;
     const own = view.records.attachment.get(`${unit}/${machine}`)?.value;
     const isCovered = (): boolean => hasOtherReplica(view, own && { ...own, unit, machine });
-    const isReplaced = (fileOn(view, unit, machine)?.content ?? content) !== content;
-    if (!isReplaced && !isCovered()) return undefined;
+    if (!isCovered()) return undefined;
     const isReached = isRouted || own?.networks.some(({ name }) => known.networks.includes(name));
     return async () => {
       for (let ms = 0; ms < DRAIN_MS && isReached && isCovered(); ms += STEP_MS)
