@@ -11,6 +11,7 @@ import { canRunIngress } from "./pebble.js";
 import { served } from "./requests.js";
 
 const ROUNDS = 9;
+const PREVIOUS_RELEASE = "4d61a1c0";
 
 /** Returns the CPU time of a process in microseconds. */
 function cpuOf(pid: number): number {
@@ -51,11 +52,11 @@ it.runIf(canRunIngress)(
     const block = `:${plain} {\nbind 127.0.0.1\nreverse_proxy 127.0.0.1:${backend}\n}`;
     writeFileSync(config, `{\nadmin off\nauto_https off\n}\n${block}\n`);
     const peer = start("env", `HOME=${site.root}`, "caddy", "run", "--config", config);
-    const bin = hasRelease && join(await releasedBuild("b23d775c"), "bin");
+    const bin = hasRelease && join(await releasedBuild(PREVIOUS_RELEASE), "bin");
     const proxies = await Promise.all([
       ingress("ingress"),
       ingress("ingress without a log", { settings: { accessLog: false } }),
-      ...(bin ? [ingress("b23d775c", { bin })] : []),
+      ...(bin ? [ingress(PREVIOUS_RELEASE, { bin })] : []),
       { name: "caddy", port: plain, pid: peer.pid },
     ]);
 

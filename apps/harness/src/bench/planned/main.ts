@@ -2,7 +2,7 @@
  * `npm run bench:planned -w @flotilla/harness`, as root: counts the requests that planned operations fail.
  * `SIDE=` and `ONLY=` list sides and operations, with commas. `ROUNDS=` defaults to 3.
  * `RELEASE=` measures an earlier release instead: its commit, or the directory of a built checkout.
- * `KEEP=1` keeps the machines' files, with their journals.
+ * `KEEP=1` keeps the machines' files, with their daemons' logs.
  */
 import { once } from "node:events";
 import { chmodSync, mkdtempSync, realpathSync, rmSync } from "node:fs";
@@ -14,11 +14,11 @@ import { installLaptopTools } from "../docker/distance.js";
 import { findRelease } from "../docker/release.js";
 import type { Cleanup } from "../docker/trial.js";
 import { ROUNDS } from "../table.js";
-import { OPERATIONS } from "./operations.js";
+import { OPERATIONS, type Operation } from "./operations.js";
 import { formatResult, formatTable } from "./report.js";
 import { type Result, runRound } from "./round.js";
 import { SIDES, type Side } from "./sides.js";
-import { siteUnavailable, startSite } from "./site.js";
+import { type Site, siteUnavailable, startSite } from "./site.js";
 
 /** Returns the items that an environment variable names, or all. */
 function select<T extends { readonly name: string }>(variable: string, all: readonly T[]): T[] {
@@ -40,35 +40,43 @@ if (sides.some(({ roundTripMs }) => roundTripMs !== undefined)) installLaptopToo
 const { RELEASE, KEEP } = process.env;
 const release = realpathSync(RELEASE ? await findRelease(RELEASE) : REPOSITORY);
 const results: Result[] = [];
+const cleanups: Cleanup[] = [];
 
-async function measure(side: Side, cleanups: Cleanup[]): Promise<void> {
-  const own = operations.filter(({ name }) => side.operations?.includes(name) ?? true);
-  if (own.length === 0) return;
+function operationsOf(side: Side): Operation[] {
+  return operations.filter(({ name }) => side.operations?.includes(name) ?? true);
+}
+
+function start(side: Side): Promise<Site> {
   const directory = mkdtempSync(join(tmpdir(), "flotilla-planned-"));
   chmodSync(directory, 0o755);
   if (KEEP) console.error(`The files of ${side.name} stay in ${directory}`);
   else cleanups.push(() => rmSync(directory, { recursive: true, force: true, maxRetries: 10 }));
+  return startSite(side, { directory, release, cleanups });
+}
 
-  const site = await startSite(side, { directory, release, cleanups });
+/** The sides take turns, so that a change in the host's load affects all of them. */
+async function measure(): Promise<void> {
+  const sites: Site[] = [];
+  for (const side of sides) {
+    if (operationsOf(side).length > 0) sites.push(await start(side));
+  }
   for (let round = 1; round <= ROUNDS; round++) {
-    for await (const result of runRound(site, own)) {
-      results.push(result);
-      console.error(`Round ${round}, ${formatResult(result)}`);
+    for (const site of sites) {
+      for await (const result of runRound(site, operationsOf(site.side))) {
+        results.push(result);
+        console.error(`Round ${round}, ${formatResult(result)}`);
+      }
     }
   }
 }
 
 const interrupted = Promise.race([once(process, "SIGINT"), once(process, "SIGTERM")]);
-for (const side of sides) {
-  const cleanups: Cleanup[] = [];
-  // After a failure, the other sides still give their figures.
-  const signal = await Promise.race([measure(side, cleanups), interrupted]).catch((error) => {
-    console.error(`${side.name} failed:`, error);
-    process.exitCode = 1;
-  });
-  for (let undo = cleanups.pop(); undo; undo = cleanups.pop()) {
-    await Promise.resolve().then(undo).catch(console.error);
-  }
-  if (signal !== undefined) process.exit(130);
-}
+const signal = await Promise.race([measure(), interrupted]).catch((error: unknown) => {
+  console.error(error);
+  process.exitCode = 1;
+});
 console.log(formatTable(results));
+for (let undo = cleanups.pop(); undo; undo = cleanups.pop()) {
+  await Promise.resolve().then(undo).catch(console.error);
+}
+if (signal !== undefined) process.exit(130);

@@ -5,7 +5,7 @@ import { REGISTRY } from "../docker/registry.js";
 import { HOST_NAME } from "./writes.js";
 
 /** The way from the client to the application. All but `ingress` are a service of the project. */
-export type ProxyKind = "ingress" | "caddy" | "retrying-caddy" | "traefik";
+export type ProxyKind = "ingress" | "caddy" | "traefik";
 
 /** The parts of the project that operations change. */
 export interface Settings {
@@ -40,10 +40,9 @@ export async function createProject(parent: string, proxy: ProxyKind): Promise<P
       throw new Error(`${traefik} is missing\nhint: npm run test:full installs it`);
     }
     copyFileSync(traefik, join(programs, "traefik"));
-  } else if (proxy !== "ingress") {
-    const retries = proxy === "retrying-caddy" ? " {\nlb_try_duration 30s\n}" : "";
+  } else if (proxy === "caddy") {
     copyFileSync("/usr/bin/caddy", join(programs, "caddy"));
-    writeFileSync(join(programs, "Caddyfile"), `:80\nreverse_proxy web:8000${retries}\n`);
+    writeFileSync(join(programs, "Caddyfile"), ":80\nreverse_proxy web:8000\n");
   }
   return { directory, proxy, programs };
 }

@@ -24,7 +24,6 @@ export const SIDES: readonly Side[] = [
   { name: "near", ...CLUSTER },
   { name: "distant", ...CLUSTER, roundTripMs: 60 },
   { name: "docker", ...COMPOSE, proxy: "caddy" },
-  { name: "docker-retries", ...COMPOSE, proxy: "retrying-caddy" },
   { name: "traefik", ...TRAEFIK, engine: "flotilla" },
   { name: "docker-traefik", ...TRAEFIK, engine: "docker" },
 ];
