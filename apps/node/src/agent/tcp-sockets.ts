@@ -29,6 +29,13 @@ export async function hasClients(pid: number): Promise<boolean> {
   return sockets.some(({ port, state }) => OPEN.includes(state) && listening.has(port));
 }
 
+/** Tells whether a connection to one of these ports is open, even if its listener has closed. */
+export async function hasClientsAt(pid: number, ports: readonly number[]): Promise<boolean> {
+  return (await socketsOf(pid)).some(
+    ({ port, state }) => OPEN.includes(state) && ports.includes(port),
+  );
+}
+
 /** Returns the listening ports in ascending order. Those on loopback count only with `withLoopback`. */
 export async function listeningPorts(
   pid: number,

@@ -92,7 +92,7 @@ export interface Feature {
   readonly rolloutGate?: RolloutGate;
   /** Values for the extension points of the features that it needs. */
   readonly contributions?: readonly Contribution[];
-  /** Makes a unit wait, before it stops, until a proxy other than ingress has dropped it. */
+  /** Makes a unit wait, before it stops, until a proxy has dropped it, or until it has drained as a proxy. */
   readonly proxyDrain?: ProxyDrain;
   /** Runs on the leader before each plan, to write records that the plan depends on. */
   beforePlan?(leadership: number): Promise<void>;

@@ -1,4 +1,5 @@
 import { join, resolve } from "node:path";
+import { INGRESS_UNIT } from "@flotilla/client";
 import { NodeError } from "../../errors.js";
 import { findProgram } from "../../find-program.js";
 import { isConfined } from "../../state/confined.js";
@@ -157,6 +158,10 @@ async function openIngress(
     capabilities: [OPTIONS_CAPABILITY, HOLDS_CAPABILITY, ...(proxy ? [INGRESS_CAPABILITY] : [])],
     metrics: metrics && (() => metrics.render()),
     hooks: proxy ? [proxy.hook] : [],
+    proxyDrain(unit) {
+      const isShuttingDown = view.machines.get(machineId)?.value.schedulable === false;
+      return proxy && unit === INGRESS_UNIT && isShuttingDown ? () => proxy.drain() : undefined;
+    },
     resolver: Object.assign(ingressResolver(view, routes, read), { fence }),
     checks: {
       cluster: () => [...ingressFindings(view, routes, Date.now()), ...addressFindings(view)],

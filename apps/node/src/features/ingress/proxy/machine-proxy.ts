@@ -27,6 +27,7 @@ import { narrowedFolders, planBackends } from "./backend-plan.js";
 import { type CaddyTraits, loadConfig, readConfig, traitsOf } from "./caddy-admin.js";
 import { bootstrapConfig, caddyConfig, hasOnlyHttpChallenges, lacksGates } from "./caddy-config.js";
 import { type ProxyPaths, proxyPaths } from "./caddy-unit.js";
+import { drainCaddy } from "./drain-caddy.js";
 import { KeyCache } from "./key-cache.js";
 import { LoginCache, loginIdOf, withCheckedUsers } from "./logins.js";
 import { type Publisher, publishedPortProblem } from "./published-ports.js";
@@ -107,6 +108,8 @@ export class MachineProxy {
   #session: Session | undefined;
   #problem: Problem | undefined;
   #retryAt = 0;
+  /** The ID of a Caddy process that is about to stop, and must not be configured again. */
+  #drainedPid: number | undefined;
 
   constructor(options: MachineProxyOptions) {
     this.#options = options;
@@ -161,6 +164,15 @@ export class MachineProxy {
     return content?.includes("\nLogsDirectory=") === false ? this.#paths.home : this.#paths.logs;
   }
 
+  /** Lets Caddy finish its requests before the machine shuts down. It never rejects. */
+  async drain(): Promise<void> {
+    if (this.#session === undefined) return;
+    this.#drainedPid = this.#session.pid;
+    await drainCaddy(this.#session, this.#paths, this.#closing.signal).catch((error: unknown) => {
+      this.#options.log.warn({ reason: messageOf(error) }, "cannot drain ingress");
+    });
+  }
+
   /** Leaves Caddy and its files as they are. */
   async close(): Promise<void> {
     this.#closing.abort();
@@ -206,7 +218,7 @@ export class MachineProxy {
   async #configure(lease: () => bigint | undefined): Promise<void> {
     const pid = this.#pid;
     if (this.#session?.pid !== pid) this.#session = undefined;
-    if (pid !== 0 && performance.now() >= this.#retryAt) {
+    if (pid !== 0 && pid !== this.#drainedPid && performance.now() >= this.#retryAt) {
       const problem = await this.#load(pid).catch((error: unknown) => ({
         code: "ingress-config-failed" as const,
         message: `cannot configure Caddy: ${messageOf(error).slice(0, 500)}`,
