@@ -47,7 +47,15 @@ export class MachineNetwork {
     const attachments = new LocalAttachments(stateDirectory);
     this.#options = options;
     this.#attachments = attachments;
-    this.#reservations = new Reservations({ view, machineId, attachments });
+    this.#reservations = new Reservations({
+      view,
+      machineId,
+      attachments,
+      observePeer: async () => {
+        await this.#observe({ repair: false });
+        return this.#sync.peer;
+      },
+    });
     this.#sync = new NetworkSync({
       config,
       store,

@@ -15,6 +15,8 @@ type Peer = Records["networkPeer"];
 /** The collaborators of {@link Reservations}. */
 export interface ReservationsOptions extends Pick<RecordTarget, "view" | "machineId"> {
   readonly attachments: LocalAttachments;
+  /** Reads the host's routes now, and returns this machine's description with them. */
+  readonly observePeer: () => Promise<Peer>;
 }
 
 /** Chooses the address and the host ports of each container of this machine. */
@@ -43,7 +45,10 @@ export class Reservations {
 
   async #reserve(request: AttachRequest, subnet: string, peer: Peer): Promise<AttachmentRecord> {
     const networks = recordedNetworks(request.networks);
-    refuseClash(networks, peer);
+    // The user may have removed the route since the machine last looked.
+    const clash =
+      routeClash(networks, peer) && routeClash(networks, await this.#options.observePeer());
+    if (clash) throw clash;
     // As in Docker, a container that is only on the machines' own network needs no published port.
     const isDirect = networks.length > 0 && networks.every(({ own }) => own?.driver);
     const isHidden = isDirect || (isInternal({ networks }) && !request.keepsPorts);
@@ -90,11 +95,12 @@ export class Reservations {
   }
 }
 
-function refuseClash(networks: AttachmentRecord["networks"], peer: Peer): void {
+function routeClash(networks: AttachmentRecord["networks"], peer: Peer): NodeError | undefined {
   for (const { name, own } of networks) {
     const route = own && !own.driver && hiddenRoute(own.subnet, peer);
     if (!route) continue;
     const message = `cannot connect the container: the subnet ${own.subnet} of network ${name} overlaps this machine's route to ${route}`;
-    throw new NodeError("failed", message, { hint: ROUTE_HINT });
+    return new NodeError("failed", message, { hint: ROUTE_HINT });
   }
+  return undefined;
 }
