@@ -3,7 +3,7 @@
 import { layerFiles } from "../data/index.js";
 import { dockerCompose } from "../docker/compose.js";
 import { nameOf } from "../docker/labels.js";
-import { existingContainers, revive } from "../docker/lifecycle.js";
+import { containersOfProjects, existingContainers, revive } from "../docker/lifecycle.js";
 import { exportImages } from "../images/index.js";
 import type { LeavingProject, SavedContainer } from "../journal/records.js";
 import { serviceOf } from "../plan/inventory.js";
@@ -99,4 +99,19 @@ async function composeUp(
     ...services,
   ];
   await dockerCompose(session.docker, options, { ...session.environment, ...environment }, args);
+  await finishRenames(session, project);
+}
+
+/**
+ * Compose creates a replacement as `OLD-ID_NAME`, and renames it last. After an interruption, it keeps
+ * that container under the temporary name, by which other containers would not find it.
+ */
+async function finishRenames({ docker }: Session, project: LeavingProject): Promise<void> {
+  const containers = await containersOfProjects(docker, [project]);
+  const taken = containers.map(nameOf);
+  for (const container of containers) {
+    const name = nameOf(container).replace(/^[0-9a-f]{12}_/, "");
+    if (taken.includes(name)) continue;
+    await docker.call("POST", `/containers/${container.Id}/rename`, { query: { name } });
+  }
 }
