@@ -47,7 +47,7 @@ export class Reactions {
   /** Handles a state change. `expected` is true if the unit's job caused it. */
   notify(change: UnitChange, expected: boolean): void {
     if (this.#stopped) return;
-    if (!change.willRestart) this.#startFollowers(change);
+    if (!change.willRestart && !change.isRestored) this.#startFollowers(change);
     if (!expected) this.#stopWith(change);
     if (!expected && isDown(change.before) && !isDown(change.after)) this.#startNeeded(change.name);
     if (!expected && change.after === "reloading") this.#reloadFollowers(change.name);

@@ -171,4 +171,6 @@ export interface UnitChange extends CoarseChange {
   readonly reloadResult: ServiceResult;
   /** The start was refused by the start limit. */
   readonly startLimitHit?: boolean;
+  /** The state is the outcome of an earlier run, so it starts no handler again. */
+  readonly isRestored?: boolean;
 }

@@ -189,6 +189,21 @@ describe("while they run", () => {
     expect(active(harness)).toEqual(["help", "next"]);
   });
 
+  it("OnFailure= does not fire again for a restored failure", async () => {
+    const harness = await withUnits({
+      earlier: ["OnFailure=repeated.service", FALSE],
+      bad: ["OnFailure=help.service", FALSE],
+      repeated: [""],
+      help: ["After=repeated.service"],
+    });
+    harness.supervisor.control("earlier.service")!.restoreExit({ code: 1, failed: true });
+    await harness.reached("earlier.service", ({ sub }) => sub === "failed");
+
+    await harness.supervisor.start("bad.service");
+    await harness.reached("help.service", ({ sub }) => sub === "running");
+    expect(active(harness)).toEqual(["help"]);
+  });
+
   it("Upholds= starts again whatever ends", async () => {
     const harness = await withUnits({ a: ["Upholds=b.service"], b: [""] });
     await harness.supervisor.start("a.service");

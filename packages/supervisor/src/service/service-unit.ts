@@ -334,11 +334,11 @@ export class ServiceUnit implements ManagedUnit {
     if (!this.#isForeign) this.#options.onSavedState(saved);
     for (const action of actions) {
       if (this.#disposed) return;
-      await this.#perform(action);
+      await this.#perform(action, event);
     }
   }
 
-  async #perform(action: ServiceAction): Promise<void> {
+  async #perform(action: ServiceAction, cause: ServiceEvent): Promise<void> {
     switch (action.type) {
       case "spawn":
         this.#begin(action.section);
@@ -394,7 +394,7 @@ export class ServiceUnit implements ManagedUnit {
         if (isDown(action.snapshot.active) && !isDown(this.#snapshot.active)) {
           await this.#options.triggering.willRest(this.name);
         }
-        this.#changed(action.snapshot, action.stateChanged);
+        this.#changed(action.snapshot, action.stateChanged, cause);
         break;
     }
   }
@@ -469,7 +469,7 @@ export class ServiceUnit implements ManagedUnit {
     return this.#machine.snapshot().sub === "stop-sigterm" ? this.#stopTimeoutMs : undefined;
   }
 
-  #changed(snapshot: ServiceSnapshot, stateChanged: boolean): void {
+  #changed(snapshot: ServiceSnapshot, stateChanged: boolean, cause: ServiceEvent): void {
     const before = this.#snapshot.active;
     this.#snapshot = snapshot;
     if (!stateChanged) return;
@@ -484,6 +484,7 @@ export class ServiceUnit implements ManagedUnit {
       willRestart: snapshot.willRestart,
       reloadResult: snapshot.reloadResult,
       startLimitHit: snapshot.startLimitHit,
+      isRestored: cause.type === "restore-exit",
     });
   }
 
