@@ -42,6 +42,7 @@ export async function updateContainers(session: Session, project: LeavingProject
   // Another project may have moved a shared tag.
   project.images = await exportImages(session, name, project.images);
   await composeUp(session, recreation, ["--no-start"], Object.keys(recreation.replicas));
+  await finishRenames(session, project);
 }
 
 /** Starts a project in Docker. Only Compose's own start gives new containers their inline configs and secrets. */
@@ -99,7 +100,6 @@ async function composeUp(
     ...services,
   ];
   await dockerCompose(session.docker, options, { ...session.environment, ...environment }, args);
-  await finishRenames(session, project);
 }
 
 /**
