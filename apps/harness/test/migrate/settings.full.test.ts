@@ -55,13 +55,11 @@ it.runIf(canRunLightServer)(
     await expectKept("flotilla compose");
     // As in Docker, up starts an exited container unless another waits for its completion.
     const plan = await server.sh("cd app; flotilla compose up --dry-run -o json 2>/dev/null");
-    expect
-      .soft(JSON.parse(plan))
-      .toMatchObject({
-        project: "shop",
-        containers: [{ unit: "shop-routes@1.service", action: "start" }],
-        images: [],
-      });
+    expect.soft(JSON.parse(plan)).toMatchObject({
+      project: "shop",
+      containers: [{ unit: "shop-routes@1.service", action: "start" }],
+      images: [],
+    });
 
     await server.sh(migrate("to-docker"));
     await expectKept("docker compose -p shop");

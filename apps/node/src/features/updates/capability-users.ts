@@ -28,6 +28,7 @@ const WITHOUT_USERS = [
   "build-options",
   "context-cache",
   "docker-engine",
+  "docker-writers",
   "freezer",
   "host-config",
   "images",
@@ -38,6 +39,7 @@ const WITHOUT_USERS = [
   "selection",
   "sources",
   "updates",
+  "volume-imports",
   // An earlier release reads the settings in the project's record, and mounts the uploads.
   "declarations",
   "local-paths",

@@ -45,7 +45,11 @@ export class DockerClient {
   }
 
   /** Returns the response, which the caller must read. Rejects for a status of 400 or above. */
-  async stream(method: string, path: string, options: DockerRequest = {}): Promise<IncomingMessage> {
+  async stream(
+    method: string,
+    path: string,
+    options: DockerRequest = {},
+  ): Promise<IncomingMessage> {
     const response = await this.#send(method, path, options).catch((cause: unknown) => {
       throw new CliError(`cannot reach Docker at ${this.socket}: ${messageOf(cause)}`, {
         code: "docker-unreachable",
