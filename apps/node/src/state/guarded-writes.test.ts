@@ -41,7 +41,9 @@ it.each([0, 1, 30, 31, 900, 901])(
 
 it("stays within the server's request limits", async () => {
   const all = writes(2_000);
-  await using client = connect({ endpoints: store.clientUrls, timeoutMs: 60_000 });
+  // The server shares this thread, so it answers no ping during a large transaction.
+  const patience = { timeoutMs: 60_000, pingTimeoutMs: 60_000 };
+  await using client = connect({ endpoints: store.clientUrls, ...patience });
   const parts = transactions(all, REQUEST_BYTES);
   expect(parts.length).toBeLessThan(10);
   for (const part of parts) await client.txn({ compare: [], success: nested(part) });
