@@ -1,15 +1,17 @@
 // A daemon to be killed by test/daemon.integration.test.ts: starts units and says where they are.
-const options = JSON.parse(process.argv[2]);
-const { createRuntime } = await import(options.module);
+const { module, script, container, limits, rootDirectory, note, hold, ...options } = JSON.parse(
+  process.argv[2],
+);
+const { createRuntime } = await import(module);
 const runtime = await createRuntime(options);
 const sandbox = await runtime.create({
   id: "victim.service",
   notify: true,
-  ...options.limits,
-  ...(options.rootDirectory ? { rootDirectory: options.rootDirectory } : {}),
+  ...limits,
+  ...(rootDirectory ? { rootDirectory } : {}),
 });
-if (options.note) runtime.note("n", options.note);
-if (options.hold) runtime.hold(options.hold);
+if (note) runtime.note("n", note);
+if (hold) runtime.hold(hold);
 let output = "";
 sandbox.onOutput = ({ data }) => {
   output += Buffer.from(data).toString();
@@ -23,8 +25,8 @@ sandbox.onOutput = ({ data }) => {
 };
 await sandbox.exec({
   path: "/bin/sh",
-  argv: ["sh", "-c", options.script],
+  argv: ["sh", "-c", script],
   environment: { NOTIFY_SOCKET: sandbox.notifySocket },
   tag: "main",
-  ...(options.container ? { container: options.container } : {}),
+  ...(container ? { container } : {}),
 });
