@@ -83,7 +83,6 @@ export {
   STALE_HEADER,
   type TlsOptions,
 } from "./connection.js";
-export { containerStatus, statesOfUnit } from "./container-status.js";
 export * from "./containers.js";
 export * from "./deployments.js";
 export { DockerSocketClient } from "./docker-socket.js";
@@ -113,6 +112,21 @@ export * from "./projects.js";
 export { isActiveRollout } from "./rollouts.js";
 export * from "./scaling.js";
 export * from "./secrets.js";
+export {
+  composeNameOf,
+  containerName,
+  isServiceContainer,
+  type PlacedUnit,
+  type UnitLookup,
+  withComposeNames,
+} from "./status/container-name.js";
+export { containerStatus, statesOfUnit } from "./status/container-status.js";
+export type { ContainerProblem, ContainerVerdict } from "./status/container-verdict.js";
+export {
+  judgeServices,
+  type ServiceCondition,
+  type ServiceVerdict,
+} from "./status/service-verdict.js";
 export * from "./stores.js";
 export * from "./trust.js";
 export * from "./updates.js";

@@ -240,7 +240,7 @@ describe.runIf(canRunNetworkCluster).concurrent("bind mounts", { timeout: 600_00
     expect(text).toContain("site keeps /var/site in an anonymous volume");
     expect(text).toMatch(/site keeps \/var\/site, \/blog .*x-flotilla\.sticky/);
     expect(text).not.toContain("kept keeps");
-    expect((await cluster.flotilla("doctor")).stdout).toMatch(/anon-site@1.*x-flotilla\.sticky/s);
+    expect((await cluster.flotilla("doctor")).stdout).toMatch(/anon-site-1.*x-flotilla\.sticky/s);
     await app.ok("down");
   });
 

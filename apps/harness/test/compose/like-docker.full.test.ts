@@ -56,7 +56,7 @@ describe.runIf(canRunNetworkCluster)("a Compose service, as in Docker,", () => {
     expect(await app.sh("app", "touch /media/share/a; stat -c %u /media/share")).toBe("1000");
     expect(app.output).toMatch(/app-1: warning: .*without a user namespace.*userns_mode: host/);
     const doctor = async () => (await machine.flotilla("doctor")).stdout;
-    expect(await doctor()).toMatch(/nas-app@1.*without a user namespace/s);
+    expect(await doctor()).toMatch(/nas-app-1.*without a user namespace/s);
     await machine.restartDaemon();
     await waitFor("the adopted warning", async () =>
       /without a user namespace/.test(await doctor()),

@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { waitFor } from "../../src/index.js";
 import {
   BUSYBOX,
   canRunNetworkCluster,
@@ -21,6 +22,40 @@ describe.runIf(canRunNetworkCluster).concurrent("the everyday verbs of flotilla 
     await cluster.buildBusybox();
   });
   afterAll(() => cluster?.[Symbol.asyncDispose]());
+
+  it("a dead service is an error, and so is a crash loop between its crashes", async () => {
+    const crash = { image: BUSYBOX, command: "sh -c 'sleep 3; echo FATAL; exit 1'" };
+    const services = {
+      dead: crash,
+      looping: { ...crash, restart: "unless-stopped" },
+      done: { image: BUSYBOX, command: "true" },
+    };
+    const { ok, run } = shellProject(cluster, "home", { services });
+    async function errors() {
+      const { findings } = await cluster.api.doctor();
+      const own = findings.filter(({ where }) => where.startsWith("home-"));
+      return own.map(({ severity, subject, code }) => `${severity} ${subject} ${code}`);
+    }
+    async function runsAfterTwoCrashes() {
+      const [state] = (await cluster.api.unit("home-looping@1.service")).states;
+      return state.restarts >= 2 && state.active === "active";
+    }
+
+    await run("flotilla compose up -d");
+    await waitFor("the third run", runsAfterTwoCrashes);
+    expect(await errors()).toEqual([
+      "error home-dead-1 unit-failed",
+      "error home-looping-1 unit-restarting",
+    ]);
+    expect(await ok("flotilla compose ps")).toMatch(/restarting \(has crashed \d+ times in a row/);
+    expect(await run("flotilla doctor")).toMatchObject({
+      code: 1,
+      stdout: expect.stringContaining("error: home-dead-1: exited with code 1 on n1\n"),
+    });
+
+    await ok("flotilla compose stop");
+    expect(await errors()).toEqual([]);
+  });
 
   describe.each(CALLERS)("for $caller", ({ prefix, isLimited }) => {
     it("run has the service's volumes, secrets and networks, and its own input and status", async () => {

@@ -99,8 +99,8 @@ describe.runIf(canRunNetworkCluster)("doctor names the cause", { timeout: 400_00
     await start("web.container", file("httpd -f -p 8080") + keys);
     await doctorNames(n1.api, "unit-waiting");
     await doctorClears(n1.api, "ingress-proxy-down");
-    expect((await n1.ok("doctor")).split("\n").slice(0, 4)).toEqual([
-      "warning: web.service: has not started: it waits for db.service to start",
+    expect((await n1.flotilla("doctor")).stdout.split("\n").slice(0, 4)).toEqual([
+      "error: web.service: has not started: it waits for db.service to start",
       "  hint: db.service is not started: flotilla start db.service",
       "    warning: web.service: shop.test has no healthy backend",
       "      hint: see flotilla status web.service",

@@ -17,6 +17,7 @@ import type { UnitModels } from "../state/unit-models.js";
 import { Agent } from "./agent.js";
 import { completionOf, isDone } from "./completion.js";
 import { ContainerTimes } from "./container-times.js";
+import { CrashStreaks } from "./crash-streaks.js";
 import type { CreationLog, Lifetime } from "./creation-log.js";
 import { endpointOf } from "./endpoint.js";
 import { gaveUp } from "./gave-up.js";
@@ -107,6 +108,7 @@ export class MachineUnits {
   readonly #sidekicks: Sidekicks;
   readonly #agent: Agent;
   readonly #times: ContainerTimes;
+  readonly #crashes = new CrashStreaks((name) => this.#publishedState(name));
   readonly #publisher: StatePublisher;
   readonly #registrar: ServiceRegistrar;
 
@@ -160,6 +162,7 @@ export class MachineUnits {
       now: Date.now,
     });
     supervisor.onChange((status) => this.#observeContainer(status));
+    supervisor.onChange((status) => this.#observeCrashes(status));
     this.#publisher = this.#createPublisher();
     if (host.warnings) host.warnings.onChange = (name) => this.#publisher.changed(name);
     const endpoints = new MachineEndpoints({ store, presence, log });
@@ -427,6 +430,7 @@ export class MachineUnits {
       gaveUp: (status) => this.#needsRetry(status),
       isUnprepared: (status) => failures.isUnprepared(status),
       containerOf: (status) => this.#observeContainer(status),
+      crashesOf: (status) => this.#observeCrashes(status),
       isDone: (status, loaded) => isDone(status, loaded, this.#files.wanted(status.name)?.model),
       runOf: (name, launch) => this.#runs.recordOf(name, launch),
       completionOf: (status, loaded) =>
@@ -435,6 +439,7 @@ export class MachineUnits {
       onUnloaded: (name) => {
         failures.forget(name);
         this.#times.forget(name);
+        this.#crashes.forget(name);
         if (!view.units.has(name)) this.#supervision.creations.noteRemoval(name);
       },
       onClaimed: () => {
@@ -554,6 +559,11 @@ export class MachineUnits {
     if (status === undefined) return undefined;
     const hash = this.#agent.loadedUnit(status.name)?.hash;
     return hash ? this.#times.observe(status, hash) : undefined;
+  }
+
+  #observeCrashes(status: UnitStatus): StateRecord["crashes"] {
+    const hash = this.#agent.loadedUnit(status.name)?.hash;
+    return hash ? this.#crashes.observe(status, hash) : undefined;
   }
 
   async #closeRuns(): Promise<void> {

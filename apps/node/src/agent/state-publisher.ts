@@ -50,6 +50,8 @@ export interface StatePublisherOptions {
   readonly runOf?: (name: string, launch: string | undefined) => StateRecord["run"];
   /** Returns the times and the last exit of a container. */
   readonly containerOf?: (status: UnitStatus) => StateRecord["container"];
+  /** Returns the unit's consecutive crashes. */
+  readonly crashesOf?: (status: UnitStatus) => StateRecord["crashes"];
   /** Returns the completion to write together with a final state. */
   readonly completionOf: (status: UnitStatus, loaded: LoadedUnit) => Completion | undefined;
   /** Returns a comparison that succeeds while the unit's placement matches this machine's view. */
@@ -265,6 +267,7 @@ export class StatePublisher implements AsyncDisposable {
     const health = healthOf(name);
     const run = this.#options.runOf?.(name, loaded.launch);
     const container = this.#options.containerOf?.(status);
+    const crashes = this.#options.crashesOf?.(status);
     const failingStreak = container && health && this.#options.failingStreakOf?.(name);
     const progress = this.#options.progressOf?.(name);
     const hookFailure = status.hookFailure?.slice(0, PROGRESS_LENGTH_MAX);
@@ -281,6 +284,7 @@ export class StatePublisher implements AsyncDisposable {
       ...(isDone(status, loaded) ? { done: true } : {}),
       ...(run && { run }),
       ...(container && { container }),
+      ...(crashes && { crashes }),
       ...(progress && { progress }),
       ...(hookFailure && { hookFailure }),
       ...(warnings.length > 0 && { warnings }),

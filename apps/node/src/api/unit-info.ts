@@ -2,12 +2,14 @@ import type { DesiredState, UnitInfo, UnitStateInfo } from "@flotilla/client";
 import type { UnplacedReasons } from "../engine/placement/unplaced-reasons.js";
 import { arrivalOf } from "../state/arrivals.js";
 import type { ClusterView } from "../state/cluster-view.js";
-import { hashOfLaunch, launchOf } from "../state/launch.js";
+import { hashOfLaunch, launchOf, timedRunOf } from "../state/launch.js";
 import { mayRunOn } from "../state/may-run-on.js";
+import { recentCrashesOf } from "../state/recent-crashes.js";
 import { isBeingReplaced } from "../state/replacements.js";
 import { holdsNothing, isCompletedJob, runOf, type UnitRun } from "../state/run.js";
 import { delaysDrain } from "../state/running-jobs.js";
 import type { UnitModels } from "../state/unit-models.js";
+import { blockerOf } from "./awaited-units.js";
 
 /** Builds the API's unit information from the view. */
 export class UnitReader {
@@ -35,6 +37,9 @@ export class UnitReader {
     const global = model?.fleet.global ?? false;
     const run = runOf(this.#view, name);
     const arrival = arrivalOf(name, this.#view, this.#models);
+    const isOneShot = model?.service?.type === "oneshot" && !model.service.remainAfterExit;
+    const isJob = isOneShot || timedRunOf(this.#view, name) !== undefined;
+    const blockedBy = run.type === "waiting" && blockerOf(name, this.#view, this.#models);
     return {
       name,
       hash: unit.hash,
@@ -50,6 +55,8 @@ export class UnitReader {
         arrival: { from: arrival.from, isAwaited: Date.now() < arrival.awaitedUntil },
       }),
       ...(isBeingReplaced(this.#view, name) && { replacing: true }),
+      ...(isJob && { job: true }),
+      ...(blockedBy && { blockedBy }),
       ...(delaysDrain(name, this.#view, this.#models) && { delaysDrain: true }),
       run,
       ...(isCompletedJob(run) && { finished: true, finishedAt: run.at }),
@@ -78,6 +85,7 @@ export class UnitReader {
         hookFailure: _hookFailure,
         failingStreak: _failingStreak,
         awaitsPorts: _awaitsPorts,
+        crashes: _crashes,
         done: _done,
         ended: _ended,
         run: _run,
@@ -85,7 +93,15 @@ export class UnitReader {
         ...state
       } = value;
       const run = isGlobal && runOf(this.#view, name, machine);
-      return { name, machine, ...state, ...(launched && { launched }), ...(run && { run }) };
+      const recentCrashes = recentCrashesOf(this.#view, name, value, Date.now());
+      return {
+        name,
+        machine,
+        ...state,
+        ...(launched && { launched }),
+        ...(run && { run }),
+        ...(recentCrashes && { recentCrashes }),
+      };
     });
   }
 

@@ -39,6 +39,8 @@ export interface Alert {
   readonly severity: Finding["severity"];
   readonly code: string;
   readonly where: string;
+  /** The name to show in place of `where`, such as that of a Compose container. */
+  readonly subject?: string;
   readonly what: string;
   readonly hint: string;
   /** When it was first seen, in milliseconds since the epoch. */

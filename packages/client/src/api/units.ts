@@ -41,6 +41,13 @@ export interface UnitInfo {
   };
   /** Present while it is updated, restarted or moved, until it is healthy again or has failed. Absent on older nodes. */
   readonly replacing?: boolean;
+  /** Present if it is meant to exit: a batch job, or a run of a timer's job. Absent on older nodes. */
+  readonly job?: boolean;
+  /**
+   * A dependency that it waits for in vain, because that is stopped or has failed: a unit, or a service of
+   * its project. Absent on older nodes.
+   */
+  readonly blockedBy?: string;
   /** Present if it is a running job, whose end the drain of its machine waits for. Absent on older nodes. */
   readonly delaysDrain?: boolean;
   /** Whether the unit runs, and why not. Absent on older nodes. */
@@ -111,6 +118,11 @@ export interface UnitStateInfo {
    * traffic.
    */
   readonly health?: "starting" | "healthy" | "unready" | "unhealthy";
+  /**
+   * The number of its consecutive crashes, until it has stayed up long enough to count as working again.
+   * Absent on older nodes.
+   */
+  readonly recentCrashes?: number;
   /** The result of a start job that did not succeed, such as `dependency` or `canceled`. */
   readonly notStarted?: string;
   /** The container has a process, but its program has not started yet. */

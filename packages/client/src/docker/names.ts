@@ -1,20 +1,19 @@
 import { createHash } from "node:crypto";
-import { importContainerName } from "@flotilla/internal/compose";
 import {
   type ContainerStatus,
+  containerName,
   containerStatus,
+  isServiceContainer,
   oneOffOf,
+  type PlacedUnit,
   statesOfUnit,
   type UnitInfo,
   type UnitStateInfo,
 } from "../index.js";
+import { givenName, stemOf } from "../status/container-name.js";
 import { hasEnded } from "./state.js";
 
-/** A unit, and its state on one machine. */
-export interface PlacedUnit {
-  readonly unit: UnitInfo;
-  readonly state: UnitStateInfo | undefined;
-}
+export type { PlacedUnit };
 
 /** A container with the name and the ID that Docker's commands use. */
 export interface DockerContainer extends PlacedUnit {
@@ -30,26 +29,16 @@ export interface DockerContainer extends PlacedUnit {
   readonly isTemporary: boolean;
 }
 
-const stemOf = ({ name }: UnitInfo): string => name.replace(/\.service$/, "").replace("@", "-");
-
-function givenName(unit: UnitInfo): string | undefined {
-  const facts = oneOffOf(unit);
-  if (facts?.command === "docker") return facts.name;
-  // Older nodes do not send the field.
-  return unit.containerName ?? importContainerName(unit.description);
-}
-
 /**
- * Returns a container's name. Those of a global service end in their machine's ID.
+ * Returns a container's name. It is the same as `containerName` of the main entry point.
  *
  * @example
  * ```ts
  * dockerName({ unit, state }); // "shop-web-1"
  * ```
  */
-export function dockerName({ unit, state }: PlacedUnit): string {
-  const name = givenName(unit) ?? stemOf(unit);
-  return unit.global && state ? `${name}-${state.machine.slice(0, 8)}` : name;
+export function dockerName(container: PlacedUnit): string {
+  return containerName(container);
 }
 
 /**
@@ -93,7 +82,7 @@ export function dockerContainers(
   states: readonly UnitStateInfo[],
 ): DockerContainer[] {
   const facts = oneOffOf(unit);
-  if (facts === undefined && !isReplica(unit)) return [];
+  if (facts === undefined && !isServiceContainer(unit)) return [];
   const { service = "", project } = unit.compose ?? (facts?.command === "compose" ? facts : {});
   return statesOfUnit(unit, states).map((state) => ({
     service,
@@ -106,12 +95,6 @@ export function dockerContainers(
     status: containerStatus(unit, state),
     isTemporary: facts?.command === "docker" && facts.isTemporary,
   }));
-}
-
-/** A service's other units are its template, its pod and its timer. */
-function isReplica({ name, compose }: UnitInfo): boolean {
-  if (compose === undefined || name.includes("@.") || name.endsWith(".timer")) return false;
-  return !name.startsWith(`${compose.project}-${compose.service}-pod@`);
 }
 
 /**

@@ -103,8 +103,8 @@ it("tells of a dead member once, and of units that fail or wait", () => {
     },
   );
   expect(findings.map(({ where, what }) => `${where}: ${what}`)).toEqual([
-    "n3: this store member does not answer; one more failure stops the store",
     "a.service: is waiting for a machine: there are no machines",
+    "n3: this store member does not answer; one more failure stops the store",
     "b.service: failed on n2",
     "c.service: failed on n1 and is restarting (0 restarts so far)",
     "d.service: could not be started on n1",

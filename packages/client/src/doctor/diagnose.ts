@@ -3,9 +3,12 @@ import type { ClusterInfo } from "../api/cluster.js";
 import type { Finding } from "../api/doctor.js";
 import type { MachineReport, Reports } from "../api/reports.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
+import { judgeServices } from "../status/service-verdict.js";
 import { linkCauses } from "./causes.js";
 import { clockFindings } from "./clocks.js";
+import { inComposeTerms } from "./compose-terms.js";
 import { diskFindings, machineFindings, silentMachine, versionFindings } from "./machines.js";
+import { withSeverities } from "./services.js";
 import { downMembers, storeFindings } from "./store.js";
 import { unitFindings } from "./units.js";
 
@@ -36,7 +39,7 @@ export function diagnose(input: DiagnosisInput): Finding[] {
     ),
   );
   const placeable = units.filter(({ name }) => !waitsForData.has(name));
-  return linkCauses([
+  const all = [
     ...storeFindings(cluster, down, findings),
     ...silent.map(silentMachine),
     // A store member that is down has a more specific finding.
@@ -51,5 +54,7 @@ export function diagnose(input: DiagnosisInput): Finding[] {
     ...reports.flatMap((report) => machineFindings(report, { cluster, downUrls, now })),
     ...versionFindings(reports),
     ...unitFindings(placeable, states, reports),
-  ]);
+  ];
+  const judged = withSeverities(all, judgeServices(units, states));
+  return linkCauses(inComposeTerms(judged, units));
 }

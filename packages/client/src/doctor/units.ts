@@ -1,10 +1,14 @@
 import type { KnownFinding } from "../api/doctor.js";
 import type { MachineReport } from "../api/reports.js";
 import type { UnitInfo, UnitStateInfo } from "../api/units.js";
+import { judgeContainer } from "../status/container-verdict.js";
 import { counted } from "./counted.js";
 import { isDiskFull } from "./machines.js";
 
-/** Finds units that have no machine, have failed or are unhealthy. */
+/**
+ * Finds units that have no machine, have failed or are unhealthy. They are warnings here: the verdicts on
+ * their services decide which are errors.
+ */
 export function unitFindings(
   units: readonly UnitInfo[],
   states: readonly UnitStateInfo[],
@@ -24,18 +28,23 @@ export function unitFindings(
       hint: `flotilla explain ${where}`,
     });
   }
-  const global = new Set(units.flatMap((unit) => (unit.global ? unit.name : [])));
+
+  const unitsByName = new Map(units.map((unit) => [unit.name, unit]));
   const full = new Set(reports.filter(isDiskFull).map(({ name }) => name));
   for (const state of states) {
+    const unit = unitsByName.get(state.name);
     const machine = names.get(state.machine) ?? state.machine.slice(0, 8);
     const problem = problemOf(state, machine);
-    if (problem === undefined) continue;
+    // A run that is being replaced may fail as it stops, which says nothing about the next.
+    if (problem === undefined || unit?.replacing) continue;
+
     findings.push({
       severity,
       where: state.name,
       ...problem,
       hint: `flotilla status ${state.name}`,
-      ...(global.has(state.name) && { key: state.machine.slice(0, 8) }),
+      ...(unit && composeTexts(unit, state, machine)),
+      ...(unit?.global && { key: state.machine.slice(0, 8) }),
       causedBy: [
         {
           codes: [
@@ -52,7 +61,7 @@ export function unitFindings(
 }
 
 function problemOf(
-  { active, sub, restarts, notStarted, health }: UnitStateInfo,
+  { active, sub, restarts, recentCrashes, notStarted, health }: UnitStateInfo,
   machine: string,
 ): Pick<KnownFinding, "code" | "what"> | undefined {
   if (sub === "auto-restart") {
@@ -63,8 +72,26 @@ function problemOf(
   if (active === "inactive" && notStarted !== undefined) {
     return { code: "unit-not-started", what: `could not be started on ${machine}` };
   }
+  if (recentCrashes !== undefined) {
+    const times = recentCrashes === 1 ? "once" : `${recentCrashes} times in a row`;
+    const what = `failed ${times} on ${machine}, and has only just started again`;
+    return { code: "unit-restarting", what };
+  }
   if (active === "active" && health === "unhealthy") {
     return { code: "unit-unhealthy", what: `is unhealthy on ${machine}` };
   }
   return undefined;
+}
+
+/** Returns the reason that `compose ps` and the dashboard give, and Compose's way to the log. */
+function composeTexts(
+  unit: UnitInfo,
+  state: UnitStateInfo,
+  machine: string,
+): Partial<Pick<KnownFinding, "what" | "hint">> {
+  if (unit.compose === undefined) return {};
+  const { project, service } = unit.compose;
+  const { reason } = judgeContainer({ unit, state }, undefined);
+  const hint = `flotilla compose -p ${project} logs --tail 20 ${service}`;
+  return reason === undefined ? { hint } : { what: `${reason} on ${machine}`, hint };
 }

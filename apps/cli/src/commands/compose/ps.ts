@@ -1,4 +1,11 @@
-import type { NetworkPorts, UnitDetail, UnitInfo } from "@flotilla/client";
+import {
+  type ContainerVerdict,
+  judgeServices,
+  type NetworkPorts,
+  type UnitDetail,
+  type UnitInfo,
+  withComposeNames,
+} from "@flotilla/client";
 import { dockerId, dockerName } from "@flotilla/client/docker";
 import { CliError } from "../../errors.js";
 import { machineNames } from "../../output/machine-names.js";
@@ -16,6 +23,7 @@ import {
 } from "./containers.js";
 import { mayHaveIngress, portsText, readPorts } from "./endpoints.js";
 import { type Invocation, isAsDocker } from "./invocation.js";
+import type { Snapshot } from "./up/cluster-poller.js";
 
 /** Options of `flotilla compose ps`. */
 export interface PsOptions {
@@ -29,6 +37,8 @@ export interface PsOptions {
 
 interface Described extends Container {
   readonly machine: string | undefined;
+  /** Absent for a one-off container. */
+  readonly verdict: ContainerVerdict | undefined;
   readonly reason: string | undefined;
   readonly image: string;
   readonly command: readonly string[];
@@ -87,7 +97,12 @@ export async function ps(
     (one) => states.length === 0 || states.includes(stateOf(one, codes.get(one.unit))),
   );
   const [containers, machineName] = await Promise.all([
-    describe(invocation, wanted, format !== "table" || output.wide || output.isData),
+    describe(
+      invocation,
+      targets.snapshot,
+      wanted,
+      format !== "table" || output.wide || output.isData,
+    ),
     machineNames(context),
   ]);
   const machineText = ({ machine }: Described): string => (machine ? machineName(machine) : "-");
@@ -120,8 +135,14 @@ export async function ps(
   });
 }
 
-function statusText({ status, reason }: Described, code: number | undefined): string {
-  const detail = reason ?? (status === "failed" ? code : undefined);
+/** Returns the status over time. Docker's formats have that of the moment. */
+function judgedStatus({ verdict, status }: Described): Container["status"] {
+  return verdict?.status ?? status;
+}
+
+function statusText(container: Described, code: number | undefined): string {
+  const status = judgedStatus(container);
+  const detail = container.reason ?? (status === "failed" ? code : undefined);
   return detail === undefined ? status : `${status} (${detail})`;
 }
 
@@ -137,6 +158,7 @@ export function wantedStates({ status = [], filter }: PsOptions): string[] {
 /** Without `isDetailed`, `command` and `labels` may be empty. */
 async function describe(
   { context: { api } }: Invocation,
+  { units, states }: Snapshot,
   containers: readonly Container[],
   isDetailed: boolean,
 ): Promise<Described[]> {
@@ -157,15 +179,24 @@ async function describe(
   const needsModel =
     isDetailed || isOfOlderNode || found.some((one) => mayHaveIngress(one?.content ?? ""));
   const reader = needsModel ? await import("./unit-details.js") : undefined;
+
+  const unitsByName = new Map(units.map((unit) => [unit.name, unit]));
+  const judged = judgeServices(units, states).flatMap((service) => service.containers);
+  const verdicts = new Map(judged.map((verdict) => [verdict.state ?? verdict.unit, verdict]));
+
   return containers.map((container, index) => {
     const { unit, state } = container;
     const { content = "", awaits } = found[index] ?? {};
     const model = reader?.containerOf(unit.name, content);
     const ports = portsOf(unit.pod ?? unit.name, state?.machine);
+    const verdict = verdicts.get(state ?? unit);
+    const crashes = verdict?.problem === "crashing" ? verdict.reason : undefined;
+    const reason = crashes ?? state?.progress ?? unit.unplaced ?? awaits;
     return {
       ...container,
+      verdict,
       machine: state?.machine ?? unit.target,
-      reason: state?.progress ?? unit.unplaced ?? awaits,
+      reason: reason && withComposeNames(reason, (name) => unitsByName.get(name)),
       image: unit.image ?? model?.image ?? "",
       command: [...(model?.entrypoint ?? []), ...(model?.command ?? [])],
       labels: model?.labels ?? {},
@@ -176,14 +207,14 @@ async function describe(
 }
 
 function asData(one: Described): object {
-  const { name, service, unit, machine, status, reason, state, image, endpoints, labels } = one;
+  const { name, service, unit, machine, reason, state, image, endpoints, labels } = one;
   const restarts = state?.restarts ?? 0;
   return {
     name,
     service,
     unit: unit.name,
     machine,
-    status,
+    status: judgedStatus(one),
     reason,
     restarts,
     image,

@@ -4,10 +4,7 @@ import { startStore } from "@flotilla/kv";
 import { connect } from "@flotilla/kv/client";
 import { expect, it, onTestFinished } from "vitest";
 import { compactionFindings, ifStoreAnswers } from "../../features/operations/findings.js";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { launchOf } from "../../state/launch.js";
 import { runChecks } from "./checks.js";
-import { retriedUnitFindings } from "./state-findings.js";
 
 it("reports a check that throws or hangs, and keeps the findings of the others", async () => {
   const cancel = new AbortController();
@@ -48,25 +45,4 @@ it("gives up on a store that accepts connections but never answers", async () =>
   const { signal } = new AbortController();
   expect(await ifStoreAnswers(signal, check, 20)).toEqual([]);
   await expect(ifStoreAnswers(signal, () => Promise.reject(new Error("bug")))).rejects.toThrow();
-});
-
-it("reports a unit that has failed and is starting again, until it is healthy", () => {
-  const name = "web.service";
-  const record = <T>(value: T) => ({ value, createRevision: 1, modRevision: 1 });
-  const findings = (health: string, launch?: string) => {
-    const view = {
-      units: new Map([[name, record({ hash: "h" })]]),
-      desired: new Map([[name, record({ state: "launched" })]]),
-      states: new Map([[name, new Map([["m1", record({ active: "active", health })]])]]),
-    } as unknown as ClusterView;
-    const failures = new Map([
-      [name, record({ launch: launch ?? launchOf(view, name), count: 2 })],
-    ]);
-    return retriedUnitFindings({ ...view, failures } as unknown as ClusterView);
-  };
-  expect(findings("starting")).toMatchObject([
-    { code: "unit-restarting", where: name, what: expect.stringContaining("2 times") },
-  ]);
-  expect(findings("healthy")).toEqual([]);
-  expect(findings("starting", "an earlier launch")).toEqual([]);
 });

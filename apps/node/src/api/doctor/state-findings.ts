@@ -1,12 +1,11 @@
 import type { ClusterInfo, KnownFinding } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
-import { launchOf } from "../../state/launch.js";
 import { MachineData } from "../../state/machine-data.js";
 import { downMachines } from "../../state/roster.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { describeUnreadable } from "../../state/unreadable.js";
 
-/** Finds machines that are down, units that are being retried, and records that this version cannot read. */
+/** Finds machines that are down, warnings about containers, and records that this version cannot read. */
 export function stateFindings(
   view: ClusterView,
   { store }: ClusterInfo,
@@ -41,7 +40,7 @@ export function stateFindings(
       hint: "upgrade this machine; if a unit's record is damaged, flotilla destroy removes the unit",
     }),
   );
-  return [...down, ...unreadable, ...retriedUnitFindings(view), ...containerWarnings(view)];
+  return [...down, ...unreadable, ...containerWarnings(view)];
 }
 
 /** Reports the runtime's warnings about running containers, once for each unit. */
@@ -53,24 +52,6 @@ function containerWarnings({ states }: ClusterView): KnownFinding[] {
       return { severity: "warning", code: "container-warning", where, what, hint };
     });
   });
-}
-
-/** Finds units that are retried after a failure. Until `Start=` has passed, their states show nothing. */
-export function retriedUnitFindings(view: ClusterView): KnownFinding[] {
-  const retried = [...view.failures].filter(
-    ([name, { value }]) =>
-      value.launch === launchOf(view, name) &&
-      [...(view.states.get(name)?.values() ?? [])].some(
-        ({ value: state }) => state.active === "active" && state.health === "starting",
-      ),
-  );
-  return retried.map(([where, { value }]) => ({
-    severity: "warning",
-    code: "unit-restarting",
-    where,
-    what: `failed ${value.count === 1 ? "once" : `${value.count} times`}, was started again and is not healthy yet`,
-    hint: `flotilla journal ${where}`,
-  }));
 }
 
 /** Tells whether a user has stopped or killed a unit. One that was never launched is started by others. */

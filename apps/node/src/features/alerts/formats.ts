@@ -66,10 +66,10 @@ function textOf({ machine, test, firing, resolved }: AlertMessage): string {
       : [`  hint: ${hint}`, ...consequences.map((text) => `  - ${text}`)];
   return [
     ...firing.flatMap((alert) => [
-      `${alert.severity}: ${alert.where}: ${alert.what}`,
+      `${alert.severity}: ${alert.subject ?? alert.where}: ${alert.what}`,
       ...details(alert),
     ]),
-    ...resolved.map(({ where, what }) => `resolved: ${where}: ${what}`),
+    ...resolved.map(({ where, subject = where, what }) => `resolved: ${subject}: ${what}`),
   ].join("\n");
 }
 

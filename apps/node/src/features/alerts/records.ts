@@ -16,6 +16,7 @@ const tracked = fields({
     severity,
     code: v.string(),
     where: v.string(),
+    subject: v.exactOptional(v.string()),
     what: v.string(),
     hint: v.string(),
     since: v.number(),

@@ -106,15 +106,15 @@ function rootCauses(findings: readonly Finding[], since: number): Map<string, Al
   const short = (text: string): string => shortened(text, TEXT_MAX);
   return new Map(
     groups.map((group) => {
-      const [{ code, where, id = `${code}:${where}`, what, hint }, ...rest] = group;
+      const [{ code, where, subject, id = `${code}:${where}`, what, hint }, ...rest] = group;
       const severity = group.some((each) => each.severity === "error") ? "error" : "warning";
       const consequences = rest
         .slice(0, CONSEQUENCES_MAX)
-        .map((each) => short(`${each.where}: ${each.what}`));
+        .map((each) => short(`${each.subject ?? each.where}: ${each.what}`));
       if (rest.length > CONSEQUENCES_MAX) {
         consequences.push(`and ${rest.length - CONSEQUENCES_MAX} more; flotilla doctor shows all`);
       }
-      const texts = { what: short(what), hint: short(hint) };
+      const texts = { ...(subject && { subject }), what: short(what), hint: short(hint) };
       return [id, { id, severity, code, where, ...texts, since, consequences }];
     }),
   );

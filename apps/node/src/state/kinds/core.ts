@@ -268,6 +268,8 @@ const schemas = {
         oomKilledAt: v.exactOptional(v.number()),
       }),
     ),
+    /** Present after consecutive crashes. It works again once it has been up for `settleMs`: see `CrashStreaks`. */
+    crashes: v.exactOptional(fields({ count: v.number(), settleMs: v.number() })),
     /** The container has a process, but its program has not started yet. */
     settingUp: v.exactOptional(v.boolean()),
     /** Describes the running container's failed `post_start` command. It is also one of the warnings. */

@@ -21,7 +21,12 @@ import type { Scope } from "./scope.js";
 
 /** The scheduler's reasons name the units that are in the way. */
 export function unit<T extends UnitInfo>(info: T, scope: Scope): T {
-  return info.unplaced === undefined ? info : { ...info, unplaced: scope.conceal(info.unplaced) };
+  const { unplaced, blockedBy } = info;
+  return {
+    ...info,
+    ...(unplaced !== undefined && { unplaced: scope.conceal(unplaced) }),
+    ...(blockedBy !== undefined && { blockedBy: scope.conceal(blockedBy) }),
+  };
 }
 
 /** Conceals other units in the `reason` of a rollout, restart, move or event. */
@@ -143,10 +148,11 @@ export function diagnosis({ findings, machinesChecked }: Diagnosis, scope: Scope
   const own = findings.filter(({ where }) => isOwn(where));
   const ids = new Set(own.map(({ id }) => id));
   return {
-    findings: own.map(({ severity, code, where, what, hint, id, cause }) => ({
+    findings: own.map(({ severity, code, where, subject, what, hint, id, cause }) => ({
       severity,
       code,
       where,
+      ...(subject && { subject }),
       what: scope.conceal(what),
       hint: advice(hint, scope),
       ...(id && { id }),

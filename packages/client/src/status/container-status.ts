@@ -1,7 +1,7 @@
-import type { ContainerStatus } from "./api/deployments/progress.js";
-import type { UnitRun } from "./api/runs.js";
-import type { UnitInfo, UnitStateInfo } from "./api/units.js";
-import { oneOffOf } from "./one-offs.js";
+import type { ContainerStatus } from "../api/deployments/progress.js";
+import type { UnitRun } from "../api/runs.js";
+import type { UnitInfo, UnitStateInfo } from "../api/units.js";
+import { oneOffOf } from "../one-offs.js";
 
 /** Reduces a unit's run and its state on one machine to one word. */
 export function containerStatus(unit: UnitInfo, state: UnitStateInfo | undefined): ContainerStatus {

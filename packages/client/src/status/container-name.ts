@@ -1,0 +1,78 @@
+import { importContainerName } from "@flotilla/internal/compose";
+import type { UnitInfo, UnitStateInfo } from "../api/units.js";
+import { oneOffOf } from "../one-offs.js";
+
+/** A unit, and its state on one machine. */
+export interface PlacedUnit {
+  readonly unit: UnitInfo;
+  readonly state: UnitStateInfo | undefined;
+}
+
+/**
+ * Returns a container's name, as Docker Compose gives it: its `container_name`, or `PROJECT-SERVICE-N`.
+ * Those of a global service end in their machine's ID.
+ *
+ * @example
+ * ```ts
+ * containerName({ unit, state }); // "shop-web-1"
+ * ```
+ */
+export function containerName({ unit, state }: PlacedUnit): string {
+  const name = givenName(unit) ?? stemOf(unit);
+  return unit.global && state ? `${name}-${state.machine.slice(0, 8)}` : name;
+}
+
+/** Returns `shop-web-1` for `shop-web@1.service`. */
+export function stemOf({ name }: UnitInfo): string {
+  return name.replace(/\.service$/, "").replace("@", "-");
+}
+
+/** Returns the name that a user has chosen for a container. */
+export function givenName(unit: UnitInfo): string | undefined {
+  const facts = oneOffOf(unit);
+  if (facts?.command === "docker") return facts.name;
+  // Older nodes do not send the field.
+  return unit.containerName ?? importContainerName(unit.description);
+}
+
+/** Tells whether a unit is a container of a Compose service, and not its template, pod or timer. */
+export function isServiceContainer({ name, compose }: UnitInfo): boolean {
+  if (compose === undefined || name.includes("@.") || name.endsWith(".timer")) return false;
+  return !name.startsWith(`${compose.project}-${compose.service}-pod@`);
+}
+
+/** Looks a unit up by its name. */
+export type UnitLookup = (name: string) => UnitInfo | undefined;
+
+/**
+ * Returns the name by which a Compose user knows any unit of a project. A pod has that of its owner's
+ * container, and a template or timer that of its service. Other units keep their own.
+ */
+export function composeNameOf(unit: UnitInfo, unitOf: UnitLookup): string {
+  if (unit.compose === undefined) return unit.name;
+  if (isServiceContainer(unit)) return containerName({ unit, state: undefined });
+
+  const { project, service } = unit.compose;
+  const owner = unitOf(unit.name.replace(/-pod@(?=\d)/, "@"));
+  const hasOwner = owner !== undefined && isServiceContainer(owner);
+  return hasOwner ? containerName({ unit: owner, state: undefined }) : `${project}-${service}`;
+}
+
+/** A unit's name within a sentence. */
+const UNIT_NAME = /[\w.@-]+\.(?:service|timer)\b/g;
+
+/**
+ * Replaces the names of Compose's units in a message.
+ *
+ * @example
+ * ```ts
+ * withComposeNames("it waits for shop-db@1.service", (name) => units.get(name));
+ * // "it waits for shop-db-1"
+ * ```
+ */
+export function withComposeNames(message: string, unitOf: UnitLookup): string {
+  return message.replaceAll(UNIT_NAME, (name) => {
+    const unit = unitOf(name);
+    return unit === undefined ? name : composeNameOf(unit, unitOf);
+  });
+}

@@ -1,0 +1,12 @@
+/** Names containers and judges services. It needs nothing of Node, so that a browser can load it. */
+export {
+  composeNameOf,
+  containerName,
+  isServiceContainer,
+  type PlacedUnit,
+  type UnitLookup,
+  withComposeNames,
+} from "./container-name.js";
+export { containerStatus, runStatus, statesOfUnit } from "./container-status.js";
+export type { ContainerProblem, ContainerVerdict } from "./container-verdict.js";
+export { judgeServices, type ServiceCondition, type ServiceVerdict } from "./service-verdict.js";
