@@ -122,6 +122,7 @@ export {
 } from "./status/container-name.js";
 export { containerStatus, statesOfUnit } from "./status/container-status.js";
 export type { ContainerProblem, ContainerVerdict } from "./status/container-verdict.js";
+export { PlainLog } from "./status/plain-log.js";
 export {
   judgeServices,
   type ServiceCondition,

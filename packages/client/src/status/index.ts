@@ -9,4 +9,5 @@ export {
 } from "./container-name.js";
 export { containerStatus, runStatus, statesOfUnit } from "./container-status.js";
 export type { ContainerProblem, ContainerVerdict } from "./container-verdict.js";
+export { PlainLog } from "./plain-log.js";
 export { judgeServices, type ServiceCondition, type ServiceVerdict } from "./service-verdict.js";

@@ -1,3 +1,4 @@
 export * from "./annotations.js";
+export * from "./keys.js";
 export * from "./names.js";
 export * from "./one-off.js";

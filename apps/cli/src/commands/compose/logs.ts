@@ -1,4 +1,4 @@
-import { batchesInOrder, type JournalLine } from "@flotilla/client";
+import { batchesInOrder, type JournalLine, PlainLog } from "@flotilla/client";
 import { serviceOfUnitName } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
 import { printableOutput } from "../../output/printable.js";
@@ -7,7 +7,7 @@ import { followUnits } from "../journal/follow.js";
 import { linesOf, queryOf } from "../journal/index.js";
 import { containerName, selectDeployed } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
-import { isRoutine, shownLines, TAIL_MARGIN } from "./log-lines.js";
+import { plainLines, shownLines, TAIL_MARGIN } from "./log-lines.js";
 
 /** Options of `flotilla compose logs`. */
 export interface LogsOptions {
@@ -31,8 +31,11 @@ export async function logs(
   if (services.length === 0) {
     throw new CliError(`project ${project} is not deployed`, { code: "not-found" });
   }
-  const nameOf = (unit: string): string => containerName(serviceOfUnitName(project, unit), unit);
   const instances = services.flatMap((service) => service.instances);
+  // As in Docker, a prefix leaves out the project, unless the service has a `container_name`.
+  const givenNames = new Map(instances.map((unit) => [unit.name, unit.containerName]));
+  const nameOf = (unit: string): string =>
+    givenNames.get(unit) ?? containerName(serviceOfUnitName(project, unit), unit);
   const width = Math.max(...instances.map(({ name }) => nameOf(name).length));
   const prefixes = new Map<string, string>();
   function textOf({ unit, timestamp, source, message }: JournalLine): string {
@@ -52,8 +55,9 @@ export async function logs(
     const roots = services.flatMap(({ units }) =>
       units.map(({ name }) => name.replace(/@.*/, "@")),
     );
+    const plain = new PlainLog();
     return followUnits(context, new Selection([...new Set(roots)]), query, (batch) =>
-      show(batch.filter((line) => !isRoutine(line))),
+      show(plainLines(batch, plain)),
     );
   }
   const { lines } = query;

@@ -1,5 +1,6 @@
 import type { Client, JournalLine } from "@flotilla/client";
 import { printable, printableOutput } from "../../../output/printable.js";
+import { plainLines } from "../log-lines.js";
 
 const LINES = 15;
 /** A restored version may have written this much since the failure. */
@@ -11,7 +12,6 @@ const RESTART: Events = ["restarting"];
 const STOP: Events = ["stopping", "stopped"];
 const FAILURE: Events = ["start-failed", "failed", "unhealthy"];
 const END: Events = ["completed", "terminated", "crashed", ...STOP, ...FAILURE];
-const HIDDEN: Events = [...START, "started", ...STOP, ...RESTART];
 
 /** Returns the last lines of a unit's journal. If it was `replaced`, they end where its run ended. */
 export async function lastLines(
@@ -27,8 +27,7 @@ export async function lastLines(
     // The unit has no machine, or its machine does not respond. The failure is still reported.
     return [];
   }
-  return failedRun(lines, { replaced })
-    .filter(({ event }) => !HIDDEN.includes(event))
+  return plainLines(failedRun(lines, { replaced }))
     .slice(-LINES)
     .map(({ message }) => printable(printableOutput(message).trimEnd().replaceAll("\t", " ")));
 }
