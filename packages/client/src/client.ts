@@ -34,6 +34,7 @@ import { BackupClient } from "./backups.js";
 import { type CallOptions, call, type Input } from "./call.js";
 import { Connection, type ConnectionOptions } from "./connection.js";
 import { ContainerClient } from "./containers.js";
+import { DashboardClient } from "./dashboard.js";
 import { DeploymentClient } from "./deployments.js";
 import { DockerSocketClient } from "./docker-socket.js";
 import { diagnose } from "./doctor/diagnose.js";
@@ -86,6 +87,8 @@ export class Client {
   readonly membership: MembershipClient;
   /** Host names, certificates and ACME settings. */
   readonly ingress: IngressClient;
+  /** The dashboard's host name and login links. */
+  readonly dashboard: DashboardClient;
   /** Trusted keys and image signatures. */
   readonly trust: TrustClient;
   /** The number of instances, and autoscaling. */
@@ -119,6 +122,7 @@ export class Client {
     this.membership = new MembershipClient(this.#connection);
     this.trust = new TrustClient(this.#connection);
     this.ingress = new IngressClient(this.#connection);
+    this.dashboard = new DashboardClient(this.#connection);
     this.scaling = new ScalingClient(this.#connection);
     this.backups = new BackupClient(this.#connection);
     this.volumes = new VolumeClient(this.#connection);

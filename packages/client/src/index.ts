@@ -7,6 +7,7 @@ export type * from "./api/checkpoints.js";
 export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 export * from "./api/containers.js";
 export type * from "./api/copies.js";
+export type * from "./api/dashboard.js";
 export type * from "./api/deployments/plan.js";
 export type * from "./api/deployments/progress.js";
 export type * from "./api/deployments/requests.js";
@@ -84,6 +85,7 @@ export {
   type TlsOptions,
 } from "./connection.js";
 export * from "./containers.js";
+export { DashboardClient } from "./dashboard.js";
 export * from "./deployments.js";
 export { DockerSocketClient } from "./docker-socket.js";
 export { machineDown, noQuorum, unitDown } from "./doctor/causes.js";

@@ -17,7 +17,7 @@ export function printableOutput(text: string): string {
 
 /** The colours that `painter` writes, or else a run of text without line feeds, tabs or escapes. */
 // biome-ignore lint/suspicious/noControlCharactersInRegex: it matches terminal escape sequences.
-const PAINTED_OR_PLAIN = /(\x1b\[(?:3[123]|90)m[^\p{Cc}]*\x1b\[0m)|\x1b|[^\n\t\x1b]+/gu;
+const PAINTED_OR_PLAIN = /(\x1b\[(?:3[123]|90|97;40)m[^\p{Cc}]*\x1b\[0m)|\x1b|[^\n\t\x1b]+/gu;
 
 /**
  * The last step before text is written to a stream. On a terminal, every control character is shown

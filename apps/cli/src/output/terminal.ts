@@ -1,7 +1,7 @@
 import type { Environment } from "../global-options.js";
 import { printable } from "./printable.js";
 
-const CODES = { green: 32, red: 31, yellow: 33, grey: 90 } as const;
+const CODES = { green: 32, red: 31, yellow: 33, grey: 90, whiteOnBlack: "97;40" } as const;
 
 /** Gives text a colour, or leaves it as it is. */
 export type Paint = (colour: keyof typeof CODES, text: string) => string;

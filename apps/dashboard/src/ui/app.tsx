@@ -140,7 +140,7 @@ function Connection(): VNode {
 }
 
 function focusSearch(event: KeyboardEvent): void {
-  if (event.key !== "/" || event.target instanceof HTMLInputElement) return;
+  if (event.key !== "/" || (event.target as Element).matches("input, textarea")) return;
   const input = document.querySelector<HTMLInputElement>("input[type=search]");
   if (input === null) return;
   event.preventDefault();

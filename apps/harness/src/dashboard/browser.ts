@@ -11,12 +11,14 @@ export const CHROMIUM: string | undefined = (process.env["PATH"] ?? "")
   .map((directory) => join(directory, "chromium"))
   .find((path) => existsSync(path));
 
-/** Starts a headless browser that can reach 127.0.0.1 only. */
+const HOST_RULES = "MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1";
+
+/** Starts a headless browser that can reach 127.0.0.1 only, also by any name below .test. */
 export function launchBrowser(): Promise<Browser> {
   if (CHROMIUM === undefined) throw new Error("Chromium is missing (apt-get install chromium)");
   return chromium.launch({
     executablePath: CHROMIUM,
-    args: ["--disable-quic", "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1"],
+    args: ["--disable-quic", `--host-resolver-rules=${HOST_RULES}`],
   });
 }
 

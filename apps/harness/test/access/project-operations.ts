@@ -114,6 +114,9 @@ const VALUE = { body: { value: btoa("value") } };
 export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "GET /openapi.json": listing(),
   "GET /whoami": listing('"project":"$P"'),
+  "GET /dashboard": listing(),
+  "POST /login-links": listing('"code"'),
+  "DELETE /logins/current": () => ({ listing: true, fails: "not-found" }),
   "POST /ca/renewal": () => ({ listing: true, body: {} }),
   "GET /cluster": listing(),
   "GET /machines": listing(),

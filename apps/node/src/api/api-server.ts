@@ -15,6 +15,8 @@ import { NodeError } from "../errors.js";
 import type { Authenticator } from "./auth/authenticator.js";
 import { LOCAL_CALLER } from "./auth/caller.js";
 import { restrictResponse } from "./auth/credentials.js";
+import { bearerToken } from "./auth/tokens.js";
+import { BrowserShells, ShellAwareRequest } from "./browser-shells.js";
 import { limitConnections } from "./connection-limit.js";
 import { sendError } from "./http-errors.js";
 import type { Allow, Router } from "./router.js";
@@ -43,6 +45,8 @@ const SOCKET_PATH_LIMIT = 108;
 const CONNECTION_LIMIT = 2_048;
 /** Delay before open requests are authorized again, in milliseconds. */
 const RECHECK_MS = 50;
+/** The interval at which a stream's token is checked, because its expiry changes no record. */
+const EXPIRY_CHECK_MS = 1_000;
 /** The longest time that a handover waits for changes in progress, in milliseconds. */
 const FINISH_MS = 3_000;
 const FINISH_POLL_MS = 50;
@@ -63,6 +67,7 @@ export class ApiServer implements AsyncDisposable {
   readonly #checks = new Map<ServerResponse, () => void>();
   /** The requests in progress that a client cannot safely repeat. */
   readonly #changes = new Set<ServerResponse>();
+  readonly #shells: BrowserShells;
   #recheck: NodeJS.Timeout | undefined;
   #tls: ApiTls | undefined;
   #address: Address;
@@ -97,22 +102,29 @@ export class ApiServer implements AsyncDisposable {
         refusePages(request);
         const caller = authenticator.check(request, needed);
         if (needed === "read") restrictResponse(response, caller);
-        this.#checks.set(response, () => authenticator.check(request, needed));
-        response.once("close", () => this.#checks.delete(response));
+        this.#keepChecking(response, () => authenticator.check(request, needed));
         return caller;
       });
     };
     const tcpServer = (): TcpServer => {
-      const server =
+      const settings = { ...TIMES, IncomingMessage: ShellAwareRequest };
+      const server: TcpServer =
         tls === undefined
-          ? createServer(TIMES, overTcp)
-          : createTlsServer({ ...TIMES, ...secure(tls) }, overTcp);
+          ? createServer(settings, overTcp)
+          : createTlsServer({ ...settings, ...secure(tls) }, overTcp);
+      server.on("upgrade", (request, socket, head) => {
+        this.#shells.accept(request, socket, head).catch((error: unknown) => {
+          options.log.error({ reason: messageOf(error) }, "cannot open a shell for the dashboard");
+          socket.destroy();
+        });
+      });
       server.prependListener("connection", () => this.renew(options.currentTls?.()));
       return server;
     };
     const local = createServer(TIMES, (request, response) => {
       void handle(request, response, () => LOCAL_CALLER);
     });
+    this.#shells = new BrowserShells(createServer(TIMES, overTcp));
     this.#tls = tls;
     this.#servers = [tcpServer(), local, ...(options.alsoOnLoopback ? [tcpServer()] : [])];
     for (const server of this.#servers) limitConnections(server, CONNECTION_LIMIT, options.log);
@@ -163,14 +175,7 @@ export class ApiServer implements AsyncDisposable {
     if (this.#checks.size === 0) return;
     this.#recheck ??= setTimeout(() => {
       this.#recheck = undefined;
-      for (const [response, check] of this.#checks) {
-        try {
-          // Other requests may finish: one of them may be the revocation itself.
-          if (response.headersSent && !response.writableEnded) check();
-        } catch {
-          response.destroy();
-        }
-      }
+      for (const response of this.#checks.keys()) this.#checkAgain(response);
     }, RECHECK_MS).unref();
   }
 
@@ -185,6 +190,7 @@ export class ApiServer implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
+    this.#shells.close();
     await Promise.all(
       this.#servers.map(
         (server) =>
@@ -195,6 +201,31 @@ export class ApiServer implements AsyncDisposable {
       ),
     );
     rmSync(this.#options.socket, { force: true });
+  }
+
+  /** Registers the check that is repeated until a response has ended. It replaces an earlier one. */
+  #keepChecking(response: ServerResponse, check: () => void): void {
+    const isKnown = this.#checks.has(response);
+    this.#checks.set(response, check);
+    if (isKnown) return;
+
+    const hasToken = bearerToken(response.req) !== undefined;
+    const timer = hasToken
+      ? setInterval(() => this.#checkAgain(response), EXPIRY_CHECK_MS).unref()
+      : undefined;
+    response.once("close", () => {
+      clearInterval(timer);
+      this.#checks.delete(response);
+    });
+  }
+
+  #checkAgain(response: ServerResponse): void {
+    try {
+      // Other requests may finish: one of them may be the revocation itself.
+      if (response.headersSent && !response.writableEnded) this.#checks.get(response)?.();
+    } catch {
+      response.destroy();
+    }
   }
 
   async #listen(): Promise<void> {

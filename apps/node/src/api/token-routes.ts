@@ -5,7 +5,7 @@ import type { ClusterView } from "../state/cluster-view.js";
 import type { TokenRecord } from "../state/records.js";
 import type { Registry } from "../state/registry.js";
 import { ProjectSchema, projectLimit } from "./auth/project-limit.js";
-import { isExpired, makeToken } from "./auth/tokens.js";
+import { isValid, makeToken } from "./auth/tokens.js";
 import { checked } from "./checked.js";
 import { sendJson } from "./http-errors.js";
 import { type Router, readJson } from "./router.js";
@@ -25,7 +25,7 @@ export function tokenRoutes(
   router
     .on("GET /flotilla/v1/tokens", ({ response }) => {
       const tokens = [...view.tokens].flatMap(([id, { value }]) =>
-        isExpired(value) ? [] : [tokenInfo(id, value)],
+        isValid(value, view) ? [tokenInfo(id, value)] : [],
       );
       sendJson(
         response,
@@ -45,8 +45,8 @@ export function tokenRoutes(
         createdAt,
         ...(ttlMs === undefined ? {} : { expiresAt: createdAt + ttlMs }),
       };
-      const expired = [...view.tokens].filter(([, { value }]) => isExpired(value));
-      await registry.putToken(id, record, { instead: expired.map(([old]) => old) });
+      const invalid = [...view.tokens].filter(([, { value }]) => !isValid(value, view));
+      await registry.putToken(id, record, { instead: invalid.map(([old]) => old) });
       sendJson(response, 200, { ...tokenInfo(id, record), token });
     })
     .on("DELETE /flotilla/v1/tokens/:id", async ({ response, parameters }) => {
@@ -61,6 +61,7 @@ export function tokenRoutes(
     });
 }
 
-function tokenInfo(id: string, { hash: _, ...rest }: TokenRecord): TokenInfo {
-  return { id, ...rest };
+/** Returns the fields of a token's record that the API shows. */
+export function tokenInfo(id: string, { hash: _, login, ...rest }: TokenRecord): TokenInfo {
+  return { id, ...rest, ...(login && { login: login.stage }) };
 }

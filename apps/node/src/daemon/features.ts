@@ -4,6 +4,7 @@ import { auditFeature } from "../features/audit/index.js";
 import { autoUpdatesFeature } from "../features/auto-updates/index.js";
 import { backupsFeature } from "../features/backups/index.js";
 import { containerStoreFeature } from "../features/container-store/index.js";
+import { dashboardFeature } from "../features/dashboard/index.js";
 import { dataFeature } from "../features/data/index.js";
 import { deploymentsFeature } from "../features/deployments/index.js";
 import { devicesFeature } from "../features/devices/index.js";
@@ -61,6 +62,7 @@ export const FEATURES: readonly FeatureDefinition[] = [
   autoUpdatesFeature,
   historyFeature,
   dockerApiFeature,
+  dashboardFeature,
 ];
 
 /** The kinds of records that the features add. */

@@ -1,5 +1,7 @@
 import { createHash, X509Certificate } from "node:crypto";
 import { caGeneration, type Role } from "@flotilla/client";
+import type { ClusterView } from "./cluster-view.js";
+import { CURRENT_AUTHORITY } from "./kinds/membership.js";
 import type { Records } from "./records.js";
 
 /** Managers hold the store and the CA. Workers only run units. */
@@ -22,7 +24,13 @@ export type CertificateClaim = {
   readonly generation: number;
 } & (
   | { readonly kind: "machine"; readonly role: MachineRole }
-  | { readonly kind: "user"; readonly role: Role; readonly project?: string }
+  | {
+      readonly kind: "user";
+      readonly role: Role;
+      readonly project?: string;
+      /** The end of the certificate's validity, in milliseconds since the epoch. */
+      readonly expiresAt?: number;
+    }
   | { readonly kind: "unscoped" }
 );
 
@@ -38,6 +46,15 @@ export interface IdentityRecords {
   authority(): Records["authority"] | undefined;
 }
 
+/** Looks those records up in a view. */
+export function identityRecords({ records }: Pick<ClusterView, "records">): IdentityRecords {
+  return {
+    member: (id) => records.member.get(id)?.value,
+    client: (fingerprint) => records.client.get(fingerprint)?.value,
+    authority: () => records.authority.get(CURRENT_AUTHORITY)?.value,
+  };
+}
+
 const MACHINE_ID = /^[0-9a-f]{32}$/;
 
 /** Reads the claim from a certificate's subject. The caller must have verified the certificate. */
@@ -49,7 +66,9 @@ export function claimOf(certificate: X509Certificate): CertificateClaim {
   const keyFingerprint = createHash("sha256").update(key).digest("hex");
   const common = { name, keyFingerprint, generation: caGeneration(certificate.issuer) };
   const userRole = USER_ROLES.findLast((role) => units.includes(role));
-  if (userRole !== undefined) return { ...common, kind: "user", role: userRole };
+  if (userRole !== undefined) {
+    return { ...common, kind: "user", role: userRole, expiresAt: Date.parse(certificate.validTo) };
+  }
   const role = (["worker", "manager"] as const).find((each) => units.includes(each));
   if (role !== undefined && MACHINE_ID.test(name)) return { ...common, kind: "machine", role };
   return { ...common, kind: "unscoped" };

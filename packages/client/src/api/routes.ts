@@ -4,6 +4,7 @@ import type { BackupRoutes } from "./backups.js";
 import type { CaRotationRoutes } from "./ca-rotation.js";
 import type { ClusterInfo, Health, ServiceInfo } from "./cluster.js";
 import type { ContainerRoutes } from "./containers.js";
+import type { DashboardRoutes } from "./dashboard.js";
 import type { DeploymentRoutes } from "./deployments/routes.js";
 import type { DockerSocketRoutes } from "./docker-socket.js";
 import type { Diagnosis } from "./doctor.js";
@@ -93,6 +94,7 @@ export interface Routes
   extends ImageRoutes,
     ContainerRoutes,
     BackupRoutes,
+    DashboardRoutes,
     DeploymentRoutes,
     DockerSocketRoutes,
     HistoryRoutes,

@@ -15,6 +15,8 @@ export interface TokenInfo {
   /** Milliseconds since the epoch. */
   readonly createdAt: number;
   readonly expiresAt?: number;
+  /** Set for the dashboard's unused `link`, and for the `session` that a link has given. */
+  readonly login?: "link" | "session";
 }
 
 /** A request to create an API token. */

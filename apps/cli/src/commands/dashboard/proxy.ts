@@ -2,9 +2,10 @@ import { createHash, randomBytes, timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
+import type { Duplex } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { API_PREFIX, ClientError, type Connection } from "@flotilla/client";
-import { serveDashboard } from "@flotilla/dashboard";
+import { type ExecCall, serveDashboard, serveShell } from "@flotilla/dashboard";
 
 /** A loopback server that serves the dashboard and forwards its API calls with the CLI's credentials. */
 export interface DashboardProxy extends AsyncDisposable {
@@ -38,15 +39,25 @@ export async function startProxy(connection: Connection, port: number): Promise<
     } else if (matches(request.headers.authorization ?? "", `Bearer ${key}`)) {
       await forward(connection, request, response);
     } else {
-      throw new ClientError("unauthenticated", "this login is not valid", {
-        status: 401,
-        hint: "open the link that flotilla dashboard printed",
-      });
+      throw invalidLogin();
     }
+  }
+
+  async function openExec({ token, ...request }: ExecCall): Promise<IncomingMessage> {
+    if (!matches(token, key)) throw invalidLogin();
+    return await connection.open({ method: "POST", ...request });
   }
 
   const server = createServer((request, response) => {
     handle(request, response).catch((error: unknown) => sendError(response, error));
+  });
+  // The server forgets a connection that it has upgraded.
+  const shells = new Set<Duplex>();
+  server.on("upgrade", (request, socket, head) => {
+    if (!LOOPBACK_HOST.test(request.headers.host ?? "")) return void socket.destroy();
+    shells.add(socket);
+    socket.once("close", () => shells.delete(socket));
+    serveShell(request, socket, head, openExec).catch(() => socket.destroy());
   });
   server.maxConnections = CONNECTIONS_MAX;
   await once(server.listen(port, "127.0.0.1"), "listening");
@@ -55,6 +66,7 @@ export async function startProxy(connection: Connection, port: number): Promise<
     url: origin + loginPath,
     oneTimeUrl: origin + oneTimePath,
     async [Symbol.asyncDispose](): Promise<void> {
+      for (const socket of shells) socket.destroy();
       server.close().closeAllConnections();
       await once(server, "close");
     },
@@ -66,7 +78,14 @@ function checkSender({ headers: { host = "", origin } }: IncomingMessage): void 
   if (LOOPBACK_HOST.test(host) && (origin === undefined || origin === `http://${host}`)) return;
   throw new ClientError("forbidden-origin", "requests from other sites are refused", {
     status: 403,
-    hint: "open the link that flotilla dashboard printed",
+    hint: "open the link from flotilla dashboard",
+  });
+}
+
+function invalidLogin(): ClientError {
+  return new ClientError("unauthenticated", "this login is not valid", {
+    status: 401,
+    hint: "open the link from flotilla dashboard",
   });
 }
 

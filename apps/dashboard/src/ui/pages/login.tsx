@@ -1,6 +1,6 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
-import { logIn, logoutReason } from "../api/session.js";
+import { isLoggingIn, logIn, logoutReason } from "../api/session.js";
 
 export function Login(): VNode {
   const [value, setValue] = useState("");
@@ -8,13 +8,23 @@ export function Login(): VNode {
     event.preventDefault();
     logIn(value.trim());
   };
+  if (isLoggingIn.value) {
+    return (
+      <main class="login">
+        <div class="card">
+          <h1 class="brand">Flotilla</h1>
+          <p role="status">Logging in…</p>
+        </div>
+      </main>
+    );
+  }
   return (
     <main class="login">
       <form class="card" onSubmit={submit}>
         <h1 class="brand">Flotilla</h1>
         <p>
-          Run <code>flotilla dashboard</code> to open this page logged in, or enter a token from{" "}
-          <code>flotilla token create</code>.
+          Run <code>flotilla dashboard</code> and open its link or scan its QR code, or enter a
+          token from <code>flotilla token create</code>.
         </p>
         {logoutReason.value && (
           <p class="note bad" role="alert">

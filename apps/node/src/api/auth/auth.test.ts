@@ -13,7 +13,10 @@ describe("tokens", () => {
     ]);
 
   it("are verified against stored records that do not contain the secret", () => {
-    expect(findToken(token, records(2), 1)).toMatchObject({ name: "ci", role: "deploy" });
+    expect(findToken(token, { tokens: records(2) }, 1)?.value).toMatchObject({
+      name: "ci",
+      role: "deploy",
+    });
     expect(JSON.stringify([...records(2)])).not.toContain(token.slice(-43));
   });
 
@@ -21,17 +24,18 @@ describe("tokens", () => {
     const limited = makeToken("shop");
     const find = (limit: { project?: string }) => {
       const value = { name: "ci", role: "deploy", hash: limited.hash, createdAt: 0 } as const;
-      return findToken(limited.token, new Map([[limited.id, { value: { ...value, ...limit } }]]));
+      const tokens = new Map([[limited.id, { value: { ...value, ...limit } }]]);
+      return findToken(limited.token, { tokens })?.value;
     };
     expect(find({ project: "shop" })).toMatchObject({ project: "shop" });
     expect([find({}), find({ project: "bank" })]).toEqual([undefined, undefined]);
   });
 
   it("expire, and are invalid with another secret", () => {
-    expect(findToken(token, records(2), 2)).toBeUndefined();
+    expect(findToken(token, { tokens: records(2) }, 2)).toBeUndefined();
     const other = token.slice(0, -1) + (token.endsWith("x") ? "y" : "x");
     for (const wrong of [other, "", "flotilla_", token.slice(0, -1), makeToken().token]) {
-      expect(findToken(wrong, records(2), 1)).toBeUndefined();
+      expect(findToken(wrong, { tokens: records(2) }, 1)).toBeUndefined();
     }
   });
 });

@@ -9,14 +9,14 @@ import {
   claimOf,
   type Identity,
   identityOf,
+  identityRecords,
   USER_ROLES,
 } from "../../state/identity.js";
-import { CURRENT_AUTHORITY } from "../../state/kinds/membership.js";
 import { ANONYMOUS, type Caller } from "./caller.js";
 import { isIssuedBy } from "./limited-certificate.js";
 import { managerHint } from "./managers.js";
 import { type PeerKey, TOLERANCE_MS } from "./peer-key.js";
-import { findToken } from "./tokens.js";
+import { bearerToken, type FoundToken, findToken } from "./tokens.js";
 import { isWorkerRead, READ_AS_HEADER } from "./worker-reads.js";
 
 /** The access that a route requires: none, a user role, a manager (`peer`), or any machine. */
@@ -99,13 +99,10 @@ export class Authenticator {
 
   #userOf(request: IncomingMessage): Caller & { readonly role: Role } {
     const { headers, socket } = request;
-    const [, token] = /^Bearer (\S+)$/i.exec(headers.authorization ?? "") ?? [];
+    const token = bearerToken(request);
     if (token !== undefined) {
-      const known = findToken(token, this.#view.tokens);
-      if (known !== undefined) {
-        const { name, role, project } = known;
-        return { kind: "user", name: `token "${name}"`, role, ...(project && { project }) };
-      }
+      const known = findToken(token, this.#view);
+      if (known !== undefined) return holderOf(known);
       throw new NodeError("unauthenticated", "the token is unknown, revoked or expired", {
         hint: "create one with flotilla token create, on a node's unix socket or with an admin token",
       });
@@ -113,8 +110,10 @@ export class Authenticator {
     const identity = this.#identityOf(socket) ?? refuseUnverified(socket);
     const name = `certificate "${identity.name}"`;
     if (identity.kind === "user") {
-      const { role, project } = identity;
-      return { kind: "user", name, role, ...(project && { project }) };
+      const { role, project, keyFingerprint, generation, expiresAt } = identity;
+      const certificate = { name: identity.name, keyFingerprint, generation };
+      const credential = { certificate, ...(expiresAt !== undefined && { expiresAt }) };
+      return { kind: "user", name, role, ...(project && { project }), credential };
     }
     const role = USER_ROLES.find((each) => each === headers[READ_AS_HEADER]);
     if (identity.kind === "machine" && role !== undefined && isWorkerRead(request)) {
@@ -135,18 +134,14 @@ export class Authenticator {
       claim = claimOf(certificate);
       this.#claims.set(socket, claim);
     }
-    const { records, listed, isSaved } = this.#view;
+    const { listed, isSaved } = this.#view;
     if (!listed && !isSaved) {
       throw new NodeError("store-unavailable", "this node has not loaded the cluster state yet", {
         hint: "it is starting, or waiting for a majority of the store's members",
       });
     }
     if (!socket.authorized && !this.#isLimited(socket, claim)) return undefined;
-    const identity = identityOf(claim, {
-      member: (id) => records.member.get(id)?.value,
-      client: (fingerprint) => records.client.get(fingerprint)?.value,
-      authority: () => records.authority.get(CURRENT_AUTHORITY)?.value,
-    });
+    const identity = identityOf(claim, identityRecords(this.#view));
     if (identity.kind !== "revoked") return identity;
     throw new NodeError("unauthenticated", identity.reason, {
       hint: "ask an admin for a new certificate or join token",
@@ -164,6 +159,17 @@ export class Authenticator {
     this.#verified.set(socket, bundle);
     return true;
   }
+}
+
+function holderOf({ id, value }: FoundToken): Caller & { readonly role: Role } {
+  const { name, role, project, expiresAt, login } = value;
+  return {
+    kind: "user",
+    name: login === undefined ? `token "${name}"` : name,
+    role,
+    ...(project && { project }),
+    credential: { token: id, ...(expiresAt !== undefined && { expiresAt }) },
+  };
 }
 
 function refuseOutsider(): never {

@@ -1,5 +1,5 @@
 import type { Role } from "@flotilla/client";
-import type { MachineRole } from "../../state/identity.js";
+import type { CertificateClaim, MachineRole } from "../../state/identity.js";
 
 /** The authenticated sender of an API request. */
 export interface Caller {
@@ -13,6 +13,17 @@ export interface Caller {
   readonly machineId?: string;
   /** Present if the caller is limited to this project. Its role is then `read` or `deploy`. */
   readonly project?: string;
+  /** Present for a user who has presented a token or a certificate. */
+  readonly credential?: Credential;
+}
+
+/** Identifies a user's token or certificate, so that its revocation can be detected later. */
+interface Credential {
+  /** The token's ID. */
+  readonly token?: string;
+  readonly certificate?: Pick<CertificateClaim, "name" | "keyFingerprint" | "generation">;
+  /** Milliseconds since the epoch. */
+  readonly expiresAt?: number;
 }
 
 /** The caller of a route that needs no role. */

@@ -37,6 +37,8 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "POST /flotilla/v1/signatures/target",
 ]);
 
+const LOGIN_ROUTE = "POST /flotilla/v1/logins";
+
 /** Actions whose name does not follow from the route. */
 const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "GET /flotilla/v1/backup-files": "backup files",
@@ -52,6 +54,10 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "POST /flotilla/v1/projects/:name/deployments": "up",
   "POST /flotilla/v1/projects/:name/rollback": "rollback",
   "GET /flotilla/v1/projects/:name/source": "checkout",
+  "PUT /flotilla/v1/dashboard": "dashboard expose",
+  "DELETE /flotilla/v1/dashboard": "dashboard unexpose",
+  [LOGIN_ROUTE]: "login",
+  "DELETE /flotilla/v1/logins/current": "logout",
   [JOIN_ROUTE]: "join",
 } satisfies Partial<Record<Route | typeof JOIN_ROUTE, string>>;
 
@@ -89,7 +95,7 @@ const STREAMS = new Set(
  * recorded unless it is a GET that gives JSON to the role `read`, or is for machines only.
  */
 export function laneOf(route: string, access: Access): Lane | undefined {
-  if (route === JOIN_ROUTE) return "changes";
+  if (route === JOIN_ROUTE || route === LOGIN_ROUTE) return "changes";
   if (access === "none" || access === "peer" || access === "machine") return undefined;
   // Clients poll the progress of a rotation.
   if (UNRECORDED.has(route) || /^GET .*\/rotation$/.test(route)) return undefined;

@@ -5,7 +5,7 @@ import { TEXT_MAX } from "./records.js";
 
 /** Body fields that name the target of a route without parameters. The first one present is used. */
 const TARGET_FIELDS =
-  "name reference tags image images source volume prefix repository version".split(" ");
+  "name reference tags image images source volume prefix repository version host".split(" ");
 /**
  * The only other fields of a body or query that are recorded. None of them holds a secret. An object is
  * recorded with all its fields. routes.test.ts fails for a field that is neither here nor exempt there.
@@ -21,7 +21,7 @@ const DETAIL_FIELDS = [
   "trustedProxies proxyProtocol accessLog dns.provider dns.domains dns.resolvers eab.keyId",
   "deployment services request.units request.revertProtection keepProtection",
   "schedule verifySchedule use unit mounts subnet gateway ipRange reserved driver parent mode",
-  "request.profiles request.images to prefer service right",
+  "request.profiles request.images to prefer service right tls",
   "request.resume entry owner.unit owner.destination",
 ].flatMap((line) => line.split(" "));
 /** The lengths to which lists are shortened, until all details fit. */

@@ -15,6 +15,7 @@ import { modelOf } from "../../state/ties.js";
 import { TrackedNames } from "../../state/tracked-names.js";
 import type { UnitModels } from "../../state/unit-models.js";
 import { type Claim, claimsIn } from "./claims.js";
+import { DASHBOARD_UNIT, dashboardBackends } from "./dashboard-route.js";
 import { isTemplate, withoutSuperseded } from "./idle-templates.js";
 import { isProtected, stricter } from "./protection.js";
 import { buildRoutes, type Hold, type Route, type RouteTable, routeName } from "./route-table.js";
@@ -97,7 +98,9 @@ export class ClusterRoutes {
   /** The instances of a route that are loaded on a live machine. */
   backends(route: Route): IngressBackend[] {
     const name = routeName(route.rule);
-    return this.#backends(this.unitsOf(route), (model) => {
+    const units = this.unitsOf(route);
+    if (units.includes(DASHBOARD_UNIT)) return dashboardBackends(this.#view, route.rule);
+    return this.#backends(units, (model) => {
       const rule = model?.flotilla.ingress?.find((each) => routeName(each) === name);
       return rule?.redirect === undefined ? rule?.port : undefined;
     });

@@ -45,9 +45,10 @@ import { unitFence } from "./route-fence.js";
 import { ingressRoutes } from "./routes.js";
 
 export { type Claim, claimsIn, type IngressLine, ingressLines } from "./claims.js";
+export { DASHBOARD_CAPABILITY, DASHBOARD_UNIT, dashboardUnit } from "./dashboard-route.js";
 export { withoutSuperseded } from "./idle-templates.js";
 export { hostsOverlap, isProtected, protectionOf } from "./protection.js";
-export { proxyPaths } from "./proxy/caddy-unit.js";
+export { INGRESS_CAPABILITY, proxyPaths } from "./proxy/caddy-unit.js";
 export { compareRoutes, newProtectedRules, riskyChanges, rulesToHold } from "./route-changes.js";
 export { newClaims, routeFence } from "./route-fence.js";
 export {

@@ -10,6 +10,7 @@ import { filesAfter, filesBefore } from "../../state/rollout-files.js";
 import type { UnitResolver } from "../../state/unit-resolver.js";
 import { type Claim, claimsIn, ownersOf } from "./claims.js";
 import type { ClusterRoutes } from "./cluster-routes.js";
+import { DASHBOARD_UNIT } from "./dashboard-route.js";
 import { idleClaims, withoutSuperseded } from "./idle-templates.js";
 import { hostsOverlap, isProtected } from "./protection.js";
 import { buildRoutes, type Conflict, routeName } from "./route-table.js";
@@ -97,11 +98,13 @@ export function conflictError(
       hint: "use another host or path, or ask an admin",
     });
   }
-  const cause = `${claim.compose ? "" : "Ingress= "}${message}`;
+  const isUnitFile = claim.compose === undefined && claim.unit !== DASHBOARD_UNIT;
+  const cause = `${isUnitFile ? "Ingress= " : ""}${message}`;
   return new NodeError("bad-unit", `${subject}: ${cause}`, { hint });
 }
 
 function subjectOf({ unit, compose }: Claim): string {
+  if (unit === DASHBOARD_UNIT) return "cannot expose the dashboard";
   return compose ? `service ${compose.service}` : unit;
 }
 

@@ -85,3 +85,12 @@ it.each([
   const shared = table(`a x.test 1 shared=yes ${old}`, `b x.test 1 shared=yes ${next}`);
   expect(shared.routes).toMatchObject([{ rule }]);
 });
+
+it.each([
+  ["flotilla-ingress-dashboard x.test 1", "app x.test/app 1", "is the dashboard's host name"],
+  ["app x.test/app 1", "flotilla-ingress-dashboard x.test 1", "is already served by app.service"],
+])("shares no host name between %j and %j", (first, second, message) => {
+  const { routes, conflicts } = table(first, second);
+  expect(conflicts).toMatchObject([{ message: `x.test ${message}` }]);
+  expect(routes.filter(({ closed }) => closed === undefined)).toHaveLength(1);
+});

@@ -1,6 +1,7 @@
 import type { IngressRule } from "@flotilla/units";
 import { byMatchingOrder, type Place, routeFor } from "../../state/route-matching.js";
 import { type Claim, ownerText } from "./claims.js";
+import { DASHBOARD_UNIT } from "./dashboard-route.js";
 import { hostsOverlap, lostProtection, optionsOf, stricter } from "./protection.js";
 
 export { byMatchingOrder, type Place, routeFor };
@@ -62,6 +63,7 @@ export function buildRoutes(claims: readonly Claim[], holds: readonly Hold[] = [
     const ofSource = copyConflict(claim, claims);
     const conflict =
       ofSource ??
+      dashboardConflict(claim, firstOfHost.get(rule.host)) ??
       routeConflict(claim, route?.claims ?? []) ??
       hostConflict(claim, firstOfHost.get(rule.host));
     if (conflict !== undefined) {
@@ -167,6 +169,19 @@ function copyConflict(
     message: `${copyOf}, the source of this copy, serves ${other.rule.host}`,
     hint: `give the copy another name with flotilla compose up --from ${copyOf} --host NAME`,
   };
+}
+
+/** A page under another path of the dashboard's host name could read the logins that browsers store. */
+function dashboardConflict(claim: Claim, first: Claim | undefined): Reason | undefined {
+  if (first === undefined || first.owner === claim.owner) return undefined;
+  const { host } = claim.rule;
+  if (first.owner === DASHBOARD_UNIT) {
+    const hint = "use another host name, or run flotilla dashboard unexpose";
+    return { message: `${host} is the dashboard's host name`, hint, other: first };
+  }
+  if (claim.owner !== DASHBOARD_UNIT) return undefined;
+  const hint = "give the dashboard a host name of its own";
+  return { message: `${host} is already served by ${ownerText(first)}`, hint, other: first };
 }
 
 function routeConflict(claim: Claim, accepted: readonly Claim[]): Reason | undefined {

@@ -66,7 +66,9 @@ function revokeCredentials(project: string, { view, keys }: RemovalOptions): Req
     one.project === project && !one.revoked && (one.expiresAt ?? Infinity) > Date.now();
   const tokens = [...view.tokens].filter(([, { value }]) => isValid(value));
   const contexts = [...view.records.client].filter(([, { value }]) => isValid(value));
-  const deployers = Object.entries({ token: tokens, context: contexts }).flatMap(([kind, all]) => {
+  // A dashboard login is deleted with the rest. Only the credential that made it refuses the removal.
+  const makers = { token: tokens.filter(([, { value }]) => !value.login), context: contexts };
+  const deployers = Object.entries(makers).flatMap(([kind, all]) => {
     const names = all.flatMap(([, { value }]) => (value.role === "deploy" ? value.name : []));
     return names.length === 0 ? [] : { kind, names: [...new Set(names)].sort() };
   });

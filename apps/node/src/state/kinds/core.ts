@@ -220,6 +220,21 @@ const schemas = {
     hash: v.string(),
     createdAt: v.number(),
     expiresAt: v.exactOptional(v.number()),
+    /** Present for the dashboard's one-time links, and for the sessions that they give. */
+    login: v.exactOptional(
+      fields({
+        stage: v.picklist(["link", "session"]),
+        /** The caller that made the link. The unix socket has neither a token nor a certificate. */
+        maker: fields({
+          name: v.string(),
+          token: v.exactOptional(v.string()),
+          certificate: v.exactOptional(
+            fields({ name: v.string(), keyFingerprint: v.string(), generation: v.number() }),
+          ),
+          expiresAt: v.exactOptional(v.number()),
+        }),
+      }),
+    ),
   }),
   state: fields({
     hash: v.string(),

@@ -18,6 +18,7 @@ import { Logs } from "../../components/logs.js";
 import { Tabs } from "../../components/tabs.js";
 import { UnitFile } from "../../components/unit-file.js";
 import { UnitTable } from "../../components/unit-table.js";
+import { ShellTab } from "../../shell/shell-tab.js";
 import { nameOf, shownEvents, units, unitsByName } from "../../state/cluster.js";
 import { isTemplate, summarize, templateOf, type Unit } from "../../state/model.js";
 import { useQuery } from "../../state/use-query.js";
@@ -77,6 +78,7 @@ export function UnitPage({ name }: { readonly name: string }): VNode {
             </>
           ),
           Logs: <Logs name={nameOf(name).text} units={instances} />,
+          Shell: <ShellTab units={instances} />,
           Revisions: compose ? (
             <ProjectRevisions {...compose} />
           ) : (

@@ -36,6 +36,10 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /metrics": "refused",
   "GET /flotilla/v1/openapi.json": OPEN,
   "GET /flotilla/v1/whoami": OPEN,
+  "GET /flotilla/v1/dashboard": OPEN,
+  // A link is limited to its maker's project.
+  "POST /flotilla/v1/login-links": OPEN,
+  "DELETE /flotilla/v1/logins/current": OPEN,
   "POST /flotilla/v1/ca/renewal": OPEN,
   "GET /flotilla/v1/cluster": { show: show.cluster },
   "GET /flotilla/v1/machines": OPEN,

@@ -1,0 +1,30 @@
+import type { DashboardInfo } from "@flotilla/client";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { claimsIn, DASHBOARD_UNIT } from "../ingress/index.js";
+
+const LOOPBACK = /^(localhost|127\.[\d.]+|\[::1\])$/;
+
+/** Returns the dashboard's host name, and the address of its page for other devices. */
+export function dashboardInfo(view: ClusterView, machineId: string): DashboardInfo {
+  const content = view.units.get(DASHBOARD_UNIT)?.value.content ?? "";
+  const host = claimsIn(DASHBOARD_UNIT, content)[0]?.rule.host;
+  if (host !== undefined) return { host, url: pageAt(`https://${host}:${httpsPort(view)}`) };
+
+  const api = view.machines.get(machineId)?.value.api;
+  if (api === undefined) return {};
+  // Without TLS, a login would cross the network as plain text.
+  const { protocol, hostname } = new URL(api);
+  return protocol === "https:" && !LOOPBACK.test(hostname) ? { url: pageAt(api) } : {};
+}
+
+function pageAt(origin: string): string {
+  return new URL("/ui/", origin).href;
+}
+
+/** The port on which the proxies listen. If they differ, or none runs yet, it is the usual one. */
+function httpsPort(view: ClusterView): string {
+  const proxies = [...view.records.ingressProxy.values()];
+  const ports = new Set(proxies.map(({ value }) => value.https.split(":").at(-1)));
+  const [only] = ports;
+  return ports.size === 1 && only !== undefined ? only : "443";
+}

@@ -1,0 +1,91 @@
+import type { PutDashboard, PutDashboardResult } from "@flotilla/client";
+import { parseUnitName } from "@flotilla/units";
+import * as v from "valibot";
+import { checked } from "../../api/checked.js";
+import { sendJson } from "../../api/http-errors.js";
+import { type Router, readJson } from "../../api/router.js";
+import { checkUnit } from "../../api/unit-routes.js";
+import { NodeError } from "../../errors.js";
+import type { ClusterView } from "../../state/cluster-view.js";
+import { fenceFor, resolveUnit, type UnitResolver } from "../../state/unit-resolver.js";
+import type { FeatureContext } from "../feature.js";
+import {
+  DASHBOARD_CAPABILITY,
+  DASHBOARD_UNIT,
+  dashboardUnit,
+  INGRESS_CAPABILITY,
+} from "../ingress/index.js";
+import { dashboardInfo } from "./address.js";
+
+/** The parts of the daemon that {@link exposureRoutes} uses. */
+export interface ExposureOptions extends Pick<FeatureContext, "view" | "registry" | "machineId"> {
+  readonly resolvers: readonly UnitResolver[];
+  /** The protocol of this machine's API. */
+  readonly scheme: "http" | "https";
+}
+
+const ExposureSchema = v.strictObject({
+  host: v.pipe(
+    v.string(),
+    v.maxLength(253),
+    v.regex(
+      /^[a-z\d-]+(\.[a-z\d-]+)*$/i,
+      "must be one host name without a scheme, port or path, such as flotilla.example.com",
+    ),
+    v.toLowerCase(),
+  ),
+  tls: v.exactOptional(v.picklist(["auto", "acme", "internal"])),
+});
+
+/** Registers the routes that show, set and remove the dashboard's host name. */
+export function exposureRoutes(router: Router, options: ExposureOptions): void {
+  const { view, registry, machineId } = options;
+  router
+    .on(
+      "GET /flotilla/v1/dashboard",
+      ({ response }) => sendJson(response, 200, dashboardInfo(view, machineId)),
+      { manager: true },
+    )
+    .on("PUT /flotilla/v1/dashboard", async ({ request, response }) => {
+      const exposure = checked(ExposureSchema, await readJson(request));
+      sendJson(response, 200, await expose(exposure, options));
+    })
+    .on("DELETE /flotilla/v1/dashboard", async ({ response }) => {
+      await view.refresh();
+      if (view.units.has(DASHBOARD_UNIT)) await registry.destroy(DASHBOARD_UNIT);
+      response.writeHead(204).end();
+    });
+}
+
+/** Writes the unit as any other is written, so that the same checks and fences guard its route. */
+async function expose(
+  { host, tls = "auto" }: PutDashboard,
+  { view, registry, resolvers, scheme }: ExposureOptions,
+): Promise<PutDashboardResult> {
+  const content = dashboardUnit({ host, tls, scheme });
+  const warnings = checkUnit(parseUnitName(DASHBOARD_UNIT), content);
+  warnings.push(...checkProxies(view));
+
+  const pinned = await resolveUnit(resolvers, DASHBOARD_UNIT, content, (line) => {
+    warnings.push(line);
+  });
+  const fencing = fenceFor(resolvers, [{ name: DASHBOARD_UNIT, content: pinned }]);
+  await registry.putUnit(DASHBOARD_UNIT, pinned, "inactive", { replace: true, fencing });
+  return { host, warnings };
+}
+
+/** Throws if no machine can run Caddy. Returns a warning for each one that cannot serve the dashboard. */
+function checkProxies(view: ClusterView): string[] {
+  const machines = [...view.machines.values()].map(({ value }) => value);
+  const proxies = machines.filter(({ capabilities }) => capabilities?.includes(INGRESS_CAPABILITY));
+  if (proxies.length === 0) {
+    throw new NodeError("bad-request", "cannot expose the dashboard: no machine can run Caddy", {
+      hint: "install Caddy, then restart flotillad as root without --ingress=false",
+    });
+  }
+  return proxies
+    .filter(({ capabilities }) => !capabilities?.includes(DASHBOARD_CAPABILITY))
+    .map(
+      ({ name }) => `${name} runs an older release, and does not serve the dashboard's host name`,
+    );
+}

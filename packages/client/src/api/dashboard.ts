@@ -1,0 +1,57 @@
+import type { NewToken } from "./tokens.js";
+
+/** Where other devices reach the dashboard. */
+export interface DashboardInfo {
+  /** The host name under which ingress serves it. Absent unless an admin has exposed it. */
+  readonly host?: string;
+  /**
+   * The address of its page: under `host`, or else on the API port of the machine that answers.
+   * Absent if that port is on loopback or has no TLS.
+   */
+  readonly url?: string;
+}
+
+/** A request to serve the dashboard through ingress. */
+export interface PutDashboard {
+  /** A host name that no other route uses. */
+  readonly host: string;
+  /** The source of its certificate, as for other routes. Default: `auto`. */
+  readonly tls?: "auto" | "acme" | "internal";
+}
+
+/** The result of exposing the dashboard. */
+export interface PutDashboardResult {
+  readonly host: string;
+  readonly warnings: readonly string[];
+}
+
+/** A link that logs in to the dashboard once. */
+export interface LoginLink {
+  /** Its ID among the tokens, by which it can be revoked until it is used. */
+  readonly id: string;
+  /** The secret. It is returned only once, and is valid only for creating a login. */
+  readonly code: string;
+  /** The dashboard's `url`, with the code in its fragment. Absent if the dashboard has none. */
+  readonly url?: string;
+  /** Milliseconds since the epoch. */
+  readonly expiresAt: number;
+}
+
+/** Routes for access to the dashboard. */
+export interface DashboardRoutes {
+  /** Returns the address at which other devices reach the dashboard. */
+  "GET /flotilla/v1/dashboard": { role: "read"; gives: DashboardInfo };
+  /** Serves the dashboard and this API through ingress, in place of any earlier host name. */
+  "PUT /flotilla/v1/dashboard": { role: "admin"; takes: PutDashboard; gives: PutDashboardResult };
+  /** Removes the dashboard's host name, if it has one. Logins stay valid. */
+  "DELETE /flotilla/v1/dashboard": { role: "admin"; gives: null };
+  /** Creates a link that works once within ten minutes, and gives the caller's role and project. */
+  "POST /flotilla/v1/login-links": { role: "read"; gives: LoginLink };
+  /**
+   * Exchanges a link's code, which is sent as the bearer token, for a login. That is a token which
+   * ends after 90 days, or earlier with the credential that made the link.
+   */
+  "POST /flotilla/v1/logins": { role: "none"; gives: NewToken };
+  /** Revokes the login that sends the request; 404 for any other credential. */
+  "DELETE /flotilla/v1/logins/current": { role: "read"; gives: null };
+}
