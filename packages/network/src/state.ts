@@ -107,6 +107,11 @@ export interface HostState {
    * `services`, or are refused.
    */
   readonly subnets?: readonly Subnet[] | undefined;
+  /**
+   * Subnets that Docker must not give to a new network, also while they have no containers. Each gets an
+   * `unreachable` route, which yields to any other route to the same subnet.
+   */
+  readonly reservedSubnets?: readonly string[] | undefined;
   /** TCP ports that containers cannot reach on any address of this host. */
   readonly protectedPorts: readonly number[];
   /** TCP listeners on other hosts that containers cannot reach. */
@@ -164,6 +169,7 @@ export function checkState(state: HostState): void {
   for (const own of state.subnets ?? []) {
     check(contains(own.subnet, own.gateway), own.gateway, `in ${own.subnet}`);
   }
+  for (const reserved of state.reservedSubnets ?? []) parseCidr(reserved);
   [...state.protectedPorts, ...protectedEndpoints.map(({ port }) => port)].forEach(checkPort);
   state.pauses?.forEach(checkPause);
 }

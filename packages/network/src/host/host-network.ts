@@ -218,6 +218,6 @@ export class HostNetwork {
 }
 
 function topologyOf(state: HostState): string {
-  const { range, subnet, endpoint, backend, mtu, peers, subnets } = state;
-  return JSON.stringify([range, subnet, endpoint, backend, mtu, peers, subnets]);
+  const { range, subnet, endpoint, backend, mtu, peers, subnets, reservedSubnets } = state;
+  return JSON.stringify([range, subnet, endpoint, backend, mtu, peers, subnets, reservedSubnets]);
 }

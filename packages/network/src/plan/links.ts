@@ -46,6 +46,8 @@ export interface Observed {
 
 /** WireGuard's overhead, which exceeds VXLAN's. Using it for both lets the backend change under running containers. */
 const TUNNEL_OVERHEAD = 80;
+/** It is higher than that of any route to a bridge. The boot service of `flotilla migrate` has it too. */
+const RESERVATION_METRIC = 65_535;
 
 /** Returns the MTU of the tunnel and the containers. */
 export function overlayMtu({ endpoint, mtu }: HostState, { links, routes }: Observed): number {
@@ -94,7 +96,7 @@ export function reachablePeers({ peers, backend }: HostState): Peer[] {
  */
 export function planLinks(state: HostState, observed: Observed): string[] {
   checkState(state);
-  const { range, subnet, subnets = [] } = state;
+  const { range, subnet, subnets = [], reservedSubnets = [] } = state;
   const gateway = gatewayAddress(subnet);
   const virtual = [{ subnet: serviceRangeOf(state), gateway }, ...subnets];
   const gateways = virtual.map((one) => one.gateway);
@@ -102,12 +104,12 @@ export function planLinks(state: HostState, observed: Observed): string[] {
   const bridge = observed.links.find(({ name }) => name === BRIDGE);
   const oldAddresses = bridge?.addresses.filter((address) => !gateways.includes(address)) ?? [];
   const routes = new Set([
-    range,
     ...virtual.map((one) => one.subnet),
     ...peers.flatMap(routesTo).map(([to]) => to),
   ]);
+  const unreachable = new Set([range, ...reservedSubnets]);
   const staleRoutes = observed.routes.filter(
-    ({ isOwn, destination }) => isOwn && !routes.has(destination),
+    ({ isOwn, destination, link }) => isOwn && !(link ? routes : unreachable).has(destination),
   );
   const links = new Set(localContainers(state).map(({ address }) => vethName(address)));
   if (peers.length > 0) links.add(TUNNEL_LINKS[state.backend]);
@@ -115,7 +117,14 @@ export function planLinks(state: HostState, observed: Observed): string[] {
     name.startsWith(VETH_PREFIX) || Object.values(TUNNEL_LINKS).includes(name);
   const staleLinks = observed.links.filter(({ name }) => isRemovable(name) && !links.has(name));
   return [
-    ...staleRoutes.map(({ destination }) => `route flush ${destination} proto ${ROUTE_PROTOCOL}`),
+    ...reservedSubnets.map(
+      (to) =>
+        `route replace unreachable ${to} proto ${ROUTE_PROTOCOL} scope link metric ${RESERVATION_METRIC}`,
+    ),
+    ...staleRoutes.map(
+      ({ destination, link }) =>
+        `route flush ${destination} proto ${ROUTE_PROTOCOL} type ${link ? "unicast" : "unreachable"}`,
+    ),
     ...(bridge ? [] : [`link add name ${BRIDGE} type bridge`]),
     ...gateways.map((address) => `address replace ${address}/32 dev ${BRIDGE}`),
     ...oldAddresses.map((address) => `address flush dev ${BRIDGE} to ${address}/32`),

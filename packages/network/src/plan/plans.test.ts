@@ -75,12 +75,26 @@ it("removes stale links and routes of its own, and no others", () => {
   };
   const lines = planLinks(state, observed);
   expect(lines.filter((line) => /delete|flush/.test(line))).toEqual([
-    "route flush 10.210.5.0/24 proto 210",
+    "route flush 10.210.5.0/24 proto 210 type unicast",
     "link delete flotillav9",
     "link delete flotilla-wg",
   ]);
   expect(lines).toContain("link set flotilla-vx mtu 8920 up");
   expect(planLinks({ ...state, peers: [] }, bare).join()).not.toContain("flotilla-vx");
+});
+
+it("keeps a subnet reserved after its last container, and releases one that is gone", () => {
+  const routes = [
+    route("172.18.0.0/16", "flotilla0", true),
+    route("172.18.0.0/16", undefined, true),
+    route("172.19.0.0/16", undefined, true),
+  ];
+  const lines = planLinks({ ...state, reservedSubnets: ["172.18.0.0/16"] }, { ...bare, routes });
+  expect(lines.filter((line) => line.includes(" 172."))).toEqual([
+    "route replace unreachable 172.18.0.0/16 proto 210 scope link metric 65535",
+    "route flush 172.18.0.0/16 proto 210 type unicast",
+    "route flush 172.19.0.0/16 proto 210 type unreachable",
+  ]);
 });
 
 it.each([

@@ -14,7 +14,7 @@ import { type Attachment, liveAttachments, type NetworkView } from "./attachment
 import { networkSettings } from "./settings.js";
 import { soleContainers } from "./sole-containers.js";
 import { outwardPlaceOf } from "./subnets/endpoints.js";
-import { hostSubnets } from "./subnets/host-subnets.js";
+import { hostSubnets, isFree } from "./subnets/host-subnets.js";
 
 type Endpoint = HostState["protectedEndpoints"][number];
 
@@ -23,6 +23,8 @@ export interface LocalFacts {
   readonly machineId: string;
   readonly peer: Records["networkPeer"];
   readonly attachments: readonly Attachment[];
+  /** The subnets of all networks, also of those without running containers. */
+  readonly knownSubnets?: readonly string[];
   /** Machines that do not answer through the tunnel. */
   readonly unreachable: ReadonlySet<string>;
   /** The `network-mtu` option, unless it is `auto`. */
@@ -87,6 +89,7 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
   const services = [...servicesOf(view, attachments, unreachable).values()]
     .filter(({ address }) => contains(pool, address))
     .map(({ address, backends }) => ({ address, backends: backends.map((each) => each.address) }));
+  const reservedSubnets = (local.knownSubnets ?? []).filter((known) => isFree(known, range, own));
   const pauses = local.pausesOf?.(attachments) ?? [];
   return {
     range,
@@ -100,6 +103,7 @@ export function hostStateOf(view: NetworkView, local: LocalFacts): HostState | u
     services: [...services, ...pooled.services],
     ...(pauses.length > 0 && { pauses }),
     ...(pooled.subnets.length > 0 && { subnets: pooled.subnets }),
+    ...(reservedSubnets.length > 0 && { reservedSubnets }),
     protectedPorts: own.controlPorts,
     protectedEndpoints: [...controlEndpoints(view), ...local.storeEndpoints],
   };

@@ -241,6 +241,7 @@ export class MachineNetwork {
     await this.#releaseEnded();
     await this.#restartRelays();
     await this.#sync.resolveStore();
+    this.#sync.checkSubnets();
     if (!this.#needsRepair) return;
     await this.#observe({ repair: true });
     this.#needsRepair = false;

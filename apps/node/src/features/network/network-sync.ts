@@ -30,6 +30,7 @@ import {
   type RecordTarget,
   storedAttachments,
 } from "./record-publisher.js";
+import { KnownSubnets } from "./subnets/known-subnets.js";
 import { TunnelHealth } from "./tunnel-health.js";
 
 /** The collaborators of {@link NetworkSync}. */
@@ -71,12 +72,15 @@ export class NetworkSync {
   readonly #launcher = new Launcher();
   readonly #publisher: RecordPublisher;
   readonly #batches: ChangeBatches;
+  readonly #knownSubnets: KnownSubnets;
   readonly #retryDelay = new RetryDelay(RETRY_MS);
   #host: HostNetwork | undefined;
   #kernel: HostSync | undefined;
   #wireguard: Wireguard | undefined;
   #peer: Records["networkPeer"] | undefined;
   #storeEndpoints: HostState["protectedEndpoints"] = [];
+  /** The known subnets at the last pass. */
+  #passedSubnets: readonly string[] = [];
   #gateway: string | undefined;
   #retry: NodeJS.Timeout | undefined;
   #startFailure: unknown;
@@ -86,6 +90,7 @@ export class NetworkSync {
   constructor(options: NetworkSyncOptions) {
     const { store, keys, view, machineId, log } = options;
     this.#options = options;
+    this.#knownSubnets = new KnownSubnets(view);
     this.pauses = new Pauses(machineId, options.config["replacement-wait"] * 1_000);
     this.#publisher = new RecordPublisher({
       store,
@@ -176,6 +181,11 @@ export class NetworkSync {
     const before = this.#storeEndpoints;
     this.#storeEndpoints = await storeEndpoints(this.#options.config).catch(() => before);
     if (!isDeepStrictEqual(before, this.#storeEndpoints)) this.wake();
+  }
+
+  /** Begins a pass if a subnet has come or gone with a unit that did not run, which begins none itself. */
+  checkSubnets(): void {
+    if (!isDeepStrictEqual(this.#passedSubnets, this.#knownSubnets.list())) this.wake();
   }
 
   /** Waits until the host is set up for this machine's subnet, and returns that. */
@@ -275,12 +285,14 @@ export class NetworkSync {
 
   #desired(): HostState | undefined {
     const { view, machineId, config, attachments } = this.#options;
+    this.#passedSubnets = this.#knownSubnets.list();
     return hostStateOf(view, {
       machineId,
       mtu: config["network-mtu"] === "auto" ? undefined : Number(config["network-mtu"]),
       pathMtus: this.tunnel.pathMtus,
       peer: this.peer,
       attachments: attachments.on(machineId),
+      knownSubnets: this.#passedSubnets,
       unreachable: this.tunnel.unreachable,
       storeEndpoints: this.#storeEndpoints,
       pausesOf: (all) =>

@@ -26,10 +26,8 @@ export function hostSubnets(
     for (const { own } of networks) {
       if (own === undefined || own.driver || !contains(own.subnet, own.gateway)) continue;
       const { subnet, gateway } = own;
-      if (!subnets.has(subnet)) {
-        const isFree = !overlaps(subnet, range) && hiddenRoute(subnet, peer) === undefined;
-        subnets.set(subnet, isFree ? { subnet, gateway } : undefined);
-      }
+      if (!subnets.has(subnet))
+        subnets.set(subnet, isFree(subnet, range, peer) ? { subnet, gateway } : undefined);
       if (subnets.get(subnet) === undefined || !contains(subnet, own.address)) continue;
       // After a failover, the previous container may still be on record.
       if (!backends.has(own.address) || !unreachable.has(machine))
@@ -40,4 +38,9 @@ export function hostSubnets(
     subnets: [...subnets.keys()].sort().flatMap((subnet) => subnets.get(subnet) ?? []),
     services: [...backends].map(([address, backend]) => ({ address, backends: [backend] })),
   };
+}
+
+/** Tells whether a route to a subnet would hide neither the cluster's range nor a network of the host. */
+export function isFree(subnet: string, range: string, peer: Records["networkPeer"]): boolean {
+  return !overlaps(subnet, range) && hiddenRoute(subnet, peer) === undefined;
 }
