@@ -1,7 +1,9 @@
 // Measures how long the sites of home/ store no rows during a move, and during Docker's own stop and start.
 import { loadavg } from "node:os";
-import { it } from "vitest";
+import { setTimeout as sleep } from "node:timers/promises";
+import { expect, it } from "vitest";
 import { HOME_PROJECTS, startHomeProjects } from "./home-projects.js";
+import { stepsIn } from "./observed-move.js";
 import type { Server } from "./server.js";
 import { migrate } from "./sides.js";
 import { SystemdServer } from "./systemd-server.js";
@@ -37,6 +39,23 @@ const SCRIPTS = {
 
 const seconds = (ms: number) => `${(ms / 1_000).toFixed(1)} s`;
 
+/** Runs a script that must succeed, and returns the duration of each step that it announces. */
+async function timeSteps(server: Server, script: string): Promise<string[]> {
+  const command = server.launch(script);
+  const starts = new Map<string, number>();
+  while (command.running) {
+    for (const step of stepsIn(command.output())) {
+      if (!starts.has(step)) starts.set(step, Date.now());
+    }
+    await sleep(100);
+  }
+  if (process.env["VERBOSE"]) console.log(command.output());
+  expect((await command.exited).code, command.output()).toBe(0);
+
+  const ends = [...starts.values(), Date.now()].slice(1);
+  return [...starts].map(([step, start], index) => `${step} ${seconds(ends[index] - start)}`);
+}
+
 it("measures the downtime of a move", { timeout: 7_200_000 }, async () => {
   await using server = await SystemdServer.start();
   const sites = await startHomeProjects(server);
@@ -49,11 +68,12 @@ it("measures the downtime of a move", { timeout: 7_200_000 }, async () => {
   for (let round = 1; round <= Number(ROUNDS); round++) {
     for (const [name, script] of Object.entries(SCRIPTS)) {
       const began = Date.now();
-      await server.sh(script);
+      const steps = await timeSteps(server, script);
       const totalMs = Date.now() - began;
       await writers.expectNoLoss();
       const gaps = Object.entries(writers.longestGapsMs(began)).sort((a, b) => b[1] - a[1]);
       console.log(`${name}: the command took ${seconds(totalMs)}, load ${loadavg()[0].toFixed(1)}`);
+      if (steps.length > 0) console.log(`  steps: ${steps.join(", ")}`);
       console.log(`  down: ${gaps.map(([site, ms]) => `${site} ${seconds(ms)}`).join(", ")}`);
     }
   }

@@ -70,7 +70,13 @@ describe.runIf(canRunLightServer)("a failed verification", LONG, () => {
       keys: { ports: ["8001:80", "8002:81"] },
       report: /8002.*404/,
     },
-  ])("returns to Docker with the new writes if $fault", async ({ keys, report }) => {
+    {
+      fault: "a port of the host's network answers differently",
+      keys: { network_mode: "host", ports: [] },
+      report: /:81.*404/,
+      port: 80,
+    },
+  ])("returns to Docker with the new writes if $fault", async ({ keys, report, port = 8001 }) => {
     const server = untilFinished(await LightServer.start());
     const start =
       "echo start | tee -a /data/starts >>/named/starts; mkdir -p /site; httpd -p 81 -h /site";
@@ -82,7 +88,7 @@ describe.runIf(canRunLightServer)("a failed verification", LONG, () => {
       ...keys,
     });
     await server.dockerUp("shop", { services: { web }, volumes: { named: {} } });
-    const writers = untilFinished(new Writers(server, [siteAt(server, "shop", 8001)]));
+    const writers = untilFinished(new Writers(server, [siteAt(server, "shop", port)]));
     await writers.untilServed();
     await server.sh(
       "cd shop; docker compose exec web touch /site/index.html; docker compose up --wait",

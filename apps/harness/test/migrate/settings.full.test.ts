@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { untilFinished } from "../support.js";
 import { canRunLightServer, LightServer } from "./light-server.js";
+import { NOTES } from "./server.js";
 import { LONG, migrate, notes, runningNotes } from "./sides.js";
 
 const COMPLETED = { condition: "service_completed_successfully" };
@@ -73,5 +74,67 @@ it.runIf(canRunLightServer)(
     await server.sh(migrate("to-docker"));
     await expectKept("docker compose -p shop");
     await server.sh("test -e /var/lib/docker/volumes/shop_reports/_data/first");
+  },
+);
+
+const CONFINED = {
+  limited: notes("limited", {
+    mem_limit: "200m",
+    mem_reservation: "50m",
+    cpus: 0.3,
+    cpu_shares: 512,
+    pids_limit: 100,
+    shm_size: "32m",
+    ulimits: { nofile: { soft: 1_000, hard: 2_000 }, core: 0 },
+    security_opt: ["no-new-privileges:true", "seccomp:unconfined"],
+    group_add: [44, "45"],
+    tmpfs: ["/tmp", "/cache/:size=1m"],
+    volumes: [{ type: "tmpfs", target: "/long", tmpfs: { size: "2m" } }],
+  }),
+  deployed: notes("deployed", {
+    deploy: { resources: { limits: { cpus: "0.7", memory: "100M", pids: 50 } } },
+  }),
+  sharing: notes("sharing", { pid: "host", ipc: "host", command: "sleep 1d" }),
+};
+
+it.runIf(canRunLightServer)("compares limits and isolation with Docker's", LONG, async () => {
+  const server = untilFinished(await LightServer.start());
+  await server.dockerUp("shop", { services: CONFINED });
+  const dryRun = "flotilla migrate from-docker --dry-run shop";
+  await server.sh(dryRun);
+
+  const services = {
+    limited: { ...CONFINED.limited, security_opt: [], group_add: [44], tmpfs: ["/tmp"] },
+    deployed: notes("deployed"),
+    sharing: notes("sharing", { command: "sleep 1d" }),
+  };
+  server.write({ "shop/compose.yaml": { services } });
+  const refusal = await server.fails(dryRun);
+  expect(refusal).toContain("shop-limited-1 differs in security_opt, group_add, tmpfs");
+  expect(refusal).toContain("shop-deployed-1 differs in memory limit, cpus, pids limit");
+  expect(refusal).toContain("shop-sharing-1 differs in pid, ipc");
+});
+
+it.runIf(canRunLightServer)(
+  "restores the socket's setting, unless a new service follows it",
+  LONG,
+  async () => {
+    const server = untilFinished(await LightServer.start());
+    const volumes = ["/var/run/docker.sock:/var/run/docker.sock:ro"];
+    const setting = async () => /^Setting: (.*)/.exec(await server.sh("flotilla docker socket"))[1];
+    await server.dockerUp("proxy", { services: { web: notes("proxy", { volumes }) } });
+
+    await server.sh(migrate("from-docker"));
+    expect(await setting()).toBe("flotilla");
+    await server.sh(migrate("to-docker"));
+    expect(await setting()).toBe("auto");
+
+    await server.sh(migrate("from-docker"));
+    const viewer = notes("viewer", { volumes, network_mode: "none" });
+    server.write({ "logs/compose.yaml": { services: { viewer } } });
+    await server.sh(`docker save -o notes.tar ${NOTES}; flotilla image load -i notes.tar
+      cd logs; flotilla compose up`);
+    expect(await server.sh(migrate("to-docker"))).toMatch(/logs-viewer.*--use auto/s);
+    expect(await setting()).toBe("flotilla");
   },
 );

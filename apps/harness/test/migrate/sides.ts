@@ -26,6 +26,11 @@ export async function runningInDocker(server: Server): Promise<string[]> {
   return names.split("\n").filter(Boolean).sort();
 }
 
+/** Returns the subnet of one of Docker's networks. */
+export function subnetOf(server: Server, network: string): Promise<string> {
+  return server.sh(`docker network inspect -f '{{(index .IPAM.Config 0).Subnet}}' ${network}`);
+}
+
 /** Describes each of Docker's containers with its state, restart policy and image. */
 export function dockerState(server: Server): Promise<string> {
   const format = "{{.Name}} {{.State.Running}} {{.HostConfig.RestartPolicy}} {{.Image}}";

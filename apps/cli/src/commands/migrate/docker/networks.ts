@@ -1,26 +1,59 @@
 // A subnet can be routed to only one engine, so Docker's networks are removed while Flotilla has them.
 import { allSettled } from "../all-settled.js";
 import type { SavedNetwork } from "../journal/records.js";
+import { membersOf } from "../plan/networks.js";
 import type { DockerClient } from "./client.js";
+import { projectOf } from "./labels.js";
+import { type DockerPresent, hasSameSettings, ownNetwork, rivalError } from "./network-owners.js";
 import type { DockerEndpoint, DockerNetwork } from "./types.js";
 
-/** Removes those of these networks that exist. Their stopped containers stay. */
-export async function removeNetworks(
-  docker: DockerClient,
-  names: readonly string[],
-): Promise<void> {
-  const present = (await docker.networks()).filter(({ Name }) => names.includes(Name));
-  await allSettled(present, ({ Id }) => docker.call("DELETE", `/networks/${Id}`));
+type Projects = readonly { readonly name: string }[];
+
+/** Reads Docker's networks and containers, for a move of these projects. */
+export async function readPresent(docker: DockerClient, moving: Projects): Promise<DockerPresent> {
+  const [networks, containers] = await Promise.all([docker.networks(), docker.containers()]);
+  return { networks, containers, projects: moving.map(({ name }) => name) };
 }
 
-/** Creates the networks that are missing, and connects their containers to them. */
+/** Removes those of these networks that exist, but no stranger's namesake. Stopped containers stay. */
+export async function removeNetworks(
+  docker: DockerClient,
+  saved: readonly SavedNetwork[],
+  moving: Projects,
+): Promise<void> {
+  const present = await readPresent(docker, moving);
+  const own = saved.flatMap((one) => ownNetwork(one, present) ?? []);
+  await allSettled(own, ({ Id }) => docker.call("DELETE", `/networks/${Id}`));
+}
+
+/** Adds the containers that Docker has created for the moving projects to their networks' members. */
+export function noteNewMembers(saved: readonly SavedNetwork[], present: DockerPresent): void {
+  const own = present.containers.filter((container) =>
+    present.projects.includes(projectOf(container) ?? ""),
+  );
+  for (const one of saved) one.members = { ...membersOf(one.network, own), ...one.members };
+}
+
+/** Gives Docker these networks as they were, and connects their containers. Throws if one has a rival. */
 export async function restoreNetworks(
   docker: DockerClient,
   saved: readonly SavedNetwork[],
+  present: DockerPresent,
 ): Promise<void> {
-  const present = (await docker.networks()).map(({ Name }) => Name);
-  const missing = saved.filter(({ network }) => !present.includes(network.Name));
-  await allSettled(missing, ({ network }) => create(docker, network));
+  const rival = rivalError(saved, saved, present);
+  if (rival) throw rival;
+
+  // A network that Compose has made meanwhile has another subnet.
+  const outdated: DockerNetwork[] = [];
+  const missing: DockerNetwork[] = [];
+  for (const one of saved) {
+    const own = ownNetwork(one, present);
+    if (own && (hasSameSettings(own, one.network) || isInUse(own, present))) continue;
+    if (own) outdated.push(own);
+    missing.push(one.network);
+  }
+  await allSettled(outdated, ({ Id }) => docker.call("DELETE", `/networks/${Id}`));
+  await allSettled(missing, (network) => create(docker, network));
 
   const networks = await docker.networks();
   const containers = new Set(saved.flatMap(({ members }) => Object.keys(members)));
@@ -30,6 +63,12 @@ export async function restoreNetworks(
       if (endpoint) await reconnect(docker, current, id, endpoint);
     }
   });
+}
+
+function isInUse({ Name }: DockerNetwork, { containers }: DockerPresent): boolean {
+  return containers.some(
+    ({ State, NetworkSettings }) => State.Running && NetworkSettings.Networks?.[Name],
+  );
 }
 
 function create(docker: DockerClient, network: DockerNetwork): Promise<void> {

@@ -24,6 +24,7 @@ export interface ProcessConfig {
   readonly WorkingDir?: string;
   readonly Labels?: Labels | null;
   readonly Volumes?: Readonly<Record<string, unknown>> | null;
+  readonly ExposedPorts?: Readonly<Record<string, unknown>> | null;
   readonly Healthcheck?: { readonly Test?: readonly string[] } | null;
 }
 
@@ -59,6 +60,54 @@ export interface DockerEndpoint {
   readonly GwPriority?: number;
 }
 
+/** The settings of a container that do not come from its image. */
+export interface DockerHostConfig {
+  readonly RestartPolicy: RestartPolicy;
+  readonly AutoRemove: boolean;
+  readonly NetworkMode: string;
+  readonly PortBindings: PortMap | null;
+  readonly Privileged: boolean;
+  readonly ReadonlyRootfs: boolean;
+  readonly CapAdd: readonly string[] | null;
+  readonly Dns?: readonly string[] | null;
+  readonly ExtraHosts?: readonly string[] | null;
+  readonly Sysctls?: Labels | null;
+  readonly Devices?: readonly { readonly PathOnHost: string }[] | null;
+  readonly CapDrop: readonly string[] | null;
+  readonly UsernsMode: string;
+  readonly SecurityOpt?: readonly string[] | null;
+  readonly MaskedPaths?: readonly string[] | null;
+  readonly PidMode?: string;
+  readonly IpcMode?: string;
+  readonly GroupAdd?: readonly string[] | null;
+  /** Mount options, by path. Those of Compose's long syntax are in `Mounts`. */
+  readonly Tmpfs?: Labels | null;
+  readonly Mounts?: readonly MountRequest[] | null;
+  readonly Memory?: number;
+  readonly MemoryReservation?: number;
+  readonly MemorySwap?: number;
+  readonly NanoCpus?: number;
+  readonly CpuShares?: number;
+  readonly CpuPeriod?: number;
+  readonly CpuQuota?: number;
+  readonly CpusetCpus?: string;
+  readonly PidsLimit?: number | null;
+  readonly ShmSize?: number;
+  readonly Ulimits?: readonly Ulimit[] | null;
+}
+
+interface MountRequest {
+  readonly Type: string;
+  readonly Target: string;
+  readonly TmpfsOptions?: { readonly SizeBytes?: number } | null;
+}
+
+interface Ulimit {
+  readonly Name: string;
+  readonly Soft: number;
+  readonly Hard: number;
+}
+
 /** `GET /containers/ID/json`. */
 export interface DockerContainer {
   readonly Id: string;
@@ -78,21 +127,7 @@ export interface DockerContainer {
     readonly Health?: { readonly Status: string } | null;
   };
   readonly Config: ProcessConfig & { readonly Image: string; readonly Hostname: string };
-  readonly HostConfig: {
-    readonly RestartPolicy: RestartPolicy;
-    readonly AutoRemove: boolean;
-    readonly NetworkMode: string;
-    readonly PortBindings: PortMap | null;
-    readonly Privileged: boolean;
-    readonly ReadonlyRootfs: boolean;
-    readonly CapAdd: readonly string[] | null;
-    readonly Dns?: readonly string[] | null;
-    readonly ExtraHosts?: readonly string[] | null;
-    readonly Sysctls?: Labels | null;
-    readonly Devices?: readonly { readonly PathOnHost: string }[] | null;
-    readonly CapDrop: readonly string[] | null;
-    readonly UsernsMode: string;
-  };
+  readonly HostConfig: DockerHostConfig;
   readonly Mounts: readonly DockerMount[];
   readonly NetworkSettings: {
     readonly Ports: PortMap | null;

@@ -1,5 +1,6 @@
 import { migrateDirectory } from "../../compose/remembered.js";
 import type { PlannedUp } from "../../compose/up/plan.js";
+import { reserveAtBoot } from "../boot-routes.js";
 import { planCreation } from "../cluster/projects.js";
 import type { VolumeTransfer } from "../data/index.js";
 import { importImages } from "../images/index.js";
@@ -73,6 +74,7 @@ export async function prepareArrival(
     .flatMap(({ pairs }) => pairs)
     .filter(({ container }) => !isManager(container));
   move.baseline = await recordBaseline(session, "from-docker", pairs);
+  await reserveAtBoot([...session.journal.state.networks, ...move.networks]);
   return plans;
 }
 

@@ -1,4 +1,5 @@
 import { CliError } from "../../../errors.js";
+import { reserveAtBoot } from "../boot-routes.js";
 import { signatureOf } from "../cluster/projects.js";
 import { VolumeTransfer } from "../data/index.js";
 import { nameOf } from "../docker/labels.js";
@@ -18,7 +19,7 @@ import { resumeDeparture } from "../to-docker/run.js";
 import type { ArrivalPlan } from "./plan.js";
 import { type EarlyPlans, newArrival, prepareArrival } from "./prepare.js";
 import { restartedContainers, switchToFlotilla } from "./switch.js";
-import { requireRoomToUndo } from "./way-back.js";
+import { requireNoRival, requireRoomToUndo } from "./way-back.js";
 
 /** Carries out a plan. If the switch fails, the projects return to Docker. */
 export async function runArrival(session: Session, plan: ArrivalPlan): Promise<void> {
@@ -65,6 +66,7 @@ export async function undoArrival(
   failure?: readonly string[],
 ): Promise<void> {
   await requireRoomToUndo(session, move, failure);
+  await requireNoRival(session, move, failure);
   const projects: LeavingProject[] = [];
   for (const {
     name,
@@ -113,6 +115,8 @@ async function complete(
   } catch (error) {
     if (!isSwitching(move)) {
       await journal.endMove();
+      // A reservation that stays is harmless, and must not hide the error.
+      await reserveAtBoot(journal.state.networks).catch(() => undefined);
       throw error;
     }
     const failure = failureLines(error);

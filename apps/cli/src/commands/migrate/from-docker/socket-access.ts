@@ -1,11 +1,13 @@
 // Docker's socket shows all variables and allows every call, even through a read-only mount.
-import type { Client, DockerSocketGrant } from "@flotilla/client";
+import type { Client, DockerSocketGrant, DockerSocketUser } from "@flotilla/client";
 import type { Project } from "@flotilla/compose";
 import { CliError } from "../../../errors.js";
 import type { DockerContainer } from "../docker/types.js";
 import type { Arrival, MovedProject } from "../journal/records.js";
 import { serviceOf } from "../plan/inventory.js";
 import { isLauncher, isManager, mountsSocket } from "../plan/roles.js";
+import { someOf } from "../plan/rows.js";
+import type { Session } from "../session.js";
 
 const RIGHTS = ["control", "variables"] as const;
 
@@ -53,7 +55,7 @@ export async function reliesOnAutomaticSocket(api: Client): Promise<boolean> {
 
 /** Runs `create` while new services get Flotilla's socket. They keep it whatever the setting becomes. */
 export async function withSocketAccess(
-  api: Client,
+  { api, journal }: Session,
   move: Arrival,
   create: () => Promise<void>,
 ): Promise<void> {
@@ -61,10 +63,44 @@ export async function withSocketAccess(
 
   for (const grant of move.projects.flatMap(({ grants }) => grants))
     await api.dockerSocket.grant(grant);
+  const { use, users } = await api.dockerSocket.get();
+  if (use === "auto") {
+    journal.state.automaticSocketUsers = followersOf(users);
+    await journal.save();
+  }
   await api.dockerSocket.set({ use: "flotilla" });
   try {
     await create();
   } finally {
-    if (move.keepsSocketSetting) await api.dockerSocket.set({ use: "auto" });
+    if (move.keepsSocketSetting) {
+      await api.dockerSocket.set({ use: "auto" });
+      journal.state.automaticSocketUsers = undefined;
+    }
   }
+}
+
+/**
+ * Undoes a move's change of the socket's setting, unless services have come to follow it since. With
+ * `auto`, those would get Docker's own socket, and so root's rights, when they are next deployed afresh.
+ */
+export async function restoreSocketSetting(
+  { api, journal: { state }, say }: Session,
+  staying: readonly MovedProject[],
+): Promise<void> {
+  const earlier = state.automaticSocketUsers;
+  if (earlier === undefined || staying.some(({ usesSocket }) => usesSocket)) return;
+
+  const { use, users } = await api.dockerSocket.get();
+  const added = followersOf(users).filter((unit) => !earlier.includes(unit));
+  if (use === "flotilla" && added.length > 0) {
+    say(`New services still get Flotilla's Docker socket, because of ${someOf(added)}.`);
+    say("  flotilla docker socket --use auto restores the setting from before the move.");
+  } else await api.dockerSocket.set({ use: "auto" });
+  state.automaticSocketUsers = undefined;
+}
+
+/** Lists the units that leave the choice of their socket to the setting. */
+function followersOf(users: readonly DockerSocketUser[]): string[] {
+  const followers = users.filter(({ isExplicit, scope }) => !isExplicit && scope !== "project");
+  return followers.map(({ unit }) => unit);
 }

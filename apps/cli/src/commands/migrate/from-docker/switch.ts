@@ -36,8 +36,10 @@ export async function switchToFlotilla(
     await stopDocker(session, move);
 
     await beginStep(session, move, "copy-changes", "Copying the last changes");
-    const networks = move.networks.map(({ network }) => network.Name);
-    const [kept] = await bothSettled(transfer.finish(), removeNetworks(docker, networks));
+    const [kept] = await bothSettled(
+      transfer.finish(),
+      removeNetworks(docker, move.networks, move.projects),
+    );
     move.kept = [...new Set([...move.kept, ...kept])];
 
     move.hasCreated = true;
@@ -162,7 +164,7 @@ async function plannedContainers(
 
 async function createProjects(session: Session, move: Arrival, plans: EarlyPlans): Promise<void> {
   const { api, context, environment, journal } = session;
-  await withSocketAccess(api, move, async () => {
+  await withSocketAccess(session, move, async () => {
     for (const round of creationRounds(move.projects)) {
       await forProjects(session, round, async (project) => {
         await createProject(context, deployableOf(project), plans.get(project.name));

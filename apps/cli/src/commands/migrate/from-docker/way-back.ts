@@ -1,5 +1,7 @@
 import { CliError } from "../../../errors.js";
 import { noRoomError, planSpace } from "../data/index.js";
+import { rivalError } from "../docker/network-owners.js";
+import { readPresent } from "../docker/networks.js";
 import { type Arrival, hasReached } from "../journal/records.js";
 import type { Sides } from "../sides.js";
 
@@ -19,5 +21,21 @@ export async function requireRoomToUndo(
     code: "no-space",
     details: [...failure, noRoomError(space).message],
     hint: "free some space; then flotilla migrate to-docker goes back, and from-docker verifies again",
+  });
+}
+
+/** Throws if an undo would stop the projects, and then find that Docker cannot restore their networks. */
+export async function requireNoRival(
+  { docker }: Sides,
+  { networks, projects }: Arrival,
+  failure: readonly string[] = [],
+): Promise<void> {
+  // If Docker does not answer, the undo reports that.
+  const present = await readPresent(docker, projects).catch(() => undefined);
+  const rival = present && rivalError(networks, networks, present);
+  if (rival === undefined) return;
+  throw new CliError(`cannot undo the move, and services may be down: ${rival.message}`, {
+    details: failure,
+    hint: `${rival.hint}; then flotilla migrate to-docker goes back, and from-docker continues`,
   });
 }

@@ -167,6 +167,8 @@ export interface JournalState {
   managers: readonly SavedContainer[];
   /** The restart policies that are turned off, by container ID. */
   readonly policies: Record<string, RestartPolicy>;
+  /** Present if a move has changed the socket's setting from `auto`: the units that followed it then. */
+  automaticSocketUsers?: readonly string[] | undefined;
   move?: Move | undefined;
 }
 

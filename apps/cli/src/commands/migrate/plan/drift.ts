@@ -5,6 +5,7 @@ import type { Project, Service } from "@flotilla/compose";
 import { nameOf } from "../docker/labels.js";
 import type { DockerContainer, DockerMount, ProcessConfig } from "../docker/types.js";
 import { assignments, isPredefined } from "./groups.js";
+import { type Comparisons, isolationOf, limitsOf } from "./process-drift.js";
 
 /** A container, and the defaults of the image that it runs. */
 export interface Observed {
@@ -32,11 +33,7 @@ export function findDrift(project: Project, service: Service, observed: Observed
   ];
 }
 
-/** Returns, by Compose key, the value that the file gives and the one that the container has. */
-function settingsOf(
-  service: Service,
-  { container, image }: Observed,
-): Record<string, [unknown, unknown]> {
+function settingsOf(service: Service, { container, image }: Observed): Comparisons {
   const { Config, HostConfig } = container;
   const words = (list: readonly string[] | null | undefined): string[] =>
     list?.filter(Boolean) ?? [];
@@ -71,6 +68,8 @@ function settingsOf(
       new Set(service.devices?.map(({ source }) => source).filter(posix.isAbsolute)),
       new Set(HostConfig.Devices?.map(({ PathOnHost }) => PathOnHost)),
     ],
+    ...limitsOf(service, HostConfig),
+    ...isolationOf(service, HostConfig),
   };
 }
 

@@ -23,6 +23,9 @@ async function recover(web, fields, { top = {}, files = {}, shell = {}, image = 
 }
 
 const withVariables = (...Env) => ({ Config: { Env } });
+const withHost = (HostConfig) => ({ HostConfig });
+const PROFILE = { SecurityOpt: ['seccomp={"syscalls":[]}'] };
+const MASKED = { MaskedPaths: ["/proc/kcore"] };
 const published = { HostConfig: { PortBindings: { "80/tcp": [{ HostIp: "", HostPort: "81" }] } } };
 
 describe("the shell's variables", () => {
@@ -38,6 +41,9 @@ describe("the shell's variables", () => {
     [{ image: "app:${TAG:-1}" }, { Config: { Image: "app:2" } }, { TAG: "2" }],
     [{ ports: ["${PORT:-80}:80"] }, published, { PORT: "81" }],
     [{ volumes: ["${ROOT}/a/:/a:rw"] }, { Mounts: [bind("/srv/a", "/a")] }, { ROOT: "/srv" }],
+    [{ mem_limit: "${M:-1g}" }, withHost({ Memory: 1_024 }), { M: "1024" }],
+    [{ cpus: "${C:-1}" }, withHost({ NanoCpus: 300_000_011 }), { C: "0.3" }],
+    [{ group_add: ["$G"] }, withHost({ GroupAdd: ["44"] }), { G: "44" }],
     [{ user: "$UID:$GID" }, { Config: { User: "7:8" } }, { UID: "7", GID: "8" }],
     [{ command: "serve  -n $N" }, { Config: { Cmd: ["serve", "-n", "3"] } }, { N: "3" }],
   ])("are recovered from %j", async (web, fields, expected) => {
@@ -103,8 +109,35 @@ describe("drift", () => {
     ["mount /a", {}, { Mounts: [{ Type: "volume", Name: "shop_a", Destination: "/a" }] }],
     ["network proxy", {}, { networks: ["shop_default", "proxy"] }],
     ["privileged", { privileged: true }, {}],
+    ["memory limit", { mem_limit: "1k" }, withHost({ Memory: 2_048 })],
+    ["memory limit", {}, withHost({ Memory: 1_024, MemorySwap: 2_048 })],
+    ["memswap_limit", { mem_limit: "1k" }, withHost({ Memory: 1_024, MemorySwap: 4_096 })],
+    ["cpus", { deploy: { resources: { limits: { cpus: "0.5" } } } }, {}],
+    ["pids limit", {}, withHost({ PidsLimit: 10 })],
+    ["shm_size", { shm_size: "1g" }, withHost({ ShmSize: 64 << 20 })],
+    ["ulimit nofile", { ulimits: { nofile: 9 } }, {}],
+    ["security_opt", {}, withHost({ SecurityOpt: ["no-new-privileges"] })],
+    ["security_opt", { security_opt: ["seccomp:unconfined"] }, withHost(PROFILE)],
+    ["security_opt", { security_opt: ["systempaths=unconfined"] }, withHost(MASKED)],
+    ["pid", { pid: "host" }, {}],
+    ["ipc", {}, withHost({ IpcMode: "container:abc" })],
+    ["group_add", { group_add: [44] }, {}],
+    ["tmpfs", { tmpfs: "/a:size=2m" }, withHost({ Tmpfs: { "/a": "size=1m" } })],
+    ["tmpfs", {}, withHost({ Mounts: [{ Type: "tmpfs", Target: "/a" }] })],
   ])("is found in %s", async (name, web, fields) => {
     expect((await recover(web, fields)).drift).toEqual([name]);
+  });
+
+  it.each([
+    [{}, { IpcMode: "shareable", PidsLimit: -1, ShmSize: 64 << 20 }],
+    [{}, { Ulimits: [{ Name: "nofile", Soft: 1, Hard: 2 }] }],
+    [{ privileged: true }, { Privileged: true, SecurityOpt: ["label=disable"] }],
+    [{ cpus: 0.3 }, { NanoCpus: 300_000_011 }],
+    [{ mem_limit: "1k" }, { Memory: 1_024, MemorySwap: -1 }],
+    [{ security_opt: ["seccomp:./profile.json"] }, PROFILE],
+    [{ security_opt: ["systempaths=unconfined"] }, { MaskedPaths: [] }],
+  ])("is not Docker's own form of %j: %j", async (web, host) => {
+    expect((await recover(web, withHost(host))).drift).toEqual([]);
   });
 
   it("is not what the image or Docker adds", async () => {

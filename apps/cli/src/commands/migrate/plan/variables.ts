@@ -82,6 +82,10 @@ function cluesOf(definition: Definition, { container, image }: Observed): Clue[]
   );
   const binds = Mounts.filter(({ Type }) => Type === "bind");
 
+  const limits = mappingOf(mappingOf(mappingOf(definition["deploy"])["resources"])["limits"]);
+  const memory = String(HostConfig.Memory ?? 0);
+  const cpus = String(Math.round((HostConfig.NanoCpus ?? 0) / 1e6) / 1e3);
+
   return [
     [variables.filter((entry) => entry.includes("=")), Config.Env ?? []],
     [passedOn, ownVariables],
@@ -92,17 +96,22 @@ function cluesOf(definition: Definition, { container, image }: Observed): Clue[]
     single("user", Config.User),
     single("working_dir", Config.WorkingDir),
     single("restart", HostConfig.RestartPolicy.Name),
+    single("mem_limit", memory),
+    single("cpus", cpus),
+    [listOf(limits["memory"]).map(String), [memory]],
+    [listOf(limits["cpus"]).map(String), [cpus]],
+    ...wordClues(definition["group_add"], HostConfig.GroupAdd ?? []),
     [listOf(ports).map(portTemplate), published],
     [
       listOf(volumes).map(mountTemplate),
       binds.map(({ Source, Destination }) => `${Source}:${Destination}`),
     ],
-    ...commandClues(command, Config.Cmd ?? []),
-    ...commandClues(entrypoint, Config.Entrypoint ?? []),
+    ...wordClues(command, Config.Cmd ?? []),
+    ...wordClues(entrypoint, Config.Entrypoint ?? []),
   ];
 }
 
-function commandClues(written: unknown, words: readonly string[]): Clue[] {
+function wordClues(written: unknown, words: readonly string[]): Clue[] {
   if (typeof written === "string")
     return [[[written.trim().replace(/\s+/g, " ")], [words.join(" ")]]];
   return listOf(written).map((word, index) => [[String(word)], words.slice(index, index + 1)]);

@@ -7,6 +7,8 @@ import { projectOfUnit } from "../cluster/projects.js";
 import { planSpace, planVolumes, type VolumeMove } from "../data/index.js";
 import { nameOf } from "../docker/labels.js";
 import { containersOfProjects } from "../docker/lifecycle.js";
+import { type DockerPresent, rivalError } from "../docker/network-owners.js";
+import { readPresent } from "../docker/networks.js";
 import type { LeavingProject } from "../journal/records.js";
 import {
   assignments,
@@ -16,13 +18,11 @@ import {
   tiesOf,
   withCompanions,
 } from "../plan/groups.js";
-import { overlaps, subnetOf } from "../plan/networks.js";
 import {
   counted,
   note,
   type Plan,
   type Row,
-  refusal,
   refusalOfError,
   refusedIn,
   rowOfRemark,
@@ -60,13 +60,17 @@ export async function planDeparture(
   );
   const selection = withCompanions(selectProjects(session, names), ties);
 
+  const present = await readPresent(
+    session.docker,
+    selection.projects.map((name) => ({ name })),
+  );
   const findings = [...selection.rows];
   const examined: LeavingProject[] = [];
   for (const name of selection.projects) {
     try {
       const { project, rows } = await examine(session, name, containersOf(name));
       examined.push(project);
-      findings.push(...rows, ...(await subnetRefusals(session, project)));
+      findings.push(...rows, ...networkRefusals(session, project, present));
       findings.push(...(await restartNotes(session, project)));
     } catch (error) {
       findings.push(refusalOfError(name, error));
@@ -133,29 +137,16 @@ function selectProjects({ journal }: Session, names: readonly string[]): readonl
   );
 }
 
-/** Refuses a project whose subnet Docker has given to another network meanwhile. */
-async function subnetRefusals(
-  { docker, journal }: Session,
+/** Refuses a project if Docker has given the name or the subnet of one of its networks to another. */
+function networkRefusals(
+  { journal }: Session,
   { name, networks }: LeavingProject,
-): Promise<Row[]> {
-  const present = await docker.networks();
-  const missing = journal.state.networks.filter(
-    ({ network }) =>
-      networks.includes(network.Name) && !present.some(({ Name }) => Name === network.Name),
-  );
-  return missing.flatMap(({ network, pool }) => {
-    const rival = present.find((other) => {
-      const subnet = subnetOf(other);
-      return pool && subnet && overlaps(pool.subnet, subnet);
-    });
-    return rival
-      ? refusal(
-          name,
-          `Docker's network ${rival.Name} has taken the subnet of ${network.Name}`,
-          `run docker network rm ${rival.Name}`,
-        )
-      : [];
-  });
+  present: DockerPresent,
+): Row[] {
+  const saved = journal.state.networks;
+  const wanted = saved.filter(({ network }) => networks.includes(network.Name));
+  const rival = rivalError(wanted, saved, present);
+  return rival ? [refusalOfError(name, rival)] : [];
 }
 
 /** Warns of containers that someone has started in Docker, whose volumes may have the newer data. */

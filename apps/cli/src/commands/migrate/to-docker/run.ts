@@ -3,11 +3,10 @@ import { allSettled } from "../all-settled.js";
 import { reclaimSubnets } from "../cluster/networks.js";
 import { startProject, unitsOf } from "../cluster/projects.js";
 import { VolumeTransfer } from "../data/index.js";
-import { removeNetworks } from "../docker/networks.js";
+import { noteNewMembers, readPresent, removeNetworks } from "../docker/networks.js";
 import { failureLines } from "../failure.js";
 import { exportImages } from "../images/index.js";
 import { type Departure, hasReached, isSwitching, newMoveId } from "../journal/records.js";
-import { membersOf } from "../plan/networks.js";
 import { beginStep, outlastTerminal, type Session } from "../session.js";
 import { recordBaseline, verifyMove } from "../verify/index.js";
 import { keepLayers } from "./containers.js";
@@ -136,15 +135,10 @@ async function restartFlotilla(session: Session, move: Departure): Promise<void>
   await journal.releaseSpace();
   if (move.knownStarts !== undefined) {
     // Docker may have new containers, which the next attempt must connect again.
-    const containers = await docker.containers();
     const networks = networksOf(session, move);
-    for (const saved of networks)
-      saved.members = { ...saved.members, ...membersOf(saved.network, containers) };
+    noteNewMembers(networks, await readPresent(docker, move.projects));
     await journal.save();
-    await removeNetworks(
-      docker,
-      networks.map(({ network }) => network.Name),
-    );
+    await removeNetworks(docker, networks, move.projects);
     await reclaimSubnets(api, networks);
   }
   await allSettled(move.projects, ({ name, running }) => startProject(context, name, running));

@@ -8,11 +8,13 @@
 import { CliError } from "../../../errors.js";
 import { ifAbsent } from "../../compose/ownership.js";
 import { forProjects } from "../all-settled.js";
+import { reserveAtBoot } from "../boot-routes.js";
 import { releaseSubnets } from "../cluster/networks.js";
 import { removeProject, stopProject, unitsOf } from "../cluster/projects.js";
 import { VolumeTransfer } from "../data/index.js";
 import { containersOfProjects, retire, revive } from "../docker/lifecycle.js";
-import { restoreNetworks } from "../docker/networks.js";
+import { noteNewMembers, readPresent, restoreNetworks } from "../docker/networks.js";
+import { restoreSocketSetting } from "../from-docker/socket-access.js";
 import { forget } from "../journal/folders.js";
 import { type Departure, hasReached, type SavedNetwork } from "../journal/records.js";
 import { beginStep, type Session } from "../session.js";
@@ -30,7 +32,10 @@ export async function switchToDocker(
     await stopBothSides(session, move);
 
     await beginStep(session, move, "networks", "Restoring Docker's networks");
-    await restoreNetworks(session.docker, networksOf(session, move));
+    const networks = networksOf(session, move);
+    const present = await readPresent(session.docker, move.projects);
+    noteNewMembers(networks, present);
+    await restoreNetworks(session.docker, networks, present);
 
     await beginStep(session, move, "create", "Updating Docker's containers");
     for (const project of move.undoes ? [] : move.projects) {
@@ -68,10 +73,14 @@ export async function closeDeparture(session: Session, move: Departure): Promise
   await revive(session, managers);
 
   const networks = networksOf(session, move);
+  const stayingNetworks = state.networks.filter((network) => !networks.includes(network));
+  await reserveAtBoot(stayingNetworks);
+  if (involvesFlotilla(move)) await restoreSocketSetting(session, staying);
+
   for (const { id } of [...managers, ...move.projects.flatMap(({ containers }) => containers)])
     delete state.policies[id];
   state.projects = staying;
-  state.networks = state.networks.filter((network) => !networks.includes(network));
+  state.networks = stayingNetworks;
   state.managers = state.managers.filter((manager) => !managers.includes(manager));
   await journal.endMove();
 }

@@ -1,12 +1,21 @@
 import { concurrently } from "../../../units/concurrently.js";
 import type { DockerContainer } from "../docker/types.js";
 import { hostRulesOf } from "./host-rules.js";
+import { ephemeralPorts, listenersOf } from "./listeners.js";
 import { type Answer, ask, isSameAnswer, type Probe } from "./probe.js";
 
 /** An answer that a move must keep. */
 export interface RecordedAnswer {
   readonly probe: Probe;
   readonly answer: Answer;
+}
+
+/** A port of the server that leads to a container. */
+interface Binding {
+  readonly protocol: string;
+  readonly address: string;
+  readonly port: number;
+  readonly containerPort: number;
 }
 
 interface PublishedPort {
@@ -20,14 +29,15 @@ interface PublishedPort {
 const NOT_HTTP = [22, 25, 53, 445, 515, 1883, 3306, 5432, 5672, 6379, 9100, 11211, 27017];
 const WEB_PORTS = [80, 443];
 
-/** Asks each fixed published port of these containers, and each proxy among them for their sites. */
+/** Asks each fixed port that these containers have on the server, and each proxy for their sites. */
 export async function recordAnswers(
   containers: readonly DockerContainer[],
 ): Promise<RecordedAnswer[]> {
   const rules = containers.flatMap(({ Config }) => hostRulesOf(Config));
   const sites = new Map(rules.map((rule) => [rule.host + rule.path, rule]));
   const probes: Probe[] = [];
-  await concurrently(containers.flatMap(publishedPorts), async (published) => {
+  const ports = await Promise.all(containers.map(portsOf));
+  await concurrently(ports.flat(), async (published) => {
     const { probe, isProxy } = published;
     probes.push(probe);
     const protocol = await webProtocolOf(published);
@@ -47,19 +57,41 @@ export async function recordAnswers(
 }
 
 /** UDP has no general question, so only name servers are asked. */
-function publishedPorts({ HostConfig, Mounts }: DockerContainer): PublishedPort[] {
+async function portsOf(container: DockerContainer): Promise<PublishedPort[]> {
+  const { HostConfig, Mounts } = container;
+  const isOnHost = HostConfig.NetworkMode === "host";
+  const bindings = isOnHost ? await hostBindings(container) : publishedBindings(container);
   const hasSocket = Mounts.some(({ Source }) => Source.endsWith("/docker.sock"));
-  return Object.entries(HostConfig.PortBindings ?? {}).flatMap(([key, bindings]) => {
-    if (!key.endsWith("/tcp") && key !== "53/udp") return [];
-    const protocol = key === "53/udp" ? "dns" : "tcp";
-    const containerPort = Number.parseInt(key, 10);
-    const fixed = (bindings ?? []).filter(({ HostPort }) => Number(HostPort) > 0);
-    return fixed.map(({ HostIp, HostPort }): PublishedPort => {
-      const port = Number(HostPort);
-      const isProxy = hasSocket || WEB_PORTS.includes(port) || WEB_PORTS.includes(containerPort);
-      return { probe: { protocol, address: localAddress(HostIp), port }, containerPort, isProxy };
-    });
+  return bindings.flatMap(({ protocol, address, port, containerPort }): PublishedPort[] => {
+    const isDns = protocol === "udp" && containerPort === 53;
+    if (protocol !== "tcp" && !isDns) return [];
+    const probe: Probe = { protocol: isDns ? "dns" : "tcp", address: localAddress(address), port };
+    const isProxy = hasSocket || WEB_PORTS.includes(port) || WEB_PORTS.includes(containerPort);
+    return [{ probe, containerPort, isProxy }];
   });
+}
+
+function publishedBindings({ HostConfig }: DockerContainer): Binding[] {
+  const bindings = Object.entries(HostConfig.PortBindings ?? {}).flatMap(([key, hostSides]) => {
+    const [containerPort, protocol = "tcp"] = key.split("/");
+    return (hostSides ?? []).map(({ HostIp, HostPort }) => ({
+      protocol,
+      address: HostIp,
+      port: Number(HostPort),
+      containerPort: Number(containerPort),
+    }));
+  });
+  return bindings.filter(({ port }) => port > 0);
+}
+
+/** A port that the kernel may have chosen differs after each start, so it counts only if it is exposed. */
+async function hostBindings({ State, Config }: DockerContainer): Promise<Binding[]> {
+  const isEphemeral = await ephemeralPorts();
+  const exposed = Object.keys(Config.ExposedPorts ?? {});
+  const listeners = await listenersOf(State.Pid);
+  return listeners
+    .filter(({ protocol, port }) => !isEphemeral(port) || exposed.includes(`${port}/${protocol}`))
+    .map((listener) => ({ ...listener, containerPort: listener.port }));
 }
 
 function localAddress(bound: string): string {

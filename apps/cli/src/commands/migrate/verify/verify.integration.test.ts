@@ -1,11 +1,14 @@
+import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, createServer, type Server } from "node:net";
+import { createInterface } from "node:readline";
 import { expect, it, onTestFinished } from "vitest";
 import type { DockerContainer } from "../docker/types.js";
 import type { Sides } from "../sides.js";
 import { recordAnswers } from "./answers.js";
 import { hostRulesOf } from "./host-rules.js";
+import { describeProbe } from "./probe.js";
 import { differingVariables, hashVariables, type Variables } from "./variables.js";
 import { verifyMove } from "./verify-move.js";
 
@@ -44,6 +47,33 @@ it("sends nothing to a database, and ignores a port at which only Docker's proxy
   const answers = await recordAnswers([await publish(database, 6379), await publish(hollow, 80)]);
   expect(answers).toMatchObject([{ answer: "open" }]);
   expect(received).toEqual([]);
+});
+
+it("finds the ports of a container on the host's network, also those of a child", async () => {
+  const server = `require("node:http").createServer((_, response) => response.writeHead(401).end())
+    .listen(0, "127.0.0.1", function () { console.log(String(this.address().port)) })`;
+  const script = '"$0" -e "$1" & "$0" -e "$1" & wait';
+  const main = spawn("sh", ["-c", script, process.execPath, server], { detached: true });
+  onTestFinished(() => void process.kill(-main.pid));
+  const ports: number[] = [];
+  for await (const line of createInterface(main.stdout)) if (ports.push(Number(line)) === 2) break;
+  const stranger = createServer();
+  await publish(stranger, 80);
+
+  // The kernel has chosen all three ports, so only an exposed one counts.
+  const exposed = [ports[0], (stranger.address() as AddressInfo).port];
+  const container = {
+    State: { Pid: main.pid },
+    HostConfig: { NetworkMode: "host" },
+    Mounts: [],
+    Config: { ExposedPorts: Object.fromEntries(exposed.map((port) => [`${port}/tcp`, {}])) },
+  };
+  const answers = await recordAnswers([container as unknown as DockerContainer]);
+  const found = answers.map(({ probe, answer }) => `${describeProbe(probe)} ${answer}`);
+  expect(found.sort()).toEqual([
+    `http://127.0.0.1:${ports[0]} 401`,
+    `tcp://127.0.0.1:${ports[0]} open`,
+  ]);
 });
 
 it("reads the sites of three proxies", () => {

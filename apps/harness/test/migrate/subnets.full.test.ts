@@ -1,0 +1,77 @@
+import { waitFor } from "@flotilla/test-support";
+import { describe, expect, it } from "vitest";
+import { untilFinished } from "../support.js";
+import { canRunLightServer, LightServer } from "./light-server.js";
+import { NOTES } from "./server.js";
+import { LONG, migrate, notes, runningNotes, subnetOf } from "./sides.js";
+
+const start = async () => untilFinished(await LightServer.start());
+
+describe.runIf(canRunLightServer)("a moved network", LONG, () => {
+  it("keeps its subnet from Docker's new networks while its project is stopped", async () => {
+    const server = await start();
+    await server.dockerUp("shop", { services: { web: notes("shop") } });
+    // Both subnets are the first that Docker would choose.
+    await server.dockerUp("blog", {
+      services: { web: notes("blog", { restart: "unless-stopped" }) },
+      networks: { default: { ipam: { config: [{ subnet: "172.19.0.0/24" }] } } },
+    });
+    expect(await subnetOf(server, "shop_default")).toBe("172.18.0.0/16");
+    await server.sh(migrate("from-docker"));
+
+    await server.sh("for name in shop blog; do flotilla compose -p $name stop; done");
+    await server.sh("docker network create first");
+    expect(await subnetOf(server, "first")).toBe("172.20.0.0/16");
+
+    await server.cutPower();
+    const isReserved = async () => (await server.sh("ip route")).includes("172.19.0.0/24");
+    await waitFor("flotillad's routes", isReserved);
+    await server.sh("docker network create second");
+    expect(await subnetOf(server, "second")).toBe("172.21.0.0/16");
+    await server.sh("for name in shop blog; do flotilla compose -p $name start; done");
+    expect(runningNotes(server)).toEqual(["blog", "shop"]);
+
+    await server.sh(migrate("to-docker"));
+    const isReleased = async () => !/unreachable 172\.1[89]\./.test(await server.sh("ip route"));
+    await waitFor("the end of the reservations", isReleased);
+  });
+
+  it("is not replaced by a stranger's on the way back", async () => {
+    const server = await start();
+    await server.sh("docker network create proxy");
+    await server.dockerUp("shop", {
+      services: { web: notes("shop", { networks: ["default", "proxy"] }) },
+      networks: { proxy: { external: true } },
+    });
+    const subnets = async () => [
+      await subnetOf(server, "proxy"),
+      await subnetOf(server, "shop_default"),
+    ];
+    const before = await subnets();
+    await server.sh(`${migrate("from-docker")}; flotilla compose -p shop stop`);
+
+    const strangers = [
+      ["docker network create proxy", /another network with the name proxy/],
+      [`docker network create --subnet ${before[0]} other`, /other has taken the subnet of proxy/],
+      [
+        `docker network create --subnet ${before[0]} proxy; docker run -d --network proxy ${NOTES} sleep 1d`,
+        /another network with the name proxy/,
+      ],
+    ] as const;
+    for (const [create, reason] of strangers) {
+      await server.sh(create);
+      const refusal = await server.fails(migrate("to-docker"));
+      expect(refusal).toMatch(reason);
+      await server.sh(/hint: run (.*)/.exec(refusal)[1]);
+    }
+
+    // The project's own network is no stranger's, although Compose has given it another subnet.
+    await server.sh(`cd shop; flotilla compose start; docker network create proxy
+      docker compose create --force-recreate; docker network rm proxy`);
+    expect(await subnetOf(server, "shop_default")).not.toBe(before[1]);
+    await server.sh(migrate("to-docker"));
+    expect(await subnets()).toEqual(before);
+    const routes = await server.sh("docker exec shop-web-1 ip route");
+    for (const subnet of before) expect(routes).toContain(subnet);
+  });
+});
