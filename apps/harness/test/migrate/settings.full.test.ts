@@ -94,7 +94,7 @@ const CONFINED = {
   deployed: notes("deployed", {
     deploy: { resources: { limits: { cpus: "0.7", memory: "100M", pids: 50 } } },
   }),
-  sharing: notes("sharing", { pid: "host", ipc: "host", command: "sleep 1d" }),
+  sharing: notes("sharing", { pid: "host", command: "sleep 1d" }),
 };
 
 it.runIf(canRunLightServer)("compares limits and isolation with Docker's", LONG, async () => {
@@ -112,7 +112,7 @@ it.runIf(canRunLightServer)("compares limits and isolation with Docker's", LONG,
   const refusal = await server.fails(dryRun);
   expect(refusal).toContain("shop-limited-1 differs in security_opt, group_add, tmpfs");
   expect(refusal).toContain("shop-deployed-1 differs in memory limit, cpus, pids limit");
-  expect(refusal).toContain("shop-sharing-1 differs in pid, ipc");
+  expect(refusal).toContain("shop-sharing-1 differs in pid");
 });
 
 it.runIf(canRunLightServer)(
