@@ -56,14 +56,14 @@ export class VolumeTransfer implements AsyncDisposable {
     );
 
     const kept: string[] = [];
-    for (const [volume, copy] of this.#copies) {
+    await concurrently([...this.#copies], async ([volume, copy]) => {
       const replaced = await this.#step(volume, copy, () => copy.install());
       if (replaced !== undefined) kept.push(replaced);
-    }
+    });
     for (const { name, link } of this.#direction === "from-docker" ? this.#volumes : []) {
       if (link !== undefined) await api.volumes.link(name, { machine, path: link });
     }
-    return kept;
+    return kept.sort();
   }
 
   /** Deletes the copies that were not put in place. */
