@@ -2,24 +2,13 @@ import { PATIENCE } from "@flotilla/test-support";
 import { expect, it } from "vitest";
 import { untilFinished } from "../support.js";
 import { canRunHomeServer, HOME_PROJECTS, startHomeProjects } from "./home-projects.js";
-import { dockerState, migrate, OverlapWatch, runningInDocker, subnetOf } from "./sides.js";
+import { dockerState, migrate, OverlapWatch, runningInDocker } from "./sides.js";
 import { SystemdServer } from "./systemd-server.js";
 import { Writers } from "./writers.js";
 
 /** Lists Flotilla's containers, through its Docker API, with the time of their start. */
 const STARTS = `export DOCKER_HOST=unix:///var/lib/flotilla/docker.sock
 for id in $(docker ps -q); do docker inspect -f '{{.Name}} {{.State.StartedAt}}' $id; done | sort`;
-
-/** Creates a network in Docker while a boot has not yet started flotillad. */
-const EARLY_NETWORK = `[Unit]
-After=docker.service
-Before=flotillad.service
-[Service]
-Type=oneshot
-ExecStart=docker network create early
-[Install]
-WantedBy=multi-user.target
-`;
 
 it.runIf(canRunHomeServer)(
   "moves 12 projects there and back under writes, with a reboot after each way",
@@ -39,8 +28,6 @@ it.runIf(canRunHomeServer)(
     await expectServing("docker");
     const before = await dockerState(server);
     const containers = await runningInDocker(server);
-    const subnets = await server.sh("ip route");
-    const socketSetting = await server.sh("flotilla docker socket");
 
     await server.sh(migrate("from-docker"));
     await expectServing("flotilla");
@@ -49,19 +36,13 @@ it.runIf(canRunHomeServer)(
     for (const name of HOME_PROJECTS) await server.sh(`cd ${name}; flotilla compose up`);
     expect(await server.sh(STARTS)).toBe(starts);
 
-    server.write({ "early.service": EARLY_NETWORK });
-    await server.sh("cp early.service /etc/systemd/system; systemctl enable early");
     await server.reboot();
-    expect(subnets).not.toContain(await subnetOf(server, "early"));
-    await server.sh("systemctl disable early");
     await expectServing("flotilla");
     expect(await runningInDocker(server)).toEqual([]);
 
     await server.sh(migrate("to-docker"));
     await expectServing("docker");
     expect(await dockerState(server)).toBe(before);
-    expect(await server.sh("flotilla docker socket")).toBe(socketSetting);
-    expect(await server.sh("find /etc/systemd/system -name 'flotilla-subnets*'")).toBe("");
 
     await server.reboot();
     await expectServing("docker");

@@ -4,6 +4,7 @@ import { untilFinished } from "../support.js";
 import { canRunLightServer, LightServer } from "./light-server.js";
 import { NOTES } from "./server.js";
 import { LONG, migrate, notes, runningNotes, subnetOf } from "./sides.js";
+import { canRunSystemdServer, SystemdServer } from "./systemd-server.js";
 
 const start = async () => untilFinished(await LightServer.start());
 
@@ -75,3 +76,35 @@ describe.runIf(canRunLightServer)("a moved network", LONG, () => {
     for (const subnet of before) expect(routes).toContain(subnet);
   });
 });
+
+/** Creates a network in Docker while a boot has not yet started flotillad. */
+const EARLY_NETWORK = `[Unit]
+After=docker.service
+Before=flotillad.service
+[Service]
+Type=oneshot
+ExecStart=docker network create early
+[Install]
+WantedBy=multi-user.target
+`;
+
+it.runIf(canRunSystemdServer)(
+  "a boot reserves a moved subnet before Docker starts",
+  LONG,
+  async () => {
+    const server = untilFinished(await SystemdServer.start());
+    await server.installFlotilla();
+    await server.dockerUp("shop", { services: { web: notes("shop") } });
+    expect(await subnetOf(server, "shop_default")).toBe("172.18.0.0/16");
+    await server.sh(migrate("from-docker"));
+
+    server.write({ "early.service": EARLY_NETWORK });
+    await server.sh("cp early.service /etc/systemd/system; systemctl enable early");
+    await server.reboot();
+    expect(await subnetOf(server, "early")).toBe("172.19.0.0/16");
+    await waitFor("the project to run", () => runningNotes(server).includes("shop"));
+
+    await server.sh(migrate("to-docker"));
+    expect(await server.sh("find /etc/systemd/system -name 'flotilla-subnets*'")).toBe("");
+  },
+);
