@@ -1,3 +1,3 @@
+export type { ExecCall, OpenExec } from "./server/exec-call.js";
 export { serveDashboard } from "./server/serve.js";
 export { serveShell } from "./server/shell.js";
-export type { ExecCall, OpenExec } from "./server/shell-relay.js";

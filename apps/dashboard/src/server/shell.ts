@@ -1,7 +1,8 @@
 import type { IncomingMessage } from "node:http";
 import type { Duplex } from "node:stream";
 import { SHELL_MESSAGE_BYTES_MAX, SHELL_PATH } from "../shell-protocol.js";
-import { type OpenExec, relayShell } from "./shell-relay.js";
+import type { OpenExec } from "./exec-call.js";
+import { relayShell } from "./shell-relay.js";
 
 /**
  * Handles a server's `upgrade` event for the WebSocket of the dashboard's shell. It accepts only
