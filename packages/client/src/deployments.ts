@@ -1,3 +1,4 @@
+import type { ImageCheck, PostImageCheck } from "./api/deployments/images.js";
 import type { DeploymentPlan } from "./api/deployments/plan.js";
 import type { DeploymentInfo, DeploymentLine } from "./api/deployments/progress.js";
 import type { DeploymentRequest } from "./api/deployments/requests.js";
@@ -65,6 +66,16 @@ export class DeploymentClient {
   plan(name: string, body: DeploymentRequest, options: CallOptions = {}): Promise<DeploymentPlan> {
     const input = { ...options, parameters: { name }, body };
     return call(this.#connection, "POST /flotilla/v1/deployments/:name/plan", input);
+  }
+
+  /** Asks the registries for newer images of a project's services. It changes nothing. */
+  checkImages(
+    name: string,
+    body: PostImageCheck = {},
+    options: CallOptions = {},
+  ): Promise<ImageCheck[]> {
+    const input = { ...options, parameters: { name }, body, timeoutMs: SUBMIT_MS };
+    return call(this.#connection, "POST /flotilla/v1/deployments/:name/images", input);
   }
 
   /** Chooses the machines of new volumes, as machine IDs by volume. It changes nothing. */

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from "node:http";
+import type { AutoUpdateSettings } from "./api/auto-update.js";
 import {
   type BuildSettings,
   type ContainerChange,
@@ -111,6 +112,16 @@ export class ImageClient {
   /** Replaces the cluster's defaults for builds. */
   async setBuildSettings(body: BuildSettings, options?: CallOptions): Promise<void> {
     await call(this.#connection, "PUT /flotilla/v1/build-settings", { ...options, body });
+  }
+
+  /** Returns the cluster's setting for automatic image updates. */
+  autoUpdate(options?: CallOptions): Promise<AutoUpdateSettings> {
+    return call(this.#connection, "GET /flotilla/v1/auto-update", options);
+  }
+
+  /** Replaces the cluster's setting for automatic image updates. */
+  async setAutoUpdate(body: AutoUpdateSettings, options?: CallOptions): Promise<void> {
+    await call(this.#connection, "PUT /flotilla/v1/auto-update", { ...options, body });
   }
 
   /** Imports an OCI layout archive or a Docker archive. */

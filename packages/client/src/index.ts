@@ -1,6 +1,7 @@
 export { AlertClient } from "./alerts.js";
 export type * from "./api/alerts.js";
 export type * from "./api/audit.js";
+export type * from "./api/auto-update.js";
 export type * from "./api/backups.js";
 export * from "./api/ca-rotation.js";
 export type * from "./api/checkpoints.js";
@@ -8,6 +9,7 @@ export type { ClusterInfo, Health, ServiceInfo } from "./api/cluster.js";
 export * from "./api/containers.js";
 export type * from "./api/copies.js";
 export type * from "./api/dashboard.js";
+export type * from "./api/deployments/images.js";
 export type * from "./api/deployments/plan.js";
 export type * from "./api/deployments/progress.js";
 export type * from "./api/deployments/requests.js";

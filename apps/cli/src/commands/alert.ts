@@ -15,6 +15,7 @@ interface AddOptions {
   readonly after?: string;
   readonly every?: string;
   readonly severity: AlertReceiver["severity"];
+  readonly updates?: boolean;
 }
 
 /** Adds `flotilla alert`. */
@@ -38,6 +39,7 @@ export function addAlerts(program: Command, context: ContextOf): void {
         .choices(["warning", "error"])
         .default("warning"),
     )
+    .option("--updates", "also announce each automatic image update that has succeeded")
     .action((url: string, options: AddOptions, command: Command) =>
       add(context(command), url, options),
     );
@@ -72,7 +74,8 @@ async function add({ api, output, warn }: Context, given: string, options: AddOp
   }
   const span = options[used];
   const delay = span === undefined ? {} : { delayMs: spanOption(`--${used}`, span) };
-  const body = { url, type, severity: options.severity, ...delay };
+  const { severity, updates } = options;
+  const body = { url, type, severity, ...delay, ...(updates && { updates }) };
   const added = await api.alerts.add(options.name ?? type, body);
   await output.show(
     added,
@@ -93,9 +96,10 @@ async function list({ api, output }: Context): Promise<void> {
   const columns: Columns<AlertReceiver> = {
     name: ({ name }) => name,
     type: ({ type }) => type,
-    sends: ({ type, severity, delayMs }) => {
+    sends: ({ type, severity, delayMs, updates }) => {
       const what = severity === "error" ? "errors after" : "all after";
-      return `${type === "heartbeat" ? "every" : what} ${formatTimeSpan(delayMs)}`;
+      const findings = `${type === "heartbeat" ? "every" : what} ${formatTimeSpan(delayMs)}`;
+      return updates ? `${findings}, updates` : findings;
     },
     firing: ({ firing }) => String(firing.length),
     sent: ({ lastSentAt }) =>

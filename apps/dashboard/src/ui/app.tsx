@@ -5,6 +5,7 @@ import { logOut, token } from "./api/session.js";
 import { Badge, Loading } from "./components/basics.js";
 import { AlertsPage } from "./pages/alerts.js";
 import { BackupsPage } from "./pages/backups.js";
+import { ImageUpdatesPage } from "./pages/image-updates/index.js";
 import { AuditPage, EventsPage, ProjectsPage, UnitsPage } from "./pages/lists.js";
 import { Login } from "./pages/login.js";
 import { MachinePage } from "./pages/machine.js";
@@ -29,6 +30,7 @@ import { href, route } from "./state/route.js";
 const PAGES: ReadonlyMap<string, { readonly label: string; readonly Page: () => VNode }> = new Map([
   ["", { label: "Overview", Page: Overview }],
   ["projects", { label: "Projects", Page: ProjectsPage }],
+  ["updates", { label: "Updates", Page: ImageUpdatesPage }],
   ["units", { label: "Units", Page: UnitsPage }],
   ["machines", { label: "Machines", Page: MachinesPage }],
   ["images", { label: "Images", Page: ImagesPage }],

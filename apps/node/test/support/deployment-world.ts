@@ -255,3 +255,6 @@ export async function startWorld() {
 function short(unit: string): string {
   return unit.replace(/^shop-|\.service$/g, "");
 }
+
+/** Makes an `up` of the given files count as that of an automatic update. */
+export const AS_AUTO_UPDATE = { isUnattended: true, update: { images: [], warnings: [] } };

@@ -15,6 +15,8 @@ export interface PutAlertReceiver {
   readonly delayMs?: number;
   /** The lowest severity that is sent; `warning` by default. */
   readonly severity?: Finding["severity"];
+  /** Also announce each automatic image update that has succeeded. */
+  readonly updates?: boolean;
 }
 
 /** A receiver of alerts, without its URL. */
@@ -23,6 +25,8 @@ export interface AlertReceiver {
   readonly type: AlertType;
   readonly delayMs: number;
   readonly severity: Finding["severity"];
+  /** It gets announcements of automatic image updates. */
+  readonly updates?: boolean;
   /** The IDs of the findings that it was sent and that have not cleared. */
   readonly firing: readonly string[];
   /** The time of the last delivery, in milliseconds since the epoch. */
@@ -49,6 +53,17 @@ export interface Alert {
   readonly consequences: readonly string[];
 }
 
+/** An event that needs no action, and is sent once. */
+export interface Announcement {
+  /** A receiver may get an announcement twice, and can match on this. */
+  readonly id: string;
+  readonly code: "image-updated";
+  readonly where: string;
+  readonly what: string;
+  /** When it began, in milliseconds since the epoch. */
+  readonly at: number;
+}
+
 /** The body that a `json` receiver gets. */
 export interface AlertMessage {
   /** The cluster's ID. */
@@ -59,6 +74,8 @@ export interface AlertMessage {
   readonly test?: boolean;
   readonly firing: readonly Alert[];
   readonly resolved: readonly Alert[];
+  /** Absent if there are none. */
+  readonly announcements?: readonly Announcement[];
 }
 
 /** Routes for alerts. */

@@ -1,5 +1,6 @@
 import type { AlertRoutes } from "./alerts.js";
 import type { AuditRoutes } from "./audit.js";
+import type { AutoUpdateRoutes } from "./auto-update.js";
 import type { BackupRoutes } from "./backups.js";
 import type { CaRotationRoutes } from "./ca-rotation.js";
 import type { ClusterInfo, Health, ServiceInfo } from "./cluster.js";
@@ -95,6 +96,7 @@ export interface Routes
     ContainerRoutes,
     BackupRoutes,
     DashboardRoutes,
+    AutoUpdateRoutes,
     DeploymentRoutes,
     DockerSocketRoutes,
     HistoryRoutes,

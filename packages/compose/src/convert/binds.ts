@@ -302,7 +302,7 @@ function readSettings(project: Project, report: Report): Settings {
   const refuse = report.refuse.bind(report);
   const { binds } = readMapping(
     project["x-flotilla"],
-    ["binds", "checkpoints"],
+    ["auto-update", "binds", "checkpoints"],
     ["x-flotilla"],
     refuse,
   );

@@ -1,6 +1,7 @@
 import { dependencyOrder } from "../dependency-order.js";
 import { ComposeError } from "../errors.js";
 import type { Project } from "../model/project.js";
+import { checkProjectAutoUpdate } from "./auto-update.js";
 import { planBinds } from "./binds.js";
 import { readCheckpoints } from "./checkpoints.js";
 import type { ProjectContext } from "./context.js";
@@ -72,6 +73,7 @@ async function planProject(project: Project, options: ConvertOptions): Promise<P
 async function convert(context: ProjectContext): Promise<Conversion> {
   const { project, options, binds, hostPaths, report } = context;
   const current = await convertServices(dependencyOrder(project), context);
+  checkProjectAutoUpdate(project, report);
   const checkpoints = readCheckpoints(options.wholeProject ?? project, binds, report);
   report.check();
 

@@ -40,12 +40,17 @@ export function addLifecycleCommands(compose: Command, action: VerbAction): void
     .option("--host <[old=]name>", "host name of the copy's ingress; may be repeated", collect)
     .option("--allow-egress", "let the copy connect to addresses outside its own networks")
     .option("--expire <span>", "remove the copy and its data after this time, such as 2d")
+    .action(action(async () => (await import("./up/index.js")).upCommand));
+  withFormat(compose.command("update [services...]"))
+    .description("deploy newer images of the running services, after a checkpoint; needs no files")
+    .option("--dry-run", "check for newer images, print the plan and change nothing")
+    .option("--no-checkpoint", "take no checkpoint, so that the data cannot be rolled back")
     .addHelpText(
       "after",
-      "\nAutomatic updates of images are experimental. To turn them on for a service,\n" +
-        "set x-flotilla.auto-update in the Compose file.",
+      "\nAutomatic updates of images are experimental. To turn them on, set\n" +
+        "x-flotilla.auto-update in the Compose file, or run flotilla image auto-update.",
     )
-    .action(action(async () => (await import("./up/index.js")).upCommand));
+    .action(action(async () => (await import("./update.js")).update));
   withFormat(compose.command("down [services...]"))
     .description("stop and remove services; volumes are kept")
     .option("-v, --volumes", "also delete the project's volumes and their data")

@@ -3,6 +3,7 @@ import type { Context, ContextOf } from "../../context.js";
 import type { Environment } from "../../global-options.js";
 import { withFormat } from "../../output/format-option.js";
 import { loadImages, saveImages } from "./archives.js";
+import { autoUpdate } from "./auto-update.js";
 import { build, buildSettings } from "./build.js";
 import { networkOption, withBuildOptions } from "./build-options.js";
 import { commit, diff } from "./containers.js";
@@ -53,6 +54,11 @@ function addTransfers(image: Command, act: Act, environment: Environment): void 
       networkOption("network of RUN instructions; private reaches only DNS and the outside"),
     )
     .action(act(buildSettings));
+  withFormat(image.command("auto-update [schedule...]"))
+    .description(
+      "show or set when all projects get newer images: a time such as Sun 03:00, notify, or off (experimental)",
+    )
+    .action(act(autoUpdate));
   withFormat(image.command("pull <name>"))
     .description("copy an image from a registry, or aci://NAME[:VERSION], to the cluster")
     .option("--platform <os/arch>", "pull only this platform")

@@ -21,6 +21,9 @@ export interface Change {
   readonly plan?: PlanRequest;
   /** The steps of a change that the cluster has planned already. */
   readonly steps?: readonly string[];
+  readonly warnings?: readonly string[];
+  /** There is nothing to confirm. */
+  readonly isEmpty?: boolean;
   readonly diff?: { readonly from: string; readonly to: string };
   apply(): Promise<unknown>;
 }

@@ -96,29 +96,33 @@ function isTimer({ name }: Unit): boolean {
   return name.endsWith(".timer");
 }
 
-/** Plans a deployment. The cluster refuses to apply it if the plan has changed meanwhile. */
 function deployment(name: string, request: DeploymentRequest): Action["prepare"] {
   return async () => {
-    const plan = await call("POST /flotilla/v1/deployments/:name/plan", {
-      parameters: { name },
-      body: request,
-    });
-    return {
-      steps: stepsOf(plan, request),
-      async apply() {
-        const parameters = { name, id: randomId() };
-        const body = { request, expected: plan.digest };
-        await call("PUT /flotilla/v1/deployments/:name/:id", { parameters, body });
-        const lines = await callForLines("GET /flotilla/v1/deployments/:name/:id/progress", {
-          parameters,
-          timeoutMs: FOLLOW_MS,
-        });
-        const { phase, failure } = lines.at(-1)?.result ?? {};
-        if (failure !== undefined) throw new ApiError(0, failure.message, failure.hint);
-        if (phase !== "done") throw new Error(`The deployment is ${phase ?? "running"}.`);
-      },
-    };
+    const plan = await planDeployment(name, request);
+    return { steps: stepsOf(plan, request), apply: () => runDeployment(name, request, plan) };
   };
+}
+
+/** Asks the cluster what a request would do. */
+export function planDeployment(name: string, request: DeploymentRequest): Promise<DeploymentPlan> {
+  return call("POST /flotilla/v1/deployments/:name/plan", { parameters: { name }, body: request });
+}
+
+/** Submits a request, and waits for its end. The cluster refuses it if its plan has changed meanwhile. */
+export async function runDeployment(
+  name: string,
+  request: DeploymentRequest,
+  plan: DeploymentPlan,
+): Promise<void> {
+  // The submission of an update pulls its images.
+  const input = { parameters: { name, id: randomId() }, timeoutMs: FOLLOW_MS };
+  const body = { request, expected: plan.digest };
+  await call("PUT /flotilla/v1/deployments/:name/:id", { ...input, body });
+
+  const lines = await callForLines("GET /flotilla/v1/deployments/:name/:id/progress", input);
+  const { phase, failure } = lines.at(-1)?.result ?? {};
+  if (failure !== undefined) throw new ApiError(0, failure.message, failure.hint);
+  if (phase !== "done") throw new Error(`The deployment is ${phase ?? "running"}.`);
 }
 
 function stepsOf({ containers, services }: DeploymentPlan, request: DeploymentRequest): string[] {

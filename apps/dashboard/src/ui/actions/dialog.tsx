@@ -106,6 +106,11 @@ function Confirmation({ action }: { readonly action: Action }): VNode {
             <>
               {result && <Plan result={result} />}
               {change.steps && <Steps steps={change.steps} />}
+              {change.warnings?.map((warning) => (
+                <p key={warning} class="note busy">
+                  {warning}
+                </p>
+              ))}
               {change.diff && <Diff {...change.diff} />}
             </>
           )}
@@ -118,7 +123,7 @@ function Confirmation({ action }: { readonly action: Action }): VNode {
           <button
             type="submit"
             class={action.isDisruptive ? "danger" : "primary"}
-            disabled={query.data === undefined || isBusy}
+            disabled={query.data === undefined || query.data.change.isEmpty === true || isBusy}
           >
             {isBusy ? "Working…" : action.verb}
           </button>

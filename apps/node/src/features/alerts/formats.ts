@@ -49,16 +49,17 @@ export function requestOf(type: AlertType, message: AlertMessage): AlertRequest 
   }
 }
 
-function titleOf({ cluster, test, firing, resolved }: AlertMessage): string {
+function titleOf({ cluster, test, firing, resolved, announcements = [] }: AlertMessage): string {
   const parts = [
     ...(test ? ["test"] : []),
     ...(firing.length > 0 ? [`${firing.length} firing`] : []),
     ...(resolved.length > 0 ? [`${resolved.length} resolved`] : []),
+    ...(announcements.length > 0 ? [`${announcements.length} updated`] : []),
   ];
   return `Flotilla cluster ${cluster}: ${parts.join(", ")}`;
 }
 
-function textOf({ machine, test, firing, resolved }: AlertMessage): string {
+function textOf({ machine, test, firing, resolved, announcements = [] }: AlertMessage): string {
   if (test) return `This is a test message from ${machine}.`;
   const details = ({ hint, consequences }: Alert): string[] =>
     firing.length + resolved.length > DETAILED_MAX
@@ -70,6 +71,7 @@ function textOf({ machine, test, firing, resolved }: AlertMessage): string {
       ...details(alert),
     ]),
     ...resolved.map(({ where, subject = where, what }) => `resolved: ${subject}: ${what}`),
+    ...announcements.map(({ where, what }) => `${where}: ${what}`),
   ].join("\n");
 }
 

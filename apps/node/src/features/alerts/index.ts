@@ -1,6 +1,8 @@
+import type { Announcement } from "@flotilla/client";
 import { withLimit } from "../../limited.js";
 import { PassLoop } from "../../pass-loop.js";
 import { isTrial } from "../../state/trial.js";
+import { type Contributed, ExtensionPoint } from "../contributions.js";
 import type { Feature, FeatureContext, FeatureDefinition, RunningParts } from "../feature.js";
 import { type Secrets, secretsFeature } from "../secrets/index.js";
 import { alertFindings } from "./findings.js";
@@ -15,6 +17,9 @@ const PASS_MS = 2_000;
 const STORE_MS = 3_000;
 /** With an external store every machine may be a manager. Only this many report an outage of it. */
 const WATCHERS_MAX = 3;
+
+/** Lists recent events. Each is sent once to the receivers that have asked for announcements. */
+export const ANNOUNCEMENTS: ExtensionPoint<() => readonly Announcement[]> = new ExtensionPoint();
 
 interface Needs {
   readonly secrets: Secrets;
@@ -32,7 +37,11 @@ export const alertsFeature: FeatureDefinition<Feature, Needs> = {
   open: openAlerts,
 };
 
-async function openAlerts(context: FeatureContext, { secrets }: Needs): Promise<Feature> {
+async function openAlerts(
+  context: FeatureContext,
+  { secrets }: Needs,
+  contributed: Contributed,
+): Promise<Feature> {
   const { config, directory, member, store, keys, view, machineId } = context;
   const closing = new AbortController();
   const { signal } = closing;
@@ -104,6 +113,7 @@ async function openAlerts(context: FeatureContext, { secrets }: Needs): Promise<
         signal,
         log,
         diagnose: started.diagnose,
+        announcements: () => contributed.to(ANNOUNCEMENTS).flatMap((list) => list()),
         hasLease,
       });
       alertRoutes(started.router, receivers);

@@ -40,6 +40,7 @@ export class Receivers {
           type: value.type,
           delayMs: value.delayMs,
           severity: value.severity,
+          ...(value.announcesSince !== undefined && { updates: true }),
           firing: tracked.flatMap(({ phase, alert }) => (phase === "sent" ? alert.id : [])),
           ...(lastSentAt !== undefined && { lastSentAt }),
           ...(error !== undefined && { error }),

@@ -7,6 +7,8 @@ const receiver = fields({
   type: v.picklist(["json", "slack", "ntfy", "heartbeat"]),
   delayMs: v.number(),
   severity,
+  /** It gets the announcements from this time on, in milliseconds since the epoch. */
+  announcesSince: v.exactOptional(v.number()),
 });
 
 const tracked = fields({
@@ -30,6 +32,8 @@ const tracked = fields({
 
 const state = fields({
   tracked: v.array(tracked),
+  /** The IDs of the present announcements that it was sent. */
+  announced: v.exactOptional(v.array(v.string())),
   lastSentAt: v.exactOptional(v.number()),
   error: v.exactOptional(v.string()),
 });

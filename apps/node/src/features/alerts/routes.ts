@@ -21,6 +21,7 @@ const ReceiverSchema = v.strictObject({
     60_000,
   ),
   severity: v.optional(v.picklist(["warning", "error"]), "warning"),
+  updates: v.exactOptional(v.boolean()),
 });
 
 /** Adds the routes that list, add, remove and test receivers. */
@@ -29,9 +30,16 @@ export function alertRoutes(router: Router, receivers: Receivers): void {
     .on("GET /flotilla/v1/alerts", ({ response }) => sendJson(response, 200, receivers.list()))
     .on("PUT /flotilla/v1/alerts/:name", async (call) => {
       const name = nameOf(call);
-      const { url, ...receiver } = checked(ReceiverSchema, await readJson(call.request));
-      await receivers.add(name, url, receiver);
-      sendJson(call.response, 200, { name, ...receiver, firing: [] });
+      const body = checked(ReceiverSchema, await readJson(call.request));
+      const { url, updates, ...receiver } = body;
+      if (updates && receiver.type === "heartbeat") {
+        throw new NodeError("bad-request", "a heartbeat cannot announce updates", {
+          hint: "add a receiver of another type for them",
+        });
+      }
+      const announcing = updates && { announcesSince: Date.now() };
+      await receivers.add(name, url, { ...receiver, ...announcing });
+      sendJson(call.response, 200, { name, ...receiver, ...(updates && { updates }), firing: [] });
     })
     .on("DELETE /flotilla/v1/alerts/:name", async (call) => {
       await receivers.remove(nameOf(call));

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from "node:util";
-import type { Finding } from "@flotilla/client";
+import type { Announcement, Finding } from "@flotilla/client";
 import { backgroundTask } from "../../background-task.js";
 import { withLimit } from "../../limited.js";
 import type { ClusterView } from "../../state/cluster-view.js";
@@ -32,6 +32,7 @@ export interface SenderOptions
   extends Pick<FeatureContext, "store" | "keys" | "view" | "machineId" | "log"> {
   readonly receivers: Pick<Receivers, "deliver">;
   readonly diagnose: (signal: AbortSignal) => Promise<readonly Finding[]>;
+  readonly announcements: () => readonly Announcement[];
   readonly hasLease: () => boolean;
   readonly signal: AbortSignal;
 }
@@ -64,13 +65,14 @@ export class Sender {
     this.#checkedAt = performance.now();
     const findings = await withLimit(signal, DIAGNOSIS_MS, diagnose);
     if (!this.#isSender()) return;
+    const announcements = this.#options.announcements();
     const known = this.#outboxes;
     this.#outboxes = new Map();
     await Promise.all(
       receivers.map(async (each) => {
         const outbox = known.get(each.sealedUrl) ?? this.#open(each);
         this.#outboxes.set(each.sealedUrl, outbox);
-        await outbox.update(findings, Date.now());
+        await outbox.update(findings, Date.now(), announcements);
         await this.#save(each.name, outbox.state);
       }),
     );

@@ -14,7 +14,7 @@ const TEXT_MAX = 400;
 type Policy = Pick<Receiver, "delayMs" | "severity">;
 
 /** The alerts of one message. */
-export type Changes = Pick<AlertMessage, "firing" | "resolved">;
+export type Changes = Pick<AlertMessage, "firing" | "resolved" | "announcements">;
 
 /**
  * Updates the tracked root causes with the findings of a diagnosis. A finding that comes and goes

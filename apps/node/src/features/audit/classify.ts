@@ -21,6 +21,7 @@ const UNRECORDED: ReadonlySet<string> = new Set<Route>([
   "GET /flotilla/v1/tokens",
   "GET /flotilla/v1/units/:name/processes",
   "POST /flotilla/v1/deployments/:name/homes",
+  "POST /flotilla/v1/deployments/:name/images",
   "POST /flotilla/v1/deployments/:name/machines",
   "POST /flotilla/v1/deployments/:name/plan",
   "POST /flotilla/v1/deployments/:name/:id/prepare",
@@ -61,7 +62,7 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   [JOIN_ROUTE]: "join",
 } satisfies Partial<Record<Route | typeof JOIN_ROUTE, string>>;
 
-const DEPLOYMENT_ACTIONS = ["up", "rollback", "down", "start", "stop", "restart", "rm"];
+const DEPLOYMENT_ACTIONS = ["up", "update", "rollback", "down", "start", "stop", "restart", "rm"];
 
 const VERBS: Readonly<Partial<Record<string, string>>> = {
   GET: "get",

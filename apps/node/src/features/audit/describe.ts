@@ -17,7 +17,7 @@ const DETAIL_FIELDS = [
   "availability count desired desiredState min max cpu memory units machine",
   "force replace copy orphaned all keep keepServers keepTemplate resume skipFailed",
   "allowDowngrade skipVerify requireSignatures fingerprint digest upload",
-  "type severity provider channel source.reference network publish volumes interface",
+  "type severity updates provider channel source.reference network publish volumes interface",
   "trustedProxies proxyProtocol accessLog dns.provider dns.domains dns.resolvers eab.keyId",
   "deployment services request.units request.revertProtection keepProtection",
   "schedule verifySchedule use unit mounts subnet gateway ipRange reserved driver parent mode",

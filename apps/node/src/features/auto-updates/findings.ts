@@ -1,10 +1,4 @@
-import {
-  composeCommand,
-  type DeploymentInfo,
-  isActiveDeployment,
-  type KnownFinding,
-  type SourceInfo,
-} from "@flotilla/client";
+import { type DeploymentInfo, isActiveDeployment, type KnownFinding } from "@flotilla/client";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { updateStopOf } from "../deployments/index.js";
 import { revisionBefore, type Verdict } from "./decisions.js";
@@ -65,21 +59,17 @@ function stoppedFindings(view: ClusterView): KnownFinding[] {
   });
 }
 
-/** Describes a new digest of a tag that is only watched. */
+/** Describes a new digest of a tag that is not deployed automatically, and the `reason` if that was asked for. */
 export function availableNotice(
   project: string,
   { reference, pinned, users }: Watch,
   digest: string,
-  source: SourceInfo | undefined,
+  reason?: string,
 ): Notice {
   const services = users.map(({ service }) => service).join(" ");
-  const what = `${reference} has a new image, ${short(digest)}; the project runs ${short(pinned)}`;
-  // Without --no-deps, it would pull and update their databases too.
-  const up = `up --pull always --checkpoint --no-deps ${services}`;
-  const hasFiles = source !== undefined && !source.composeFiles.includes("-");
-  const hint = hasFiles
-    ? `${composeCommand(project, source)} ${up}`
-    : `in the project's directory, run flotilla compose -p ${project} ${up}`;
+  const news = `${reference} has a new image, ${short(digest)}; the project runs ${short(pinned)}`;
+  const what = reason === undefined ? news : `${news}; it is not updated automatically: ${reason}`;
+  const hint = `flotilla compose -p ${project} update ${services}`;
   return { code: "image-update-available", digest, pinned, what, hint };
 }
 

@@ -1,13 +1,16 @@
 import { backgroundTask } from "../../background-task.js";
 import type { Controller } from "../../engine/engine.js";
+import { ANNOUNCEMENTS, alertsFeature } from "../alerts/index.js";
 import { backupsFeature, isPaused } from "../backups/index.js";
 import { dataFeature } from "../data/index.js";
 import { type Deployments, deploymentsFeature } from "../deployments/index.js";
 import type { Feature, FeatureDefinition } from "../feature.js";
 import { type Images, imagesFeature } from "../images/index.js";
 import { type Projects, projectsFeature } from "../projects/index.js";
+import { updateAnnouncements } from "./announcements.js";
 import { autoUpdateFindings } from "./findings.js";
 import { AUTO_UPDATE_KINDS } from "./records.js";
+import { clusterSetting, settingsRoutes } from "./settings.js";
 import { Updater, type UpdaterOptions } from "./updater.js";
 import { autoUpdateResolver } from "./watches.js";
 
@@ -20,6 +23,8 @@ interface Needs extends Readonly<Record<string, Feature>> {
 /** The pause between two steps of a project, and after a step that has failed. */
 const STEP_MS = 1_000;
 const RETRY_MS = 30_000;
+/** The pause for an idle project that only the cluster's setting covers. There may be many of those. */
+const IDLE_MS = 10_000;
 /** The number of projects that ask registries and pull at the same time. */
 const CONCURRENT_MAX = 8;
 
@@ -28,18 +33,23 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
   name: "auto-updates",
   kinds: AUTO_UPDATE_KINDS,
   needs: {
+    alerts: alertsFeature,
     backups: backupsFeature,
     data: dataFeature,
     deployments: deploymentsFeature,
     images: imagesFeature,
     projects: projectsFeature,
   },
-  async open(context, { deployments, images: { tags }, projects: { ownership, revisions } }) {
+  async open(context, { deployments, images, projects }) {
+    const { tags, configOf } = images;
+    const { ownership, revisions } = projects;
     const closing = new AbortController();
     return {
       resolver: autoUpdateResolver,
       checks: { cluster: () => autoUpdateFindings(context.view) },
-      start({ engine, resolvers }) {
+      contributions: [ANNOUNCEMENTS.contribute(() => updateAnnouncements(context.view))],
+      start({ router, engine, resolvers }) {
+        settingsRoutes(router, context);
         const { store, keys, view, models } = context;
         const controller = autoUpdateController({
           store,
@@ -49,6 +59,7 @@ export const autoUpdatesFeature: FeatureDefinition<Feature, Needs> = {
           ownership,
           revisions,
           tags,
+          configOf,
           signal: closing.signal,
           now: Date.now,
           log: context.log.child({ part: "auto-updates" }),
@@ -69,6 +80,11 @@ function autoUpdateController(options: UpdaterOptions): Controller {
   /** The earliest time of each project's next step. Infinity stands for one in progress. */
   const next = new Map<string, number>();
   let asking = { version: -1, projects: [] as string[] };
+  const pauseOf = (project: string): number => {
+    const isUpdating = view.records.autoUpdate.get(project)?.value.attempt !== undefined;
+    const isIdle = clusterSetting(view) && !isUpdating && !asking.projects.includes(project);
+    return isIdle ? IDLE_MS : STEP_MS;
+  };
   return {
     async run(leadership) {
       const version = view.versionOf("unit");
@@ -80,7 +96,8 @@ function autoUpdateController(options: UpdaterOptions): Controller {
         );
         asking = { version, projects };
       }
-      const all = new Set([...asking.projects, ...view.records.autoUpdate.keys()]);
+      const covered = clusterSetting(view) ? view.records.project.keys() : [];
+      const all = new Set([...asking.projects, ...covered, ...view.records.autoUpdate.keys()]);
       for (const [name, at] of next) if (!all.has(name) && at < Infinity) next.delete(name);
       // A restored cluster may be a trial, whose original is still running.
       if (all.size === 0 || isPaused(view)) return undefined;
@@ -98,7 +115,7 @@ function autoUpdateController(options: UpdaterOptions): Controller {
         void new Updater(options, project, leadership)
           .step()
           .then(task.succeeded)
-          .then(() => STEP_MS, failed)
+          .then(() => pauseOf(project), failed)
           .then((pauseMs) => next.set(project, performance.now() + pauseMs));
       }
       return STEP_MS;

@@ -3,7 +3,7 @@ import type { ClusterView } from "../../state/cluster-view.js";
 import { withContainers } from "../../state/pods.js";
 import { describeConditions, unmetConditions } from "../../state/start-conditions.js";
 import { parseUnit } from "../../state/unit-models.js";
-import { groupsOf } from "./members.js";
+import { groupsOf } from "../deployments/index.js";
 import type { Watch } from "./watches.js";
 
 /**

@@ -55,6 +55,8 @@ const AutoUpdateSchema = fields({
   attempt: v.exactOptional(AttemptSchema),
 });
 
+const SettingsSchema = fields({ schedule: v.exactOptional(v.string()) });
+
 /** The checks of one image tag. */
 export type ImageRecord = v.InferOutput<typeof ImageSchema>;
 /** An update that has not ended yet. A project has at most one. */
@@ -68,6 +70,13 @@ export const AUTO_UPDATE_KINDS = {
   autoUpdate: {
     folder: "auto-updates",
     schema: AutoUpdateSchema,
+    writer: "manager",
+    followers: "all",
+  },
+  /** One record, named `cluster`. */
+  autoUpdateSettings: {
+    folder: "auto-update-settings",
+    schema: SettingsSchema,
     writer: "manager",
     followers: "all",
   },

@@ -6,11 +6,10 @@ import type { Caller } from "../../api/auth/caller.js";
 import { commit } from "../../engine/commit.js";
 import { NodeError } from "../../errors.js";
 import { encodeRecord } from "../../state/records.js";
-import { deleteOp, desireOp, putOp, unchanged } from "../../state/registry.js";
-import { isFinished, runOf } from "../../state/run.js";
-import type { Deployer, ProjectData } from "../deployments/index.js";
+import { deleteOp, putOp } from "../../state/registry.js";
+import { type Deployer, type ProjectData, servicesToUpdate } from "../deployments/index.js";
 import type { FeatureContext } from "../feature.js";
-import { type ImageTags, pinnedImages } from "../images/index.js";
+import type { Images, ImageTags } from "../images/index.js";
 import {
   declarationOf,
   deployedGroups,
@@ -21,10 +20,12 @@ import {
 } from "../projects/index.js";
 import { isDue, judge, revisionBefore, type Verdict } from "./decisions.js";
 import { availableNotice, blockedNotice, failedNotice } from "./findings.js";
+import { hasHealthCheck } from "./health-check.js";
 import { earlierFailureOf, obstacleOf } from "./obstacles.js";
 import type { Attempt, AutoUpdateRecord, ImageRecord } from "./records.js";
 import { type Recourse, recourseOf, weaker } from "./recourse.js";
-import { rolledBackDigests, servicesToUpdate, type Watch, watchesOf } from "./watches.js";
+import { clusterSetting } from "./settings.js";
+import { rolledBackDigests, type Watch, watchesOf } from "./watches.js";
 
 /** The parts of the daemon that {@link Updater} uses. */
 export interface UpdaterOptions
@@ -32,6 +33,7 @@ export interface UpdaterOptions
   readonly ownership: Ownership;
   readonly revisions: Projects["revisions"];
   readonly tags: ImageTags;
+  readonly configOf: Images["configOf"];
   readonly deployer: Pick<Deployer, "submit">;
   /** Lists a project's last deployments, oldest first. */
   readonly deploymentsOf: (project: string) => readonly DeploymentInfo[];
@@ -49,6 +51,7 @@ interface Deployed {
 }
 
 const TRIED_MAX = 40;
+const UNCHECKED = "no health check would show whether it works";
 
 /**
  * Takes the next step of one project's automatic updates. An attempt is stored before anything
@@ -75,11 +78,13 @@ export class Updater {
     if (deploymentsOf(this.#project).some(({ phase }) => isOneOf(phase, ["preparing", "running"])))
       return;
     const groups = deployedGroups(this.#project, this.#options);
-    const watches = watchesOf(groups, view);
+    const watches = this.#watches(groups);
     const images = Object.fromEntries(
-      watches.map(({ reference, pinned }) => {
+      watches.map(({ reference, pinned, users }) => {
         const { notice, ...rest } = stored?.images[reference] ?? { checkedAt: now(), tried: [] };
-        return [reference, { ...rest, ...(notice?.pinned === pinned && { notice }) }];
+        // The hint for a new image does not work for stopped services.
+        const isMoot = notice?.code === "image-update-available" && users.length === 0;
+        return [reference, { ...rest, ...(notice?.pinned === pinned && !isMoot && { notice }) }];
       }),
     );
     const record = { ...stored, project: createdAt, images };
@@ -87,6 +92,14 @@ export class Updater {
     if (due === undefined) return this.#write(watches.length > 0 ? record : undefined);
     const after = deploymentsOf(this.#project).at(-1)?.id ?? "";
     return this.#check(record, due, { groups, after });
+  }
+
+  /** The cluster's setting leaves out copies, and builds that merely have a registry's name. */
+  #watches(groups: readonly UnitGroup[]): Watch[] {
+    const { view, ownership, tags } = this.#options;
+    const inherited = ownership.copy(this.#project) ? undefined : clusterSetting(view);
+    const watches = watchesOf(groups, view, inherited);
+    return watches.filter(({ isInherited, pinned }) => !isInherited || !tags.isBuilt(pinned));
   }
 
   async #check(record: AutoUpdateRecord, watch: Watch, deployed: Deployed): Promise<void> {
@@ -116,16 +129,34 @@ export class Updater {
     const lasting = isFailure && (isTried || notice.digest === pinned) ? { notice } : {};
     if (isTried || content === (contents[pinned] ?? pinned))
       return save({ ...checked, ...lasting });
-    if (watch.notify) {
-      const { source } = declarationOf(this.#project, this.#options).applied;
-      return save({ ...checked, notice: availableNotice(this.#project, watch, digest, source) });
+    if (watch.users.length === 0) return save({ ...checked, ...lasting });
+
+    const report = (reason?: string): Promise<void> =>
+      save({ ...checked, notice: availableNotice(this.#project, watch, digest, reason) });
+    if (watch.notify) return report();
+    if (watch.watchers.length === 0) return report(UNCHECKED);
+
+    let obstacle: string | undefined;
+    try {
+      if (!(await this.#canJudge(watch, digest))) return await report(UNCHECKED);
+      obstacle = obstacleOf(watch, view) ?? earlierFailureOf(watch, digest, view);
+    } catch (error) {
+      signal.throwIfAborted();
+      obstacle = messageOf(error);
     }
-    if (watch.watchers.length === 0) return save({ ...checked, ...lasting });
-    const obstacle = obstacleOf(watch, view) ?? earlierFailureOf(watch, digest, view);
     if (obstacle === undefined)
       return this.#update(withImage(record, reference, checked), watch, digest, deployed);
     const blocked = blockedNotice(watch, obstacle);
     return save({ ...known, failedAt: now(), notice: blocked, ...lasting });
+  }
+
+  /** Pulls a new image, unless the deployed one has no health check, and tells whether it has one too. */
+  async #canJudge(watch: Watch, digest: string): Promise<boolean> {
+    const { tags, configOf, signal } = this.#options;
+    if (!(await hasHealthCheck(watch, watch.pinned, configOf, signal))) return false;
+
+    await tags.pull(watch.reference, digest, this.#caller(watch), signal);
+    return hasHealthCheck(watch, digest, configOf, signal);
   }
 
   /** Returns what the deployed and the newest digest have for the cluster's platforms. */
@@ -152,65 +183,43 @@ export class Updater {
     digest: string,
     { groups, after }: Deployed,
   ): Promise<void> {
-    const { view, ownership, tags, deployer, deploymentsOf, dataOf, signal } = this.#options;
+    const { view, ownership, deployer, deploymentsOf, dataOf, now, signal } = this.#options;
     const { reference, pinned: previous, isConfined } = watch;
     const project = this.#project;
     const { revision = 0 } = ownership.project(project) ?? {};
     const { services: settings } = settingsOf(declarationOf(project, this.#options).applied);
-    const services = servicesToUpdate(groups, reference, settings, view);
+    const images = { [reference]: digest };
+    const services = servicesToUpdate(groups, images, settings, view);
     const updated = services.updated.map(({ unit, instances, update }) => ({
       unit,
       overlaps: instances.length > 1 || instances.includes(unit) || update?.surge === true,
     }));
+    const at = now();
+    const recourse = recourseOf(updated, dataOf(project), at);
+    const id = randomUUID();
     const attempt = {
       reference,
       digest,
       previous,
-      id: randomUUID(),
+      id,
       revision,
       isConfined,
       updated,
+      at,
+      recourse,
     };
     await this.#write({ ...record, attempt });
+
+    const stopFirst = recourse.type === "data" ? recourse.stopFirst : [];
+    const request = { action: "update", images, isUnattended: true, stopFirst } as const;
     try {
-      const caller = this.#caller(attempt);
-      await tags.pull(reference, digest, caller, signal);
-      for (const unit of services.stopped) await this.#markStopped(unit);
-      const at = this.#options.now();
-      const recourse = recourseOf(updated, dataOf(project), at);
-      await this.#write({ ...record, attempt: { ...attempt, at, recourse } });
-      const request = {
-        action: "up",
-        services: [...services.updated, ...services.dependants],
-        inactive: services.inactive,
-        stopped: services.stopped,
-        checkpoint: true,
-        isUnattended: true,
-        images: { [reference]: digest },
-        // A pod is replaced whole, and its other containers have not asked for an update.
-        keptImages: Object.fromEntries(
-          watch.users.flatMap(({ group }) => [...pinnedImages(group.content)]),
-        ),
-        stopFirst: recourse.type === "data" ? recourse.stopFirst : [],
-      } as const;
-      await deployer.submit(project, attempt.id, { request, after }, caller);
+      await deployer.submit(project, id, { request, after }, this.#caller(attempt));
     } catch (error) {
       signal.throwIfAborted();
       await view.refresh();
-      if (deploymentsOf(project).some(({ id }) => id === attempt.id)) return;
+      if (deploymentsOf(project).some((deployment) => deployment.id === id)) return;
       await this.#finish(record, attempt, { type: "unchanged", cause: messageOf(error) });
     }
-  }
-
-  /** Marks a finished replica as stopped, so that neither its new file nor a rollback runs it again. */
-  async #markStopped(unit: string): Promise<void> {
-    const { view, keys } = this.#options;
-    if (!isFinished(runOf(view, unit))) return;
-
-    const compare = [unchanged(keys.desired(unit), view.desired.get(unit)?.modRevision ?? 0)];
-    const success = [desireOp(this.#options, unit, "loaded")];
-    const { succeeded } = await commit(this.#options, this.#leadership, { compare, success });
-    if (!succeeded) throw new Error(`${unit} has changed meanwhile`);
   }
 
   async #follow(record: AutoUpdateRecord, attempt: Attempt): Promise<void> {
@@ -246,10 +255,10 @@ export class Updater {
   }
 
   async #finish(record: AutoUpdateRecord, attempt: Attempt, verdict: Verdict): Promise<void> {
-    const { view, deploymentsOf, tags, log, now } = this.#options;
+    const { deploymentsOf, tags, log, now } = this.#options;
     const { reference, digest, previous, id } = attempt;
     const project = this.#project;
-    const watches = watchesOf(deployedGroups(project, this.#options), view);
+    const watches = this.#watches(deployedGroups(project, this.#options));
     const { pinned = previous } = watches.find((one) => one.reference === reference) ?? {};
     const isCurrent = deploymentsOf(project).at(-1)?.id === id;
     if (verdict.type === "updated" && isCurrent) {

@@ -1,79 +1,106 @@
-import { splitPins, type WantedService } from "@flotilla/client";
+import { splitPins } from "@flotilla/client";
 import { tryParseReference } from "@flotilla/image/reference";
 import {
   type AutoUpdate,
   parseUnitFile,
   readAutoUpdate,
   readComposeSection,
-  type UnitModel,
 } from "@flotilla/units";
 import { NodeError } from "../../errors.js";
 import type { ClusterView } from "../../state/cluster-view.js";
 import { isConfined } from "../../state/confined.js";
 import type { UnitResolver } from "../../state/unit-resolver.js";
-import { declaredService } from "../deployments/index.js";
-import type { ProjectSettings, StoredRevision, UnitGroup } from "../projects/index.js";
-import { groupsOf, type Member, membersOf } from "./members.js";
+import {
+  groupsOf,
+  isJob,
+  type Member,
+  membersOf,
+  type TagUsers,
+  tagUsersOf,
+} from "../deployments/index.js";
+import type { StoredRevision, UnitGroup } from "../projects/index.js";
 
-/** An image tag that services of a project ask to have checked. */
+/** An image tag of a project that is checked at set times. */
 export interface Watch {
   /** Canonical. */
   readonly reference: string;
-  /** The digest that those services have. */
+  /** The digest that its services have. */
   readonly pinned: string;
-  /** Those of them that are not stopped. */
+  /** The running services that ask for the checks, except jobs. Their health decides over an update. */
   readonly watchers: readonly Member[];
-  /** All services that use the tag. The stopped ones count only if none runs. */
+  /** The services that an update changes. It is empty if all that use the tag are stopped. */
   readonly users: readonly Member[];
-  /** The services that an update starts again: the running users, and those that run in their pods. */
+  /** The services that an update starts again: the users, and those that run in their pods. */
   readonly replaced: readonly Member[];
   readonly schedules: readonly string[];
-  /** One of them wants only a finding, so none is updated. */
+  /** One of the services wants no automatic update, so a new image is only reported. */
   readonly notify: boolean;
+  /** Only the cluster's setting asks for the checks. */
+  readonly isInherited: boolean;
   /** A limited caller deployed one of the image's users, so it has only the project's access. */
   readonly isConfined: boolean;
 }
 
-/** Refuses `AutoUpdate=` in a unit whose updates could not be found or judged. */
+/** Refuses `AutoUpdate=` in a unit whose updates could not be found. */
 export const autoUpdateResolver: UnitResolver = async ({ name, model, content }) => {
-  const setting = model.container && settingOf(content);
-  if (setting === undefined) return {};
-  const problem = "message" in setting ? setting : whyNot(model, setting);
-  if (problem === undefined) return {};
-  throw new NodeError("bad-unit", `${name}: AutoUpdate=: ${problem.message}`, {
-    hint: problem.hint,
+  const value = model.container && valueIn(content);
+  if (!value) return {};
+
+  const setting = readAutoUpdate(value);
+  if ("message" in setting) {
+    const { message, hint } = setting;
+    throw new NodeError("bad-unit", `${name}: AutoUpdate=: ${message}`, { hint });
+  }
+  const image = model.container?.image ?? "";
+  if (isRegistryTag(image)) return {};
+  throw new NodeError("bad-unit", `${name}: AutoUpdate=: ${image} is not a tag in a registry`, {
+    hint: "name the image as REGISTRY/NAME:TAG, or remove auto-update",
   });
 };
 
-/** Returns the tags that a project's services ask to have checked. */
-export function watchesOf(groups: readonly UnitGroup[], view: ClusterView): Watch[] {
-  if (!groups.some(({ content }) => content.includes("AutoUpdate="))) return [];
-  const watches = new Map<string, Watch>();
+/** Returns a project's tags that are checked. `inherited` applies to those whose services have no setting. */
+export function watchesOf(
+  groups: readonly UnitGroup[],
+  view: ClusterView,
+  inherited?: AutoUpdate,
+): Watch[] {
+  if (!inherited && !groups.some(({ content }) => content.includes("AutoUpdate="))) return [];
   const members = membersOf(groups, view);
-  const running = members.filter(({ isStopped }) => !isStopped);
-  // A stopped service keeps its digest through updates, so that of a running one overrides it.
-  for (const member of [...members.filter(({ isStopped }) => isStopped), ...running]) {
-    const { group, model, content, reference, isStopped } = member;
-    const setting = settingOf(content);
-    if (!reference || !setting || "message" in setting || whyNot(model, setting)) continue;
-    const pinned = splitPins(group.content).pins[`image:${reference}`];
-    if (!pinned) continue;
-    const known = watches.get(reference);
-    const all = members.filter((one) => one.reference === reference);
-    const users = all.filter((one) => !one.isStopped);
-    const groups = groupsOf(users);
-    watches.set(reference, {
-      reference,
-      pinned,
-      watchers: [...(known?.watchers ?? []), ...(isStopped ? [] : [member])],
-      users: users.length > 0 ? users : all,
-      replaced: running.filter((one) => groups.includes(one.group)),
-      schedules: [...(known?.schedules ?? []), setting.calendar],
-      notify: setting.notify || known?.notify === true,
-      isConfined: all.some((one) => isConfined(one.group.content)),
-    });
-  }
-  return [...watches.values()];
+  return tagUsersOf(members)
+    .filter(({ reference }) => isRegistryTag(reference))
+    .flatMap((users) => watchOf(users, members, inherited) ?? []);
+}
+
+function watchOf(
+  { reference, all, running }: TagUsers,
+  members: readonly Member[],
+  inherited: AutoUpdate | undefined,
+): Watch | undefined {
+  const isInherited = all.every((member) => settingOf(member) === undefined);
+  const effectiveSetting = (member: Member): AutoUpdate | undefined => {
+    if (!isInherited) return settingOf(member);
+    return hasOptedOut(member) ? undefined : inherited;
+  };
+  const asking = all.filter((member) => effectiveSetting(member) !== undefined);
+  const settings = asking.flatMap((member) => effectiveSetting(member) ?? []);
+
+  // A stopped service keeps its digest through updates, so that of a running one counts first.
+  const active = asking.filter(({ isStopped }) => !isStopped);
+  const pinned = (active.at(-1) ?? asking.at(-1))?.digest;
+  if (pinned === undefined) return undefined;
+
+  const groups = groupsOf(running);
+  return {
+    reference,
+    pinned,
+    watchers: active.filter((member) => !isJob(member)),
+    users: running,
+    replaced: members.filter(({ group, isStopped }) => !isStopped && groups.includes(group)),
+    schedules: settings.map(({ calendar }) => calendar),
+    notify: settings.some(({ notify }) => notify) || running.some(hasOptedOut),
+    isInherited,
+    isConfined: all.some(({ group }) => isConfined(group.content)),
+  };
 }
 
 /** Returns the digests of a tag that the rollbacks among these revisions have replaced. */
@@ -92,73 +119,23 @@ export function rolledBackDigests(
   );
 }
 
-/** The services of an update. */
-export interface UpdateServices {
-  /** All that use the tag and are not stopped, so that a job migrates the data for its version. */
-  readonly updated: WantedService[];
-  /** Those that `depends_on` restarts after them. They keep their files. */
-  readonly dependants: WantedService[];
-  /** The services that stay stopped, even if their pod is deployed. */
-  readonly inactive: string[];
-  /** The replicas of its running services that stay stopped. */
-  readonly stopped: string[];
-}
-
-/** Returns the services that an update of a tag deploys, with the settings of the last `up`. */
-export function servicesToUpdate(
-  groups: readonly UnitGroup[],
-  reference: string,
-  settings: ProjectSettings["services"],
-  view: ClusterView,
-): UpdateServices {
-  const members = membersOf(groups, view);
-  const running = members.filter(({ isStopped }) => !isStopped);
-  const wanted = (group: UnitGroup): WantedService => {
-    const { content, timer, update, ...rest } = declaredService(group, groups, settings, view);
-    return {
-      ...rest,
-      content: splitPins(content).source,
-      ...(timer && { timer: { ...timer, content: splitPins(timer.content).source } }),
-      // The old version must not start on data that the new one has migrated.
-      update: { ...update, revert: false },
-    };
-  };
-  const users = groupsOf(running.filter((one) => one.reference === reference));
-  const affected = new Set(users);
-  // The loop also visits the groups that it adds.
-  for (const group of affected) {
-    const names = running.filter((one) => one.group === group).map(({ service }) => service);
-    for (const other of groupsOf(running)) {
-      const { restartsAfter = [] } = settings[other.name] ?? {};
-      if (restartsAfter.some((name) => names.includes(name))) affected.add(other);
-    }
-  }
-  const dependants = [...affected].filter((group) => !users.includes(group));
-  return {
-    updated: users.map(wanted),
-    dependants: dependants.map((group) => ({ ...wanted(group), recreate: "never" })),
-    inactive: members.flatMap((one) =>
-      one.isStopped && affected.has(one.group) ? one.service : [],
-    ),
-    stopped: running.filter(({ group }) => affected.has(group)).flatMap(({ idle }) => idle),
-  };
-}
-
-function settingOf(content: string): ReturnType<typeof readAutoUpdate> | undefined {
+function valueIn(content: string): string | undefined {
   if (!content.includes("AutoUpdate")) return undefined;
-  const value = readComposeSection(parseUnitFile(content))?.autoUpdate;
-  return value ? readAutoUpdate(value) : undefined;
+  return readComposeSection(parseUnitFile(content))?.autoUpdate;
 }
 
-function whyNot(
-  { container }: UnitModel,
-  { notify }: AutoUpdate,
-): { message: string; hint: string } | undefined {
-  const { registry, digest, scheme } = tryParseReference(container?.image ?? "") ?? {};
-  if (registry === "localhost" || digest !== undefined || scheme !== undefined) {
-    const message = `${container?.image} is not a tag in a registry`;
-    return { message, hint: "name the image as REGISTRY/NAME:TAG, or remove auto-update" };
-  }
-  if (notify || container?.health.command?.length) return undefined;
-  return { message: "the service has no health check", hint: "add one, or use notify" };
+function settingOf({ content }: Member): AutoUpdate | undefined {
+  const value = valueIn(content);
+  const setting = value ? readAutoUpdate(value) : undefined;
+  return setting && "calendar" in setting ? setting : undefined;
+}
+
+/** `auto-update: false` becomes an empty value, which earlier releases read as no setting. */
+function hasOptedOut({ content }: Member): boolean {
+  return valueIn(content) === "";
+}
+
+function isRegistryTag(image: string): boolean {
+  const { registry, digest, scheme } = tryParseReference(image) ?? {};
+  return registry !== "localhost" && digest === undefined && scheme === undefined;
 }

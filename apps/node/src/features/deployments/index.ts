@@ -51,11 +51,13 @@ import { workingGroups } from "./rollback/working-groups.js";
 import { deploymentRoutes } from "./routes.js";
 import { Sweep } from "./sweep/sweep.js";
 
-export { instanceLike, templateOf } from "./plan/names.js";
+export { templateOf } from "./plan/names.js";
 export type { ProjectUnit } from "./plan/project-reader.js";
 export { updateStopOf } from "./plan/update-stop.js";
 export { isJob } from "./plan/wanted.js";
-export { declaredService } from "./rollback/declared-service.js";
+export { groupsOf, type Member, membersOf } from "./update/members.js";
+export { servicesToUpdate } from "./update/services.js";
+export { type TagUsers, tagUsersOf } from "./update/tag-users.js";
 export type { Deployer, ProjectData };
 
 /** The services that deployments offer to other features. */
@@ -119,7 +121,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
   const { ownership, confinement, writer, revisions, sources } = needs.projects;
   const { store, keys, view, models, planner, peers } = context;
   const { coordinator } = needs.data;
-  const { digestOf } = needs.images;
+  const { digestOf, tags: imageTags } = needs.images;
   const { vault } = needs.secrets;
   const log = context.log.child({ part: "deployments" });
 
@@ -144,6 +146,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
       coordinator,
       resolvers,
       digestOf,
+      imageTags,
       isPathMissing: (place) => isPathMissing(context, place),
     });
 
@@ -247,6 +250,7 @@ async function openDeployments(context: FeatureContext, needs: Needs): Promise<D
         view,
         models,
         peers,
+        imageTags,
         ownership,
         writer,
         deployments,

@@ -11,6 +11,7 @@ const LAYERS = [
   "sweep",
   "api",
   "accept",
+  "update",
   "protection",
   "paths",
   "copies",

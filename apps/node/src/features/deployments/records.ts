@@ -1,6 +1,7 @@
 import type {
   DeploymentFailure,
-  DeploymentRequest,
+  DeploymentInfo,
+  ImageUpdate,
   ServicePlan,
   ServiceVersion,
 } from "@flotilla/client";
@@ -59,6 +60,15 @@ const VersionSchema = fields({
   containers: v.number(),
 }) as v.GenericSchema<ServiceVersion>;
 
+const UpdatesSchema: v.GenericSchema<readonly ImageUpdate[]> = v.array(
+  fields({
+    reference: v.string(),
+    services: v.array(v.string()),
+    from: v.string(),
+    to: v.string(),
+  }),
+);
+
 const IntentSchema = fields({
   /** The greatest change that it asks for. Starting or recreating a container is `none`. */
   change: v.picklist(["none", "replicas", "versions"]),
@@ -87,12 +97,14 @@ const FailureKindSchema = v.picklist([
 ]);
 
 const DeploymentSchema = fields({
-  action: v.string() as v.GenericSchema<DeploymentRequest["action"]>,
+  action: v.string() as v.GenericSchema<DeploymentInfo["action"]>,
   author: v.string(),
   at: v.number(),
   phase: v.picklist(["preparing", "running", "done", "failed", "cancelled"]),
   /** It is an automatic update, or the rollback of one. */
   isUnattended: v.exactOptional(v.boolean()),
+  /** The images that it replaces, if it is an update. Its action is `up`, which every release can run. */
+  updates: v.exactOptional(UpdatesSchema),
   /** The request of an `up`. Absent until it is submitted, and in the records of earlier releases. */
   intent: v.exactOptional(IntentSchema),
   /** The services that its client was working on before the submission, if it has named them. */

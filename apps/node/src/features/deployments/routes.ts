@@ -17,6 +17,7 @@ import { asRollback, untilWritten } from "./api/project-rollback.js";
 import {
   AllowedMachinesSchema,
   HomesSchema,
+  ImageCheckSchema,
   KillSchema,
   PinSchema,
   PreparationSchema,
@@ -30,8 +31,9 @@ import { allowedMachines } from "./plan/allowed-machines.js";
 import { homesOfServices } from "./plan/volume-homes.js";
 import type { StoredDeployment } from "./queue/deployment-log.js";
 import { DEPLOYMENTS_CAPABILITY } from "./records.js";
+import { checkImages } from "./update/check-images.js";
 
-type RouteOptions = KillOptions & Pick<DeployerOptions, "store" | "deployments">;
+type RouteOptions = KillOptions & Pick<DeployerOptions, "store" | "deployments" | "imageTags">;
 
 /** Has a manager answer, because workers do not follow the records of deployments. */
 const MANAGER = { manager: true };
@@ -59,6 +61,12 @@ function planningRoutes(router: Router, deployer: Deployer, options: RouteOption
     .on("POST /flotilla/v1/deployments/:name/plan", async (call) => {
       const request = checked(RequestSchema, await readJson(call.request));
       sendJson(call.response, 200, await deployer.plan(nameOf(call), request, call.caller));
+    })
+    .on("POST /flotilla/v1/deployments/:name/images", async (call) => {
+      const body = checked(ImageCheckSchema, await readJson(call.request));
+      await view.refresh();
+      const request = { ...body, project: nameOf(call), caller: call.caller, signal: call.signal };
+      sendJson(call.response, 200, await checkImages(request, options));
     })
     .on("POST /flotilla/v1/deployments/:name/homes", async (call) => {
       const request = checked(HomesSchema, await readJson(call.request));

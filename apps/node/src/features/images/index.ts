@@ -71,6 +71,8 @@ export {
   setProjectTags,
   type TagDigests,
 } from "./project-tags.js";
+export { displayName, isDigest, mayBeInRegistry } from "./references.js";
+export { BODIES as IMAGE_BODIES } from "./routes/schemas.js";
 export type { ImageTags, Reservations, TagScope };
 
 /** A deployment has only seconds, so it reports a rate limit instead of waiting for its end. */
@@ -202,8 +204,8 @@ async function openImages(
     started,
   });
   let cluster: ClusterImages;
-  const askRegistry: ResolverOptions["askRegistry"] = async (reference, signal, own) => {
-    const all = await logins.for(reference);
+  const askRegistry: ResolverOptions["askRegistry"] = async (reference, signal, own, given) => {
+    const all = await logins.for(reference, given);
     const credentials = own?.access(reference, all) ?? all;
     const known = catalog.summaryOf(reference);
     const request = { reference, credentials, known, retryDelayMsMax: DEPLOYMENT_RETRY_MS };
@@ -242,9 +244,10 @@ async function openImages(
       writer,
       imagesOf,
       askRegistry,
+      holdersOf: (digest) => catalog.holders(digest),
       cluster: () => cluster,
-      async manifestsOf(reference, digest, cancel, own) {
-        const all = await logins.for(reference);
+      async manifestsOf(reference, digest, cancel, own, given) {
+        const all = await logins.for(reference, given);
         const credentials = own?.access(reference, all) ?? all;
         return service.run("manifests", { reference, digest, credentials }, { signal: cancel });
       },

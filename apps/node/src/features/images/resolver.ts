@@ -35,6 +35,7 @@ export interface ResolverOptions {
     reference: string,
     signal: AbortSignal,
     own?: ProjectImages,
+    given?: CredentialsByRegistry,
   ) => Promise<ImageSummary>;
   readonly imagesOf?: ImagesOf;
   /** Copies an `aci://` image to the cluster, and tags it. */

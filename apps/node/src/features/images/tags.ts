@@ -1,3 +1,4 @@
+import type { CredentialsByRegistry } from "@flotilla/client";
 import { formatReference } from "@flotilla/image/reference";
 import { limited } from "../../limited.js";
 import type { CatalogWriter } from "./catalog-writer.js";
@@ -8,7 +9,10 @@ import { parseReference } from "./references.js";
 import { architecturesOf } from "./replicas.js";
 import type { ResolverOptions } from "./resolver.js";
 
-type Caller = Parameters<ImagesOf>[0];
+/** A caller, with the logins that it has sent. */
+type Caller = Parameters<ImagesOf>[0] & {
+  readonly credentials?: CredentialsByRegistry | undefined;
+};
 
 /** Follows tags of registries with a caller's access. References are canonical. */
 export interface ImageTags {
@@ -24,7 +28,9 @@ export interface ImageTags {
     caller: Caller,
     signal: AbortSignal,
   ): Promise<string>;
-  /** Pulls one digest of a tag. No tag moves. */
+  /** Tells whether the cluster has built an image, and has never got it from a registry. */
+  isBuilt(digest: string): boolean;
+  /** Pulls one digest of a tag, unless a machine has it and the caller may see it. No tag moves. */
   pull(reference: string, digest: string, caller: Caller, signal: AbortSignal): Promise<void>;
   /** Points a tag at an image as a pull by the project does, so that no other project follows. */
   publish(reference: string, digest: string, project: string, caller: Caller): Promise<void>;
@@ -33,12 +39,15 @@ export interface ImageTags {
 interface Parts extends Pick<ResolverOptions, "view" | "askRegistry"> {
   readonly writer: CatalogWriter;
   readonly imagesOf: ImagesOf;
+  /** Lists the machines that have an image. */
+  readonly holdersOf: (digest: string) => readonly string[];
   readonly cluster: () => Pick<ClusterImages, "pull">;
   readonly manifestsOf: (
     reference: string,
     digest: string,
     signal: AbortSignal,
     own?: ProjectImages,
+    given?: CredentialsByRegistry,
   ) => Promise<readonly PlatformManifest[]>;
 }
 
@@ -47,20 +56,32 @@ const PULL_MS = 3_600_000;
 
 /** Returns the {@link ImageTags} of a manager. */
 export function imageTags(parts: Parts): ImageTags {
-  const { view, writer, imagesOf, askRegistry, manifestsOf, cluster } = parts;
+  const { view, writer, imagesOf, holdersOf, askRegistry, manifestsOf, cluster } = parts;
   return {
-    latest: async (reference, caller, signal) =>
-      (await askRegistry(reference, limited(signal, CHECK_MS), imagesOf(caller))).digest,
+    async latest(reference, caller, signal) {
+      const limit = limited(signal, CHECK_MS);
+      const image = await askRegistry(reference, limit, imagesOf(caller), caller.credentials);
+      return image.digest;
+    },
     async contentOf(reference, digest, caller, signal) {
-      const all = await manifestsOf(reference, digest, limited(signal, CHECK_MS), imagesOf(caller));
+      const limit = limited(signal, CHECK_MS);
+      const all = await manifestsOf(reference, digest, limit, imagesOf(caller), caller.credentials);
       const present = [...view.machines.values()].map(({ value }) => value.architecture);
       const used = all
         .filter(({ platform }) => architecturesOf([platform]).some((one) => present.includes(one)))
         .map((manifest) => manifest.digest);
       return used.length === 0 ? digest : [...new Set(used)].sort().join(" ");
     },
+    isBuilt(digest) {
+      const record = view.records.image.get(digest)?.value;
+      return record?.buildKey !== undefined && record.origin === undefined;
+    },
     async pull(reference, digest, caller, signal) {
-      const job = { signal: limited(signal, PULL_MS), own: imagesOf(caller) };
+      const own = imagesOf(caller);
+      const isVisible = (own?.names() ?? view.records.image).has(digest);
+      if (isVisible && holdersOf(digest).length > 0) return;
+
+      const job = { signal: limited(signal, PULL_MS), own };
       const { tag: _, ...name } = parseReference(reference);
       await cluster().pull({ reference: formatReference({ ...name, digest }) }, job);
     },

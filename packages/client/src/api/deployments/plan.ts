@@ -1,6 +1,7 @@
 // The effects that a request would have.
 import type { CheckpointPlan, DataRollbackPlan } from "../checkpoints.js";
 import type { CopyPlan } from "../copies.js";
+import type { ImageUpdate } from "./images.js";
 
 /** The change of one service. */
 export interface ServicePlan {
@@ -124,6 +125,8 @@ export interface DeploymentPlan {
   readonly routes?: readonly RouteChange[];
   /** Absent if there are none. The removal of a standby or a backup is also one of the warnings. */
   readonly protection?: readonly ProtectionChange[];
+  /** The images that an update replaces. */
+  readonly updates?: readonly ImageUpdate[];
   /** The revision that a rollback restores. */
   readonly restores?: number;
   /** Present if a checkpoint is wanted. That of a rollback has the data that it replaces. */

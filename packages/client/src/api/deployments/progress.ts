@@ -1,5 +1,6 @@
 // The state of a deployment, and of its services and containers.
 
+import type { ImageUpdate } from "./images.js";
 import type { ServicePlan } from "./plan.js";
 import type { DeploymentRequest } from "./requests.js";
 
@@ -93,7 +94,10 @@ export interface ServiceVersion {
 export interface DeploymentInfo {
   readonly id: string;
   readonly project: string;
-  readonly action: DeploymentRequest["action"];
+  /** An update is an `up` that has `updates`. */
+  readonly action: Exclude<DeploymentRequest["action"], "update">;
+  /** The images that an update replaces. */
+  readonly updates?: readonly ImageUpdate[];
   /** The authenticated caller. */
   readonly author: string;
   /** Milliseconds since the epoch. */

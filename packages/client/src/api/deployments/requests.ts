@@ -112,6 +112,18 @@ export interface UpRequest {
   readonly source?: ProjectSource;
 }
 
+/**
+ * Deploys a project's stored declaration with other images, and needs no Compose file. It changes all
+ * running services that use these tags, and the jobs that they wait for. It is recorded as an `up`.
+ */
+export interface UpdateRequest {
+  readonly action: "update";
+  /** The digests to deploy, by canonical tag. The cluster pulls those that it lacks. */
+  readonly images: Readonly<Record<string, string>>;
+  /** Whether to keep the project's data in a checkpoint first. Default: true. */
+  readonly checkpoint?: boolean;
+}
+
 /** An `up` of an earlier revision. It cancels a running `up` or `rollback` instead of waiting. */
 export interface RollbackRequest {
   readonly action: "rollback";
@@ -214,6 +226,7 @@ export interface RemoveRequest extends ServiceSelection {
 /** A change of a project. */
 export type DeploymentRequest =
   | UpRequest
+  | UpdateRequest
   | RollbackRequest
   | LifecycleRequest
   | DownRequest

@@ -1,6 +1,7 @@
 // The routes for deployments, and the bodies that only one of them has.
 
 import type { CopyRequest } from "../copies.js";
+import type { ImageCheck, PostImageCheck } from "./images.js";
 import type { DeploymentPlan } from "./plan.js";
 import type { DeploymentInfo, DeploymentLine } from "./progress.js";
 import type { DeploymentRequest, ServiceSelection, WantedService } from "./requests.js";
@@ -107,6 +108,12 @@ export interface DeploymentRoutes {
     role: "deploy";
     takes: DeploymentRequest;
     gives: DeploymentPlan;
+  };
+  /** Asks the registries for newer images of a project's services. It changes nothing. */
+  "POST /flotilla/v1/deployments/:name/images": {
+    role: "deploy";
+    takes: PostImageCheck;
+    gives: ImageCheck[];
   };
   /** Chooses the machines of new volumes, as machine IDs by volume. It changes nothing. */
   "POST /flotilla/v1/deployments/:name/homes": {

@@ -83,7 +83,8 @@ function Deployment({ info }: { readonly info: DeploymentInfo }): VNode {
   const { project, action, author, at, phase, services, failure, warnings, revision } = info;
   const changed = services.filter((one) => one.action !== "none" || one.state !== "done");
   const done = changed.filter(({ state }) => state === "done").length;
-  const title = info.restores ? `rollback to revision ${info.restores}` : action;
+  const command = info.updates ? "update" : action;
+  const title = info.restores ? `rollback to revision ${info.restores}` : command;
   return (
     <article class={`card deployment ${PHASES[phase].tone}`} aria-label={`Deployment: ${title}`}>
       <div class="section-head">

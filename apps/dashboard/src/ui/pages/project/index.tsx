@@ -1,6 +1,7 @@
 import type { VNode } from "preact";
 import { projectActions } from "../../actions/deployments.js";
 import { ActionButtons } from "../../actions/dialog.js";
+import { updateAction } from "../../actions/image-updates.js";
 import { AuditTable } from "../../components/audit-table.js";
 import { PageHead, Section } from "../../components/basics.js";
 import { EventTable } from "../../components/event-table.js";
@@ -35,6 +36,7 @@ export function ProjectPage({ name }: { readonly name: string }): VNode {
         condition={summarize(containers)}
         subtitle={`Compose project${record?.revision ? ` · revision ${record.revision}` : ""}`}
       >
+        {containers.length > 0 && <ActionButtons actions={[updateAction(name)]} />}
         <ActionButtons actions={projectActions(name, containers)} />
       </PageHead>
       <AutoscaleNote templates={members.map((unit) => unit.name).filter(isTemplate)} />

@@ -6,12 +6,13 @@ import { NodeError } from "../../../errors.js";
 import type { TagDigests } from "../../images/index.js";
 import { planCopy, saveCopy } from "../copies/plan-copy.js";
 import type { Program } from "../plan/program.js";
-import type { Request, Submission } from "../plan/request.js";
+import type { Submission } from "../plan/request.js";
 import type { Planned } from "../protection/candidate.js";
 import { reviewData } from "../protection/review-data.js";
 import { RouteGuard } from "../protection/route-guard.js";
 import type { Reservation, StoredDeployment } from "../queue/deployment-log.js";
 import type { DeploymentRecord } from "../records.js";
+import { pullImages, updateAsUp } from "../update/as-up.js";
 import { admit } from "./admission.js";
 import { withDefaultSelection } from "./default-selection.js";
 import { handlerOf } from "./handlers/index.js";
@@ -37,7 +38,11 @@ export class Deployer {
   }
 
   /** Plans a deployment, and changes nothing. The machines check a rollback's data, or estimate a pause. */
-  async plan(project: string, request: Request, caller: Caller): Promise<DeploymentPlan> {
+  async plan(
+    project: string,
+    request: Submission["request"],
+    caller: Caller,
+  ): Promise<DeploymentPlan> {
     const { coordinator, view } = this.#parts;
     const planOf = ({ program, copy }: Planned): DeploymentPlan => ({
       ...program.plan,
@@ -133,13 +138,20 @@ export class Deployer {
       }
     }
 
-    const stored = await this.#reserve(project, id, request, caller, { after, cancels });
+    // A download can outlast a reservation, so it comes first. A refused update downloads nothing.
+    if (request.action === "update") {
+      await planAsExpected();
+      await pullImages(project, request, caller, this.#parts);
+    }
+
+    const recorded = request.action === "update" ? { ...request, action: "up" as const } : request;
+    const stored = await this.#reserve(project, id, recorded, caller, { after, cancels });
     refuseEnded(stored);
     try {
       if (cancels !== undefined) await this.#parts.revisions.catchUp(project, "cancelled");
       const planned = await planAsExpected();
       const reserved = { ...planned, id, stored };
-      const accepted = await handlerOf(request).accept(reserved, this.#parts);
+      const accepted = await handlerOf(recorded).accept(reserved, this.#parts);
       const started = await handOver(accepted, body.hold === true, this.#parts);
       return { stored: started, program: accepted.program };
     } catch (error) {
@@ -249,12 +261,15 @@ export class Deployer {
 
   async #plan(
     project: string,
-    request: Request,
+    request: Submission["request"],
     caller: Caller,
     staged: TagDigests = {},
   ): Promise<Planned> {
     await this.#parts.view.refresh();
-    const given = withDefaultSelection(project, request, this.#parts);
+    const given =
+      request.action === "update"
+        ? updateAsUp(project, request, caller, this.#parts)
+        : withDefaultSelection(project, request, this.#parts);
     const planned = await handlerOf(given).plan({ project, given, caller, staged }, this.#parts);
     return reviewData(planned, this.#parts);
   }

@@ -6,12 +6,14 @@ import type { PathOptions } from "../paths/missing-paths.js";
 import type { ProjectReader } from "../plan/project-reader.js";
 import type { RouteGuard } from "../protection/route-guard.js";
 import type { DeploymentLog } from "../queue/deployment-log.js";
+import type { UpdateOptions } from "../update/deployed.js";
 import type { AdmissionOptions } from "./admission.js";
 
 /** The parts of the daemon that accepting a deployment uses. */
 export interface DeployerOptions
   extends AdmissionOptions,
     PathOptions,
+    UpdateOptions,
     Pick<FeatureContext, "store" | "keys" | "models">,
     Pick<Projects, "writer" | "revisions" | "sources">,
     Pick<Images, "digestOf"> {

@@ -1,6 +1,6 @@
 import { SOURCE_LIMITS } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
-import { service, startWorld } from "../../../../test/support/deployment-world.js";
+import { AS_AUTO_UPDATE, service, startWorld } from "../../../../test/support/deployment-world.js";
 import { checked } from "../../../api/checked.js";
 import { NodeError } from "../../../errors.js";
 import { noneUnder } from "../../../state/registry.js";
@@ -58,7 +58,7 @@ describe("the source of a project", () => {
     ]);
 
     await world.up([web(2)], from("second"));
-    await world.up([web(3)], { isUnattended: true });
+    await world.up([web(3)], AS_AUTO_UPDATE);
     await world.deploy({ action: "rollback", revision: 1 });
     await world.deploy({ action: "down" });
     expect(await history(world)).toEqual(["comment", "second", "second", "comment"]);

@@ -37,8 +37,8 @@ export async function planSource(
   const changesUnits = plan.services.some(changesDefinition);
 
   if (submitted === undefined) {
-    // An automatic update changes only digests. Other clients have deployed from unknown files.
-    const isOutdated = present !== undefined && changesUnits && !request.isUnattended;
+    // An update changes only digests. Other clients have deployed from unknown files.
+    const isOutdated = present !== undefined && changesUnits && !request.update;
     return isOutdated ? { source: null, editedFiles: [] } : { editedFiles: [] };
   }
 

@@ -22,8 +22,8 @@ export function statementOfUp(
   declaration: Declaration,
   source: Source,
 ): Statement {
-  // An automatic update overrides some settings, for itself only.
-  if (request.isUnattended) return nothingStated(declaration);
+  // An update overrides some settings, for itself only.
+  if (request.update) return nothingStated(declaration);
   const { services, declared = [], remove = [], checkpointPolicy } = request;
   const files = services.map(({ unit: name, content }) => ({ name, content }));
   return {

@@ -185,7 +185,7 @@ export function handOver(
 ): Promise<StoredDeployment> {
   const { project, id } = stored;
   const { applied } = declarationOf(project, { view, models, ownership });
-  const { restores, checkpoint } = program.plan;
+  const { restores, checkpoint, updates } = program.plan;
   const tasks = program.tasks.map(newTaskRecord);
   const submitted = {
     action: request.action,
@@ -196,6 +196,7 @@ export function handOver(
     ...(request.action === "up" && { intent: intentOf(request, program, state, applied) }),
     ...(recovered.length > 0 && { recovered }),
     ...(restores && { restores }),
+    ...(updates && { updates }),
     ...(checkpoint?.revision && { checkpointOf: checkpoint.revision }),
     ...(revision && { revision }),
   };

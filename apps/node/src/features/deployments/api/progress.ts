@@ -27,7 +27,7 @@ export function describeDeployment(
     const own = tasks.filter(({ service }) => service === name);
     return describeService(own, isActiveDeployment(record), source);
   });
-  const { checkpointOf, versions } = record;
+  const { checkpointOf, versions, updates } = record;
   const awaited = waitingFor(source.view, `${project}/${id}`, record);
   const data = dataProgress(record);
   const containers = source.reader ? containersOf(stored, names, source.reader, source) : [];
@@ -44,6 +44,7 @@ export function describeDeployment(
     warnings,
     ...(failure && { failure }),
     ...(versions && { versions }),
+    ...(updates && { updates }),
     ...(restores && { restores }),
     ...(revision && { revision }),
     ...(data && { data }),

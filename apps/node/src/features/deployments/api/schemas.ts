@@ -3,6 +3,7 @@ import type {
   KillRequest,
   PostAllowedMachines,
   PostHomes,
+  PostImageCheck,
   PostPin,
   PostPreparation,
   PutDeployment,
@@ -11,6 +12,7 @@ import type {
 import { PROJECT_RESOURCE_KINDS } from "@flotilla/client";
 import { isValidUnitName, parseCalendar, parseSignal } from "@flotilla/units";
 import * as v from "valibot";
+import { IMAGE_BODIES, isDigest } from "../../images/index.js";
 import { PathMountSchema, ProjectSourceSchema } from "../../projects/index.js";
 
 const SERVICES_MAX = 500;
@@ -153,6 +155,15 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     ),
   }),
   v.strictObject({
+    action: v.literal("update"),
+    images: v.pipe(
+      v.record(name, v.pipe(v.string(), v.check(isDigest, "must be a digest"))),
+      v.minEntries(1, "must name at least one image"),
+      v.maxEntries(SERVICES_MAX),
+    ),
+    checkpoint: flag,
+  }),
+  v.strictObject({
     action: v.literal("rollback"),
     revision: optional(count(1)),
     data: flag,
@@ -182,6 +193,12 @@ export const RequestSchema: v.GenericSchema<unknown, DeploymentRequest> = v.vari
     volumes: flag,
   }),
 ]);
+
+/** The body that asks for newer images. */
+export const ImageCheckSchema: v.GenericSchema<unknown, PostImageCheck> = v.strictObject({
+  services: optional(names),
+  credentials: IMAGE_BODIES.pull.entries.credentials,
+});
 
 /** The body that asks for the machines of new volumes. */
 export const HomesSchema: v.GenericSchema<unknown, PostHomes> = v.strictObject({

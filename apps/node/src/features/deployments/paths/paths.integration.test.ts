@@ -1,7 +1,13 @@
 import { archivePartLabel, uploadedFileLabel } from "@flotilla/internal/node";
 import { quoteArgument, UPLOAD_SCRIPTS } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
-import { pod, service, startWorld, TENANT } from "../../../../test/support/deployment-world.js";
+import {
+  AS_AUTO_UPDATE,
+  pod,
+  service,
+  startWorld,
+  TENANT,
+} from "../../../../test/support/deployment-world.js";
 import { parseUnit } from "../../../state/unit-models.js";
 import { admit } from "../accept/admission.js";
 
@@ -146,7 +152,7 @@ describe("a limited caller", () => {
     await upAsTenant(world, writing());
 
     await world.up([web(LINKED, { act: "fail" })]);
-    await world.up([web(writing(), { act: "fail" })], { isUnattended: true });
+    await world.up([web(writing(), { act: "fail" })], AS_AUTO_UPDATE);
     expect(() => world.confinement.checkEntry("shop", "shop-web@1.service")).toThrow("not allowed");
     const rollback = world.deploy({ action: "rollback", revision: 1 }, { caller: TENANT });
     await expect(rollback).rejects.toThrow("not allowed");

@@ -11,6 +11,7 @@ import { ProgramBuilder } from "./program-builder.js";
 import type { Container, ProjectUnit } from "./project-reader.js";
 import { inDependencyOrder, type ProjectState } from "./project-state.js";
 import { isBlockedByNoRecreate, Regrouping } from "./regrouping.js";
+import type { UnattendedUp } from "./request.js";
 import {
   mustBecomeReady,
   publicAction,
@@ -37,8 +38,10 @@ export interface Target extends Omit<UpRequest, "action"> {
   readonly unselected?: readonly string[];
   /** The services that a rollback with data restores only because it restores the whole project. */
   readonly bystanders?: readonly string[];
-  /** The stopped containers that an automatic update, or its rollback, does not start. */
+  /** The stopped containers that an update, or its rollback, does not start. */
   readonly stopped?: readonly string[];
+  /** Present if it stands for an update. */
+  readonly update?: UnattendedUp["update"];
   /** It is an automatic update, or the rollback of one. */
   readonly isUnattended?: boolean;
   /** The number of the revision that a rollback restores. */

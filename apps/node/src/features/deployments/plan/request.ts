@@ -1,18 +1,32 @@
 import type {
   DeploymentRequest,
+  ImageUpdate,
   PutDeployment,
   RollbackRequest,
+  UpdateRequest,
   UpRequest,
 } from "@flotilla/client";
+import { isFinished } from "../../../state/run.js";
 import type { TagDigests } from "../../images/index.js";
 import { templateOf } from "./names.js";
 import type { ProjectUnit } from "./project-reader.js";
 import type { ProjectState } from "./project-state.js";
 import { isJob } from "./wanted.js";
 
-/** An `up` of the cluster's own. The API does not accept its additional fields. */
+/** An update, by a client or by the cluster. The API does not accept its additional fields. */
+export interface Update extends UpdateRequest, Pick<UnattendedUp, "isUnattended" | "stopFirst"> {}
+
+/** An `up`, which may stand for an update. The API does not accept its additional fields. */
 export interface UnattendedUp extends UpRequest {
-  /** Its settings apply to it alone, and do not replace those of the user's last `up`. */
+  /**
+   * Present if it stands for an update. Its services are then the stored ones, so it changes neither
+   * the project's declaration nor its source.
+   */
+  readonly update?: {
+    readonly images: readonly ImageUpdate[];
+    readonly warnings: readonly string[];
+  };
+  /** It is an automatic update. */
   readonly isUnattended?: boolean;
   /** The digests to deploy. They become the project's own. */
   readonly images?: TagDigests;
@@ -33,15 +47,15 @@ export interface UnattendedRollback extends RollbackRequest {
   readonly isUnattended?: boolean;
 }
 
-/** A request of a client or of the cluster. */
+/** A request that a handler plans. */
 export type Request =
-  | Exclude<DeploymentRequest, UpRequest | RollbackRequest>
+  | Exclude<DeploymentRequest, UpRequest | UpdateRequest | RollbackRequest>
   | UnattendedUp
   | UnattendedRollback;
 
-/** Submits a {@link Request}. */
+/** Submits a request of a client or of the cluster. */
 export interface Submission extends PutDeployment {
-  readonly request: Request;
+  readonly request: Request | Update;
 }
 
 /** Returns the containers and pods that a request stops before its checkpoint. */
@@ -66,6 +80,21 @@ export function afterStopping(request: Request, state: ProjectState): ProjectSta
       status: "stopped" as const,
     }));
     return { ...unit, desired: "loaded", containers };
+  });
+  return { ...state, units };
+}
+
+/**
+ * Returns a project as it is once an update has marked its finished replicas as stopped. Neither their
+ * new file nor a rollback then runs them again.
+ */
+export function withFinishedStopped(
+  { stopped = [] }: UnattendedUp,
+  state: ProjectState,
+): ProjectState {
+  const units = state.units.map((unit): ProjectUnit => {
+    const hasFinished = unit.containers.every(({ run }) => isFinished(run));
+    return stopped.includes(unit.name) && hasFinished ? { ...unit, desired: "loaded" } : unit;
   });
   return { ...state, units };
 }

@@ -2,7 +2,12 @@ import { randomUUID } from "node:crypto";
 import { isActiveDeployment } from "@flotilla/client";
 import { describe, expect, it } from "vitest";
 import { shop, startCheckpointWorld } from "../../../../test/support/checkpoint-world.js";
-import { ADMIN, service, startWorld } from "../../../../test/support/deployment-world.js";
+import {
+  ADMIN,
+  AS_AUTO_UPDATE,
+  service,
+  startWorld,
+} from "../../../../test/support/deployment-world.js";
 import { capabilityUsers } from "../../../daemon/features.js";
 import { Registry } from "../../../state/registry.js";
 import { parseUnit } from "../../../state/unit-models.js";
@@ -120,7 +125,7 @@ describe("a protected path", () => {
   it.each([
     ["down of another service", { action: "down", services: ["db"] }],
     ["an up of some services", { action: "up", services: [web], partial: true }],
-    ["an automatic update", { action: "up", services: [web], isUnattended: true }],
+    ["an automatic update", { action: "up", services: [web], ...AS_AUTO_UPDATE }],
   ])("stays closed after a failed deployment through %s", async (_, request) => {
     const world = await start();
     await world.up([web, admin]);
@@ -256,7 +261,7 @@ describe.each([
 
   it("outlasts an automatic update of its service", async () => {
     const world = await startHeld();
-    const request = { action: "up", services: [site({ version: 2 })], isUnattended: true };
+    const request = { action: "up", services: [site({ version: 2 })], ...AS_AUTO_UPDATE };
     const { phase } = await world.watch("a.test", request);
     expect([phase, world.users()]).toEqual(["done", "next"]);
   });
@@ -268,7 +273,7 @@ describe.each([
     const world = await startHeld();
     const update = { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, revert: false };
     const broken = updated({ version: 2, act: "fail", update });
-    await world.up([broken], { isUnattended: true });
+    await world.up([broken], AS_AUTO_UPDATE);
     expect(world.files()[broken.instances[0]]).toContain("V=2");
 
     const request = { action: "rollback", revision: 1, isUnattended: true };

@@ -49,8 +49,8 @@ export interface HeldRules {
 /** The facts about a request that its program does not show. */
 interface RequestFacts {
   readonly action: PlanRequest["action"];
-  /** It is an automatic update, or the rollback of one. */
-  readonly isUnattended: boolean;
+  /** It is an update, or the rollback of an automatic one. */
+  readonly statesNoRoutes: boolean;
   /** The source project, if this one is a copy. */
   readonly copyOf: string | undefined;
 }
@@ -60,7 +60,7 @@ export function reviewRoutes(
   program: Program,
   { project, units }: Pick<ProjectState, "project" | "units">,
   present: PresentRoutes,
-  { action, isUnattended, copyOf }: RequestFacts,
+  { action, statesNoRoutes, copyOf }: RequestFacts,
 ): RouteReview {
   const withPodMembers = (name: string): string[] => {
     const model = units.find((unit) => unit.name === name)?.model;
@@ -79,7 +79,7 @@ export function reviewRoutes(
 
   // A hold of this project ends if one of the files declares its route. An automatic update ends none,
   // because it writes the file from before the hold again.
-  const declared = new Set(isUnattended ? [] : written.map(({ rule }) => routeName(rule)));
+  const declared = new Set(statesNoRoutes ? [] : written.map(({ rule }) => routeName(rule)));
   const holdsAfter = present.holds.filter(
     (hold) => hold.project !== project || !declared.has(routeName(hold.rule)),
   );

@@ -120,7 +120,7 @@ export class RouteGuard {
 
     const { changes, held } = reviewRoutes(program, state, present, {
       action: request.action,
-      isUnattended: "isUnattended" in request && request.isUnattended === true,
+      statesNoRoutes: statesNoRoutes(request),
       copyOf,
     });
 
@@ -183,9 +183,15 @@ export class RouteGuard {
   }
 }
 
+/** Tells whether a request only writes stored files again, so that no user has reviewed their routes. */
+function statesNoRoutes(request: PlanRequest): boolean {
+  if (request.action === "up") return request.update !== undefined;
+  return request.action === "rollback" && request.isUnattended === true;
+}
+
 /** Returns the names of the routes that a user's `up` states, even if it has no file to write for them. */
 function statedRoutes(request: PlanRequest): string[] {
-  if (request.action !== "up" || request.isUnattended) return [];
+  if (request.action !== "up" || request.update) return [];
 
   // With `--no-recreate`, a deployed service keeps its file, whatever the request says.
   return request.services
@@ -196,7 +202,7 @@ function statedRoutes(request: PlanRequest): string[] {
 
 /** Tells whether a user has stated all of a project's routes. Such a request replaces all of its holds. */
 function coversProject(request: PlanRequest): boolean {
-  if (request.action === "up") return !request.partial && !request.isUnattended;
+  if (request.action === "up") return !request.partial && !request.update;
   if (request.action === "rollback") {
     const revertsProtection = (request as KeptProtection).keptProtection === undefined;
     // The kept protections are in the restored files, so a service that is left alone needs its holds.

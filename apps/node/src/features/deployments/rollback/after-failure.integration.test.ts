@@ -3,7 +3,13 @@
 import { randomUUID } from "node:crypto";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { ADMIN, pod, service, startWorld } from "../../../../test/support/deployment-world.js";
+import {
+  ADMIN,
+  AS_AUTO_UPDATE,
+  pod,
+  service,
+  startWorld,
+} from "../../../../test/support/deployment-world.js";
 
 /** `app` runs in a pod. */
 const NAMES = ["web", "worker", "app"];
@@ -59,10 +65,10 @@ function commandsOf(world, good) {
     restart: (name) => world.deploy({ action: "restart", services: [name] }),
     stop: (name) => world.deploy({ action: "stop", services: [name] }),
     typo: () => world.deployer.prepare("shop", randomUUID(), { failed: true }, ADMIN),
-    autoUpdate: (name) => update(name, { isUnattended: true }),
+    autoUpdate: (name) => update(name, AS_AUTO_UPDATE),
     async failedAutoUpdate(name) {
       const { revision } = (await world.revisions.known("shop")).at(-1);
-      await up(name, bad(), { isUnattended: true });
+      await up(name, bad(), AS_AUTO_UPDATE);
       await world.deploy({ action: "rollback", revision, isUnattended: true });
     },
     async expireRecords(name) {

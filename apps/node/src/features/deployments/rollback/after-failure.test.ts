@@ -1,6 +1,12 @@
 import { randomUUID } from "node:crypto";
 import { expect, it } from "vitest";
-import { ADMIN, pod, service, startWorld } from "../../../../test/support/deployment-world.js";
+import {
+  ADMIN,
+  AS_AUTO_UPDATE,
+  pod,
+  service,
+  startWorld,
+} from "../../../../test/support/deployment-world.js";
 
 const STAYS_FAILED = { atOnce: 1, healthyMs: 0, deadlineMs: 60_000, revert: false, surge: false };
 const web = (version, more = {}) => service("web", { version, ...more });
@@ -96,7 +102,7 @@ it("undoes the up that has repaired a failure", async () => {
 
 it("forgets an automatic update that has undone itself", async () => {
   const world = await atVersion2();
-  await world.up([worker(2, { act: "fail" })], { isUnattended: true });
+  await world.up([worker(2, { act: "fail" })], AS_AUTO_UPDATE);
   await world.deploy({ action: "rollback", revision: 2, isUnattended: true });
   await world.up([web(3)]);
   await rollback(world);

@@ -6,7 +6,7 @@ import { rollbackHandler } from "./rollback.js";
 import { upHandler } from "./up.js";
 
 /** Returns the handler of a request's action. */
-export function handlerOf({ action }: Request): Handler<Request> {
+export function handlerOf({ action }: Pick<Request, "action">): Handler<Request> {
   switch (action) {
     case "up":
       return upHandler;

@@ -1,3 +1,5 @@
+import { desireOp, unchanged } from "../../../../state/registry.js";
+import { isFinished, runOf } from "../../../../state/run.js";
 import {
   changesDeclaration,
   checkDefinitions,
@@ -9,7 +11,7 @@ import { planCopy, saveCopy, withCopy } from "../../copies/plan-copy.js";
 import { prepareReverts } from "../../paths/revert.js";
 import { type PlanRequest, planDeployment } from "../../plan/index.js";
 import type { Program } from "../../plan/program.js";
-import { afterStopping, type UnattendedUp } from "../../plan/request.js";
+import { afterStopping, type UnattendedUp, withFinishedStopped } from "../../plan/request.js";
 import { newVolumeHomes } from "../../plan/volume-homes.js";
 import { unawaitedFailures } from "../../queue/unawaited-failures.js";
 import { markRevisionSuccessful } from "../../rollback/late-success.js";
@@ -29,7 +31,7 @@ import {
 } from "../steps.js";
 import type { Admitted, Command, Handler } from "./handler.js";
 
-/** `up`, by a client or by an automatic update. */
+/** `up`, from files or for an update. */
 export const upHandler: Handler<UnattendedUp> = {
   async plan(command, parts) {
     const { project, caller } = command;
@@ -47,8 +49,9 @@ export const upHandler: Handler<UnattendedUp> = {
 
     // Plan the services, and add the tasks for a checkpoint and for a copy's data.
     const staged = { ...command.staged, ...given.keptImages, ...given.images };
-    const state = await readState({ ...command, staged }, parts, copy.record);
-    const warnings = sharedNameWarnings(command, request, parts);
+    const present = await readState({ ...command, staged }, parts, copy.record);
+    const state = withFinishedStopped(given, present);
+    const warnings = given.update?.warnings ?? sharedNameWarnings(command, request, parts);
     const steps = planDeployment(request, afterStopping(given, state));
     const options = { ...parts, seesAll: caller.project === undefined };
     const withCheckpoint = await withData(steps, { given, request }, state, options);
@@ -87,6 +90,7 @@ export const upHandler: Handler<UnattendedUp> = {
     await takeResources(admitted, parts);
     await recordWritablePaths(admitted, parts);
     await storeProgram(admitted, parts);
+    await stopFinished(admitted, parts);
     const sourceWarnings = await storeSource(admitted, parts.sources);
 
     // Close the present revision before anything changes.
@@ -146,6 +150,7 @@ function withClientFacts(
     ...(mustSubmit && { settled: false }),
     ...(Object.keys(homes).length > 0 && { homes }),
     ...(editedFiles.length > 0 && { editedFiles }),
+    ...(given.update && { updates: given.update.images }),
   };
   return { ...program, plan };
 }
@@ -163,15 +168,27 @@ async function takeResources(
 
 /** Records the local paths that an unlimited caller mounts writable. A limited one may write to no others. */
 async function recordWritablePaths(
-  { request, state: { project }, caller, stored }: Admitted,
+  { request, state: { project }, caller }: Admitted,
   parts: Parts,
 ): Promise<void> {
-  // An automatic update submits files again that a limited caller may have written.
-  if (request.action !== "up" || stored.record.isUnattended || caller.project !== undefined) return;
+  // An update submits files again that a limited caller may have written.
+  if (request.action !== "up" || request.update || caller.project !== undefined) return;
   if (parts.ownership.project(project) === undefined) return;
 
   const files = request.services.map(({ unit, content }) => ({ name: unit, content }));
   await parts.writer.update(project, (known) => ({
     record: withWritablePaths(project, known, files, parts),
   }));
+}
+
+/** Marks the finished replicas of an update as stopped, as its plan has assumed. */
+async function stopFinished({ request }: Admitted, parts: Parts): Promise<void> {
+  const { view, keys, writer } = parts;
+  const { stopped = [] } = request.action === "up" ? request : {};
+  const finished = stopped.filter((unit) => isFinished(runOf(view, unit)));
+  const writes = finished.map((unit) => ({
+    compare: [unchanged(keys.desired(unit), view.desired.get(unit)?.modRevision ?? 0)],
+    success: [desireOp(parts, unit, "loaded")],
+  }));
+  await writer.commit(writes);
 }

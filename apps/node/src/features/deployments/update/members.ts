@@ -1,11 +1,12 @@
+import { splitPins } from "@flotilla/client";
 import { formatReference, tryParseReference } from "@flotilla/image/reference";
 import type { UnitModel } from "@flotilla/units";
-import type { ClusterView } from "../../state/cluster-view.js";
-import { hasEnded, runOf } from "../../state/run.js";
-import { conditionsOf } from "../../state/start-conditions.js";
-import { parseUnit } from "../../state/unit-models.js";
-import { instanceLike, templateOf } from "../deployments/index.js";
-import type { UnitGroup } from "../projects/index.js";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import { hasEnded, runOf } from "../../../state/run.js";
+import { conditionsOf } from "../../../state/start-conditions.js";
+import { parseUnit } from "../../../state/unit-models.js";
+import type { UnitGroup } from "../../projects/index.js";
+import { instanceLike, templateOf } from "../plan/names.js";
 
 /** A deployed service that has containers: an ordinary one, or one in a pod. */
 export interface Member {
@@ -16,6 +17,8 @@ export interface Member {
   readonly content: string;
   /** Its image's canonical reference. */
   readonly reference: string | undefined;
+  /** The digest that its file pins for that image. */
+  readonly digest: string | undefined;
   /** The units of its containers. */
   readonly units: readonly string[];
   /** An update must not start it. */
@@ -58,10 +61,12 @@ function membersOfGroup(
     return units.every((unit) => isAtRest(unit, view));
   };
 
+  const { pins } = splitPins(group.content);
   const containers = whole.pod?.containers ?? [{ model: whole, content: group.content }];
   return containers.map(({ model, content }): Member => {
     const { name } = model.name;
     const image = tryParseReference(model.container?.image ?? "");
+    const reference = image && formatReference(image);
     const units = Object.keys(group.units).map((instance) => instanceLike(name, instance));
     const atRest = units.filter((unit) => isAtRest(unit, view));
     return {
@@ -70,7 +75,8 @@ function membersOfGroup(
       content,
       units,
       service: parseUnit(name, content).compose?.service ?? group.service,
-      reference: image && formatReference(image),
+      reference,
+      digest: reference && pins[`image:${reference}`],
       isStopped: isStopped(units),
       idle: atRest.length < units.length ? atRest : [],
     };

@@ -1,0 +1,149 @@
+import {
+  ClientError,
+  type DeploymentInfo,
+  type DeploymentPlan,
+  type ImageCheck,
+  type UpdateRequest,
+} from "@flotilla/client";
+import { familiarReference, formatReference, parseReference } from "@flotilla/image/reference";
+import { CliError } from "../../errors.js";
+import { printable } from "../../output/printable.js";
+import { TransferProgress } from "../images/progress.js";
+import { credentialsFor } from "../images/shared.js";
+import { checkpointText, dataRows, pauseWarning } from "./checkpoints.js";
+import { fetchPlan, printWarnings } from "./deployment/plan.js";
+import { deploy } from "./deployment/submit.js";
+import { type Invocation, projectNameOf } from "./invocation.js";
+
+/** Options of `flotilla compose update`. */
+export interface UpdateOptions {
+  readonly dryRun?: boolean;
+  readonly checkpoint: boolean;
+}
+
+/** `flotilla compose update`. The cluster decides what is newer, and reads no file of the caller's. */
+export async function update(
+  invocation: Invocation,
+  services: readonly string[],
+  options: UpdateOptions,
+): Promise<void> {
+  const { context } = invocation;
+  const { output } = context;
+  const project = await projectNameOf(invocation);
+  const images = await checkImages(invocation, project, services);
+  if (services.length > 0) refuseAny(images, "skipped");
+  await output.say(`Images of project ${project}:\n${dataRows(images.map(imageRow))}`);
+  // Services that belong together must not get different versions because one check has failed.
+  refuseAny(images, "failed");
+
+  const newer = images.flatMap(({ reference, latest }) =>
+    latest ? [[reference, latest] as const] : [],
+  );
+  if (newer.length === 0) {
+    return output.show({ project, images }, () => `Project ${project} has no newer images.\n`);
+  }
+
+  const request: UpdateRequest = {
+    action: "update",
+    images: Object.fromEntries(newer),
+    ...(!options.checkpoint && { checkpoint: false }),
+  };
+  const plan = await fetchPlan(context, project, request);
+  await output.say(restartsText(plan) + checkpointText(plan));
+  printWarnings(context, plan);
+  const pause = pauseWarning(plan);
+  if (pause !== undefined) context.warn(pause);
+  if (options.dryRun) return output.show({ project, images, plan }, () => "");
+
+  for (const [reference, digest] of newer) await pull(invocation, reference, digest);
+  const { deployment } = await deploy(context, project, request);
+  const { revision, checkpointOf } = deployment;
+  await output.show({ project, images, revision, checkpointOf }, () => doneText(deployment));
+}
+
+/** Has the cluster check the images, with the caller's logins for the registries that it names. */
+async function checkImages(
+  { context, environment }: Invocation,
+  project: string,
+  services: readonly string[],
+): Promise<ImageCheck[]> {
+  const { deployments } = context.api;
+  const images = await deployments.checkImages(project, { services }).catch(explainOlderRelease);
+
+  // The first check has shown which registries the project uses, so no other login leaves this computer.
+  const failed = images.filter(({ status }) => status === "failed");
+  const references = failed.map(({ reference }) => reference);
+  const credentials = await credentialsFor(references, environment, context);
+  if (Object.keys(credentials).length === 0) return images;
+  return deployments.checkImages(project, { services, credentials });
+}
+
+/** A machine without the route gives no hint, unlike one that lacks the project or a service. */
+function explainOlderRelease(error: unknown): never {
+  if (!ClientError.is(error) || error.code !== "not-found" || error.hint) throw error;
+  throw new CliError("cannot update images: the cluster's flotillad is too old", {
+    code: "update-conflict",
+    hint: "update it, or run flotilla compose up --pull always --checkpoint in the project's directory",
+  });
+}
+
+/** Throws for the first image with this status. */
+function refuseAny(images: readonly ImageCheck[], status: "skipped" | "failed"): void {
+  const image = images.find((candidate) => candidate.status === status);
+  if (image === undefined) return;
+
+  const { services, reason, hint } = image;
+  const others = images.length > 1 ? "; to update only the others, name their services" : "";
+  throw new CliError(printable(`cannot update ${services.join(", ")}: ${reason}`), {
+    hint: printable(`${hint}${others}`),
+  });
+}
+
+/** Pulls an image with the caller's logins and a progress display. The cluster would have neither. */
+async function pull(
+  { context, environment }: Invocation,
+  tagged: string,
+  digest: string,
+): Promise<void> {
+  const { tag: _tag, ...name } = parseReference(tagged);
+  const reference = formatReference({ ...name, digest });
+  const credentials = await credentialsFor([reference], environment, context);
+  using progress = new TransferProgress(process.stderr, {});
+  await context.api.images.pull({ reference, credentials }, { onProgress: progress.onProgress });
+}
+
+function imageRow(image: ImageCheck): string[] {
+  const { reference, services, status, deployed = "", latest = "", reason } = image;
+  const name = familiarReference(parseReference(reference));
+  const users = services.join(", ");
+  switch (status) {
+    case "available":
+      return ["update", users, `${name} from ${shortDigest(deployed)} to ${shortDigest(latest)}`];
+    case "current":
+      return ["keep", users, `${name} is up to date`];
+    case "skipped":
+      return ["skip", users, `${name}: ${reason}`];
+    case "failed":
+      return ["unknown", users, `${name} could not be checked`];
+  }
+}
+
+/** Names the services that restart although they keep their images. */
+function restartsText({ services, updates = [] }: DeploymentPlan): string {
+  const updated = updates.flatMap((image) => image.services);
+  const names = services
+    .filter(({ service, action }) => action !== "none" && !updated.includes(service))
+    .map(({ service }) => service);
+  return names.length === 0 ? "" : `Also restarts: ${printable(names.join(", "))}\n`;
+}
+
+function doneText({ project, checkpointOf, revision }: DeploymentInfo): string {
+  const done = `Project ${project} is updated.\n`;
+  if (revision === undefined) return done;
+  const target = checkpointOf === undefined ? revision - 1 : `--data ${checkpointOf}`;
+  return `${done}To undo it: flotilla compose -p ${project} rollback ${target}\n`;
+}
+
+function shortDigest(digest: string): string {
+  return digest.replace(/^\w+:/, "").slice(0, 12);
+}

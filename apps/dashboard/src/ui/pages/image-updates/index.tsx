@@ -1,0 +1,223 @@
+import type { DeploymentInfo, ImageCheck } from "@flotilla/client";
+import type { VNode } from "preact";
+import { useEffect, useState } from "preact/hooks";
+import { ActionButtons } from "../../actions/dialog.js";
+import { undoAction, updateAction, updateAllAction } from "../../actions/image-updates.js";
+import { call, ifNotFound } from "../../api/http.js";
+import {
+  Ago,
+  Badge,
+  Empty,
+  ImageName,
+  Loaded,
+  PageHead,
+  ProjectLink,
+  Section,
+} from "../../components/basics.js";
+import { Table } from "../../components/table.js";
+import { shortDigest } from "../../format.js";
+import { hasRole, projects } from "../../state/cluster.js";
+import {
+  checkProject,
+  forEachProject,
+  forgetChecks,
+  hasUpdate,
+  imageChecks,
+  type ProjectCheck,
+} from "../../state/image-checks.js";
+import type { Condition } from "../../state/model.js";
+import { useQuery } from "../../state/use-query.js";
+import { useLastUpdates } from "./last-updates.js";
+
+/** Opening the page repeats the checks that are older than this. */
+const FRESH_MS = 600_000;
+
+const STATUSES: Readonly<Record<ImageCheck["status"], Condition>> = {
+  available: { tone: "busy", label: "new image" },
+  current: { tone: "good", label: "up to date" },
+  skipped: { tone: "idle", label: "skipped" },
+  failed: { tone: "bad", label: "check failed" },
+};
+
+const PHASES: Readonly<Record<DeploymentInfo["phase"], Condition>> = {
+  preparing: { tone: "busy", label: "updating" },
+  running: { tone: "busy", label: "updating" },
+  done: { tone: "good", label: "updated" },
+  failed: { tone: "bad", label: "failed" },
+  cancelled: { tone: "idle", label: "cancelled" },
+};
+
+/** Checks all projects for newer images, updates them, and undoes updates. */
+export function ImageUpdatesPage(): VNode {
+  const names = projects.value
+    .filter(({ services }) => services.length > 0)
+    .map(({ name }) => name);
+  const mayCheck = hasRole("deploy");
+  const isChecking = useChecks(mayCheck ? names : []);
+  const outdated = [...imageChecks.value]
+    .filter(([name, check]) => names.includes(name) && hasUpdate(check))
+    .map(([name, { images }]) => [name, images] as const)
+    .sort(([a], [b]) => a.localeCompare(b));
+
+  return (
+    <>
+      <PageHead title="Updates" subtitle={<ClusterSetting />}>
+        {mayCheck && (
+          <button type="button" disabled={isChecking} onClick={() => forgetChecks(names)}>
+            {isChecking ? "Checking…" : "Check again"}
+          </button>
+        )}
+        {outdated.length > 1 && !isChecking && (
+          <ActionButtons actions={[updateAllAction(new Map(outdated))]} />
+        )}
+      </PageHead>
+      <LastUpdates />
+      <Section title="Images">
+        {mayCheck ? (
+          <Checks names={names} />
+        ) : (
+          <Empty>Checking for new images needs the role deploy.</Empty>
+        )}
+      </Section>
+    </>
+  );
+}
+
+/** Checks the projects that have no recent result, while the page is open. Returns true meanwhile. */
+function useChecks(names: readonly string[]): boolean {
+  const [isChecking, setChecking] = useState(false);
+  const [stop] = useState(() => new AbortController());
+  useEffect(() => {
+    const stale = [...imageChecks.peek()].filter(([, { at }]) => Date.now() - at > FRESH_MS);
+    forgetChecks(stale.map(([name]) => name));
+    return () => stop.abort();
+  }, [stop]);
+
+  const unchecked = names.filter((name) => !imageChecks.value.has(name));
+  useEffect(() => {
+    if (isChecking || unchecked.length === 0) return;
+    setChecking(true);
+    // A failure is kept as the project's result.
+    const check = (name: string) => checkProject(name, stop.signal).catch(() => undefined);
+    void forEachProject(unchecked, stop.signal, check).then(() => setChecking(false));
+  });
+  return isChecking || unchecked.length > 0;
+}
+
+function ClusterSetting(): VNode | null {
+  const { data } = useQuery(
+    (signal) => call("GET /flotilla/v1/auto-update", { signal }).catch(ifNotFound),
+    { intervalMs: 60_000, onChange: false },
+  );
+  if (data === undefined) return null;
+  return (
+    <>
+      Automatic updates for the cluster: {data.schedule ?? "off"}. To change that, run{" "}
+      <code>flotilla image auto-update</code>.
+    </>
+  );
+}
+
+function Checks({ names }: { readonly names: readonly string[] }): VNode {
+  const rows = names.map((name) => ({ name, check: imageChecks.value.get(name) }));
+  return (
+    <Table
+      label="Images"
+      rows={rows.toSorted((a, b) => urgencyOf(b.check) - urgencyOf(a.check))}
+      keyOf={({ name }) => name}
+      textOf={({ name }) => name}
+      empty={
+        <>
+          There are no projects yet. <code>flotilla compose up</code> deploys one.
+        </>
+      }
+      columns={{
+        Project: ({ name }) => <ProjectLink name={name} />,
+        Images: ({ check }) => <CheckResult check={check} />,
+        Checked: ({ check }) => <Ago time={check?.at} />,
+        Actions: ({ name, check }) =>
+          check && hasUpdate(check) && <ActionButtons actions={[updateAction(name)]} />,
+      }}
+    />
+  );
+}
+
+/** Projects with new images come first, and then those whose check has failed. */
+function urgencyOf(check: ProjectCheck | undefined): number {
+  if (check === undefined) return 0;
+  if (hasUpdate(check)) return 2;
+  return check.error || check.images.some(({ status }) => status === "failed") ? 1 : 0;
+}
+
+function CheckResult({ check }: { readonly check: ProjectCheck | undefined }): VNode {
+  if (check === undefined) return <span class="muted">checking…</span>;
+  if (check.error !== undefined) {
+    return (
+      <div>
+        <Badge {...STATUSES.failed} /> {check.error.message}
+      </div>
+    );
+  }
+  return (
+    <div>
+      {check.images.map(({ reference, services, status, reason, hint }) => (
+        <div key={reference}>
+          <Badge {...STATUSES[status]} /> <strong>{services.join(", ")}</strong>{" "}
+          <ImageName name={reference} />
+          {reason && <div class="muted">{reason}</div>}
+          {status === "failed" && hint && <div class="muted">Hint: {hint}</div>}
+        </div>
+      ))}
+    </div>
+  );
+}
+
+/** The updates that can be undone, newest first. */
+function LastUpdates(): VNode | null {
+  const query = useLastUpdates();
+  const updates = [...(query.data?.values() ?? [])].flatMap(({ update }) => update ?? []);
+  if (updates.length === 0 && query.error === undefined) return null;
+  return (
+    <Section title="Last updates">
+      <Loaded query={query}>
+        {() => (
+          <Table
+            label="Last updates"
+            rows={updates.toSorted((a, b) => b.at - a.at)}
+            keyOf={({ project }) => project}
+            empty="There are none."
+            columns={{
+              Project: ({ project }) => <ProjectLink name={project} />,
+              Result: ({ phase }) => <Badge {...PHASES[phase]} />,
+              Images: (update) => <Replaced update={update} />,
+              Started: ({ at, author }) => (
+                <span>
+                  <Ago time={at} /> by {author}
+                </span>
+              ),
+              ...(hasRole("deploy") && { Actions: (update) => <UndoButton update={update} /> }),
+            }}
+          />
+        )}
+      </Loaded>
+    </Section>
+  );
+}
+
+function Replaced({ update }: { readonly update: DeploymentInfo }): VNode {
+  return (
+    <div>
+      {update.updates?.map(({ reference, services, from, to }) => (
+        <div key={reference}>
+          <strong>{services.join(", ")}</strong> from <code>{shortDigest(from)}</code> to{" "}
+          <code>{shortDigest(to)}</code>
+        </div>
+      ))}
+    </div>
+  );
+}
+
+function UndoButton({ update }: { readonly update: DeploymentInfo }): VNode | null {
+  const action = update.data === "applying" ? undefined : undoAction(update);
+  return action ? <ActionButtons actions={[action]} /> : null;
+}

@@ -1,0 +1,76 @@
+/** The results of asking registries for newer images. They outlast a page, because asking is slow. */
+import type { ImageCheck } from "@flotilla/client";
+import { type Signal, signal } from "@preact/signals";
+import { call } from "../api/http.js";
+import { token } from "../api/session.js";
+
+/** The number of projects that are checked at the same time. */
+const CONCURRENT_MAX = 3;
+/** A check asks for the images of all services, and each registry has 30 s to answer. */
+const CHECK_MS = 600_000;
+
+/** The last check of one project. */
+export interface ProjectCheck {
+  /** When it ended, in milliseconds since the epoch. */
+  readonly at: number;
+  readonly images: readonly ImageCheck[];
+  readonly error?: Error;
+}
+
+/** The last checks, by project. */
+export const imageChecks: Signal<ReadonlyMap<string, ProjectCheck>> = signal(new Map());
+
+// Another credential may see other projects.
+token.subscribe(() => {
+  imageChecks.value = new Map();
+});
+
+/** Checks one project as `flotilla compose update` does, and keeps the result. */
+export async function checkProject(name: string, signal?: AbortSignal): Promise<ImageCheck[]> {
+  const keep = (result: Omit<ProjectCheck, "at">): void => {
+    if (signal?.aborted) return;
+    imageChecks.value = new Map(imageChecks.peek()).set(name, { ...result, at: Date.now() });
+  };
+  try {
+    const images = await call("POST /flotilla/v1/deployments/:name/images", {
+      parameters: { name },
+      body: { services: [] },
+      timeoutMs: CHECK_MS,
+      ...(signal && { signal }),
+    });
+    keep({ images });
+    return images;
+  } catch (error) {
+    keep({ images: [], error: error as Error });
+    throw error;
+  }
+}
+
+/** Runs `work` for a few projects at a time, until all are done or `signal` aborts. */
+export async function forEachProject(
+  projects: readonly string[],
+  signal: AbortSignal,
+  work: (project: string) => Promise<unknown>,
+): Promise<void> {
+  // The workers share one iterator, so each project is taken once.
+  const waiting = projects.values();
+  const worker = async (): Promise<void> => {
+    for (const project of waiting) {
+      if (signal.aborted) return;
+      await work(project);
+    }
+  };
+  await Promise.all(Array.from({ length: CONCURRENT_MAX }, worker));
+}
+
+/** Discards the results of these projects, so that they are checked again. */
+export function forgetChecks(projects: readonly string[]): void {
+  const kept = [...imageChecks.peek()].filter(([name]) => !projects.includes(name));
+  imageChecks.value = new Map(kept);
+}
+
+/** Tells whether a project can be updated. The command, too, refuses if any check has failed. */
+export function hasUpdate({ images }: ProjectCheck): boolean {
+  const statuses = images.map(({ status }) => status);
+  return statuses.includes("available") && !statuses.includes("failed");
+}

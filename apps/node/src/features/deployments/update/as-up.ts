@@ -1,0 +1,118 @@
+/** An update is an `up` whose services come from the project's declaration, and not from files. */
+import { type ImageUpdate, withPins } from "@flotilla/client";
+import type { Caller } from "../../../api/auth/caller.js";
+import { NodeError } from "../../../errors.js";
+import { CONFINED_PIN, isConfined } from "../../../state/confined.js";
+import { displayName, pinnedImages, type TagDigests } from "../../images/index.js";
+import { declarationOf, settingsOf } from "../../projects/index.js";
+import type { UnattendedUp, Update } from "../plan/request.js";
+import { requireDeployed, type UpdateOptions } from "./deployed.js";
+import { type Member, membersOf } from "./members.js";
+import { servicesToUpdate, usesOneOf } from "./services.js";
+import { exclusionOf, registryCaller, type TagUsers, tagUsersOf } from "./tag-users.js";
+
+/** Returns the `up` that carries out an update. Throws NodeError if an image cannot be updated. */
+export function updateAsUp(
+  project: string,
+  { images, checkpoint = true, isUnattended, stopFirst }: Update,
+  caller: Caller,
+  options: UpdateOptions,
+): UnattendedUp {
+  const { view } = options;
+  const groups = requireDeployed(project, options);
+  const members = membersOf(groups, view);
+  const targets = targetsOf(project, images, members);
+
+  const { services: settings } = settingsOf(declarationOf(project, options).applied);
+  const { updated, dependants, inactive, stopped } = servicesToUpdate(
+    groups,
+    images,
+    settings,
+    view,
+  );
+
+  // An admin's update must not lift the confinement of a limited caller's service.
+  const confined = groups.filter(({ content }) => isConfined(content)).map(({ name }) => name);
+  const services = [...updated, ...dependants].map((service) => {
+    if (caller.project !== undefined || !confined.includes(service.unit)) return service;
+    return { ...service, content: withPins(service.content, { [CONFINED_PIN]: "required" }) };
+  });
+
+  // A pod is replaced whole, and its other containers keep their images.
+  const users = targets.flatMap(({ running }) => running);
+  const keptImages = users.flatMap(({ group }) => [...pinnedImages(group.content)]);
+
+  return {
+    action: "up",
+    services,
+    inactive,
+    stopped,
+    checkpoint,
+    images,
+    keptImages: Object.fromEntries(keptImages),
+    update: {
+      images: targets.map((target) => describeUpdate(target, images)),
+      warnings: stoppedWarnings(members, users, images),
+    },
+    ...(isUnattended && { isUnattended }),
+    ...(stopFirst && { stopFirst }),
+  };
+}
+
+/** Pulls the images of an update that the cluster lacks, so that no service waits for a download. */
+export async function pullImages(
+  project: string,
+  { images }: Update,
+  caller: Caller,
+  options: UpdateOptions,
+): Promise<void> {
+  const members = membersOf(requireDeployed(project, options), options.view);
+  // The deployment continues without its caller, and so does the pull. It has its own time limit.
+  const { signal } = new AbortController();
+  for (const target of targetsOf(project, images, members)) {
+    const { reference } = target;
+    const access = registryCaller(project, target, caller);
+    await options.imageTags.pull(reference, images[reference] ?? "", access, signal);
+  }
+}
+
+/** Returns the users of each tag. Throws NodeError if no update applies to one. */
+function targetsOf(project: string, images: TagDigests, members: readonly Member[]): TagUsers[] {
+  const known = tagUsersOf(members);
+  return Object.keys(images).map((reference) => {
+    const operation = `cannot update ${displayName(reference)} in project ${project}`;
+    const users = known.find((candidate) => candidate.reference === reference);
+    if (users === undefined) {
+      throw new NodeError("not-found", `${operation}: no deployed service has that tag`, {
+        hint: `flotilla compose -p ${project} update --dry-run lists its images`,
+      });
+    }
+
+    const exclusion = exclusionOf(project, users);
+    if (exclusion === undefined) return users;
+    const { reason, hint } = exclusion;
+    throw new NodeError("project-conflict", `${operation}: ${reason}`, { hint });
+  });
+}
+
+function describeUpdate({ reference, running }: TagUsers, images: TagDigests): ImageUpdate {
+  const to = images[reference] ?? "";
+  const from = running.find(({ digest }) => digest !== to)?.digest ?? to;
+  return { reference, services: running.map(({ service }) => service), from, to };
+}
+
+/** Warns of the stopped services that keep the old image. One in an updated pod gets the new one. */
+function stoppedWarnings(
+  members: readonly Member[],
+  users: readonly Member[],
+  images: TagDigests,
+): string[] {
+  const leftBehind = members
+    .filter((member) => usesOneOf(member, images))
+    .filter(({ group }) => !users.some((user) => user.group === group));
+  return leftBehind.map(
+    ({ service }) =>
+      `warning: ${service} is not running, and keeps the old image\n` +
+      "  hint: start it with flotilla compose up, which gives it the new one",
+  );
+}

@@ -1,0 +1,127 @@
+/** Finds the newer images that an update would deploy. */
+import type { ImageCheck, PostImageCheck } from "@flotilla/client";
+import { parseReference } from "@flotilla/image/reference";
+import type { Caller } from "../../../api/auth/caller.js";
+import { NodeError } from "../../../errors.js";
+import { toJobError } from "../../../job-error.js";
+import type { ImageTags } from "../../images/index.js";
+import { requireDeployed, type UpdateOptions } from "./deployed.js";
+import { type Member, membersOf } from "./members.js";
+import { BUILT, exclusionOf, registryCaller, type TagUsers, tagUsersOf } from "./tag-users.js";
+
+/** The number of tags that one check asks for at the same time. */
+const CONCURRENT_MAX = 4;
+
+/** A request to check a project's images. */
+export interface CheckRequest extends PostImageCheck {
+  readonly project: string;
+  readonly caller: Caller;
+  readonly signal: AbortSignal;
+}
+
+type Outcome = Omit<ImageCheck, "reference" | "services">;
+
+/** Compares a project's images with their registries' tags. A registry's failure is part of the result. */
+export async function checkImages(
+  request: CheckRequest,
+  options: UpdateOptions,
+): Promise<ImageCheck[]> {
+  const { project, services = [] } = request;
+  const members = membersOf(requireDeployed(project, options), options.view);
+  refuseUnknown(project, services, members);
+
+  const isNamed = ({ service }: Member): boolean => services.includes(service);
+  const selected = tagUsersOf(members)
+    .filter(({ all }) => services.length === 0 || all.some(isNamed))
+    .map((users) => (services.length === 0 ? users : asNamed(users, isNamed)));
+
+  const checks: ImageCheck[] = [];
+  for (let start = 0; start < selected.length; start += CONCURRENT_MAX) {
+    const batch = selected.slice(start, start + CONCURRENT_MAX);
+    const checking = batch.map((users) => checkImage(users, request, options.imageTags));
+    checks.push(...(await Promise.all(checking)));
+  }
+  return checks;
+}
+
+/** Naming only stopped services must not update the running ones that share their image. */
+function asNamed(users: TagUsers, isNamed: (member: Member) => boolean): TagUsers {
+  if (users.running.some(isNamed)) return users;
+  return { ...users, all: users.all.filter(isNamed), running: [] };
+}
+
+function refuseUnknown(
+  project: string,
+  services: readonly string[],
+  members: readonly Member[],
+): void {
+  const deployed = members.map(({ service }) => service);
+  const unknown = services.find((name) => !deployed.includes(name));
+  if (unknown === undefined) return;
+  throw new NodeError("not-found", `project ${project} has no deployed service ${unknown}`, {
+    hint: `its services are ${deployed.join(", ")}`,
+  });
+}
+
+async function checkImage(
+  users: TagUsers,
+  request: CheckRequest,
+  tags: ImageTags,
+): Promise<ImageCheck> {
+  const { reference, all, running } = users;
+  const listed = running.length > 0 ? running : all;
+  const deployed = listed[0]?.digest;
+  const services = listed.map(({ service }) => service);
+  const image = { reference, services, ...(deployed && { deployed }) };
+
+  const exclusion = exclusionOf(request.project, users);
+  if (exclusion !== undefined) return { ...image, status: "skipped", ...exclusion };
+  try {
+    return { ...image, ...(await compareWithRegistry(users, request, tags)) };
+  } catch (error) {
+    request.signal.throwIfAborted();
+    return { ...image, status: "failed", ...describeFailure(reference, error) };
+  }
+}
+
+async function compareWithRegistry(
+  users: TagUsers,
+  { project, caller, credentials, signal }: CheckRequest,
+  tags: ImageTags,
+): Promise<Outcome> {
+  const { reference, running } = users;
+  const access = { ...registryCaller(project, users, caller), credentials };
+  const contentOf = (digest: string): Promise<string> =>
+    tags.contentOf(reference, digest, access, signal);
+  // The registry may have deleted a deployed image, or may never have had it.
+  const contentIfKnown = (digest: string): Promise<string | undefined> =>
+    contentOf(digest).catch(() => undefined);
+
+  // A build can have any name. Unless it was pushed, the registry's image of that name is unrelated.
+  const digests = [...new Set(running.flatMap(({ digest }) => digest ?? []))];
+  const built = digests.find((digest) => tags.isBuilt(digest));
+  if (built !== undefined && (await contentIfKnown(built)) === undefined) {
+    return { status: "skipped", ...BUILT };
+  }
+
+  // The services differ if one was stopped during an earlier update.
+  const latest = await tags.latest(reference, access, signal);
+  const others = digests.filter((digest) => digest !== latest);
+  if (others.length === 0) return { status: "current" };
+
+  const latestContent = await contentOf(latest);
+  for (const deployed of others) {
+    const isOutdated = (await contentIfKnown(deployed)) !== latestContent;
+    if (isOutdated) return { status: "available", deployed, latest };
+  }
+  return { status: "current" };
+}
+
+function describeFailure(reference: string, error: unknown): Pick<ImageCheck, "reason" | "hint"> {
+  const { code, message, hint } = toJobError(error);
+  const { registry } = parseReference(reference);
+  if (code !== "unauthorized") {
+    return { reason: message, hint: hint ?? `check that the managers can reach ${registry}` };
+  }
+  return { reason: message, hint: `flotilla image login ${registry} gives the cluster a login` };
+}

@@ -1,0 +1,64 @@
+import { splitPins, type WantedService } from "@flotilla/client";
+import type { ClusterView } from "../../../state/cluster-view.js";
+import type { TagDigests } from "../../images/index.js";
+import type { ProjectSettings, UnitGroup } from "../../projects/index.js";
+import { declaredService } from "../rollback/declared-service.js";
+import { groupsOf, type Member, membersOf } from "./members.js";
+
+/** The services of an update. */
+export interface UpdateServices {
+  /** All that use the tags and are not stopped, so that a job migrates the data for its version. */
+  readonly updated: WantedService[];
+  /** Those that `depends_on` restarts after them. They keep their files. */
+  readonly dependants: WantedService[];
+  /** The services that stay stopped, even if their pod is deployed. */
+  readonly inactive: string[];
+  /** The replicas of its running services that stay stopped. */
+  readonly stopped: string[];
+}
+
+/** Returns the services that an update to these images deploys, with the settings of the last `up`. */
+export function servicesToUpdate(
+  groups: readonly UnitGroup[],
+  images: TagDigests,
+  settings: ProjectSettings["services"],
+  view: ClusterView,
+): UpdateServices {
+  const members = membersOf(groups, view);
+  const running = members.filter(({ isStopped }) => !isStopped);
+  const wanted = (group: UnitGroup): WantedService => {
+    const { content, timer, update, ...rest } = declaredService(group, groups, settings, view);
+    return {
+      ...rest,
+      content: splitPins(content).source,
+      ...(timer && { timer: { ...timer, content: splitPins(timer.content).source } }),
+      // The old version must not start on data that the new one has migrated.
+      update: { ...update, revert: false },
+    };
+  };
+
+  const users = groupsOf(running.filter((member) => usesOneOf(member, images)));
+  const affected = new Set(users);
+  // The loop also visits the groups that it adds.
+  for (const group of affected) {
+    const names = running.filter((member) => member.group === group).map(({ service }) => service);
+    for (const other of groupsOf(running)) {
+      const { restartsAfter = [] } = settings[other.name] ?? {};
+      if (restartsAfter.some((name) => names.includes(name))) affected.add(other);
+    }
+  }
+
+  const dependants = [...affected].filter((group) => !users.includes(group));
+  const involved = members.filter(({ group }) => affected.has(group));
+  return {
+    updated: users.map(wanted),
+    dependants: dependants.map((group) => ({ ...wanted(group), recreate: "never" })),
+    inactive: involved.filter(({ isStopped }) => isStopped).map(({ service }) => service),
+    stopped: involved.filter(({ isStopped }) => !isStopped).flatMap(({ idle }) => idle),
+  };
+}
+
+/** Tells whether a service's image is one of these tags. */
+export function usesOneOf({ reference }: Member, images: TagDigests): boolean {
+  return reference !== undefined && Object.hasOwn(images, reference);
+}
