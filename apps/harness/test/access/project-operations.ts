@@ -122,6 +122,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "GET /machines": listing(),
   "GET /machines/down": listing(),
   "GET /build-settings": listing(),
+  "GET /auto-update": listing(),
   "GET /reports": listing("$P-web.service"),
   "GET /history": listing(),
   "GET /backup-status": listing(),
@@ -252,6 +253,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "DELETE /projects/:name/checkpoints/:revision": project({ fails: "project-conflict" }),
   "POST /projects/:name/rollback": project({ body: { revision: 999 }, fails: "project-conflict" }),
   "POST /deployments/:name/plan": project({ body: { action: "stop" } }),
+  "POST /deployments/:name/images": project({ body: {}, shows: "skipped" }),
   "POST /deployments/:name/homes": project({ body: { services: [] } }),
   "POST /deployments/:name/machines": project({ body: { services: [] } }),
   "POST /deployments/:name/pin": (p) => ({

@@ -162,6 +162,15 @@ const ACTIONS: Record<string, [number, Action]> = {
         o.service(({ role }) => role === "job"),
       ),
   ],
+  update: [
+    2,
+    (o, r) => {
+      const service = o.service(({ image }) => image === "pulled");
+      const isPulled = o.projects[o.directory].services[service].image === "pulled";
+      const publish: Step[] = isPulled ? [{ type: "publish", service, release: o.release() }] : [];
+      return [...publish, o.run(`compose -p ${o.directory} update`, r.chance(0.3) ? service : "")];
+    },
+  ],
   images: [1, (o, r) => o.run("compose", r.pick(["build", "pull"]))],
   down: [
     2,

@@ -47,6 +47,19 @@ export const SITUATIONS: Record<string, Scenario> = {
     { db: server({ data: "plain" }), web: server({ image: "pulled", autoUpdate: true }) },
     [{ type: "publish", service: "web", release: { version: 2, fault: "crash" } }, wait(65)],
   ),
+  "an update migrates the data, lasts through an up, and is undone": situation(
+    {
+      migrate: job({ imageOf: "web", shares: "web" }),
+      web: server({ image: "pulled", data: "plain", ...afterMigration }),
+    },
+    [
+      { type: "publish", service: "web", release: { version: 2 } },
+      succeed("compose -p shop update web"),
+      succeed("compose up"),
+      succeed("compose rollback --data --yes @checkpoint:0"),
+      succeed("compose up"),
+    ],
+  ),
   "an automatic update stores requests, but never passes its health check": situation(
     {
       front: server(),

@@ -95,6 +95,7 @@ export async function startWorld() {
     reader: new ProjectReader({ view, models, planner, ownership }),
     resolvers: [withOriginPin(pin, view), confinement.resolver],
     digestOf: (...request) => tags.digestOf(...request),
+    imageTags: {},
     coordinator: { check: async (_job) => {}, estimatePause: async (_job) => undefined },
     missingPaths,
     isPathMissing: async ({ path }) => missingPaths.has(path),

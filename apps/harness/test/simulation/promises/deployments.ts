@@ -27,7 +27,8 @@ function wantedBy(command: Command): [string, Service, number][] {
 }
 
 const builds = ({ output }: Command) => /^Building /m.test(output);
-const pulls = (command: Command) => /^Pulling /m.test(command.output) || command.has("--pull");
+const pulls = (command: Command) =>
+  /^Pulling /m.test(command.output) || command.has("--pull") || command.verb === "compose update";
 const wasCancelled = (command: Command) => !command.succeeded && /cancel/.test(command.error);
 
 export function watchDeployments(world: World): void {

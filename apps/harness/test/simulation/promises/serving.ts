@@ -44,15 +44,18 @@ export function watchServing(world: World): void {
     for (const one of world.running) if (one.project === project) withBadVersion.add(one);
   });
 
-  // A failed automatic update leaves its version in place if the data may have changed.
+  // A failed update leaves its version in place if the data may have changed.
   applications.on("start", ({ task, project, service, role }: Container) => {
     if (role !== "server") return;
     const { image, autoUpdate } = world.files[project]?.services[service] ?? {};
     const isUnattended = !world.running.some(
       (one) => one.project === project && /^compose (up|rollback)$/.test(one.verb),
     );
+    const wasUpdated = world.commands.some(
+      (one) => one.project === project && one.verb === "compose update",
+    );
     if (!task.env.IMAGE_FAULT) badlyUpdated.delete(`${project} ${service}`);
-    else if (image === "pulled" && autoUpdate && isUnattended)
+    else if (image === "pulled" && (autoUpdate || wasUpdated) && isUnattended)
       badlyUpdated.add(`${project} ${service}`);
   });
 

@@ -161,3 +161,30 @@ it.each([
     expect(JSON.stringify(test.outbox.state).length).toBeLessThan(400_000);
   },
 );
+
+describe("announcements", () => {
+  const updated = (id, at) => ({ id, at, code: "image-updated", where: "project shop", what: id });
+  const PRESENT = [updated("before", 5), updated("after", 20)];
+  const receiver = { type: "json", delayMs: 60_000, severity: "error", announcesSince: 10 };
+
+  it("are sent once, also after a failure and by the next sender", async () => {
+    const sent = [];
+    const failing = new Outbox(receiver, undefined, () => Promise.reject(new Error("refused")));
+    await failing.update([], 30, PRESENT);
+
+    let { state } = failing;
+    for (const now of [40, 50]) {
+      const outbox = new Outbox(receiver, state, async (changes) => void sent.push(changes));
+      await outbox.update([], now, PRESENT);
+      state = outbox.state;
+    }
+    expect(sent).toEqual([{ firing: [], resolved: [], announcements: [PRESENT[1]] }]);
+  });
+
+  it("go only to a receiver that has asked for them", async () => {
+    const sent = [];
+    const other = { ...receiver, announcesSince: undefined };
+    await new Outbox(other, undefined, async (one) => void sent.push(one)).update([], 30, PRESENT);
+    expect(sent).toEqual([]);
+  });
+});

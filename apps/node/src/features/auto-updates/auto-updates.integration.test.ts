@@ -1,112 +1,14 @@
-import { isActiveDeployment } from "@flotilla/client";
 import { withPodContainers } from "@flotilla/units";
 import { describe, expect, it } from "vitest";
-import { startCheckpointWorld } from "../../../test/support/checkpoint-world.js";
+import { app, SECOND, startWatching, TAG, THIRD } from "../../../test/support/auto-update-world.js";
 import { IMAGE, service } from "../../../test/support/deployment-world.js";
 import { digestOf } from "../../../test/support/image-state.js";
-import { withImages } from "../../../test/support/image-world.js";
 import { launchOf } from "../../state/launch.js";
 import { resolveUnit } from "../../state/unit-resolver.js";
-import { describeDeployment } from "../deployments/api/progress.js";
-import { projectData } from "../deployments/checkpoints/project-data.js";
 import { pinnedImages } from "../images/pins.js";
-import { imageTags } from "../images/tags.js";
+import { updateAnnouncements } from "./announcements.js";
 import { isDue, judge } from "./decisions.js";
-import { autoUpdateFindings } from "./findings.js";
-import { Updater } from "./updater.js";
 import { autoUpdateResolver } from "./watches.js";
-
-const TAG = "registry.example/app:1";
-const [SECOND, THIRD] = [digestOf("2"), digestOf("3")];
-const HOUR_MS = 3_600_000;
-
-function app(name: string, setting?: string, more = {}) {
-  const one = service(name, { lines: "HealthCmd=true", ...more });
-  const line = setting ? `AutoUpdate=${setting}\n` : "";
-  return { ...one, content: one.content.replace("localhost/base", `${TAG}\nPull=missing`) + line };
-}
-
-/** `registry.digest` is the registry's tag. `registry.contents` has the digests whose images are another's. */
-async function startWatching(services, more = {}) {
-  const world = await withImages(await startCheckpointWorld());
-  await world.pushImage(TAG, IMAGE);
-  await world.up(services, more);
-  world.write("one");
-  const meanwhile = async () => {};
-  const registry = { digest: IMAGE, checks: 0, error: undefined, contents: {}, meanwhile };
-  const tags = imageTags({
-    view: world.view,
-    writer: world.images,
-    imagesOf: () => undefined,
-    async askRegistry() {
-      registry.checks++;
-      await registry.meanwhile();
-      if (registry.error) throw registry.error;
-      return { digest: registry.digest };
-    },
-    manifestsOf: async (_, digest) => [
-      { platform: "linux/amd64", digest: registry.contents[digest] ?? digest },
-      { platform: "linux/s390x", digest },
-    ],
-    cluster: () => ({
-      pull: ({ reference }) => world.pushImage(undefined, reference.split("@")[1]),
-    }),
-  });
-  let nowMs = Date.UTC(2030, 0, 1, 0, 10);
-  const deploymentsOf = (project) =>
-    world.deployments.list(project).map((one) => describeDeployment(one, world));
-  const options = {
-    ...world,
-    tags,
-    deploymentsOf,
-    dataOf: (project) => projectData(project, world),
-    now: () => nowMs,
-    signal: new AbortController().signal,
-  };
-  const step = () => new Updater(options, "shop", world.leadership()).step();
-  await step();
-  async function nextHour(eachTick = async () => {}) {
-    world.events.length = 0;
-    nowMs += HOUR_MS;
-    do {
-      await step();
-      await eachTick();
-      await world.tick();
-      await world.view.refresh();
-    } while (
-      [...world.view.records.checkpoint.values()].some(({ value }) => value.staged) ||
-      world.view.records.autoUpdate.get("shop").value.attempt ||
-      deploymentsOf("shop").some(isActiveDeployment)
-    );
-  }
-  const digests = () =>
-    new Set(Object.values(world.files()).flatMap((one) => pinnedImages(one).get(TAG) ?? []));
-  /** Fails the first container that starts with this digest, before it is healthy. */
-  const failing = (digest: string) => async () => {
-    const { content, hash } = world.view.units.get("shop-web@1.service").value;
-    const state = world.view.states.get("shop-web@1.service")?.get("m1")?.value;
-    if (!content.includes(digest) || state?.hash !== hash || state.health !== "starting") return;
-    const ended = launchOf(world.view, "shop-web@1.service");
-    await world.put("state", "shop-web@1.service/m1", { ...state, active: "failed", ended });
-  };
-  /** Records that a container has exited by itself. */
-  async function exit(unit: string, code: number) {
-    const lastRun = { launch: launchOf(world.view, unit), exit: { code, failed: code !== 0 } };
-    await world.put("desired", unit, { ...world.view.desired.get(unit).value, lastRun });
-    const state = world.view.states.get(unit).get("m1").value;
-    const active = code === 0 ? "inactive" : "failed";
-    await world.put("state", `${unit}/m1`, { ...state, active, ended: lastRun.launch });
-  }
-  return {
-    ...world,
-    exit,
-    registry,
-    nextHour,
-    digests,
-    failing,
-    findings: () => autoUpdateFindings(world.view),
-  };
-}
 
 describe("automatic updates", () => {
   it("deploy a moved tag to all of its users in order, and not again after a rollback", async () => {
@@ -314,30 +216,93 @@ describe("automatic updates", () => {
     await world.deploy({ action: "stop", services: ["idle"] });
     world.registry.digest = SECOND;
     await world.nextHour();
-    expect(world.findings()[0].hint).toMatch(
-      /^in the project's directory, run .* up --pull always --checkpoint --no-deps web worker$/,
-    );
+    expect(world.findings()[0].hint).toBe("flotilla compose -p shop update web worker");
+
+    // That command would refuse stopped services.
+    await world.deploy({ action: "stop" });
+    await world.step();
+    expect(world.findings()).toEqual([]);
   });
 
-  it("suggest a command that loads the project's own files in any directory", async () => {
-    const paths = { directory: "/srv/my shop", composeFiles: ["/srv/my shop/prod.yaml"] };
-    const source = { ...paths, envFiles: [], profiles: [], defaultProfiles: [], files: [] };
-    const declared = [{ service: "web", profiles: [] }];
-    const world = await startWatching([app("web", "notify hourly")], { source, declared });
+  it("are announced if they succeed, unlike an update by a user", async () => {
+    const world = await startWatching([app("web", "hourly")]);
     world.registry.digest = SECOND;
+    await world.nextHour(world.failing(SECOND));
+    await world.deploy({ action: "update", images: { [TAG]: digestOf("4") } });
+    world.registry.digest = THIRD;
     await world.nextHour();
-    expect(world.findings()[0].hint).toBe(
-      "cd '/srv/my shop' && flotilla compose -p shop -f prod.yaml up --pull always --checkpoint --no-deps web",
-    );
+    expect(updateAnnouncements(world.view)).toMatchObject([
+      { where: "project shop", what: `updated web (${TAG}) from 444444444444 to 333333333333` },
+    ]);
   });
 
   it.each([
-    [app("web", "daily", { lines: "" }), "no health check"],
-    [app("web", "daily", { lines: "HealthCmd=none" }), "no health check"],
+    ["both images have one", "", [IMAGE, SECOND], SECOND],
+    ["the new image has none", "", [IMAGE], IMAGE],
+    ["no image has one", "", [], IMAGE],
+    ["the service turns it off", "HealthCmd=none", [IMAGE, SECOND], IMAGE],
+  ])("follow the image's health check if %s", async (_, lines, checked, expected) => {
+    const world = await startWatching([app("web", "hourly", { lines })]);
+    for (const digest of checked) world.configs[digest] = { Healthcheck: { Test: ["CMD", "ok"] } };
+    world.registry.digest = SECOND;
+    await world.nextHour();
+    expect(world.digests()).toEqual(new Set([expected]));
+    const notice = {
+      code: "image-update-available",
+      what: expect.stringMatching(/no health check/),
+    };
+    expect(world.findings()).toMatchObject(expected === IMAGE ? [notice] : []);
+  });
+
+  it.each([
     [app("web", "often"), "not a valid schedule"],
     [app("web", "notify", { lines: "Image=localhost/a" }), "not a tag in a registry"],
   ])("are refused for case %#", async ({ unit, content }, cause) => {
     await expect(resolveUnit([autoUpdateResolver], unit, content)).rejects.toThrow(cause);
+  });
+});
+
+describe("the cluster's setting", () => {
+  const optedOut = (name) => ({ ...app(name), content: `${app(name).content}AutoUpdate=\n` });
+  const migrating = [
+    app("web", undefined, { needs: { migrate: "completed" } }),
+    app("migrate", undefined, { job: true }),
+  ];
+  async function withSetting(schedule, services) {
+    const world = await startWatching(services);
+    await world.put("autoUpdateSettings", "cluster", { schedule });
+    await world.step();
+    world.registry.digest = SECOND;
+    return world;
+  }
+
+  it.each([
+    ["updates a service and its job", "hourly", migrating, SECOND, 0],
+    ["only reports with notify", "notify hourly", [app("web")], IMAGE, 1],
+    ["yields to a service's notify", "hourly", [app("web", "notify hourly")], IMAGE, 1],
+    [
+      "yields to a service's schedule",
+      "notify hourly",
+      [app("web", "hourly"), app("b")],
+      SECOND,
+      0,
+    ],
+    ["leaves out a service that opts out", "hourly", [optedOut("web")], IMAGE, 0],
+    ["only reports if another user opts out", "hourly", [app("web"), optedOut("b")], IMAGE, 1],
+  ])("%s", async (_, schedule, services, digest, notices) => {
+    const world = await withSetting(schedule, services);
+    await world.nextHour();
+    expect([world.digests(), world.findings().length]).toEqual([new Set([digest]), notices]);
+  });
+
+  it("does not replace a build with a registry's image of the same name", async () => {
+    const world = await withSetting("hourly", [app("web")]);
+    await world.images.add(
+      { digest: IMAGE, platforms: ["linux/amd64"], size: 1, buildKey: "k" },
+      [],
+    );
+    await world.nextHour();
+    expect([world.digests(), world.registry.checks]).toEqual([new Set([IMAGE]), 0]);
   });
 });
 
@@ -511,7 +476,7 @@ describe("an automatic update of a pod", () => {
   it("is suggested for the service that has the image, not for the pod's owner", async () => {
     const world = await withStopped("side", [podOf({ side: {}, web: {} }, "notify hourly")]);
     await world.nextHour();
-    expect(world.findings()[0].hint).toMatch(/--no-deps web$/);
+    expect(world.findings()[0].hint).toMatch(/ update web$/);
   });
 });
 
