@@ -289,6 +289,50 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
       expect((await cluster.api.unit("blog-app@1.service")).content).toContain("confined:tenant");
     });
 
+    it("gives each role and each limited credential only its own routes", async () => {
+      await shellProject(cluster, "mine", writer("mine", BUSYBOX)).ok("flotilla compose up");
+      await cluster.api.projects.create("theirs");
+      const [{ addresses, tls }] = cluster.machines;
+      const update = { action: "update", images: { "a.example/b:1": `sha256:${"1".repeat(64)}` } };
+      const routes = [
+        ["GET", "auto-update"],
+        ["PUT", "auto-update", {}],
+        ["POST", "deployments/mine/images", {}],
+        ["PUT", "deployments/mine/an-update", { request: update }],
+      ];
+      async function statusesOf(role, project?) {
+        const { token } = await cluster.api.createToken({ name: `${role}-${project}`, role, project });
+        const statuses = [];
+        for (const [method, path, body] of routes) {
+          const status = await curl(
+            ...["-X", method, "--cacert", tls.caFile, "-o", "/dev/null", "-w", "%{http_code}"],
+            ...["-H", `Authorization: Bearer ${token}`, "-H", "Content-Type: application/json"],
+            ...(body ? ["-d", JSON.stringify(body)] : []),
+            `${addresses.api}/flotilla/v1/${path}`,
+          );
+          statuses.push(status);
+        }
+        return statuses.join(" ");
+      }
+
+      // A caller that may update the project learns that it has no such tag.
+      expect({
+        read: await statusesOf("read"),
+        deploy: await statusesOf("deploy"),
+        admin: await statusesOf("admin"),
+        ownReader: await statusesOf("read", "mine"),
+        own: await statusesOf("deploy", "mine"),
+        other: await statusesOf("deploy", "theirs"),
+      }).toEqual({
+        read: "200 403 403 403",
+        deploy: "200 403 200 404",
+        admin: "200 204 200 404",
+        ownReader: "200 403 403 403",
+        own: "200 403 200 404",
+        other: "200 403 403 403",
+      });
+    });
+
     it("follows the cluster's setting and the image's health check, and announces that", async () => {
       const checked = `FROM ${BUSYBOX}\nHEALTHCHECK --interval=1s CMD test -e /data/owner`;
       await release("feed", 1, checked);

@@ -31,6 +31,8 @@ import { useLastUpdates } from "./last-updates.js";
 
 /** Opening the page repeats the checks that are older than this. */
 const FRESH_MS = 600_000;
+/** Older updates are not listed. Undoing one would discard too much, and they would hide the new images. */
+const LISTED_MS = 7 * 86_400_000;
 
 const STATUSES: Readonly<Record<ImageCheck["status"], Condition>> = {
   available: { tone: "busy", label: "new image" },
@@ -175,7 +177,9 @@ function CheckResult({ check }: { readonly check: ProjectCheck | undefined }): V
 /** The updates that can be undone, newest first. */
 function LastUpdates(): VNode | null {
   const query = useLastUpdates();
-  const updates = [...(query.data?.values() ?? [])].flatMap(({ update }) => update ?? []);
+  const updates = [...(query.data?.values() ?? [])]
+    .flatMap(({ update }) => update ?? [])
+    .filter(({ at }) => Date.now() - at < LISTED_MS);
   if (updates.length === 0 && query.error === undefined) return null;
   return (
     <Section title="Last updates">
