@@ -301,7 +301,11 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers && CHROMIUM)(
         ["PUT", "deployments/mine/an-update", { request: update }],
       ];
       async function statusesOf(role, project?) {
-        const { token } = await cluster.api.createToken({ name: `${role}-${project}`, role, project });
+        const { token } = await cluster.api.createToken({
+          name: `${role}-${project}`,
+          role,
+          project,
+        });
         const statuses = [];
         for (const [method, path, body] of routes) {
           const status = await curl(

@@ -74,7 +74,7 @@ const OPTIONS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
 };
 
 const NO_DRY_RUN = {
-  "--dry-run": "only flotilla compose up, create, down and rollback have it",
+  "--dry-run": "only flotilla compose up, create, update, down and rollback have it",
 };
 
 /** Options that only change how Docker draws its output, or that answer questions never asked. */
