@@ -199,7 +199,9 @@ function LastUpdates(): VNode | null {
                   <Ago time={at} /> by {author}
                 </span>
               ),
-              ...(hasRole("deploy") && { Actions: (update) => <UndoButton update={update} /> }),
+              ...(hasRole("deploy") && {
+                Actions: (update: DeploymentInfo) => <UndoButton update={update} />,
+              }),
             }}
           />
         )}
