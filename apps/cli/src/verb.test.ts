@@ -32,3 +32,12 @@ it("lists candidates for an ambiguous prefix, and suggests equivalents of other 
     expect.objectContaining({ hint: "flotilla compose ps, or flotilla list-units" }),
   );
 });
+
+it("sends up to compose up, and still takes it for update before one of its commands", () => {
+  for (const words of ["up", "up -d", "up web"]) {
+    expect(() => full(words)).toThrow(
+      expect.objectContaining({ hint: expect.stringMatching(/^flotilla compose up /) }),
+    );
+  }
+  expect(full("up status")).toEqual(full("update status"));
+});

@@ -23,6 +23,7 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   remove: "flotilla destroy UNIT",
   rm: "flotilla destroy UNIT",
   show: "flotilla status UNIT",
+  up: "flotilla compose up starts a project; flotilla update updates Flotilla itself",
 };
 
 /**
@@ -50,7 +51,8 @@ export function withFullVerb(program: Command, argv: readonly string[]): string[
   const namesOf = (command: Command): string[] => [command.name(), ...command.aliases()];
   if (program.commands.some((command) => namesOf(command).includes(word))) return [...argv];
   const hint = ELSEWHERE[word];
-  if (hint !== undefined) throw new CliError(`unknown command "${word}"`, { hint, exitCode: 2 });
+  if (hint !== undefined && !abbreviatesGroup(program, word, argv[at + 1]))
+    throw new CliError(`unknown command "${word}"`, { hint, exitCode: 2 });
   const begun = program
     .createHelp()
     .visibleCommands(program)
@@ -62,6 +64,14 @@ export function withFullVerb(program: Command, argv: readonly string[]): string[
   if (verb === undefined) return [...argv];
   if (others.length === 0) return argv.with(at, verb);
   throw new CliError(`"${word}" is ambiguous: ${begun.join(", ")}`, { exitCode: 2 });
+}
+
+/** Tells whether two words can only be an abbreviated group and its command, such as `up status`. */
+function abbreviatesGroup(program: Command, word: string, next: string | undefined): boolean {
+  return program.commands.some(
+    (group) =>
+      group.name().startsWith(word) && group.commands.some((command) => command.name() === next),
+  );
 }
 
 /**

@@ -10,7 +10,12 @@ import { namesOf } from "./names.js";
 import { SCRIPTS } from "./scripts.js";
 
 const api = {
-  units: async () => ["web@.service", "web@1.service", "db.service"].map((name) => ({ name })),
+  units: async () => [
+    ...["web@.service", "web@1.service", "db.service"].map((name) => ({ name })),
+    { name: "shop-api@1.service", compose: { project: "shop", service: "api" } },
+    { name: "blog-app@1.service", compose: { project: "blog", service: "app" } },
+  ],
+  projects: { list: async () => [{ name: "blog" }, { name: "shop" }] },
   machines: async () => [{ id: "113f16a7", name: "n1" }],
 } as unknown as Client;
 
@@ -42,6 +47,23 @@ it("completes commands, options, choices, and unit and machine names", async () 
   expect(await answers("exec", "--machine", "n")).toEqual(["n1"]);
   expect(await answers("logs", "-f", "d")).toEqual(["db.service"]);
   expect(await answers("deploy", "")).toEqual([]);
+});
+
+it("completes projects, and the services of a deployed project or of its file", async () => {
+  expect(await answers("compose", "-p", "")).toEqual(["blog", "shop"]);
+  expect(await answers("compose", "up", "--from", "s")).toEqual(["shop"]);
+  expect(await answers("project", "show", "b")).toEqual(["blog"]);
+  expect(await answers("compose", "-p", "shop", "logs", "-f", "")).toEqual(["api"]);
+  expect(await answers("compose", "--project-name=blog", "exec", "a")).toEqual(["app"]);
+  expect(await answers("compose", "-p", "blog", "exec", "app", "")).toEqual([]);
+
+  const directory = mkdtempSync(join(tmpdir(), "flotilla-completion-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const file = join(directory, "compose.yaml");
+  writeFileSync(file, "services: { new: { image: a }, debug: { image: a, profiles: [dev] } }");
+  expect(await answers("compose", "-f", file, "up", "")).toEqual(["debug", "new"]);
+  expect(await answers("compose", "-f", `${file}.gone`, "up", "")).toEqual([]);
+  expect(await answers("compose", "-f", "-", "up", "")).toEqual([]);
 });
 
 it("describes commands and options", async () => {

@@ -38,10 +38,10 @@ async function candidates(
   begun: string,
   names: Names,
 ): Promise<readonly Candidate[]> {
-  const { command, before, awaits } = walk(program, words);
+  const { command, before, awaits, groupOptions } = walk(program, words);
   const all = [...command.options, ...program.options];
   const plain = async (found: readonly string[] | undefined, what: string): Promise<Candidate[]> =>
-    (found ?? (await names.of(what))).map((name) => ({ name }));
+    (found ?? (await names.of(what, { command, groupOptions }))).map((name) => ({ name }));
   if (awaits !== undefined) return plain(awaits.argChoices, awaits.long ?? "");
   if (begun.startsWith("-")) {
     const shown = all.filter(({ hidden }) => !hidden);
@@ -71,13 +71,17 @@ interface Place {
   readonly before: readonly string[];
   /** The option whose value comes next. */
   readonly awaits: Option | undefined;
+  /** The words between the command's group and its own name, such as `-p shop`. */
+  readonly groupOptions: readonly string[];
 }
 
 function walk(program: Command, words: readonly string[]): Place {
   let command = program;
   const before: string[] = [];
   let awaits: Option | undefined;
-  for (const word of words) {
+  let groupOptions: readonly string[] = [];
+  let commandAt = -1;
+  for (const [at, word] of words.entries()) {
     if (awaits !== undefined) awaits = undefined;
     else if (word.startsWith("-")) {
       const option = [...command.options, ...program.options].find((each) => isCalled(each, word));
@@ -86,11 +90,16 @@ function walk(program: Command, words: readonly string[]): Place {
       const next = command.commands.find(
         (each) => each.name() === word || each.aliases().includes(word),
       );
-      if (next === undefined) before.push(word);
-      else command = next;
+      if (next === undefined) {
+        before.push(word);
+        continue;
+      }
+      command = next;
+      groupOptions = words.slice(commandAt + 1, at);
+      commandAt = at;
     }
   }
-  return { command, before, awaits };
+  return { command, before, awaits, groupOptions };
 }
 
 function isCalled({ long, short }: Option, word: string): boolean {

@@ -15,20 +15,37 @@ export function painter(stream: { readonly isTTY?: boolean }, environment: Envir
   return (colour, text) => (plain ? text : `\x1b[${CODES[colour]}m${text}\x1b[0m`);
 }
 
-/** The progress line that is currently displayed. */
-let shown: Progress | undefined;
+/** The rows of the progress bars that are active, from the top. */
+const rows = new Map<Progress, string>();
+/** The rows that are on the screen. The cursor is at the end of the last one. */
+let drawn: { readonly stream: NodeJS.WriteStream; readonly count: number } | undefined;
+/** The stream on which other output has begun a line, which a row would overwrite. */
+let midLine: NodeJS.WriteStream | undefined;
 
 /**
- * Erases the progress line. Call it before other terminal output, which would otherwise be appended
- * to that line.
+ * Erases the progress rows until one of them changes. Call it before other terminal output, which would
+ * otherwise be appended to the last row.
  */
 export function clearProgress(): void {
-  shown?.clear();
+  drawn?.stream.write(erasure());
+  drawn = undefined;
+}
+
+function erasure(): string {
+  return `\r\x1b[K${"\x1b[A\x1b[K".repeat((drawn?.count ?? 1) - 1)}`;
+}
+
+function drawRows(stream: NodeJS.WriteStream): void {
+  if (rows.size === 0 || !stream.isTTY || midLine === stream) return;
+  // Rows that have scrolled off the screen could not be erased.
+  const visible = [...rows.values()].slice(0, Math.max(1, (stream.rows || Infinity) - 1));
+  stream.write(`${erasure()}${visible.join("\n")}`);
+  drawn = { stream, count: visible.length };
 }
 
 /**
- * A status line that is redrawn in place during a wait. It prints nothing unless the stream is a
- * terminal.
+ * A status line that is redrawn in place during a wait. Concurrent ones get a row each. It prints nothing
+ * unless the stream is a terminal.
  */
 export class Progress implements Disposable {
   readonly #stream: NodeJS.WriteStream;
@@ -49,15 +66,28 @@ export class Progress implements Disposable {
     const time = ` (${Math.round(passed / 1_000)} s)`;
     // Truncate, because a wrapped line could not be overwritten.
     const room = Math.max(0, this.#stream.columns - 1 - time.length);
-    this.#stream.write(`\r\x1b[K${`${bar} ${printable(text)}`.slice(0, room)}${time}`);
-    shown = this;
+    rows.set(this, `${`${bar} ${printable(text)}`.slice(0, room)}${time}`);
+    drawRows(this.#stream);
   }
 
-  /** Erases the line, so that other output can be printed before the next `show`. */
+  /** Prints text above the rows. They stay hidden while it leaves a line unfinished. */
+  print(text: string): void {
+    clearProgress();
+    this.#stream.write(text);
+    midLine = text.endsWith("\n") ? undefined : this.#stream;
+    drawRows(this.#stream);
+  }
+
+  /** Prints a whole line above the rows, also if other output has left one unfinished. */
+  printLine(text: string): void {
+    this.print(`${midLine === this.#stream ? "\n" : ""}${text}\n`);
+  }
+
+  /** Removes its row until the next `show`. */
   clear(): void {
-    if (shown !== this) return;
-    this.#stream.write("\r\x1b[K");
-    shown = undefined;
+    if (!rows.delete(this)) return;
+    clearProgress();
+    drawRows(this.#stream);
   }
 
   [Symbol.dispose](): void {

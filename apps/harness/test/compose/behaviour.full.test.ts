@@ -114,7 +114,7 @@ describe.runIf(canRunNetworkCluster)("Compose on a manager and a worker", () => 
       const { code, stderr } = await app.run("restart", "--no-deps", "web");
       expect([code, stderr]).toEqual([
         1,
-        expect.stringContaining("cannot restart web: web-1 failed"),
+        expect.stringMatching(/cannot restart web: \S+-web-1 failed/),
       ]);
       expect((await stateOf(`${prefix}turns-web@2.service`)).mainPid).toBe(mainPid);
 

@@ -102,7 +102,9 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
         /web does not get the local changes to (\.\/app\.conf, secret token|secret token, \.\/app\.conf);/,
       );
     }
-    expect(await app.ok("up")).toMatch(/update +web +changed: (Config, Secret|Secret, Config)\n/);
+    expect(await app.ok("up")).toMatch(
+      /update +web +changed: (mounted files, secrets|secrets, mounted files)\n/,
+    );
     await app.ok("down");
     for (const { home } of cluster.machines) {
       expect(existsSync(join(home, "var/cache/flotilla-compose/files-web@1.service"))).toBe(false);
@@ -151,13 +153,13 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
 
       app.write({ services: { web: { ...web, scale: 2 }, db: { ...IDLE, user: "7" } } });
       const { stdout, stderr } = await app.run("up");
-      expect(stdout).toMatch(/update +db +changed: User\n +scale +web +from 1 to 2 replicas/);
+      expect(stdout).toMatch(/update +db +changed: user\n +scale +web +from 1 to 2 replicas/);
       expect(stderr).toContain("not in the Compose file: everywhere");
       const second = await app.pids();
       expect(second).toMatchObject({ ...first, "db@1": expect.any(Number) });
       expect(second["db@1"]).not.toBe(first["db@1"]);
       expect(await app.ok("ps", "web")).toMatch(
-        new RegExp(`web-1\\s+n1\\s+healthy.*:${port}->80.*\\nweb-2.*:${port + 1}->80`),
+        new RegExp(`web-1\\s+n1\\s+healthy.*:${port}->80.*\\n\\S+-web-2.*:${port + 1}->80`),
       );
 
       await app.ok("up", "--remove-orphans", "--scale", "web=1");
@@ -200,7 +202,7 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
       const service = await app.run("up");
       expect(service.code).toBe(1);
       expect(service.stderr).toMatch(
-        /cannot update web: web-1 failed; it was rolled back.*bad flag/s,
+        /cannot update web: \S+-web-1 failed; it was rolled back.*bad flag/s,
       );
       expect(await app.ok("ps", "-a")).toMatch(/migrate-1\s+n1\s+completed.*web-1\s+n1\s+healthy/s);
       await waitFor("the log", async () => {
@@ -283,7 +285,9 @@ describe.runIf(canRunNetworkCluster).concurrent("flotilla compose", () => {
     write("echo no such setting");
     const { code, stderr } = await app.run("up");
     expect(code).toBe(1);
-    expect(stderr).toMatch(/cannot update web: web-2 exited; it was rolled back.*no such setting/s);
+    expect(stderr).toMatch(
+      /cannot update web: \S+-web-2 exited; it was rolled back.*no such setting/s,
+    );
     expect(await app.pids()).toEqual(before);
 
     write("exec sleep 2000");

@@ -104,11 +104,11 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers)("on three mac
 
     const dump = "psql -Atc 'copy users to stdout'";
     await ok(`flotilla compose exec -T -u postgres db ${dump} >dump`);
-    expect(await ok("flotilla compose stop")).toBe("  wiki-1: stopped\n  db-1: stopped\n");
+    expect(await ok("flotilla compose stop")).toBe("  wiki-wiki-1: stopped\n  wiki-db-1: stopped\n");
     await ok(`mkdir backup
       flotilla compose cp db:/var/lib/postgresql/data backup
       flotilla compose cp wiki:/media - >backup/media.tar`);
-    expect(await ok("flotilla compose start")).toBe("  db-1: started\n  wiki-1: started\n");
+    expect(await ok("flotilla compose start")).toBe("  wiki-db-1: started\n  wiki-wiki-1: started\n");
     expect(await ok("tar xOf backup/media.tar media/admin; ls backup/data")).toMatch(
       /^face\n(?!.*postmaster\.pid).*PG_VERSION/s,
     );
@@ -222,7 +222,7 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers)("on three mac
       await run("flotilla compose kill -s HUP hup >&2; flotilla compose wait hup"),
     ).toMatchObject({
       code: 9,
-      stdout: 'container "signals-hup@1.service" exited with status code 9\n',
+      stdout: 'container "signals-hup-1" exited with status code 9\n',
     });
     await ok("flotilla compose stop -t 0 deaf; flotilla compose stop -t 600 slow");
     expect(await ok("flotilla compose ls -a --filter name=signals")).toMatch(

@@ -164,7 +164,7 @@ describe.runIf(canRunNetworkCluster && canRunIngress)("replacements", { timeout:
     project.write(model("2"));
     expect(await project.run("flotilla compose up")).toMatchObject({
       code: 0,
-      stderr: expect.stringContaining("not waiting for files-1, because n2 is down"),
+      stderr: expect.stringMatching(/not waiting for \S+-files-1, because n2 is down/),
     });
     expect(await project.ok("flotilla compose exec -T web env")).toContain("VERSION=2");
   });

@@ -48,6 +48,9 @@ describe.runIf(canRunNetworkCluster).concurrent("the everyday verbs of flotilla 
       "error home-looping-1 unit-restarting",
     ]);
     expect(await ok("flotilla compose ps")).toMatch(/restarting \(has crashed \d+ times in a row/);
+    expect(await ok("flotilla compose logs --no-log-prefix looping")).toMatch(
+      /^(FATAL\nflotilla: exited with code 1\n){2,}(FATAL\n)?$/,
+    );
     expect(await run("flotilla doctor")).toMatchObject({
       code: 1,
       stdout: expect.stringContaining("error: home-dead-1: exited with code 1 on n1\n"),

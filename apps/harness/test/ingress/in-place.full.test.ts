@@ -110,7 +110,7 @@ it.runIf(canRun)("changes routes without restarting", { timeout: 900_000 }, asyn
 
   const plan = await deploy((name) => [route(name)]);
   expect(await processes()).toEqual(before);
-  expect(plan).toMatch(/update +web +changed: Ingress; in place, without a restart/);
+  expect(plan).toMatch(/update +web +changed: x-flotilla.ingress; in place, without a restart/);
   await expect.poll(statuses, { timeout: 60_000 }).toEqual([200, 200, 200]);
   const { body: firstStart } = await get("web");
 

@@ -94,7 +94,7 @@ describe.runIf(canRunNetworkCluster)("the revisions of a project", { timeout: 24
     await shop.ok("flotilla compose exec -T db sh -c 'echo rows >/data/rows'");
     release("2", { web: web({ scale: 2 }), db, added: idle() });
     const output = await shop.ok("flotilla compose up --build --remove-orphans");
-    expect(output).toMatch(/update +web +changed: Environment/);
+    expect(output).toMatch(/update +web +changed: environment/);
     expect(await report()).toBe(reportOf("2"));
     const [first, second] = await history();
     expect(second).toMatchObject({ author: "the unix socket", changed: ["added", "old", "web"] });

@@ -71,7 +71,16 @@ const UNIT_KEYS: Readonly<Record<string, readonly string[]>> = {
   ulimits: ["Ulimit"],
   user: ["User"],
   userns_mode: ["UserNS"],
-  volumes: ["ExecStartPre", "ExecStopPost", "Follow", "Mount", "Populate", "Share", "Volume"],
+  volumes: [
+    "ExecStartPre",
+    "ExecStopPost",
+    "Follow",
+    "Mount",
+    "Populate",
+    "Share",
+    "Volume",
+    "WhenCutOff",
+  ],
   working_dir: ["WorkingDir"],
   "x-flotilla.auto-update": ["AutoUpdate"],
   "x-flotilla.autoscale": [
@@ -93,7 +102,7 @@ const UNIT_KEYS: Readonly<Record<string, readonly string[]>> = {
   // Several settings lead to these.
   "mounted files": ["Config"],
   "machine requirements": ["Home", "Machine", "MachineMetadata"],
-  "x-flotilla of a volume": ["VolumePolicy", "WhenCutOff"],
+  "x-flotilla of a volume": ["VolumePolicy"],
 };
 
 const COMPOSE_KEYS = new Map(

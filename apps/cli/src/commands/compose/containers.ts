@@ -1,16 +1,22 @@
 import { constants } from "node:os";
-import { type Client, oneOffOf, type UnitInfo, type UnitStateInfo } from "@flotilla/client";
+import {
+  type Client,
+  containerName,
+  oneOffOf,
+  type UnitInfo,
+  type UnitStateInfo,
+} from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { withoutUnitPrefix } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../number-option.js";
 import { getMachine } from "../../ssh/find-machine.js";
 import {
-  containerName,
   type DeployedService,
   deployedServices,
   replicaOf,
   selectDeployed,
+  shortNameOf,
 } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { loadComposeProject } from "./project.js";
@@ -20,8 +26,10 @@ import { readSnapshot, type Snapshot } from "./up/cluster-poller.js";
 /** One container: a replica, a global service on one machine, or a one-off of `run`. */
 export interface Container {
   readonly service: string;
-  /** Such as `web-2`. */
+  /** Docker Compose's name, such as `shop-web-2`. A global service has one for all machines. */
   readonly name: string;
+  /** Its name within the project, such as `web-2`. */
+  readonly shortName: string;
   readonly unit: UnitInfo;
   readonly state: UnitStateInfo | undefined;
   readonly status: Status;
@@ -69,7 +77,8 @@ export function containersOf(
       .flatMap((unit) =>
         statesOf(unit, states).map((state) => ({
           service,
-          name: containerName(service, unit.name),
+          name: containerName({ unit, state: undefined }),
+          shortName: shortNameOf(service, unit.name),
           unit,
           state,
           status: statusOf(unit, state),
@@ -90,9 +99,9 @@ export function oneOffsOf(
     const { service } = facts;
     if (names.length > 0 && !names.includes(service)) return [];
     const [state] = statesOf(unit, snapshot.states);
-    const stem = unit.name.replace(/\.service$/, "");
-    const name = withoutUnitPrefix(project, stem);
-    return { service, name, unit, state, status: statusOf(unit, state), isOneOff: true };
+    const name = containerName({ unit, state });
+    const shortName = withoutUnitPrefix(project, name);
+    return { service, name, shortName, unit, state, status: statusOf(unit, state), isOneOff: true };
   });
 }
 

@@ -73,8 +73,16 @@ export function replicaOf(unit: string): number | undefined {
   return digits === undefined ? undefined : Number(digits);
 }
 
-/** Returns the short name of a service's unit, such as `web-2`. */
-export function containerName(service: string, unit: string): string {
+/** Returns the name of a service's unit within its project, such as `web-2`. */
+export function shortNameOf(service: string, unit: string): string {
   const replica = replicaOf(unit);
   return replica === undefined ? service : `${service}-${replica}`;
+}
+
+/** Returns the name to print for a container of a plan or a deployment. Older nodes send only the short one. */
+export function shownName(container: {
+  readonly name: string;
+  readonly containerName?: string;
+}): string {
+  return container.containerName ?? container.name;
 }

@@ -1,6 +1,7 @@
 // Formats what `flotilla compose down` removes and keeps.
 import type { DeploymentPlan, DownRequest, KeptVolume } from "@flotilla/client";
 import { printable } from "../../output/printable.js";
+import { shownName } from "./deployed.js";
 
 /** The result of a `down`, as `-o json` prints it. */
 export interface DownResult {
@@ -60,7 +61,7 @@ export function dryRunText(result: DownResult, plan: DeploymentPlan): string {
   const oneOffs = containers.filter(({ service }) => !services.includes(service));
   const lines = [
     ...services.map((service) => `  remove ${printable(service)}\n`),
-    ...oneOffs.map(({ name }) => `  remove ${printable(name)}\n`),
+    ...oneOffs.map((container) => `  remove ${printable(shownName(container))}\n`),
     ...volumes.map((volume) => `  delete volume ${volume}\n`),
     ...keptVolumeLines(plan),
     ...checkpoints.map((revision) => `  delete the checkpoint of revision ${revision}\n`),

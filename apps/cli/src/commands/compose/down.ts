@@ -4,6 +4,7 @@ import { messageOf } from "@flotilla/internal";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
+import { shownName } from "./deployed.js";
 import { fetchPlan, printWarnings } from "./deployment/plan.js";
 import { deploy } from "./deployment/submit.js";
 import {
@@ -57,7 +58,11 @@ export async function down(
   warnOfUnconfirmed(context, unconfirmed);
   const mayRun = new Set(unconfirmed.map(({ container }) => container.name));
   const result = mayRun.size === 0 ? planned : { ...planned, unconfirmed: [...mayRun] };
-  await output.show(result, () => summaryText(result, plan, request));
+
+  // JSON has the names within the project.
+  const shownNames = new Set(unconfirmed.map(({ container }) => shownName(container)));
+  const shown = shownNames.size === 0 ? planned : { ...planned, unconfirmed: [...shownNames] };
+  await output.show(result, () => summaryText(shown, plan, request));
 }
 
 /** Checks the options, and returns the project's name and the request for the cluster. */

@@ -5,7 +5,7 @@ import { printableOutput } from "../../output/printable.js";
 import { Selection } from "../../units/selection.js";
 import { followUnits } from "../journal/follow.js";
 import { linesOf, queryOf } from "../journal/index.js";
-import { containerName, selectDeployed } from "./deployed.js";
+import { selectDeployed, shortNameOf } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { plainLines, shownLines, TAIL_MARGIN } from "./log-lines.js";
 
@@ -35,7 +35,7 @@ export async function logs(
   // As in Docker, a prefix leaves out the project, unless the service has a `container_name`.
   const givenNames = new Map(instances.map((unit) => [unit.name, unit.containerName]));
   const nameOf = (unit: string): string =>
-    givenNames.get(unit) ?? containerName(serviceOfUnitName(project, unit), unit);
+    givenNames.get(unit) ?? shortNameOf(serviceOfUnitName(project, unit), unit);
   const width = Math.max(...instances.map(({ name }) => nameOf(name).length));
   const prefixes = new Map<string, string>();
   function textOf({ unit, timestamp, source, message }: JournalLine): string {

@@ -207,10 +207,11 @@ async function describe(
 }
 
 function asData(one: Described): object {
-  const { name, service, unit, machine, reason, state, image, endpoints, labels } = one;
+  const { name, shortName, service, unit, machine, reason, state, image, endpoints, labels } = one;
   const restarts = state?.restarts ?? 0;
   return {
-    name,
+    name: shortName,
+    containerName: name,
     service,
     unit: unit.name,
     machine,

@@ -1,6 +1,7 @@
 import type { RemoveRequest } from "@flotilla/client";
 import { printable } from "../../output/printable.js";
 import { confirm } from "./confirm.js";
+import { shownName } from "./deployed.js";
 import { fetchPlan, printWarnings } from "./deployment/plan.js";
 import { removePlanned } from "./deployment/remove-planned.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
@@ -37,7 +38,7 @@ export async function rm(
   const { containers, reaches } = plan;
   if (containers.length === 0) return warn("No stopped containers");
 
-  const shown = [...new Set(containers.map(({ name }) => printable(name)))];
+  const shown = [...new Set(containers.map((container) => printable(shownName(container))))];
   await output.say(`Going to remove ${shown.join(", ")}\n`);
   if (!options.force && !(await confirm())) return;
 

@@ -12,7 +12,7 @@ const PLAN = {
   warnings: ["warning: volume shop_data loses its standby, and will not fail over"],
 };
 const ROWS = `  standby  shop_data  removed, with its copy on a second machine
-  update   db         changed: VolumePolicy
+  update   db         changed: x-flotilla of a volume
 `;
 
 /** Returns everything that a rollback prints if the cluster makes this plan. */

@@ -1,10 +1,12 @@
 // Finds and reports the containers that a command has missed, because their machines are down.
+
 import type { Client, DownMachine, ReachedContainer } from "@flotilla/client";
 import type { Context } from "../../context.js";
 import { CliError } from "../../errors.js";
 import { printable } from "../../output/printable.js";
 import { requireUpdated } from "../../require-updated.js";
 import type { Container } from "./containers.js";
+import { shownName } from "./deployed.js";
 
 /** A container that a machine may still run. A machine that counts as down may only be partitioned. */
 export interface Unconfirmed {
@@ -55,12 +57,12 @@ export function withoutReport(reaches: readonly ReachedContainer[] = []): Reache
 
 /** Returns the progress line for a unit whose stop has been carried out as far as the cluster knows. */
 export async function stopLine(
-  { name, unit }: { readonly name: string; readonly unit: string },
+  stopped: Pick<ReachedContainer, "name" | "containerName" | "unit">,
   findUnconfirmed: FindUnconfirmed | undefined,
 ): Promise<string> {
   const unconfirmed = (await findUnconfirmed?.()) ?? [];
-  const mayRun = unconfirmed.some(({ container }) => container.unit === unit);
-  return `${name}: ${mayRun ? "stop requested" : "stopped"}`;
+  const mayRun = unconfirmed.some(({ container }) => container.unit === stopped.unit);
+  return `${shownName(stopped)}: ${mayRun ? "stop requested" : "stopped"}`;
 }
 
 /** Throws if any container may not have stopped. */
@@ -80,7 +82,7 @@ export function requireReached(verb: string, unconfirmed: readonly Unconfirmed[]
 /** Warns of unconfirmed containers, for commands that must be able to finish with a dead machine. */
 export function warnOfUnconfirmed({ warn }: Context, unconfirmed: readonly Unconfirmed[]): void {
   const lines = unconfirmed.map(({ container, machine }) => {
-    const effect = `${container.name} may still run there until that machine returns`;
+    const effect = `${shownName(container)} may still run there until that machine returns`;
     return printable(`warning: cannot reach ${machine.name}, so ${effect}`);
   });
   for (const line of new Set(lines)) warn(line);
@@ -100,5 +102,5 @@ function unreachableError(
 }
 
 function namesIn(unconfirmed: readonly Unconfirmed[], part: keyof Unconfirmed): string {
-  return [...new Set(unconfirmed.map((entry) => entry[part].name))].join(", ");
+  return [...new Set(unconfirmed.map((entry) => shownName(entry[part])))].join(", ");
 }

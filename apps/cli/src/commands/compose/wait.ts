@@ -35,7 +35,7 @@ export async function wait(
           code === undefined
             ? "is not running, and has no known exit code"
             : `exited with status code ${code}`;
-        await output.say(`container "${printable(unit.name)}" ${result}\n`);
+        await output.say(`container "${printable(container.name)}" ${result}\n`);
       }
     }
     if (!isWaiting) break;

@@ -142,7 +142,7 @@ it("does not take a stopped container for one that has succeeded after a reboot"
 it("knows that a container has succeeded while its machine is down", async () => {
   const { invocation, printed } = cluster([replica("web", { exited: true })], []);
   await wait(invocation, ["web"], {});
-  expect(printed).toEqual(['container "shop-web@1.service" exited with status code 0']);
+  expect(printed).toEqual(['container "shop-web-1" exited with status code 0']);
 });
 
 it.each([start, restart])(

@@ -45,3 +45,39 @@ it("does not go back when a layer is unpacked", async () => {
   const events = [layer("downloading", 4096), layer("unpacking", 1024)];
   expect(await show(false, events)).toBe("  unpacking 4.0K of 4.0K\n");
 });
+
+/** Returns the lines that a terminal shows after this output, without the bars and the times. */
+function screen(output) {
+  const lines = [""];
+  for (const part of output.replaceAll("\x1b[", "§").split(/(\r?§K|§A|\n)/)) {
+    if (part === "\n") lines.push("");
+    else if (part === "§A") lines.pop();
+    else lines.push(part.endsWith("§K") ? lines.pop().slice(0, 0) : lines.pop() + part);
+  }
+  return lines.map((line) => line.replace(/^\[[#-]+\] (.*) \(\d+ s\)$/, "$1"));
+}
+
+it("gives each pull a named row, below the output of a build", async () => {
+  vi.useFakeTimers({ toFake: ["performance"] });
+  onTestFinished(() => vi.useRealTimers());
+  let text = "";
+  const stream = { isTTY: true, columns: 80, write: (more) => (text += more) };
+  const redis = new TransferProgress(stream, { name: "redis:7" });
+  using nginx = new TransferProgress(stream, { name: "nginx" });
+  using build = new TransferProgress(stream);
+  vi.advanceTimersByTime(1_000);
+
+  await redis.onProgress(layer("downloading", 1024));
+  expect(screen(text)).toEqual(["redis:7: downloading 1.0K of 4.0K", "nginx: waiting"]);
+
+  await build.onProgress({ type: "output", text: "compil" });
+  await nginx.onProgress(layer("downloading", 2048));
+  await build.onProgress({ type: "output", text: "ing\n" });
+  await redis.onProgress(layer("done", 4096));
+  redis[Symbol.dispose]();
+  expect(screen(text)).toEqual([
+    "compiling",
+    "  redis:7: aaaaaaaaaaaa: done, 4.0K",
+    "nginx: downloading 2.0K of 4.0K",
+  ]);
+});

@@ -10,19 +10,29 @@ type Layer = Extract<ImageProgress, { type: "layer" }>;
 const LINE_MS = 5_000;
 const REDRAW_MS = 100;
 
+/** Options of {@link TransferProgress}. */
+export interface TransferOptions {
+  readonly quiet?: boolean;
+  /** Tells its row and its lines from those of concurrent transfers, such as the name of an image. */
+  readonly name?: string;
+}
+
 /** Shows an operation's progress: a bar on a terminal, plain lines in a pipe. */
 export class TransferProgress implements Disposable {
   readonly #stream: NodeJS.WriteStream;
   readonly #isQuiet: boolean;
+  readonly #prefix: string;
   readonly #bar: Progress;
   readonly #layers = new Map<string, Layer>();
   #shownAt = performance.now();
   #isMidLine = false;
 
-  constructor(stream: NodeJS.WriteStream, { quiet = false }: { readonly quiet?: boolean } = {}) {
+  constructor(stream: NodeJS.WriteStream, { quiet = false, name }: TransferOptions = {}) {
     this.#stream = stream;
     this.#isQuiet = quiet;
+    this.#prefix = name === undefined ? "" : `${printable(name)}: `;
     this.#bar = new Progress(stream);
+    if (name !== undefined && !quiet) this.#bar.show(`${this.#prefix}waiting`);
   }
 
   readonly onProgress = async (event: ImageProgress): Promise<void> => {
@@ -63,7 +73,7 @@ export class TransferProgress implements Disposable {
     const isFinal = (each: Layer | undefined) => ["done", "exists"].includes(each?.status ?? "");
     if (isFinal(layer) && !isFinal(this.#layers.get(digest))) {
       const outcome = status === "done" ? `done, ${bytes(total)}` : "already present";
-      this.#line(`  ${shortDigest(digest)}: ${outcome}`);
+      this.#line(`  ${this.#prefix}${shortDigest(digest)}: ${outcome}`);
     }
     // A layer counts its bytes again when it is unpacked, and when its download is retried.
     const before = this.#layers.get(digest)?.current ?? 0;
@@ -84,19 +94,26 @@ export class TransferProgress implements Disposable {
     const { isTTY } = this.#stream;
     if (this.#isQuiet || performance.now() - this.#shownAt < (isTTY ? REDRAW_MS : LINE_MS)) return;
     this.#shownAt = performance.now();
-    const text = `${label} ${bytes(current)}${total === undefined ? "" : ` of ${bytes(total)}`}`;
+    const text = `${this.#prefix}${label} ${bytes(current)}${total === undefined ? "" : ` of ${bytes(total)}`}`;
     if (!isTTY) this.#line(`  ${text}`);
-    else if (!this.#isMidLine) this.#bar.show(text, total ? current / total : undefined);
+    else this.#bar.show(text, total ? current / total : undefined);
   }
 
   #line(text: string): void {
-    this.#write(`${this.#isMidLine ? "\n" : ""}${text}\n`);
+    this.#dropUnnamedRow();
+    this.#bar.printLine(text);
+    this.#isMidLine = false;
   }
 
   #write(text: string): void {
     if (text === "") return;
-    this.#bar.clear();
-    this.#stream.write(text);
+    this.#dropUnnamedRow();
+    this.#bar.print(text);
     this.#isMidLine = !text.endsWith("\n");
+  }
+
+  /** A row without a name belongs to one step, and must not stay below the output of the next. */
+  #dropUnnamedRow(): void {
+    if (this.#prefix === "") this.#bar.clear();
   }
 }

@@ -34,5 +34,5 @@ it.each([
   ["that service", [files(2), web(2)]],
 ])("fails for a service without a machine if the up changes %s", async (_, services) => {
   const { deploy } = await startWithLostMachine();
-  expect((await deploy({ action: "up", services })).failure.message).toMatch(/has no machine/);
+  expect((await deploy({ action: "up", services })).failure.message).toMatch(/cannot be placed/);
 });

@@ -173,7 +173,7 @@ it("fails an up if a container that was ready has failed by its end", async () =
     };
     await world.put("state", "shop-once@1.service/m1", { ...value, ...end });
   });
-  expect([phase, failure.message]).toEqual(["failed", "cannot start once: once-1 failed"]);
+  expect([phase, failure.message]).toEqual(["failed", "cannot start once: shop-once-1 failed"]);
   expect(services.map(({ state }) => state)).toEqual(["done", "failed"]);
 });
 
@@ -231,7 +231,7 @@ it("removes stopped containers, except a job that a service needs", async () => 
   const { plan, action } = await world.deploy({ action: "rm" });
   expect([action, ...plan.warnings]).toEqual([
     "rm",
-    "warning: migrate-1 is kept: web-1 needs it to start",
+    "warning: shop-migrate-1 is kept: shop-web-1 needs it to start",
   ]);
   expect(left()).toEqual([]);
   await world.deploy({ action: "stop" });

@@ -63,7 +63,7 @@ export async function choosePorts(
     if (obstacle === undefined) continue;
     const name = `${ip ? `${ip}:` : ""}${first}${last > first ? `-${last}` : ""}/${protocol}`;
     throw new NodeError("address-in-use", `cannot publish port ${name}: it is ${obstacle}`, {
-      hint: "change the host side of PublishPort=, or leave it out to get a free port",
+      hint: "publish it on another port of the host, or name none to get a free one",
     });
   }
   return chosen;

@@ -49,8 +49,10 @@ export interface ServicePlan {
 
 /** The effect of a deployment on one container. A global service counts as one. */
 export interface PlannedContainer {
-  /** Such as `web-2`. */
+  /** Its name within the project, such as `web-2`. */
   readonly name: string;
+  /** Docker Compose's name, such as `shop-web-2`. Absent on older nodes. */
+  readonly containerName?: string;
   /** The name under which its progress is reported. For a one-off container, that is its own. */
   readonly service: string;
   readonly unit: string;
@@ -60,8 +62,10 @@ export interface PlannedContainer {
 
 /** A selected container that a machine may run. A change misses it if one of these machines is down. */
 export interface ReachedContainer {
-  /** Such as `web-2`. */
+  /** Its name within the project, such as `web-2`. */
   readonly name: string;
+  /** Docker Compose's name, such as `shop-web-2`. Absent on older nodes. */
+  readonly containerName?: string;
   readonly unit: string;
   /** Their IDs. */
   readonly machines: readonly string[];

@@ -21,7 +21,10 @@ export type ContainerStatus =
 
 /** A container of a deployment that has not ended yet, or has just ended. */
 export interface ContainerProgress {
+  /** Its name within the project, such as `web-2`. */
   readonly name: string;
+  /** Docker Compose's name, such as `shop-web-2`. Absent on older nodes. */
+  readonly containerName?: string;
   readonly service: string;
   readonly unit: string;
   readonly status: ContainerStatus;

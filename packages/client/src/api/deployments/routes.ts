@@ -34,8 +34,10 @@ export interface KillRequest extends ServiceSelection {
 
 /** The effect of a {@link KillRequest} on one container. */
 export interface KilledContainer {
-  /** Such as `web-2`. */
+  /** Its name within the project, such as `web-2`. */
   readonly name: string;
+  /** Docker Compose's name, such as `shop-web-2`. Absent on older nodes. */
+  readonly containerName?: string;
   readonly unit: string;
   /** The ID of its machine. */
   readonly machine?: string;

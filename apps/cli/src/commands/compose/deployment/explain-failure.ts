@@ -1,4 +1,4 @@
-import type { DeploymentFailure, DeploymentInfo } from "@flotilla/client";
+import { type DeploymentFailure, type DeploymentInfo, withComposeNames } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import type { Context } from "../../../context.js";
 import { CliError, errorText } from "../../../errors.js";
@@ -77,5 +77,16 @@ async function errorOf({ api }: Context, failure: DeploymentFailure): Promise<Cl
   const { code, message, hint, details = [], unit, machine, replaced = false } = failure;
   const lines = unit === undefined ? [] : await lastLines(api, unit, { replaced, machine });
   const exitCode = code === "timeout" ? TIMED_OUT : 1;
-  return new CliError(message, { code, hint, details: [...details, ...lines], exitCode });
+
+  // The scheduler's reasons name units, such as the one that has a port.
+  const namesUnits = [message, ...details].some((text) => text.includes(".service"));
+  const units = namesUnits ? await api.units().catch(() => []) : [];
+  const inWords = (text: string): string =>
+    withComposeNames(text, (name) => units.find((other) => other.name === name));
+  return new CliError(inWords(message), {
+    code,
+    hint,
+    details: [...details.map(inWords), ...lines],
+    exitCode,
+  });
 }

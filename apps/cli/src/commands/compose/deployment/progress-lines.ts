@@ -2,9 +2,11 @@ import type {
   ContainerProgress,
   DeploymentInfo,
   DeploymentPlan,
+  PlannedContainer,
   ServiceProgress,
 } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
+import { shownName } from "../deployed.js";
 import { isLarge, type ReplicaEvent, ReplicaSummary } from "./replica-summary.js";
 
 /** One line of progress. */
@@ -15,7 +17,7 @@ export interface ProgressLine {
   /** Present if the lines of a large service can be summed up. */
   readonly event?: ReplicaEvent;
   /** The container that it reports as stopped. */
-  readonly stopped?: { readonly name: string; readonly unit: string };
+  readonly stopped?: PlannedContainer;
 }
 
 /** The deployment whose progress is printed. */
@@ -98,13 +100,13 @@ export class ProgressLines {
     const restarts = containers
       .filter((container) => container.restarted)
       .flatMap((container) => {
-        const text = `${container.name}: restarted on ${container.machineName}`;
+        const text = `${shownName(container)}: restarted on ${container.machineName}`;
         return this.#once(text, { event: { container, what: "restarted" } });
       });
     const warnings = containers.flatMap((container) =>
       (container.warnings ?? []).flatMap((warning) => {
         const event = { container, what: `with the warning: ${warning}` };
-        return this.#once(`${container.name}: warning: ${warning}`, { event });
+        return this.#once(`${shownName(container)}: warning: ${warning}`, { event });
       }),
     );
     if (!this.#showsStatus) return [...restarts, ...warnings];
@@ -121,7 +123,7 @@ export class ProgressLines {
       .filter((container) => !units.has(container.unit))
       .filter((container) => serviceOf(container)?.action !== "remove")
       .flatMap((container) =>
-        this.#once(`${container.name}: removed`, { event: { container, what: "removed" } }),
+        this.#once(`${shownName(container)}: removed`, { event: { container, what: "removed" } }),
       );
     this.#previousContainers = containers;
 
@@ -130,7 +132,7 @@ export class ProgressLines {
 
   /** Reports a container's status if it has changed. */
   #statusLines(container: ContainerProgress, service: ServiceProgress | undefined): ProgressLine[] {
-    const { name, unit, status, machine, machineName, hash, detail, restarts } = container;
+    const { unit, status, machine, machineName, hash, detail, restarts } = container;
     const isReplica = unit.includes("@");
     const id = isReplica ? unit : `${unit} ${machine}`;
     const previous = this.#seen.get(id);
@@ -146,7 +148,7 @@ export class ProgressLines {
     const why = detail ? `: ${detail}` : "";
     const notes = this.#waitingNotes(container, service, restarts - initialRestarts);
     const event = { container, what: status };
-    return [{ text: `${name}: ${status}${where}${why}`, event }, ...notes];
+    return [{ text: `${shownName(container)}: ${status}${where}${why}`, event }, ...notes];
   }
 
   /** Says how long the deployment waits for a container that seems to have failed. */
@@ -155,7 +157,8 @@ export class ProgressLines {
     service: ServiceProgress | undefined,
     restarts: number,
   ): ProgressLine[] {
-    const { name, unit, status } = container;
+    const { unit, status } = container;
+    const name = shownName(container);
     const seconds = Math.round((service?.deadlineMs ?? 0) / 1_000);
     const limit = `the time limit is ${seconds} s`;
     if (status === "restarting" && restarts >= RESTARTS_MAX) {
@@ -195,7 +198,7 @@ export class ProgressLines {
       return this.#once(`${service}: ${own.length} created`);
     }
     return own.flatMap((container) => {
-      const text = `${container.name}: ${RESULTS[container.action]}`;
+      const text = `${shownName(container)}: ${RESULTS[container.action]}`;
       return this.#once(text, container.action === "stop" ? { stopped: container } : {});
     });
   }

@@ -2,6 +2,7 @@ import type { KilledContainer } from "@flotilla/client";
 import type { Context } from "../../../context.js";
 import { printable } from "../../../output/printable.js";
 import { lifecycleOf } from "../../docker/cluster-lifecycle.js";
+import { shownName } from "../deployed.js";
 import { type FindUnconfirmed, stopLine } from "../unreachable.js";
 
 /** Waits until the containers that a signal stops are down, and prints a line for each. */
@@ -20,7 +21,7 @@ export async function reportKill(
   const lines = new Set<string>();
   for (const container of killed) {
     if (container.isStopped) lines.add(await stopLine(container, findUnconfirmed));
-    else lines.add(`${container.name}: sent ${signal}`);
+    else lines.add(`${shownName(container)}: sent ${signal}`);
   }
   for (const line of lines) await context.output.say(`  ${printable(line)}\n`);
 }

@@ -140,7 +140,7 @@ async function pullImage(
 ): Promise<ImageAction["fallback"]> {
   const heading = `Pulling ${reference}`;
   await context.output.say(`${heading}\n`);
-  using progress = new TransferProgress(process.stderr, options);
+  using progress = new TransferProgress(process.stderr, { ...options, name: reference });
   // The machine announces the pull too.
   const onProgress: TransferProgress["onProgress"] = async (event) => {
     if (event.type !== "status" || event.text !== heading) await progress.onProgress(event);

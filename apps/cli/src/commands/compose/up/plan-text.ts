@@ -6,10 +6,11 @@ import type {
   ServicePlan,
 } from "@flotilla/client";
 import type { ConvertedService } from "@flotilla/compose/convert";
+import { composeKeysText } from "@flotilla/internal/compose";
 import { printable } from "../../../output/printable.js";
 import { type CheckpointChanges, checkpointText, dataRows } from "../checkpoints.js";
 import { bindRow, type PlannedBind } from "../data/bind-rows.js";
-import { isTimer } from "../deployed.js";
+import { isTimer, shownName } from "../deployed.js";
 import { copyRows } from "./copy.js";
 import type { ImageAction } from "./images.js";
 import { protectionRow } from "./protection-rows.js";
@@ -97,7 +98,7 @@ export function revisedText(
 /** Formats the containers that a dry run would change, one line for each action. */
 export function containersText({ containers }: Pick<DeploymentPlan, "containers">): string {
   const lines = ["create", "replace", "restart", "start", "stop", "remove"].flatMap((verb) => {
-    const names = containers.filter(({ action }) => action === verb).map(({ name }) => name);
+    const names = containers.filter(({ action }) => action === verb).map(shownName);
     return names.length === 0 ? [] : `  ${verb.padEnd(8)} ${printable(names.join(", "))}\n`;
   });
   return lines.length === 0 ? "" : `Containers:\n${lines.join("")}`;
@@ -137,5 +138,5 @@ function serviceRow(
 function changeText(changed: readonly string[]): string {
   return changed.includes("its pod")
     ? "a service joins or leaves its pod, so all of their containers are recreated"
-    : `changed: ${changed.join(", ")}`;
+    : `changed: ${composeKeysText(changed)}`;
 }

@@ -9,6 +9,7 @@ import {
 import type { ConvertedService } from "@flotilla/compose/convert";
 import type { Context } from "../../../context.js";
 import { printable } from "../../../output/printable.js";
+import { shownName } from "../deployed.js";
 import { publishedPorts } from "../endpoints.js";
 import { ingressUrls } from "../unit-details.js";
 import { ClusterPoller } from "./cluster-poller.js";
@@ -102,8 +103,8 @@ export async function printSummary(
     const command = `flotilla compose -p ${plan.project} port-forward SERVICE LOCAL:CONTAINER`;
     lines.push(`  It has no host name or port. To reach it: ${command}\n`);
   }
-  const failed = (known.containers ?? []).flatMap(({ name, status }) =>
-    status === "failed" ? printable(name) : [],
+  const failed = (known.containers ?? []).flatMap((container) =>
+    container.status === "failed" ? printable(shownName(container)) : [],
   );
   const reached = waits ? "up" : "started";
   const result =

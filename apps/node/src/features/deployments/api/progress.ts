@@ -104,7 +104,9 @@ function containersOf(
   const units = reader
     .units(stored.project)
     .filter(({ model }) => model?.container !== undefined)
-    .filter(({ role, service, shown }) => services.has(role === "one-off" ? shown : service))
+    .filter(({ role, service, shortName }) =>
+      services.has(role === "one-off" ? shortName : service),
+    )
     .sort((a, b) => order.indexOf(a.service) - order.indexOf(b.service));
   return units.flatMap((unit) => describeContainers(unit, stored, source));
 }
@@ -128,7 +130,7 @@ function describeContainers(
   { createRevision, record }: StoredDeployment,
   { view }: Source,
 ): ContainerProgress[] {
-  const { name: unit, shown: name, service, pod, unplaced, containers } = projectUnit;
+  const { name: unit, shortName: name, shown, service, pod, unplaced, containers } = projectUnit;
   const waiting = awaitsEarlierUpdate(projectUnit, record, { view })
     ? "waiting for an earlier update to end"
     : undefined;
@@ -145,6 +147,7 @@ function describeContainers(
     const machineName = view.machines.get(machine ?? "")?.value.name ?? machine;
     return {
       name,
+      containerName: shown,
       service,
       unit,
       status,

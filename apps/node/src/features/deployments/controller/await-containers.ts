@@ -2,7 +2,6 @@ import type { DeploymentFailure } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
 import { awaitedBy } from "../../../api/explain-state.js";
 import { containerChanges } from "../../pods/index.js";
-import { containerName } from "../plan/names.js";
 import type { AwaitStep, Step } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
 import { keepsCrashing } from "../plan/readiness.js";
@@ -52,7 +51,7 @@ export function awaitContainers(step: AwaitStep, run: StepRun): Outcome {
   if (waiting === undefined) return recordInputs(step, run);
 
   const awaits = awaitedBy(waiting.name, view, models);
-  const outcome = inTime(run, containerName(waiting.service, waiting.name), {
+  const outcome = inTime(run, waiting.shown, {
     hint: `the cluster keeps trying; see flotilla compose -p ${project} ps, or raise --wait-timeout`,
     ...(awaits ? { details: [awaits] } : { unit: waiting.name }),
   });

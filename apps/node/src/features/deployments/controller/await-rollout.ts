@@ -1,8 +1,9 @@
 import type { DeploymentFailure, RolloutFailure } from "@flotilla/client";
 import { unitHash } from "../../../state/registry.js";
 import { isBeingReplaced } from "../../../state/replacements.js";
-import { containerName, templateOf } from "../plan/names.js";
+import { generatedNameOf, templateOf } from "../plan/names.js";
 import type { Step } from "../plan/program.js";
+import { UNPLACED } from "../plan/readiness.js";
 import { isMoving } from "../plan/rollout-phase.js";
 import { inTime } from "./await-containers.js";
 import type { Outcome, StepRun } from "./step-run.js";
@@ -46,7 +47,7 @@ export function awaitRollout(
     isReverted,
     failure: {
       code: "rollout-failed",
-      message: `cannot update ${service}: ${inWords(reason, failure, service)}; ${outcome}`,
+      message: `cannot update ${service}: ${inWords(reason, failure, service, run)}; ${outcome}`,
       hint: `flotilla compose -p ${project} logs ${service} shows more`,
       ...placeOf(failure),
       replaced: phase !== "failed",
@@ -76,7 +77,7 @@ export function awaitRestart(
     type: "fail",
     failure: {
       code: "service-failed",
-      message: `cannot restart ${service}: ${inWords(reason, failure, service)}`,
+      message: `cannot restart ${service}: ${inWords(reason, failure, service, run)}`,
       hint: `the remaining replicas were left running; flotilla compose -p ${project} logs ${service} shows more`,
       ...placeOf(failure),
     },
@@ -95,11 +96,17 @@ export function rolledBack(hasData: boolean): string {
   return `it was rolled back${hasData ? ", but the data in volumes was not" : ""}`;
 }
 
-/** Replaces the unit's name in a reason by that of its container, such as `web-2`. */
-function inWords(reason: string, failure: RolloutFailure | undefined, service: string): string {
-  return failure?.unit
-    ? reason.replace(failure.unit, containerName(service, failure.unit))
-    : reason;
+/** Puts a rollout's reason in a Compose user's words, with the name of the container. */
+function inWords(
+  reason: string,
+  failure: RolloutFailure | undefined,
+  service: string,
+  { project, reader }: StepRun,
+): string {
+  if (!failure?.unit) return reason;
+  const { unit } = failure;
+  const name = reader.unit(project, unit)?.shown ?? generatedNameOf(project, service, unit);
+  return reason.replace(unit, name).replace("has no machine", UNPLACED);
 }
 
 /** Returns the container and the machine at which a rollout or a restart has failed. */

@@ -21,7 +21,9 @@ it("leaves a service running while its dependency has no machine", async () => {
   await world.remove("state", `${DB}/m1`);
   const { id } = await world.submit({ action: "up", services: [db, web(2)] });
   await lead(world, 13);
-  expect(failureOf(world.info(id)).message).toMatch(/waits for db to start, but db has no machine/);
+  expect(failureOf(world.info(id)).message).toMatch(
+    /waits for db to start, but db cannot be placed/,
+  );
   expect(world.view.rollouts.size).toBe(0);
 });
 
@@ -41,7 +43,7 @@ it("waits for containers and dependencies without a machine while one is only sl
 
   world.planner.slowMachines = () => [];
   await lead(world, 15);
-  expect(failures().join()).toMatch(/has no machine/);
+  expect(failures().join()).toMatch(/cannot be placed/);
 });
 
 it("fails at once for a dependency that is stopped, which a rollback starts", async () => {

@@ -5,7 +5,7 @@ import { launchOf } from "../../../state/launch.js";
 import { hasBegun } from "../../../state/run.js";
 import { isHopeless, namesOf, unmetConditions } from "../../../state/start-conditions.js";
 import type { ProjectUnit } from "../plan/project-reader.js";
-import { UNPLACED_MS } from "../plan/readiness.js";
+import { UNPLACED, UNPLACED_MS } from "../plan/readiness.js";
 import type { StepRun } from "./step-run.js";
 
 const GOALS = { started: "start", healthy: "be healthy", completed: "complete" };
@@ -52,7 +52,7 @@ export function dependencyFailure(
     const isOverdue = nowMs - memory.sinceMs > UNPLACED_MS;
     if (hasNoMachine && launched[0] && isOverdue && run.planner.slowMachines().length === 0) {
       return fail(
-        "has no machine",
+        UNPLACED,
         `flotilla explain ${launched[0].name} shows why; to deploy without ${service}, remove it from depends_on`,
       );
     }

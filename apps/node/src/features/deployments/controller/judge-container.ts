@@ -4,7 +4,7 @@ import { hasOtherMachine } from "../../../state/unprepared.js";
 import { startOf } from "../plan/hooks.js";
 import type { AwaitStep } from "../plan/program.js";
 import type { Container, ProjectUnit } from "../plan/project-reader.js";
-import { Readiness, UNPLACED_MS, type Verdict } from "../plan/readiness.js";
+import { Readiness, UNPLACED, UNPLACED_MS, type Verdict } from "../plan/readiness.js";
 import { ANSWER_MS, type StepRun } from "./step-run.js";
 
 /** The lowest exit status that the supervisor uses for a command that could not be executed. */
@@ -42,7 +42,7 @@ const JUDGES: Readonly<Record<"created" | "started" | "ready", Judge>> = {
   created({ hash, unplaced }, { state }, _, { nowMs, memory }) {
     if (state?.hash === hash && !state.launched) return READY;
     const isHopeless = unplaced !== undefined && nowMs - memory.sinceMs > UNPLACED_MS;
-    return isHopeless ? { type: "failed", reason: "has no machine" } : WAITING;
+    return isHopeless ? { type: "failed", reason: UNPLACED } : WAITING;
   },
 
   /** Accepts a container whose program was executed. As in Docker, it may fail at once. */
@@ -118,8 +118,7 @@ function readinessOf(
   run: StepRun,
 ): Verdict {
   const { name, global, model } = unit;
-  if (global && container.status === "unplaced")
-    return { type: "failed", reason: "has no machine" };
+  if (global && container.status === "unplaced") return { type: "failed", reason: UNPLACED };
 
   const key = `${name} ${global ? container.machine : ""}`;
   const readiness =

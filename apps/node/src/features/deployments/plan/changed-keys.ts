@@ -58,13 +58,20 @@ function hasOtherMembers({ unit, model, members }: Wanted, stored: string): bool
   return names.length !== members.length || members.some((member) => !names.includes(member.unit));
 }
 
-/** Returns the joined values of each key. The secret that holds the variables counts as `Environment`. */
+/** Returns the joined values of each key. */
 function valuesByKey(content: string): Map<string, string> {
   const values = new Map<string, string>();
   for (const { key, value } of parseUnitFile(content).assignments) {
-    const holdsVariables = key === "Secret" && value.endsWith("=variables");
-    const shownKey = holdsVariables ? "Environment" : key;
+    const shownKey = settingOf(key, value);
     values.set(shownKey, `${values.get(shownKey) ?? ""}\n${value}`);
   }
   return values;
+}
+
+/** Returns the key of the setting that a line stands for. Some are stored as a secret or a label. */
+function settingOf(key: string, value: string): string {
+  if (key === "Secret" && value.endsWith("=variables")) return "Environment";
+  if (key !== "Label") return key;
+  if (value.startsWith("flotilla.log-")) return "LogOpt";
+  return value.startsWith("flotilla.start-interval-ms=") ? "HealthStartupInterval" : key;
 }

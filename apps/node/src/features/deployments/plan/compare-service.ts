@@ -2,7 +2,7 @@
 
 import type { ServicePlan } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import { hasRecreateMark } from "@flotilla/internal/compose";
+import { composeKeysText, hasRecreateMark } from "@flotilla/internal/compose";
 import { NodeError } from "../../../errors.js";
 import { unitHash } from "../../../state/unit-hash.js";
 import { changedKeys, hasNewImage, REGROUPED, submittedText } from "./changed-keys.js";
@@ -147,7 +147,7 @@ function reasonsForNewFile(wanted: Wanted, deployed: Deployed, state: ProjectSta
     if (!addsReplicas || keys.length === 0) return [];
     if (replicas.length === 0) return keys;
 
-    const message = `cannot add replicas of ${wanted.service} without recreating the others: it has changed (${keys.join(", ")})`;
+    const message = `cannot add replicas of ${wanted.service} without recreating the others: it has changed (${composeKeysText(keys)})`;
     throw new NodeError("project-conflict", message, {
       hint: "leave out --no-recreate; deploy.update_config.order: start-first updates it without downtime",
     });

@@ -1,6 +1,7 @@
 /** Fills in the parts of an `up`'s program besides its tasks: the plan that is shown, and the files. */
 import type { PlannedContainer } from "@flotilla/client";
-import { containerName, instanceLike } from "./names.js";
+import { importContainerName } from "@flotilla/internal/compose";
+import { generatedNameOf, instanceLike, shortNameOf } from "./names.js";
 import type { ProgramBuilder } from "./program-builder.js";
 import type { ProjectUnit } from "./project-reader.js";
 import { isCompleted, isDown, type ProjectState } from "./project-state.js";
@@ -62,13 +63,15 @@ function describeContainers(
   const ending = containers.filter(({ name, pod }) => endingInstances.includes(pod ?? name));
   for (const container of ending) builder.note(container, "remove");
 
-  for (const { service, unit } of wanted.members) {
+  for (const { service, unit, model } of wanted.members) {
     for (const instance of wanted.instances) {
       const name = instanceLike(unit, instance);
       const existing = containers.find((container) => container.name === name);
       if (existing === undefined) {
-        const shown = containerName(service, name);
-        builder.note({ name, shown, service, role: "container" }, "create");
+        const givenName = importContainerName(model.unit.description ?? "");
+        const shown = givenName ?? generatedNameOf(state.project, service, name);
+        const shortName = shortNameOf(service, name);
+        builder.note({ name, shown, shortName, service, role: "container" }, "create");
       } else if (ending.includes(existing) || destroyed.includes(existing)) {
         builder.note(existing, "replace");
       } else {

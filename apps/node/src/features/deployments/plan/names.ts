@@ -1,13 +1,20 @@
+import { unitPrefix } from "@flotilla/internal/compose";
+
 /** Returns the number of an instance. */
 export function replicaOf(unit: string): number | undefined {
   const digits = /@(\d+)\.service$/.exec(unit)?.[1];
   return digits === undefined ? undefined : Number(digits);
 }
 
-/** Returns the short name of a service's unit, such as `web-2`. */
-export function containerName(service: string, unit: string): string {
+/** Returns the name of a service's unit within its project, such as `web-2`. */
+export function shortNameOf(service: string, unit: string): string {
   const replica = replicaOf(unit);
   return replica === undefined ? service : `${service}-${replica}`;
+}
+
+/** Returns Docker Compose's name for a container that has no `container_name`, such as `shop-web-2`. */
+export function generatedNameOf(project: string, service: string, unit: string): string {
+  return `${unitPrefix(project)}${shortNameOf(service, unit)}`;
 }
 
 /** Returns the template of an instance. Any other unit stands for itself. */

@@ -18,13 +18,19 @@ export function planKill(
   const selected = units.filter(({ service }) => isSelected(request, service));
   const killed: KilledContainer[] = [];
 
-  for (const { name, shown, role, desired } of selected) {
+  for (const { name, shown, shortName, role, desired } of selected) {
     if (stops && role === "timer" && desired === "launched") {
-      killed.push({ name: shown, unit: name, isSignalled: false, isStopped: true });
+      killed.push({
+        name: shortName,
+        containerName: shown,
+        unit: name,
+        isSignalled: false,
+        isStopped: true,
+      });
     }
   }
 
-  for (const { name, shown, model, pod, containers } of selected.filter(isContainer)) {
+  for (const { name, shown, shortName, model, pod, containers } of selected.filter(isContainer)) {
     const isJobInUpdate = model && isJob({ model }) && isUpdating(templateOf(pod ?? name));
     for (const container of containers) {
       const { machine, state } = container;
@@ -33,7 +39,14 @@ export function planKill(
       const mustFail = isJobInUpdate && isSignalled;
       const isStopped = stops && isStoppable(container) && !mustFail;
       if (!isSignalled && !isStopped) continue;
-      killed.push({ name: shown, unit: name, ...(machine && { machine }), isSignalled, isStopped });
+      killed.push({
+        name: shortName,
+        containerName: shown,
+        unit: name,
+        ...(machine && { machine }),
+        isSignalled,
+        isStopped,
+      });
     }
   }
   return killed;

@@ -119,5 +119,5 @@ function addOneOff(
     ...(action === "stop" ? [] : launchSteps(builder, { skipsWaits: false }, [unit], state)),
   ];
   if (steps.length === 0) return;
-  builder.add({ service: unit.shown, action, deadlineMs: builder.stopMs, after: [], steps });
+  builder.add({ service: unit.shortName, action, deadlineMs: builder.stopMs, after: [], steps });
 }

@@ -92,7 +92,7 @@ export function addRemovals(
   // One-off containers go first, each in a task of its own.
   for (const unit of units) {
     if (unit.role === "container" || unit.role === "one-off") builder.note(unit, "remove");
-    if (unit.role === "one-off") addTask(unit.shown, [unit], []);
+    if (unit.role === "one-off") addTask(unit.shortName, [unit], []);
   }
   const afterOneOffs = builder.afterAll();
 

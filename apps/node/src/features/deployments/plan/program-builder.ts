@@ -37,12 +37,18 @@ export class ProgramBuilder {
 
   /** Notes the effect on a container, in place of an earlier one. */
   note(
-    unit: Pick<ProjectUnit, "name" | "shown" | "service" | "role">,
+    unit: Pick<ProjectUnit, "name" | "shown" | "shortName" | "service" | "role">,
     action: PlannedContainer["action"],
   ): void {
     // A one-off container reports its progress under its own name.
-    const service = unit.role === "one-off" ? unit.shown : unit.service;
-    this.#containers.set(unit.name, { name: unit.shown, service, unit: unit.name, action });
+    const service = unit.role === "one-off" ? unit.shortName : unit.service;
+    this.#containers.set(unit.name, {
+      name: unit.shortName,
+      containerName: unit.shown,
+      service,
+      unit: unit.name,
+      action,
+    });
   }
 
   /** Returns gates that wait for all tasks so far. */

@@ -13,7 +13,7 @@ import { runOf } from "../../../state/run.js";
 import { isExtraInstance } from "../../../state/surge.js";
 import type { FeatureContext } from "../../feature.js";
 import type { Ownership } from "../../projects/index.js";
-import { containerName, isTimer } from "./names.js";
+import { generatedNameOf, isTimer, shortNameOf } from "./names.js";
 
 /** A unit on one machine. */
 export interface Container {
@@ -27,8 +27,10 @@ export interface Container {
 /** A unit of a project, as the planner sees it. */
 export interface ProjectUnit extends UnitInfo {
   readonly service: string;
-  /** Such as `web-2`. */
+  /** Its name in messages: Docker Compose's, such as `shop-web-2`. */
   readonly shown: string;
+  /** Its name within the project, such as `web-2`. A one-off container's task has it too. */
+  readonly shortName: string;
   readonly content: string;
   readonly model: UnitModel | undefined;
   /** `extra` is the additional replica of a start-first update, and `one-off` comes from `run`. */
@@ -104,15 +106,23 @@ export class ProjectReader {
       const { service } = info.compose;
       const role = this.#roleOf(name, model);
       const containers = role === "template" ? [] : this.#containersOf(info);
-      return { ...unit, service, shown: containerName(service, name), role, containers };
+      const shown = info.containerName ?? generatedNameOf(project, service, name);
+      return { ...unit, service, shown, shortName: shortNameOf(service, name), role, containers };
     }
 
     const { oneOff } = info;
     if (oneOff?.command !== "compose" || oneOff.project !== project) return undefined;
     const { service } = oneOff;
-    const stem = name.replace(/\.service$/, "");
-    const shown = withoutUnitPrefix(project, stem);
-    return { ...unit, service, shown, role: "one-off", containers: this.#containersOf(info) };
+    const shown = name.replace(/\.service$/, "");
+    const shortName = withoutUnitPrefix(project, shown);
+    return {
+      ...unit,
+      service,
+      shown,
+      shortName,
+      role: "one-off",
+      containers: this.#containersOf(info),
+    };
   }
 
   #roleOf(name: string, model: UnitModel | undefined): ProjectUnit["role"] {

@@ -8,6 +8,9 @@ export type Verdict =
   | { readonly type: "waiting"; readonly leftMs?: number }
   | { readonly type: "failed"; readonly reason: string };
 
+/** The reason for a container that no machine can take. */
+export const UNPLACED = "cannot be placed";
+
 /** A container without a health check must stay up this long. */
 export const STABLE_MS = 1_000;
 /** How long a container may lack a machine. One may be about to register, or to get room. */
@@ -60,7 +63,7 @@ export class Readiness {
     if (status === "unhealthy" && !isPatient) return { type: "failed", reason: "is unhealthy" };
     if (status === "stopped") return { type: "failed", reason: "was stopped" };
     if (status === "unplaced" && lastedMs > UNPLACED_MS) {
-      return { type: "failed", reason: "has no machine" };
+      return { type: "failed", reason: UNPLACED };
     }
 
     // Only the restarts since the first observation count.

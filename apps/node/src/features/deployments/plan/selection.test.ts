@@ -83,7 +83,9 @@ it("lists the machines that may run a container, also one that went down with it
   const unit = "shop-db@1.service";
   await world.up([service("db")]);
   const reach = async () => (await world.plan({ action: "stop", scope: {} })).reaches;
-  expect(await reach()).toEqual([{ name: "db-1", unit, machines: ["m1"], isReported: true }]);
+  expect(await reach()).toEqual([
+    { name: "db-1", containerName: "shop-db-1", unit, machines: ["m1"], isReported: true },
+  ]);
   await world.put("roster", "m2", { name: "m2", ip: "10.0.0.2", downSince: 1e9 });
   const leaves = (at: number) =>
     world.put("departure", unit, {

@@ -91,9 +91,16 @@ export function reachOf(
 ): { readonly reaches?: ReachedContainer[] } {
   if (scope === undefined) return {};
   const reaches = units.filter(isContainer).flatMap((container) => {
-    const { name: unit, shown: name, global, mayRunOn: machines = [], containers } = container;
+    const {
+      name: unit,
+      shortName: name,
+      shown,
+      global,
+      mayRunOn: machines = [],
+      containers,
+    } = container;
     const isReported = !global && containers.every(({ state }) => state !== undefined);
-    return machines.length === 0 ? [] : { name, unit, machines, isReported };
+    return machines.length === 0 ? [] : { name, containerName: shown, unit, machines, isReported };
   });
   return { reaches };
 }
