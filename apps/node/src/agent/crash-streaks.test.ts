@@ -3,7 +3,11 @@ import { launchOf } from "../state/launch.js";
 import { recentCrashesOf } from "../state/recent-crashes.js";
 import { CrashStreaks } from "./crash-streaks.js";
 
-const NO_FAILURES = { failures: new Map() };
+const LAUNCHED = {
+  units: new Map([["web", { value: { hash: "h" } }]]),
+  desired: new Map([["web", { value: { state: "launched" } }]]),
+  failures: new Map(),
+};
 
 /** A unit under a restart policy. Times are in seconds. */
 function supervised() {
@@ -27,7 +31,7 @@ function supervised() {
     restartDaemon() {
       streaks = new CrashStreaks(() => state);
     },
-    crashesAfter: (seconds) => recentCrashesOf(NO_FAILURES, "web", state, now + seconds * 1_000),
+    crashesAfter: (seconds) => recentCrashesOf(LAUNCHED, "web", state, now + seconds * 1_000),
   };
 }
 
@@ -68,15 +72,20 @@ it.for([{ restarts: 0 }, { hash: "2" }])(
 );
 
 it("counts the leader's retries, until the unit is healthy", () => {
-  const view = {
-    units: new Map([["web", { value: { hash: "h" } }]]),
-    desired: new Map([["web", { value: { state: "launched" } }]]),
-  };
-  const crashes = (health, launch = launchOf(view, "web")) => {
+  const crashes = (health, launch = launchOf(LAUNCHED, "web")) => {
     const failures = new Map([["web", { value: { launch, count: 2 } }]]);
-    return recentCrashesOf({ ...view, failures }, "web", { active: "active", health }, 0);
+    return recentCrashesOf({ ...LAUNCHED, failures }, "web", { active: "active", health }, 0);
   };
   expect(crashes("starting")).toBe(2);
   expect(crashes("healthy")).toBeUndefined();
   expect(crashes("starting", "an earlier launch")).toBeUndefined();
+});
+
+it("keeps a loop through the stop between two runs, but not after its end", () => {
+  const state = { active: "inactive", changedAt: 0, crashes: { count: 3, settleMs: 44_000 } };
+  const stopped = { ...LAUNCHED, desired: new Map([["web", { value: { state: "loaded" } }]]) };
+  expect(recentCrashesOf(LAUNCHED, "web", state, 100)).toBe(3);
+  expect(recentCrashesOf(LAUNCHED, "web", state, 10_000)).toBeUndefined();
+  expect(recentCrashesOf(LAUNCHED, "web", { ...state, run: { exit: {} } }, 100)).toBeUndefined();
+  expect(recentCrashesOf(stopped, "web", state, 100)).toBeUndefined();
 });

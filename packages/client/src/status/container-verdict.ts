@@ -46,7 +46,7 @@ function judge({ unit, state }: PlacedUnit, pod: UnitInfo | undefined): Judgemen
   }
 
   if (status === "failed") return { status, problem: "failed", reason: failureOf(state) };
-  if (state !== undefined && !isWaiting && isCrashing(status, state)) {
+  if (state !== undefined && isCrashing(status, state)) {
     return { status: "restarting", problem: "crashing", reason: crashesOf(state) };
   }
   if (status === "unhealthy") return { status, problem: "unhealthy", reason: "is unhealthy" };

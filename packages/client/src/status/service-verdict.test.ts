@@ -23,6 +23,7 @@ const REPLICAS = {
   paused: [{}, { ...PAUSED, ...exit(2) }],
   recycled: [{}, { ...PAUSED, ...exit(0) }],
   looping: [{}, { recentCrashes: 7, health: "healthy", ...exit(1) }],
+  between: [{ run: { type: "stopped", by: "machine" } }, { ...ENDED, recentCrashes: 2 }],
   recovered: [{}, { restarts: 7, ...exit(1) }],
   unhealthy: [{}, { health: "unhealthy" }],
   replaced: [
@@ -79,6 +80,7 @@ it.for([
   [["killed"], "down", "shop-web-1 ran out of memory"],
   [["paused"], "down", "shop-web-1 exited with code 2 and is restarting"],
   [["looping"], "down", "shop-web-1 has crashed 7 times in a row, and last exited with code 1"],
+  [["between"], "down", "shop-web-1 has crashed 2 times in a row"],
   [["stopped", "unhealthy"], "down", "shop-web-2 is unhealthy"],
   [["unplaced", "starting"], "down", "shop-web-1 cannot be placed: port 80 is taken"],
   [["blocked"], "down", "shop-web-1 waits for db, which does not run"],

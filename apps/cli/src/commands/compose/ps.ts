@@ -35,10 +35,13 @@ export interface PsOptions {
   readonly quiet?: boolean;
 }
 
-interface Described extends Container {
-  readonly machine: string | undefined;
+interface Judged extends Container {
   /** Absent for a one-off container. */
   readonly verdict: ContainerVerdict | undefined;
+}
+
+interface Described extends Judged {
+  readonly machine: string | undefined;
   readonly reason: string | undefined;
   readonly image: string;
   readonly command: readonly string[];
@@ -83,10 +86,14 @@ export async function ps(
   const format = given === "table" && isAsDocker(invocation) ? DOCKER_TABLE : given;
   const states = wantedStates(options);
   const targets = await readTargets(invocation, names);
-  const listed = [
+  const existing = [
     ...containersOf(targets.services, targets.snapshot),
     ...(all ? oneOffsOf(targets, names) : []),
-  ].filter((one) => all || output.isData || states.length > 0 || !isStopped(one));
+  ];
+  const listsAll = all || output.isData || states.length > 0;
+  const listed = withVerdicts(existing, targets.snapshot).filter(
+    (one) => listsAll || !isStopped({ status: judgedStatus(one) }),
+  );
   const needsCodes = format !== "table" || states.length > 0;
   const codes = new Map<Container["unit"], number | undefined>();
   for (const one of listed.filter(isStopped)) {
@@ -135,8 +142,14 @@ export async function ps(
   });
 }
 
+function withVerdicts(containers: readonly Container[], { units, states }: Snapshot): Judged[] {
+  const judged = judgeServices(units, states).flatMap((service) => service.containers);
+  const verdicts = new Map(judged.map((verdict) => [verdict.state ?? verdict.unit, verdict]));
+  return containers.map((one) => ({ ...one, verdict: verdicts.get(one.state ?? one.unit) }));
+}
+
 /** Returns the status over time. Docker's formats have that of the moment. */
-function judgedStatus({ verdict, status }: Described): Container["status"] {
+function judgedStatus({ verdict, status }: Judged): Container["status"] {
   return verdict?.status ?? status;
 }
 
@@ -158,8 +171,8 @@ export function wantedStates({ status = [], filter }: PsOptions): string[] {
 /** Without `isDetailed`, `command` and `labels` may be empty. */
 async function describe(
   { context: { api } }: Invocation,
-  { units, states }: Snapshot,
-  containers: readonly Container[],
+  { units }: Snapshot,
+  containers: readonly Judged[],
   isDetailed: boolean,
 ): Promise<Described[]> {
   // Running replicas with the same file share one request.
@@ -181,20 +194,15 @@ async function describe(
   const reader = needsModel ? await import("./unit-details.js") : undefined;
 
   const unitsByName = new Map(units.map((unit) => [unit.name, unit]));
-  const judged = judgeServices(units, states).flatMap((service) => service.containers);
-  const verdicts = new Map(judged.map((verdict) => [verdict.state ?? verdict.unit, verdict]));
-
   return containers.map((container, index) => {
-    const { unit, state } = container;
+    const { unit, state, verdict } = container;
     const { content = "", awaits } = found[index] ?? {};
     const model = reader?.containerOf(unit.name, content);
     const ports = portsOf(unit.pod ?? unit.name, state?.machine);
-    const verdict = verdicts.get(state ?? unit);
     const crashes = verdict?.problem === "crashing" ? verdict.reason : undefined;
     const reason = crashes ?? state?.progress ?? unit.unplaced ?? awaits;
     return {
       ...container,
-      verdict,
       machine: state?.machine ?? unit.target,
       reason: reason && withComposeNames(reason, (name) => unitsByName.get(name)),
       image: unit.image ?? model?.image ?? "",
