@@ -104,11 +104,15 @@ describe.runIf(canRunNetworkCluster && canRunImages && hasServers)("on three mac
 
     const dump = "psql -Atc 'copy users to stdout'";
     await ok(`flotilla compose exec -T -u postgres db ${dump} >dump`);
-    expect(await ok("flotilla compose stop")).toBe("  wiki-wiki-1: stopped\n  wiki-db-1: stopped\n");
+    expect(await ok("flotilla compose stop")).toBe(
+      "  wiki-wiki-1: stopped\n  wiki-db-1: stopped\n",
+    );
     await ok(`mkdir backup
       flotilla compose cp db:/var/lib/postgresql/data backup
       flotilla compose cp wiki:/media - >backup/media.tar`);
-    expect(await ok("flotilla compose start")).toBe("  wiki-db-1: started\n  wiki-wiki-1: started\n");
+    expect(await ok("flotilla compose start")).toBe(
+      "  wiki-db-1: started\n  wiki-wiki-1: started\n",
+    );
     expect(await ok("tar xOf backup/media.tar media/admin; ls backup/data")).toMatch(
       /^face\n(?!.*postmaster\.pid).*PG_VERSION/s,
     );

@@ -7,17 +7,10 @@ import {
   type UnitStateInfo,
 } from "@flotilla/client";
 import { isOneOf } from "@flotilla/internal";
-import { withoutUnitPrefix } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
 import { numberOption } from "../../number-option.js";
 import { getMachine } from "../../ssh/find-machine.js";
-import {
-  type DeployedService,
-  deployedServices,
-  replicaOf,
-  selectDeployed,
-  shortNameOf,
-} from "./deployed.js";
+import { type DeployedService, deployedServices, replicaOf, selectDeployed } from "./deployed.js";
 import { type Invocation, projectNameOf } from "./invocation.js";
 import { loadComposeProject } from "./project.js";
 import { type Status, statesOf, statusOf } from "./status.js";
@@ -28,8 +21,6 @@ export interface Container {
   readonly service: string;
   /** Docker Compose's name, such as `shop-web-2`. A global service has one for all machines. */
   readonly name: string;
-  /** Its name within the project, such as `web-2`. */
-  readonly shortName: string;
   readonly unit: UnitInfo;
   readonly state: UnitStateInfo | undefined;
   readonly status: Status;
@@ -78,7 +69,6 @@ export function containersOf(
         statesOf(unit, states).map((state) => ({
           service,
           name: containerName({ unit, state: undefined }),
-          shortName: shortNameOf(service, unit.name),
           unit,
           state,
           status: statusOf(unit, state),
@@ -100,8 +90,7 @@ export function oneOffsOf(
     if (names.length > 0 && !names.includes(service)) return [];
     const [state] = statesOf(unit, snapshot.states);
     const name = containerName({ unit, state });
-    const shortName = withoutUnitPrefix(project, name);
-    return { service, name, shortName, unit, state, status: statusOf(unit, state), isOneOff: true };
+    return { service, name, unit, state, status: statusOf(unit, state), isOneOff: true };
   });
 }
 

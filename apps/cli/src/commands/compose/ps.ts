@@ -7,6 +7,7 @@ import {
   withComposeNames,
 } from "@flotilla/client";
 import { dockerId, dockerName } from "@flotilla/client/docker";
+import { withoutUnitPrefix } from "@flotilla/internal/compose";
 import { CliError } from "../../errors.js";
 import { machineNames } from "../../output/machine-names.js";
 import { table } from "../../output/table.js";
@@ -21,6 +22,7 @@ import {
   oneOffsOf,
   readTargets,
 } from "./containers.js";
+import { shortNameOf } from "./deployed.js";
 import { mayHaveIngress, portsText, readPorts } from "./endpoints.js";
 import { type Invocation, isAsDocker } from "./invocation.js";
 import type { Snapshot } from "./up/cluster-poller.js";
@@ -115,31 +117,34 @@ export async function ps(
   const machineText = ({ machine }: Described): string => (machine ? machineName(machine) : "-");
   const isDocker = isAsDocker(invocation);
   const idOf = (one: Described): string => (isDocker ? dockerId(one) : one.unit.name);
-  await output.show(containers.map(asData), () => {
-    if (options.quiet || options.services) {
-      const lines = containers.map((one) => `${options.quiet ? idOf(one) : one.service}\n`);
-      return [...new Set(lines)].join("");
-    }
-    if (format !== "table") {
-      const rows = containers.map((one) => {
-        const id = isDocker ? dockerId(one).slice(0, 12) : one.unit.name;
-        return asDocker(targets.project, one, id, machineText(one), codes.get(one.unit));
-      });
-      return formatRows(format, rows, FIELDS, isDocker ? { RunningFor: "CREATED" } : undefined);
-    }
-    const cells = containers.map((one) => [
-      one.name,
-      machineText(one),
-      statusText(one, codes.get(one.unit)),
-      `${one.state?.restarts ?? 0}`,
-      one.image,
-      one.endpoints.join(", ") || "-",
-      ...(output.wide ? [labelsText(one.labels) || "-"] : []),
-    ]);
-    const heading = ["NAME", "MACHINE", "STATUS", "RESTARTS", "IMAGE", "ENDPOINTS"];
-    if (output.wide) heading.push("LABELS");
-    return table(output.legend ? [heading, ...cells] : cells);
-  });
+  await output.show(
+    containers.map((one) => asData(targets.project, one)),
+    () => {
+      if (options.quiet || options.services) {
+        const lines = containers.map((one) => `${options.quiet ? idOf(one) : one.service}\n`);
+        return [...new Set(lines)].join("");
+      }
+      if (format !== "table") {
+        const rows = containers.map((one) => {
+          const id = isDocker ? dockerId(one).slice(0, 12) : one.unit.name;
+          return asDocker(targets.project, one, id, machineText(one), codes.get(one.unit));
+        });
+        return formatRows(format, rows, FIELDS, isDocker ? { RunningFor: "CREATED" } : undefined);
+      }
+      const cells = containers.map((one) => [
+        one.name,
+        machineText(one),
+        statusText(one, codes.get(one.unit)),
+        `${one.state?.restarts ?? 0}`,
+        one.image,
+        one.endpoints.join(", ") || "-",
+        ...(output.wide ? [labelsText(one.labels) || "-"] : []),
+      ]);
+      const heading = ["NAME", "MACHINE", "STATUS", "RESTARTS", "IMAGE", "ENDPOINTS"];
+      if (output.wide) heading.push("LABELS");
+      return table(output.legend ? [heading, ...cells] : cells);
+    },
+  );
 }
 
 function withVerdicts(containers: readonly Container[], { units, states }: Snapshot): Judged[] {
@@ -214,11 +219,11 @@ async function describe(
   });
 }
 
-function asData(one: Described): object {
-  const { name, shortName, service, unit, machine, reason, state, image, endpoints, labels } = one;
+function asData(project: string, one: Described): object {
+  const { name, service, unit, machine, reason, state, image, endpoints, labels } = one;
   const restarts = state?.restarts ?? 0;
   return {
-    name: shortName,
+    name: one.isOneOff ? withoutUnitPrefix(project, name) : shortNameOf(service, unit.name),
     containerName: name,
     service,
     unit: unit.name,
