@@ -17,7 +17,14 @@ import type { PlanRequest, PlanResult } from "./api/plan.js";
 import type { Reports } from "./api/reports.js";
 import type { PutRollingRestart, RollingRestartInfo } from "./api/restarts.js";
 import type { PutRollout, RolloutInfo, RolloutRevision } from "./api/rollouts.js";
-import type { JournalQuery, RestartQuery, RolloutQuery, Route, Routes } from "./api/routes.js";
+import type {
+  JournalQuery,
+  JournalSearchQuery,
+  RestartQuery,
+  RolloutQuery,
+  Route,
+  Routes,
+} from "./api/routes.js";
 import type { NewToken, PostToken, TokenInfo } from "./api/tokens.js";
 import type {
   Explanation,
@@ -45,7 +52,7 @@ import { openExec } from "./exec-stream.js";
 import { ImageClient } from "./images.js";
 import { IngressClient } from "./ingress.js";
 import { withJournalEvent } from "./journal-events.js";
-import { readJournal } from "./journal-stream.js";
+import { readJournal, searchJournal } from "./journal-stream.js";
 import { readLines } from "./lines.js";
 import { MembershipClient } from "./membership.js";
 import { pathOf } from "./path.js";
@@ -308,6 +315,18 @@ export class Client {
     { signal }: CallOptions = {},
   ): AsyncGenerator<JournalLine[]> {
     return readJournal(this.#connection, name, query, signal);
+  }
+
+  /**
+   * Returns the newest lines of a unit's whole journal that contain a text, oldest first. A `gap` with the
+   * cursor 0 follows for each machine that could not be searched. Rejects with `not-found` on release 0.5.0.
+   */
+  searchJournal(
+    name: string,
+    query: JournalSearchQuery,
+    { signal }: CallOptions = {},
+  ): Promise<JournalLine[]> {
+    return searchJournal(this.#connection, name, query, signal);
   }
 
   /**

@@ -46,6 +46,7 @@ export type { PutRollout, RolloutFailure, RolloutInfo, RolloutRevision } from ".
 export {
   API_PREFIX,
   type JournalQuery,
+  type JournalSearchQuery,
   type RestartQuery,
   type RolloutQuery,
   type Route,

@@ -1,9 +1,9 @@
-import type { JournalQuery } from "./api/routes.js";
+import type { JournalQuery, JournalSearchQuery } from "./api/routes.js";
 import type { JournalLine } from "./api/units.js";
 import type { Connection } from "./connection.js";
 import { ClientError } from "./errors.js";
 import { withJournalEvent } from "./journal-events.js";
-import { readLineBatches } from "./lines.js";
+import { readLineBatches, readLines } from "./lines.js";
 import { pathOf } from "./path.js";
 import { resumed, SILENCE_MS } from "./resumed.js";
 
@@ -76,6 +76,22 @@ export async function* readJournal(
     const isDestroyed = ClientError.is(error) && error.code === "unknown-unit";
     if (begun === undefined || !isDestroyed) throw error;
   }
+}
+
+/** Returns the lines that the cluster finds in a unit's journal. */
+export async function searchJournal(
+  connection: Connection,
+  name: string,
+  query: JournalSearchQuery,
+  signal: AbortSignal | undefined,
+): Promise<JournalLine[]> {
+  const path = pathOf("GET /flotilla/v1/units/:name/journal/search", { name }, { ...query });
+  const response = await connection.open({ method: "GET", path, signal });
+  const lines: JournalLine[] = [];
+  for await (const text of readLines(response, { silenceMs: SILENCE_MS })) {
+    if (text !== "") lines.push(JSON.parse(text) as JournalLine);
+  }
+  return lines;
 }
 
 /** Returns the time to resume from, given the time of each machine's last line. */

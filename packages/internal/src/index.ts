@@ -1,3 +1,4 @@
+export { withoutColours } from "./colours.js";
 export { MASKED_KERNEL_PATHS, READONLY_KERNEL_PATHS } from "./kernel-paths.js";
 export { abortable, anySignal, sleep } from "./signals.js";
 export { findUnfinishedUpdate } from "./unfinished-update.js";

@@ -177,6 +177,7 @@ export const PROJECT_OPERATIONS: Readonly<Record<string, Entry>> = {
   "GET /units/:name": web(),
   "GET /units/:name/status": web({ shows: "log of" }),
   "GET /units/:name/journal": web({ shows: "log of" }),
+  "GET /units/:name/journal/search": web({ query: "text=LOG+OF", shows: "log of" }),
   "GET /units/:name/explain": web(),
   "GET /units/:name/diff": web(),
   "GET /units/:name/processes": web({ shows: "sleep" }),

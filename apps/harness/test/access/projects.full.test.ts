@@ -228,6 +228,9 @@ describe.runIf(canRunImages)("a credential that is limited to a project", () => 
     const { token: unlimited } = await api.createToken({ name: "all", role: "read" });
     expect(await ok({ ...caller, token: unlimited }, route, request)).toContain("earlier words");
     expect(await ok(caller, route, request)).not.toContain("earlier words");
+    const search = [`${route}/search`, { name, query: "text=words&since=0" }];
+    expect(await ok({ ...caller, token: unlimited }, ...search)).toContain("earlier words");
+    expect(await ok(caller, ...search)).not.toContain("earlier words");
     expect(await ok(caller, route.replace("journal", "status"), { name })).not.toContain("earlier");
     const query = `after=1&follow=false&unit=${name}`;
     const events = await ok(caller, "GET /flotilla/v1/events", { query });

@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import type { IncomingMessage } from "node:http";
+import type { IncomingMessage, ServerResponse } from "node:http";
 import { ClientError, type JournalLine, readLineBatches, withJournalEvent } from "@flotilla/client";
 import type { JournalEntry, JournalOptions, Supervisor } from "@flotilla/supervisor";
 import type { Call } from "./router.js";
@@ -8,6 +8,21 @@ type Target = Pick<Call, "response" | "signal">;
 
 /** syslog's priority. */
 const WARNING = 4;
+/** The keepalive interval of a journal stream, in milliseconds. */
+const KEEPALIVE_MS = 15_000;
+
+/** Sends the headers of a journal stream, unless they are sent. */
+export function beginJournal(response: ServerResponse): void {
+  if (response.headersSent) return;
+  response.writeHead(200, { "content-type": "application/x-ndjson" });
+  response.flushHeaders();
+}
+
+/** Writes empty lines until it is disposed, so that an idle stream is not dropped as dead in transit. */
+export function keepAlive(response: ServerResponse): Disposable {
+  const timer = setInterval(() => response.write("\n"), KEEPALIVE_MS);
+  return { [Symbol.dispose]: () => clearInterval(timer) };
+}
 
 /** Reads a unit's journal on this machine, in batches. The journal is chosen before this returns. */
 export function localBatches(
@@ -70,14 +85,22 @@ export async function* peerBatches(body: IncomingMessage): AsyncGenerator<Journa
 }
 
 function brokenAfter(last: JournalLine, reason: string): JournalLine {
+  // Clients drop a line that is not newer than its machine's last one.
+  const place = { ...last, timestamp: last.timestamp + 1 };
+  return gapLine(place, `This machine's later lines are missing here: ${reason}`);
+}
+
+/** Returns a notice that lines are missing at some place of a journal. */
+export function gapLine(
+  place: Pick<JournalLine, "machine" | "unit" | "cursor" | "pid" | "timestamp">,
+  message: string,
+): JournalLine {
   return {
-    ...last,
-    // Clients drop a line that is not newer than its machine's last one.
-    timestamp: last.timestamp + 1,
+    ...place,
     source: "supervisor",
     identifier: "supervisor",
     priority: WARNING,
     event: "gap",
-    message: `This machine's later lines are missing here: ${reason}`,
+    message,
   };
 }

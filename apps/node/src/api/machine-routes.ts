@@ -1,4 +1,4 @@
-import type { IncomingMessage, ServerResponse } from "node:http";
+import type { IncomingMessage } from "node:http";
 import { addAbortSignal } from "node:stream";
 import {
   batchesInOrder,
@@ -21,7 +21,17 @@ import { clusterTimerStatus, refuseClusterTimer } from "./cluster-timer.js";
 import { earlierMachines, lastLines } from "./earlier-journal.js";
 import { awaitedBy } from "./explain-state.js";
 import { sendJson } from "./http-errors.js";
-import { lineOf, localBatches, passLines, peerBatches, sendLines } from "./journal-streams.js";
+import { lastMatches, searchOf } from "./journal-matches.js";
+import { searchJournal } from "./journal-search.js";
+import {
+  beginJournal,
+  keepAlive,
+  lineOf,
+  localBatches,
+  passLines,
+  peerBatches,
+  sendLines,
+} from "./journal-streams.js";
 import { type MachinesOfUnit, machinesOf } from "./machines-of.js";
 import type { Peers } from "./peers.js";
 import { numberOption } from "./query.js";
@@ -49,8 +59,6 @@ export interface MachineRoutesOptions extends MachinesOfUnit {
 
 /** Lines of journal that a status report carries. */
 const STATUS_LINES = 10;
-/** The keepalive interval of a journal stream, in milliseconds. */
-const KEEPALIVE_MS = 15_000;
 const WITHOUT_MS = 5_000;
 /** Timeout for a restart, which waits until the unit has stopped and started, in milliseconds. */
 const RESTART_MS = 200_000;
@@ -75,6 +83,7 @@ export function machineRoutes(router: Router, options: MachineRoutesOptions): vo
       sendJson(call.response, 200, reports);
     })
     .on("GET /flotilla/v1/units/:name/journal", (call) => journal(call, options))
+    .on("GET /flotilla/v1/units/:name/journal/search", (call) => searchJournal(call, options))
     .on("POST /flotilla/v1/units/:name/restart", async (call) => {
       refuseClusterTimer(unitName(call.parameters).name, "restart", options);
       const machines = machinesOf(call, options);
@@ -193,30 +202,28 @@ async function localJournal(call: Call, options: MachineRoutesOptions): Promise<
   const lifetime = hash === null ? undefined : options.lifetimeOf(name, hash);
   const sinceMs = lifetime ? Math.max(since ?? 0, lifetime.sinceMs) : since;
 
-  const batches = localBatches(options.supervisor, name, {
+  const search = query.has("text") ? searchOf(query) : undefined;
+
+  const all = localBatches(options.supervisor, name, {
     ...(lines === undefined ? {} : { lines }),
     ...(afterCursor === undefined ? {} : { afterCursor }),
     ...(sinceMs === undefined ? {} : { sinceMs }),
     follow: query.get("follow") === "true",
-    reportsRotated: true,
+    reportsRotated: search === undefined,
     signal,
   });
+  const batches = search ? lastMatches(all, search) : all;
   beginJournal(response);
-  // Periodic empty lines keep an idle stream from being dropped as dead in transit.
-  const sign = setInterval(() => response.write("\n"), KEEPALIVE_MS);
-  try {
-    for await (const batch of batches) {
-      const wanted = lifetime ? batch.filter((entry) => entry.timestamp < lifetime.untilMs) : batch;
-      await sendLines(
-        call,
-        wanted.map((entry) => lineOf(options.machineId, entry)),
-      );
-      if (signal.aborted) break;
-    }
-    response.end();
-  } finally {
-    clearInterval(sign);
+  using _alive = keepAlive(response);
+  for await (const batch of batches) {
+    const wanted = lifetime ? batch.filter((entry) => entry.timestamp < lifetime.untilMs) : batch;
+    await sendLines(
+      call,
+      wanted.map((entry) => lineOf(options.machineId, entry)),
+    );
+    if (signal.aborted) break;
   }
+  response.end();
 }
 
 /**
@@ -290,12 +297,6 @@ async function history(
   beginJournal(call.response);
   for await (const batch of lastLines(merged(), count)) await sendLines(call, batch);
   return rest;
-}
-
-function beginJournal(response: ServerResponse): void {
-  if (response.headersSent) return;
-  response.writeHead(200, { "content-type": "application/x-ndjson" });
-  response.flushHeaders();
 }
 
 /** Serves the local journal, or opens the journals of the machines and hands them to `pass`. */

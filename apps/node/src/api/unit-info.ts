@@ -30,7 +30,7 @@ export class UnitReader {
   info(name: string): UnitInfo | undefined {
     const unit = this.#view.units.get(name)?.value;
     if (unit === undefined) return undefined;
-    const { model, compose, folder, containerName, oneOff } = this.#models.get(name, unit);
+    const { model, compose, folder, containerName, oneOff, sites } = this.#models.get(name, unit);
     const desired = this.#view.desired.get(name)?.value.state ?? "inactive";
     const target = this.#targetOf(name);
     const unplaced = desired === "inactive" ? undefined : this.#unplaced.reason(name);
@@ -66,6 +66,7 @@ export class UnitReader {
       ...(containerName && { containerName }),
       ...(oneOff && { oneOff }),
       ...(model?.container?.image && { image: model.container.image }),
+      ...(sites && { sites }),
       ...(model?.container?.pod && { pod: model.container.pod.unit }),
     };
   }

@@ -23,7 +23,7 @@ const ALWAYS_LOCAL = /^\/(metrics|flotilla\/v1\/cluster)$/;
 const WITHOUT_WRITES = /^\/flotilla\/v1\/(plan|units\/[^/]+\/(exec|reload|restart|port))$/;
 /** Only a unit's own machine answers these. */
 const OF_ONE_UNIT =
-  /^\/flotilla\/v1\/units\/[^/]+\/(status|journal|exec|reload|restart|archive|processes|port)$/;
+  /^\/flotilla\/v1\/units\/[^/]+\/(status|journal|journal\/search|exec|reload|restart|archive|processes|port)$/;
 
 /** Options of {@link workerForwarding}. */
 export interface WorkerForwardingOptions {

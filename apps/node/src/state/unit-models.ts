@@ -1,5 +1,11 @@
 import type { OneOff } from "@flotilla/client";
-import { importContainerName, importOneOff, ONE_OFF_LABEL } from "@flotilla/internal/compose";
+import {
+  hostRulesOf,
+  importContainerName,
+  importOneOff,
+  ONE_OFF_LABEL,
+  urlOf,
+} from "@flotilla/internal/compose";
 import { type Placement, readPlacement, requestsOf } from "@flotilla/scheduler";
 import type {
   ComposeSection,
@@ -43,6 +49,8 @@ export interface ParsedUnit {
   readonly isOneOff?: boolean;
   /** Its facts, unless a program has written the file itself. */
   readonly oneOff?: OneOff;
+  /** The URLs at which a proxy that reads Docker's socket serves the container. */
+  readonly sites?: readonly string[];
 }
 
 interface CachedUnit {
@@ -114,6 +122,7 @@ function parseUncached(name: string, content: string): ParsedUnit {
   const isOneOff = labels !== undefined && (isOfDockerRun || ONE_OFF_LABEL in labels);
   const oneOff = importOneOff(description, content);
   const folder = file.values("X-Folder", "Name").at(-1);
+  const sites = sitesOf(model);
 
   return {
     model,
@@ -126,7 +135,21 @@ function parseUncached(name: string, content: string): ParsedUnit {
     ...(folder && { folder }),
     ...(isOneOff && { isOneOff }),
     ...(oneOff && { oneOff }),
+    ...(sites.length > 0 && { sites }),
   };
+}
+
+function sitesOf(model: UnitModel | undefined): string[] {
+  if (model?.container === undefined) return [];
+  const rules = hostRulesOf(model.container.labels, model.container.environment);
+  const secureFirst = rules.toSorted((a, b) => Number(b.isSecure) - Number(a.isSecure));
+  // A site often has a second router, which only redirects to HTTPS.
+  const urls = new Map<string, string>();
+  for (const rule of secureFirst) {
+    const site = rule.host + rule.path;
+    if (!urls.has(site)) urls.set(site, urlOf(rule));
+  }
+  return [...urls.values()];
 }
 
 /** A pod requests what all of its containers need, unless its own file gives the amount. */

@@ -64,6 +64,16 @@ export interface JournalQuery {
   readonly machine?: string;
 }
 
+/** A search of a unit's journal. */
+export interface JournalSearchQuery {
+  /** The text that a line must contain, of at most 1,000 characters. Case and colour codes are ignored. */
+  readonly text: string;
+  /** The number of matching lines, counted from the newest. Default: 500. At most 1,000. */
+  readonly matches?: number;
+  /** Skip lines before this time, in milliseconds since the epoch. */
+  readonly since?: number;
+}
+
 /** Options for a rolling update or its rollback. */
 export interface RolloutQuery {
   /**
@@ -214,6 +224,16 @@ export interface Routes
   "GET /flotilla/v1/units/:name/journal": {
     role: "read";
     query: JournalQuery;
+    gives: JournalLine;
+    stream: "application/x-ndjson";
+  };
+  /**
+   * Searches all of a unit's journal on its current and earlier machines, and streams the newest matches,
+   * oldest first. A `gap` with the cursor 0 follows for each machine that could not be searched.
+   */
+  "GET /flotilla/v1/units/:name/journal/search": {
+    role: "read";
+    query: JournalSearchQuery;
     gives: JournalLine;
     stream: "application/x-ndjson";
   };

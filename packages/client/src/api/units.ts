@@ -66,6 +66,8 @@ export interface UnitInfo {
   readonly containerName?: string;
   /** The image of a container unit, as its file names it. Absent on older nodes. */
   readonly image?: string;
+  /** The URLs that its labels or variables declare for Traefik, caddy-docker-proxy or nginx-proxy. Absent on older nodes. */
+  readonly sites?: readonly string[];
   /** The pod that the unit is a container of, such as `web-pod@1.service`. */
   readonly pod?: string;
   /** Present for a container of a `run` command. Absent on older nodes: see `oneOffOf`. */

@@ -47,6 +47,7 @@ const ACTIONS: Readonly<Partial<Record<string, string>>> = {
   "GET /flotilla/v1/units/:name/archive": "cp from",
   "PUT /flotilla/v1/units/:name/archive": "cp to",
   "GET /flotilla/v1/units/:name/journal": "logs",
+  "GET /flotilla/v1/units/:name/journal/search": "logs",
   "POST /flotilla/v1/units/:name/exec": "exec",
   "POST /flotilla/v1/units/:name/input": "attach",
   "POST /flotilla/v1/units/:name/port": "port-forward",

@@ -1,8 +1,8 @@
 import { concurrently } from "../../../units/concurrently.js";
 import type { DockerContainer } from "../docker/types.js";
-import { hostRulesOf } from "./host-rules.js";
 import { ephemeralPorts, listenersOf } from "./listeners.js";
 import { type Answer, ask, isSameAnswer, type Probe } from "./probe.js";
+import { sitesOf } from "./sites.js";
 
 /** An answer that a move must keep. */
 export interface RecordedAnswer {
@@ -33,7 +33,7 @@ const WEB_PORTS = [80, 443];
 export async function recordAnswers(
   containers: readonly DockerContainer[],
 ): Promise<RecordedAnswer[]> {
-  const rules = containers.flatMap(({ Config }) => hostRulesOf(Config));
+  const rules = containers.flatMap(({ Config }) => sitesOf(Config));
   const sites = new Map(rules.map((rule) => [rule.host + rule.path, rule]));
   const probes: Probe[] = [];
   const ports = await Promise.all(containers.map(portsOf));

@@ -7,8 +7,8 @@ import { expect, it, onTestFinished } from "vitest";
 import type { DockerContainer } from "../docker/types.js";
 import type { Sides } from "../sides.js";
 import { recordAnswers } from "./answers.js";
-import { hostRulesOf } from "./host-rules.js";
 import { describeProbe } from "./probe.js";
+import { sitesOf } from "./sites.js";
 import { differingVariables, hashVariables, type Variables } from "./variables.js";
 import { verifyMove } from "./verify-move.js";
 
@@ -83,7 +83,7 @@ it("reads the sites of three proxies", () => {
     "traefik.http.routers.b.rule": "HostRegexp(`.+`)",
     caddy_1: "https://d.test:443, *.e.test",
   };
-  const rules = hostRulesOf({ Labels, Env: ["VIRTUAL_HOST=f.test"] });
+  const rules = sitesOf({ Labels, Env: ["VIRTUAL_HOST=f.test"] });
   expect(rules.map(({ host, path }) => host + path).join(" ")).toBe(
     "a.test/api b.test/api c.test/api d.test/ f.test/",
   );

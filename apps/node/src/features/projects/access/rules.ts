@@ -123,6 +123,7 @@ export const RULES: { readonly [R in UserRoute]: Rule<Sent<R>> } = {
   "GET /flotilla/v1/units/:name/status": { ...OWN_UNIT, show: show.status },
   "GET /flotilla/v1/units/:name/explain": { ...OWN_UNIT, show: show.explanation },
   "GET /flotilla/v1/units/:name/journal": { check: check.journal },
+  "GET /flotilla/v1/units/:name/journal/search": { check: check.journal },
   "POST /flotilla/v1/units/:name/reload": OWN_UNIT,
   "POST /flotilla/v1/units/:name/restart": OWN_UNIT,
   "POST /flotilla/v1/units/:name/signal": OWN_UNIT,

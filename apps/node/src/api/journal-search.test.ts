@@ -1,0 +1,108 @@
+import { PassThrough } from "node:stream";
+import { Connection, createClient } from "@flotilla/client";
+import { beforeEach, expect, it } from "vitest";
+import { serve } from "../../test/support/serve.js";
+import { NodeError } from "../errors.js";
+import { machineRoutes } from "./machine-routes.js";
+import { Router } from "./router.js";
+
+const UNIT = "media-player@1.service";
+
+/** Each machine's journal. `old` runs release 0.5.0, and `dead` does not answer. */
+let journals: Record<string, { timestamp: number; message: string }[]>;
+/** The unit's machines, and those that it has left. */
+let current: string[];
+let earlier: string[];
+
+beforeEach(() => {
+  journals = {};
+  [current, earlier] = [["here"], []];
+});
+
+const noise = (length) =>
+  Array.from({ length }, (_, i) => ({ timestamp: i, message: `scanned file ${i}` }));
+
+async function openPeer(machine, { route, signal }) {
+  const path = route.split(" ")[1];
+  if (machine === "dead") throw new NodeError("machine-unreachable", "no answer");
+  if (machine === "old") {
+    const since = Number(new URLSearchParams(path.split("?")[1]).get("since"));
+    const wanted = journals.old.filter(({ timestamp }) => timestamp >= since);
+    const lines = wanted.map((line) => `${JSON.stringify({ ...line, machine })}\n`);
+    return new PassThrough().end(`\n${lines.join("")}`);
+  }
+  const connection = new Connection({ endpoints: [(await startNode(machine)).url] });
+  return connection.open({ method: "GET", path, signal });
+}
+
+function startNode(machineId) {
+  const router = new Router();
+  const names = ["here", "there", "old", "dead"];
+  const departures = { modRevision: 2, value: { from: earlier.map((machine) => ({ machine })) } };
+  machineRoutes(router, {
+    view: {
+      units: new Map([[UNIT, { createRevision: 1 }]]),
+      machines: new Map(names.map((name) => [name, { value: { name: `${name}-name` } }])),
+      records: { departure: new Map([[UNIT, departures]]) },
+    },
+    reader: { machinesOf: () => current },
+    peers: { open: openPeer },
+    supervisor: {
+      async *journalBatches(_, { sinceMs = 0 }) {
+        const entries = journals[machineId].filter(({ timestamp }) => timestamp >= sinceMs);
+        for (let i = 0; i < entries.length; i += 100) yield entries.slice(i, i + 100);
+      },
+    },
+    machineId,
+  });
+  return serve(router);
+}
+
+async function search(query, unit = UNIT) {
+  const client = createClient({ endpoints: [(await startNode("here")).url] });
+  const lines = await client.searchJournal(unit, query);
+  return lines.map(({ machine, message }) => `${machine}: ${message}`);
+}
+
+it.each(["here", "there", "old"])(
+  "finds one line among many on the machine %s",
+  async (machine) => {
+    current = [machine];
+    journals[machine] = noise(3_000).with(7, { timestamp: 7, message: "ERROR cannot open" });
+    expect(await search({ text: "error" })).toEqual([`${machine}: ERROR cannot open`]);
+    expect(await search({ text: "error", since: 8 })).toEqual([]);
+  },
+);
+
+it("takes the text literally, and ignores colour codes", async () => {
+  const messages = ["\u001b[31mFatal\u001b[0m: a.b (1)", "fatal: axb 1"];
+  journals.here = messages.map((message) => ({ timestamp: 1, message }));
+  expect(await search({ text: "fatal: a.b (" })).toEqual([`here: ${messages[0]}`]);
+  expect(await search({ text: "31m" })).toEqual([]);
+});
+
+it("returns the newest matches of all machines, and names one that is not searched", async () => {
+  [current, earlier] = [["here"], ["old", "there", "dead"]];
+  journals = { here: noise(1_001), old: noise(1_002), there: noise(1_003) };
+  const found = await search({ text: "file", matches: 3 });
+  expect(found.slice(0, 2).sort()).toEqual(["old: scanned file 1001", "there: scanned file 1001"]);
+  expect(found.slice(2)).toEqual([
+    "there: scanned file 1002",
+    "dead: The log on dead-name was not searched: no answer",
+  ]);
+});
+
+it("finds nothing in a unit that has never had a machine", async () => {
+  current = [];
+  expect(await search({ text: "a" })).toEqual([]);
+});
+
+it.each([
+  [{ text: "" }, UNIT, "bad-request"],
+  [{ text: "a".repeat(1_001) }, UNIT, "bad-request"],
+  [{ text: "a", matches: 0 }, UNIT, "bad-request"],
+  [{ text: "a", matches: 1_001 }, UNIT, "bad-request"],
+  [{ text: "a" }, "other.service", "unknown-unit"],
+])("refuses a bad search (%#)", async (query, unit, code) => {
+  await expect(search(query, unit)).rejects.toMatchObject({ code });
+});

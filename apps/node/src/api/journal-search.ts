@@ -1,0 +1,105 @@
+import { type JournalLine, readLineBatches } from "@flotilla/client";
+import { messageOf } from "@flotilla/internal";
+import type { Supervisor } from "@flotilla/supervisor";
+import { unknownUnit } from "../state/registry.js";
+import { nameOfMachine } from "../state/roster.js";
+import { earlierMachines } from "./earlier-journal.js";
+import { lastMatches, type Search, searchOf } from "./journal-matches.js";
+import {
+  beginJournal,
+  gapLine,
+  keepAlive,
+  lineOf,
+  localBatches,
+  sendLines,
+} from "./journal-streams.js";
+import type { MachinesOfUnit } from "./machines-of.js";
+import type { Peers } from "./peers.js";
+import { numberOption } from "./query.js";
+import type { Call } from "./router.js";
+import { unitName } from "./unit-routes.js";
+
+/** A machine sends a keepalive every 15 s while it searches. */
+const SILENCE_MS = 45_000;
+
+/** The dependencies of {@link searchJournal}. */
+export interface JournalSearchOptions extends MachinesOfUnit {
+  readonly supervisor: Supervisor;
+  readonly machineId: string;
+  readonly peers: Peers;
+}
+
+/** A search of one unit's journal, on any machine. */
+interface UnitSearch extends Search {
+  readonly unit: string;
+  readonly sinceMs: number;
+  readonly signal: AbortSignal;
+}
+
+/**
+ * Searches a unit's journals on its current and earlier machines, and sends the newest matches in the
+ * order of time. A notice follows them for each machine that could not be searched.
+ */
+export async function searchJournal(call: Call, options: JournalSearchOptions): Promise<void> {
+  const { view, reader } = options;
+  const { query, response, signal } = call;
+  const { name: unit } = unitName(call.parameters);
+  const search = { ...searchOf(query), unit, sinceMs: numberOption(query, "since") ?? 0, signal };
+  if (!view.units.has(unit)) throw unknownUnit(unit);
+  const current = reader.machinesOf(unit);
+  const machines = [...current, ...earlierMachines(view, unit, current)];
+
+  beginJournal(response);
+  using _alive = keepAlive(response);
+  let found: JournalLine[] = [];
+  const notices: JournalLine[] = [];
+  const searchMachine = async (machine: string): Promise<void> => {
+    const read = machine === options.machineId ? localMatches : peerMatches;
+    try {
+      for await (const lines of read(machine, search, options)) {
+        const merged = found.concat(lines).sort((a, b) => a.timestamp - b.timestamp);
+        found = merged.slice(-search.matches);
+      }
+    } catch (error) {
+      const message = `The log on ${nameOfMachine(view, machine)} was not searched: ${messageOf(error)}`;
+      const place = { machine, unit, cursor: 0, pid: 0, timestamp: Date.now() };
+      notices.push(gapLine(place, message));
+    }
+  };
+  await Promise.all(machines.map(searchMachine));
+
+  await sendLines(call, [...found, ...notices]);
+  response.end();
+}
+
+/** The supervisor paces the read, so that it takes only a share of the event loop. */
+async function* localMatches(
+  machine: string,
+  search: UnitSearch,
+  { supervisor }: JournalSearchOptions,
+): AsyncGenerator<readonly JournalLine[]> {
+  const { unit, sinceMs, signal } = search;
+  const batches = localBatches(supervisor, unit, { sinceMs, signal });
+  for await (const entries of lastMatches(batches, search)) {
+    yield entries.map((entry) => lineOf(machine, entry));
+  }
+}
+
+/** A machine of release 0.5.0 ignores the search and sends all lines, so they are filtered here too. */
+async function* peerMatches(
+  machine: string,
+  search: UnitSearch,
+  { peers }: JournalSearchOptions,
+): AsyncGenerator<readonly JournalLine[]> {
+  const { unit, text, matches, sinceMs, signal } = search;
+  const query = new URLSearchParams({ text, matches: `${matches}`, since: `${sinceMs}` });
+  const path = `/flotilla/v1/local/units/${encodeURIComponent(unit)}/journal?${query}` as const;
+  const body = await peers.open(machine, { route: `GET ${path}`, signal });
+
+  async function* batches(): AsyncGenerator<JournalLine[]> {
+    for await (const texts of readLineBatches(body, { silenceMs: SILENCE_MS })) {
+      yield texts.filter((line) => line !== "").map((line): JournalLine => JSON.parse(line));
+    }
+  }
+  yield* lastMatches(batches(), search);
+}

@@ -1,0 +1,7 @@
+// biome-ignore lint/suspicious/noControlCharactersInRegex: it matches terminal colour codes
+const COLOUR_CODES = /\u001b\[[\d;]*[A-Za-z]/g;
+
+/** Returns a line of a log as a reader sees it, without a terminal's colour codes. */
+export function withoutColours(text: string): string {
+  return text.replace(COLOUR_CODES, "");
+}
